@@ -99,6 +99,7 @@ static enum status evict(struct shard *h, size_t t)
 {
     uint64_t ids = 0;
     if (h->waiting[t]) TRY(table_evict(h->waiting[t], &ids, &h->err));
+    if (h->copies[t]) TRY(table_evict(h->copies[t], &ids, &h->err));
     return table_evict(h->tables[t], &h->evicted, &h->err);
 }
 
@@ -122,7 +123,7 @@ static enum status apply_tables(struct server *s, struct shard *h)
         if (s->tables[t].has_max_rows) TRY(evict(h, t));
     }
     if (s->spec.table_memory)
-        return table_evict_bytes(h->tables, 2 * s->spec.n_tables, s->spec.table_memory,
+        return table_evict_bytes(h->tables, STORES_PER_TABLE * s->spec.n_tables, s->spec.table_memory,
                                  &h->evicted, &h->err);
     reserve_pages(s, h, used);
     return ST_OK;
@@ -195,22 +196,6 @@ static enum status answer_pulls(struct server *s, struct shard *h, size_t sender
     return ST_OK;
 }
 
-/* With the first step of an epoch, skipped or not, rather than after the last one:
- * evaluations and checkpoints between two epochs have the rows. */
-static enum status empty_tables(const struct server *s, struct shard *h)
-{
-    if (s->step == 0 || s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;
-    for (size_t t = 0; t < s->spec.n_tables; t++) {
-        uint64_t every = s->tables[t].empty_every;
-        if (every == 0 || s->step % every != 0) continue;
-        if (rates_of_table(s, t).kind == RATE_FROZEN) continue;
-        if (s->n_rates && s->rates[s->tables[t].rate].keeps_rows) continue;
-        if (h->waiting[t]) TRY(table_evict_all(h->waiting[t], &h->err));
-        TRY(table_evict_all(h->tables[t], &h->err));
-    }
-    return ST_OK;
-}
-
 /* A shard among many has a few keys of each table. Each table would begin with a chain of cache
  * misses, for the keys, the gradients and the rows, which is longer than its work. */
 ALWAYS_INLINE void prefetch_step(const struct server *s, const struct shard *h)
@@ -241,7 +226,7 @@ void server_apply(struct server *s, size_t shard)
     h->status = ST_OK;
     if (s->spec.n_shards > 1) prefetch_step(s, h);
     step_dense(s, h);
-    if (h->status == ST_OK) h->status = empty_tables(s, h);
+    if (h->status == ST_OK) h->status = each_epoch_begin(s, h, &h->err);
     if (h->status == ST_OK && s->pushing) h->status = apply_tables(s, h);
     for (size_t w = 0; h->status == ST_OK && w < s->n_senders; w++) h->status = answer_pulls(s, h, w);
 }

@@ -15,6 +15,7 @@ struct update {
     struct table *table;
     uint64_t step; /* as the rows' last_step */
     struct rate_now rate;
+    bool copies_rows;
 
     struct join_rows in;         /* the group of keys at work */
     struct row *rows[JOIN_KEYS]; /* NULL: the key has no row */
@@ -198,6 +199,7 @@ static enum status apply_group(struct update *u, struct error *err)
         return server_not_finite(u->server, u->info->name, err);
     if (m.n) find_rows(u, &m);
     if (m.n) TRY(make_rows(u, &m, err));
+    if (u->copies_rows) TRY(each_epoch_copy(u->server, u->shard, u->index, &u->in, u->rows, err));
     TRY(learn(u, err));
     u->shard->keys_pushed += u->in.n;
     return ST_OK;
@@ -223,6 +225,7 @@ enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
     u.table = h->tables[table];
     u.step = s->past.steps + s->step;
     u.rate = rates_of_table(s, table);
+    u.copies_rows = u.rate.kind != RATE_FROZEN && each_epoch_restores(s, table);
     while (join_runs_next(&s->plan, &h->work, u.info->dim, &u.in))
         TRY(apply_group(&u, err));
     return ST_OK;

@@ -10,20 +10,14 @@
  *   WIRE_MOVE_IN     {rows}; adds the rows that belong to this server
  *
  * A row travels as the index of its store, its usage and its bytes. The stores are the
- * tables, followed by each table's ids that wait for admission. */
+ * tables, followed by each table's ids that wait for admission, and then by its copies.
+ * A store that a table does not need is NULL. */
 #include <assert.h>
 #include <string.h>
 
 #include "common/base/os/memory_use.h"
 #include "ps/server_impl.h"
 #include "ps/table/table_move.h"
-
-/* Gives NULL for the waiting ids of a table without an admission threshold. */
-static struct table *store_of(const struct server *s, const struct shard *h, size_t store)
-{
-    size_t n = s->spec.n_tables;
-    return store < n ? h->tables[store] : h->waiting[store - n];
-}
 
 static size_t float_bytes(const struct server *s)
 {
@@ -72,8 +66,8 @@ enum status bucket_move_boundaries(struct server *s, struct wire_reader *r,
     for (size_t i = 0; i < s->spec.n_shards; i++) {
         struct shard *h = &s->shards[i];
         h->buckets = server_shard_buckets(s, i);
-        for (size_t k = 0; k < 2 * s->spec.n_tables; k++)
-            if (store_of(s, h, k)) TRY(table_widen(store_of(s, h, k), h->buckets, err));
+        for (size_t k = 0; k < STORES_PER_TABLE * s->spec.n_tables; k++)
+            if (h->tables[k]) TRY(table_widen(h->tables[k], h->buckets, err));
     }
     s->move.source = 0;
     s->move.cursor = SIZE_MAX;
@@ -92,7 +86,7 @@ static enum status adopt(struct server *s, size_t store, const struct row *row,
     assert(is_own(s, row));
     struct shard *h = s->shards;
     while (!range_has(h->buckets, partition_bucket(row->key))) h++;
-    return table_adopt(store_of(s, h, store), row, usage, h->weights, err);
+    return table_adopt(h->tables[store], row, usage, h->weights, err);
 }
 
 /* Moves one row to another shard or into the reply, or advances to the next store. */
@@ -101,7 +95,7 @@ static enum status move_next(struct server *s, struct buffer *reply, struct erro
     struct bucket_move *m = &s->move;
     size_t store = m->source / s->spec.n_shards;
     const struct shard *h = &s->shards[m->source % s->spec.n_shards];
-    struct table *t = store_of(s, h, store);
+    struct table *t = h->tables[store];
     if (t && m->cursor == SIZE_MAX) m->cursor = table_rows(t);
     const struct row *row = t ? table_next_outside(t, h->buckets, &m->cursor) : NULL;
     if (!row) {
@@ -123,7 +117,7 @@ static enum status move_next(struct server *s, struct buffer *reply, struct erro
 enum status bucket_move_out(struct server *s, struct wire_reader *r, struct buffer *reply,
                             struct error *err)
 {
-    uint64_t bytes = wire_get(r), end = 2 * s->spec.n_tables * s->spec.n_shards;
+    uint64_t bytes = wire_get(r), end = STORES_PER_TABLE * s->spec.n_tables * s->spec.n_shards;
     TRY(wire_close(r, err));
     wire_begin_reply(reply, ST_OK, NULL);
     size_t head = reply->n;
@@ -138,7 +132,7 @@ enum status bucket_move_in(struct server *s, struct wire_reader *r, struct buffe
     while (r->at < r->bytes && !r->bad) {
         uint64_t store = wire_get(r);
         const struct table *t =
-            store < 2 * s->spec.n_tables ? store_of(s, s->shards, store) : NULL;
+            store < STORES_PER_TABLE * s->spec.n_tables ? s->shards->tables[store] : NULL;
         if (!t)
             return error_set(err, ST_PEER,
                              "rebalancing the servers: received an embedding row of an "

@@ -17,6 +17,7 @@ struct sink {
     struct server *server;
     struct shard *shard;
     size_t table;
+    struct table *into; /* the table, or its copies */
     const struct ckpt_table *saved;
     const struct wire_load *how; /* NULL: as it is */
     struct rng noise;
@@ -148,7 +149,7 @@ static void tell(void *arg, const struct ckpt_rows *rows)
 static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows,
                            size_t i, struct row *older, struct error *err)
 {
-    struct table *table = sink->shard->tables[sink->table];
+    struct table *table = sink->into;
     const float *weights = make_weights(sink, table, rows, i);
     struct row *r = older;
     if (!older) TRY(table_insert(table, rows->keys[i], weights, &r, err));
@@ -167,7 +168,7 @@ static enum status sink_rows(void *arg, const struct ckpt_rows *rows, struct err
 {
     enum { AHEAD = 16 };
     struct sink *sink = arg;
-    const struct table *table = sink->shard->tables[sink->table];
+    const struct table *table = sink->into;
     for (size_t i = 0; i < rows->n; i++) {
         if (i + AHEAD < rows->n) table_expect(table, rows->keys[i + AHEAD]);
         if (!is_left_out(sink, rows, i)) TRY(put_row(sink, rows, i, NULL, err));
@@ -183,7 +184,7 @@ static enum status change_rows(void *arg, const struct ckpt_rows *rows, struct e
     struct row *older[GROUP];
     for (size_t first = 0; first < rows->n; first += GROUP) {
         size_t n = smaller(GROUP, rows->n - first);
-        table_find(sink->shard->tables[sink->table], n, rows->keys + first, older);
+        table_find(sink->into, n, rows->keys + first, older);
         for (size_t i = 0; i < n; i++) TRY(put_row(sink, rows, first + i, older[i], err));
     }
     tell(sink, rows);
@@ -194,7 +195,7 @@ static enum status drop_rows(void *arg, const struct ckpt_rows *rows, struct err
 {
     const struct sink *sink = arg;
     for (size_t i = 0; i < rows->n; i++)
-        TRY(table_remove(sink->shard->tables[sink->table], rows->keys[i], err));
+        TRY(table_remove(sink->into, rows->keys[i], err));
     return ST_OK;
 }
 
@@ -278,6 +279,22 @@ static enum status reserve(const struct sink *sink, uint64_t saved, struct error
     return table_reserve(sink->shard->tables[sink->table], rows, err);
 }
 
+/* Only a resumed run needs them. A hot start makes its own from the rows that it loads. */
+static enum status load_copies(struct sink sink, struct ckpt *c, struct error *err)
+{
+    struct server_table copies = sink.server->tables[sink.table];
+    copies.name = copies.copies;
+    for (size_t i = 0; copies.name && i < ckpt_n_tables(c); i++) {
+        sink.saved = ckpt_table(c, i);
+        if (strcmp(sink.saved->name, copies.name) != 0) continue;
+        TRY(find_table(&copies, c, NULL, &i, err)); /* checks the shape */
+        sink.into = sink.shard->copies[sink.table];
+        const struct ckpt_replay replay = {sink_rows, drop_rows, change_rows, &sink};
+        return ckpt_replay(c, i, sink.shard->buckets, &replay, err);
+    }
+    return ST_OK;
+}
+
 static enum status load_table(struct sink *sink, struct ckpt *c, struct error *err)
 {
     struct server *s = sink->server;
@@ -285,6 +302,7 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     if (sink->how && !sink->how->source[0]) return ST_OK;
     TRY(find_table(&s->tables[sink->table], c, sink->how, &from, err));
     sink->saved = ckpt_table(c, from);
+    sink->into = sink->shard->tables[sink->table];
     sink->noise = rng_named(s->spec.seed, RNG_HOT_NOISE, s->tables[sink->table].name);
     TRY(reserve(sink, ckpt_table_rows(c, from), err));
     const size_t dim = s->tables[sink->table].dim;
@@ -296,6 +314,7 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     enum status st =
         sink->how ? ckpt_read_rows(c, from, sink->shard->buckets, sink_rows, sink, err)
                   : ckpt_replay(c, from, sink->shard->buckets, &replay, err);
+    if (st == ST_OK && !sink->how) st = load_copies(*sink, c, err);
     mem_free(sink->row);
     return st == ST_OK ? load_waiting(sink, c, err) : st;
 }

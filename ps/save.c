@@ -47,7 +47,7 @@ struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table *tables; /* the embedding tables, then their waiting ids */
+    struct ckpt_table *tables; /* the embedding tables, then their waiting ids and copies */
     size_t n_tables;
     struct source *sources; /* [n_tables][n_shards] */
     size_t n_sources;
@@ -65,7 +65,7 @@ struct save {
     struct error err;
 };
 
-/* Fills out[2 * n_tables] and gives the number of entries. */
+/* Fills out[STORES_PER_TABLE * n_tables] and gives the number of entries. */
 static size_t describe_tables(const struct server *s, struct ckpt_table *out)
 {
     size_t n = s->spec.n_tables;
@@ -78,6 +78,9 @@ static size_t describe_tables(const struct server *s, struct ckpt_table *out)
             out[t].slot_width[i] = table->layout.width[i];
         }
         if (table->waiting) out[n++] = (struct ckpt_table){.name = table->waiting};
+        if (!each_epoch_restores(s, t)) continue;
+        out[n] = out[t];
+        out[n++].name = table->copies;
     }
     return n;
 }
@@ -91,6 +94,7 @@ static struct table *table_of(const struct server *s, size_t shard, size_t table
     for (;; t++) {
         assert(t < s->spec.n_tables); /* describe_tables has counted them */
         if (s->tables[t].waiting && !index--) return h->waiting[t];
+        if (each_epoch_restores(s, t) && !index--) return h->copies[t];
     }
 }
 
@@ -349,12 +353,13 @@ void server_mark_tables(struct server *s)
             const struct shard *h = &s->shards[i];
             table_mark(h->tables[t], s->marked);
             if (h->waiting[t]) table_mark(h->waiting[t], s->marked);
+            if (h->copies[t]) table_mark(h->copies[t], s->marked);
         }
 }
 
 static enum status start(struct save *save, const char *temp, struct error *err)
 {
-    ARENA_ARRAY(&save->arena, save->tables, 2 * save->server->spec.n_tables);
+    ARENA_ARRAY(&save->arena, save->tables, STORES_PER_TABLE * save->server->spec.n_tables);
     ARENA_ARRAY(&save->arena, save->info, save->how.files);
     save->temp = arena_strdup(&save->arena, temp);
     TRY(arena_status(&save->arena, "table list for a checkpoint", err));
@@ -453,6 +458,8 @@ uint64_t server_file_bytes(const struct server *s)
             const struct table *waiting = s->shards[i].waiting[t];
             bytes +=
                 table_rows(s->shards[i].tables[t]) * server_row_bytes(table, table->dim);
+            if (table->copies)
+                bytes += table_rows(s->shards[i].copies[t]) * server_row_bytes(table, table->dim);
             if (waiting) bytes += table_rows(waiting) * server_row_bytes(table, 0);
         }
     return bytes;

@@ -1,3 +1,4 @@
+#include "common/store/ckpt/ckpt_copies.h"
 #include "ps/server_impl.h"
 
 #include <assert.h>
@@ -20,6 +21,7 @@ static void copy_tables(struct server *s, const struct server_spec *spec)
         t->l2 = spec->tables[i].l2;
         t->empty_every = spec->tables[i].empty_every;
         t->has_max_rows = spec->tables[i].max_rows > 0;
+        if (t->empty_every) t->copies = arena_printf(&s->arena, "%s" CKPT_COPIES, spec->tables[i].name);
         t->admit = spec->tables[i].admit;
         if (t->admit > 1) t->waiting = arena_printf(&s->arena, "%s" CKPT_WAITING, spec->tables[i].name);
     }
@@ -89,9 +91,10 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     memset(s->params + h->dense.first, 0, (h->dense.end - h->dense.first) * sizeof *s->params);
     fresh_slots(s, h->dense);
     struct arena *a = &h->arena;
-    ARENA_ARRAY(a, h->tables, 2 * spec->n_tables);
+    ARENA_ARRAY(a, h->tables, STORES_PER_TABLE * spec->n_tables);
     TRY(arena_status(a, "server", err));
-    h->waiting = h->tables + spec->n_tables; /* one list for table_evict_bytes */
+    h->waiting = h->tables + spec->n_tables;
+    h->copies = h->waiting + spec->n_tables;
     size_t max_dim = 1;
     for (size_t t = 0; t < spec->n_tables; t++) {
         const struct table_spec *ts = &spec->tables[t];
@@ -112,6 +115,8 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
             .name = s->tables[t].waiting, .buckets = h->buckets, .max_rows = ts->max_rows,
             .shares_memory = shape.shares_memory, .heap = &h->heap};
         if (keys.name) TRY(table_create(&keys, &h->waiting[t], err));
+        shape.name = s->tables[t].copies;
+        if (shape.name) TRY(table_create(&shape, &h->copies[t], err));
         if (ts->dim > max_dim) max_dim = ts->dim;
     }
     ARENA_ARRAY(a, h->grad, max_dim);
@@ -210,8 +215,7 @@ enum status server_create(const struct server_spec *spec, struct server **out,
 
 static void close_shard(struct shard *h, size_t n_tables, size_t n_workers)
 {
-    for (size_t t = 0; h->tables && t < n_tables; t++) table_destroy(h->tables[t]);
-    for (size_t t = 0; h->waiting && t < n_tables; t++) table_destroy(h->waiting[t]);
+    for (size_t t = 0; h->tables && t < STORES_PER_TABLE * n_tables; t++) table_destroy(h->tables[t]);
     for (size_t w = 0; h->pulls && w < n_workers; w++) pulls_close(&h->pulls[w]);
     heap_close(&h->heap);
     arena_close(&h->arena);
@@ -235,10 +239,8 @@ void server_clear(struct server *s)
 {
     server_save_stop(s);
     for (size_t i = 0; i < s->spec.n_shards; i++)
-        for (size_t t = 0; t < s->spec.n_tables; t++) {
-            table_clear(s->shards[i].tables[t]);
-            if (s->shards[i].waiting[t]) table_clear(s->shards[i].waiting[t]);
-        }
+        for (size_t t = 0; t < STORES_PER_TABLE * s->spec.n_tables; t++)
+            if (s->shards[i].tables[t]) table_clear(s->shards[i].tables[t]);
     server_fresh_slots(s);
 }
 
@@ -401,9 +403,8 @@ uint64_t server_bytes(const struct server *s)
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
     for (size_t i = 0; i < s->spec.n_shards; i++)
-        for (size_t t = 0; t < s->spec.n_tables; t++)
-            n += table_bytes(s->shards[i].tables[t]) +
-                 (s->shards[i].waiting[t] ? table_bytes(s->shards[i].waiting[t]) : 0);
+        for (size_t t = 0; t < STORES_PER_TABLE * s->spec.n_tables; t++)
+            if (s->shards[i].tables[t]) n += table_bytes(s->shards[i].tables[t]);
     for (size_t w = 0; w < s->spec.n_workers; w++)
         n += s->workers[w].capacity * sizeof(float);
     return n;

@@ -32,7 +32,7 @@ struct table_spec {
     uint64_t admit; /* occurrences with which an id gets a row; 0 and 1: the first */
     uint64_t max_rows; /* of all servers; as many ids may wait for a row. 0: any number */
     /* The table is emptied before the updates of steps n, 2 n, ..., unless it is frozen or its
-     * wire_rate keeps the rows. Its learning rate follows no schedule. 0: never. */
+     * wire_rate restores it. Its learning rate follows no schedule. 0: never. */
     uint64_t empty_every;
 };
 

@@ -19,6 +19,7 @@ struct server_table {
     float l2;
     uint64_t admit, empty_every;
     char *waiting; /* name of the ids that wait for a row; NULL: none do */
+    char *copies;  /* name of the copies of its rows; NULL without evict.each_epoch */
     bool has_max_rows;
     uint8_t rate;      /* place in the server's rates */
 };
@@ -29,12 +30,16 @@ struct rate_now {
     float x; /* factor; value */
 };
 
+/* A shard's `tables`, `waiting` and `copies` follow each other in one list of stores. */
+enum { STORES_PER_TABLE = 3 };
+
 /* A bucket sub-range and a dense sub-range, with one owning thread. */
 struct shard {
     struct range buckets;
     struct range dense;    /* floats of this server's part */
     struct table **tables; /* [n_tables] */
     struct table **waiting; /* [n_tables] of dim 0: ids without a row; NULL: none wait */
+    struct table **copies;  /* [n_tables] rows before their first update (each_epoch.c), or NULL */
     struct arena arena; /* owns the shard's arrays */
     struct heap heap;   /* of its tables */
     size_t grown;       /* bytes that steps have taken from it since its last reserve */
@@ -129,6 +134,13 @@ void step_sync_leave(struct server *s, size_t worker);
 /* Joins the pushes for a shard's part of a table, and updates its rows (apply_rows.c). */
 enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
                               struct error *err) MUST_USE;
+/* Empties or restores the tables with evict.each_epoch, if this step begins an epoch (each_epoch.c). */
+enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err) MUST_USE;
+bool each_epoch_restores(const struct server *s, size_t table);
+/* Copies those of rows[in->n] that have no copy yet, after halving them for a new task. A row may be NULL. */
+enum status each_epoch_copy(const struct server *s, struct shard *h, size_t table,
+                            const struct join_rows *in, struct row *const *rows,
+                            struct error *err) MUST_USE;
 /* Says that a joined gradient is not finite, and gives ST_INTERNAL. */
 enum status server_not_finite(const struct server *s, const char *what, struct error *err);
 

@@ -308,7 +308,7 @@ void wire_put_rates(struct buffer *b, const struct wire_rates *r)
         wire_put(b, r->rates[i].from);
         wire_put(b, r->rates[i].open);
         wire_put(b, r->rates[i].opened);
-        wire_put(b, r->rates[i].keeps_rows);
+        wire_put(b, r->rates[i].epoch_start);
     }
     wire_put(b, r->n_dense);
     wire_put_bytes(b, r->dense, r->n_dense);
@@ -332,7 +332,9 @@ void wire_get_rates(struct wire_reader *r, struct wire_rate *rates, struct wire_
         rates[i].from = wire_get(r);
         rates[i].open = wire_get(r);
         rates[i].opened = wire_get(r);
-        rates[i].keeps_rows = wire_get(r) != 0;
+        uint64_t epoch_start = wire_get(r);
+        if (epoch_start > EPOCH_RESTORES_HALVED) r->bad = true;
+        rates[i].epoch_start = (enum wire_epoch_start)epoch_start;
     }
     uint64_t n_dense = wire_get(r);
     out->dense = wire_get_array(r, n_dense, 1);

@@ -253,6 +253,13 @@ struct wire_dense {
 void wire_put_dense(struct buffer *b, const struct wire_dense *d);
 void wire_get_dense(struct wire_reader *r, struct wire_dense *d);
 
+/* What a later epoch does to a table with evict.each_epoch. Checkpoints store these numbers. */
+enum wire_epoch_start {
+    EPOCH_EMPTIES,
+    EPOCH_RESTORES,       /* the rows return to their values before the run's first update */
+    EPOCH_RESTORES_HALVED /* likewise, but that update first halves them and resets their state */
+};
+
 /* How a group of parameters learns beside what its optimiser says. In steps before `from`
  * nothing of it changes, state included; then a change counts `scale` times. With open > 0
  * it is a gate's bias that is not learned in steps [from, from + open - opened) but set, to
@@ -260,7 +267,7 @@ void wire_get_dense(struct wire_reader *r, struct wire_dense *d);
 struct wire_rate {
     double scale;
     uint64_t from, open, opened;
-    bool keeps_rows; /* such a table is not emptied when an epoch begins */
+    enum wire_epoch_start epoch_start;
 };
 enum { WIRE_MAX_RATES = 256 };
 struct wire_rates {

@@ -118,6 +118,20 @@ enum status table_evict_all(struct table *t, struct error *err)
     return ST_OK;
 }
 
+/* It reads the index, because removed rows stay in the slab while a snapshot is saved. */
+enum status table_list_keys(const struct table *t, uint64_t **keys, size_t *n,
+                            struct error *err)
+{
+    *n = 0;
+    *keys = mem_array(t->n_rows + 1, sizeof **keys);
+    if (!*keys) return mem_error(err, t->name, t->n_rows * sizeof **keys);
+    for (const struct index_part *p = t->parts; p < t->parts + t->n_parts; p++)
+        for (size_t i = 0; i < p->n_slots; i++)
+            if (p->slots[i].row) (*keys)[(*n)++] = row_of(t, &p->slots[i])->key;
+    assert(*n <= t->n_rows);
+    return ST_OK;
+}
+
 /* ---- by age ---- */
 
 struct expiry {

@@ -169,6 +169,9 @@ enum status table_evict(struct table *t, uint64_t *evicted, struct error *err) M
  * first_bucket and wrap around. A large table looks at no other rows. Adds to *evicted. */
 enum status table_expire(struct table *t, uint64_t min_step, size_t first_bucket, size_t n_buckets,
                          uint64_t *evicted, struct error *err) MUST_USE;
+/* Gives all keys, in no particular order. The caller frees *keys with mem_free. */
+enum status table_list_keys(const struct table *t, uint64_t **keys, size_t *n,
+                            struct error *err) MUST_USE;
 /* table_remove of every key: unlike table_clear it goes with cuts and increments. */
 enum status table_evict_all(struct table *t, struct error *err) MUST_USE;
 

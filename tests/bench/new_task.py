@@ -21,15 +21,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-SECOND_TABLE = "\nfeatures:\n  - {name: user_anew, column: user_id}\n"
 STARTS = {
     "cold start": [],
     "`hot_start.from`": ["hot_start.from=runs/old"],
     "with `mode: all`": ["hot_start.from=runs/old", "hot_start.mode=all"],
-    "with a second table of users": [
-        "hot_start.from=runs/old",
-        "tables.user_anew.evict.each_epoch=true",
-    ],
 }
 
 
@@ -93,8 +88,7 @@ def split(log: Log, data: Path, work: Path) -> None:
 
 def train(mtps: str, work: Path, name: str, sets: list[str]) -> dict[str, float]:
     """Gives each task's AUC."""
-    config = "second.yaml" if "user_anew" in " ".join(sets) else "draft.yaml"
-    command = [mtps, "train", "-q", "--json", "-c", config, f"--run-dir=runs/{name}"]
+    command = [mtps, "train", "-q", "--json", "-c", "draft.yaml", f"--run-dir=runs/{name}"]
     command += [f"--set={entry}" for entry in [*sets, "cluster.threads=1"]]
     result = json.loads(output_of(command, work))["eval"]
     return {task: m["auc"] for task, m in result.items() if isinstance(m, dict)}
@@ -119,8 +113,6 @@ def measure(args: argparse.Namespace, data: Path, work: Path) -> None:
         options = "init -q --data first.csv --eval test.csv -o draft.yaml --label"
         joins = [f"--join={data / table}" for table in args.join]
         output_of([mtps, *options.split(), *log.old_labels, *joins], work)
-    draft = (work / "draft.yaml").read_text()
-    (work / "second.yaml").write_text(draft.replace("\nfeatures:\n", SECOND_TABLE))
     tasks = [*log.old_labels, log.new_label]
     print("\n|", " | ".join([data.name, *tasks]), "|")
     print("| --- " * (1 + len(tasks)) + "|")

@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 #include "common/store/lock.h"
 #include "worker/ckpt/base_check.h"
@@ -125,13 +126,13 @@ static bool still_ours(void *lock)
     return lock_is_ours(lock);
 }
 
-/* Tables in order, then the ids that wait for a row of one, as the servers write them. */
+/* Tables in order, then the waiting ids and the copies of each, as the servers write them. */
 static enum status describe_tables(const struct session *s, struct arena *a, struct ckpt_table **out,
                                    size_t *n_out, struct error *err)
 {
     size_t n = s->tables->n;
-    struct ckpt_table *tables = arena_take(a, 2 * n + 1, sizeof *tables);
-    if (!tables) return mem_error(err, "table list", 2 * n * sizeof *tables);
+    struct ckpt_table *tables = arena_take(a, 3 * n + 1, sizeof *tables);
+    if (!tables) return mem_error(err, "table list", 3 * n * sizeof *tables);
     *n_out = n;
     for (size_t t = 0; t < n; t++) {
         struct table_cfg cfg = model_tables_cfg(s->spec.settings, s->tables->name[t]);
@@ -143,11 +144,14 @@ static enum status describe_tables(const struct session *s, struct arena *a, str
             tables[t].slot_name[i] = layout.name[i];
             tables[t].slot_width[i] = layout.width[i];
         }
-        if (cfg.admit.min_count <= 1) continue;
-        const char *name = arena_printf(a, "%s" CKPT_WAITING, s->tables->name[t]);
-        if (!name) return mem_error(err, "table list", 0);
-        tables[(*n_out)++] = (struct ckpt_table){.name = name};
+        if (cfg.admit.min_count > 1)
+            tables[(*n_out)++] =
+                (struct ckpt_table){.name = arena_printf(a, "%s" CKPT_WAITING, tables[t].name)};
+        if (!s->rates || s->rates->v[s->rates->tables[t]].epoch_start == EPOCH_EMPTIES) continue;
+        tables[*n_out] = tables[t];
+        tables[(*n_out)++].name = arena_printf(a, "%s" CKPT_COPIES, tables[t].name);
     }
+    TRY(arena_status(a, "table list", err));
     *out = tables;
     return ST_OK;
 }

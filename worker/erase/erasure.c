@@ -10,6 +10,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/config/config.h"
+#include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
@@ -164,7 +165,8 @@ static enum status find_tables(struct erasing *g, struct error *err)
         const struct schema_feature *f = &s->features[i];
         if (!is_keyed_by(s, i, g->erasure->column)) continue;
         for (size_t t = 0; t < ckpt_n_tables(g->ckpt); t++) {
-            if (!has_keys_of(ckpt_table(g->ckpt, t), s->table_names[f->table])) continue;
+            size_t original = ckpt_original_table(g->ckpt, t);
+            if (!has_keys_of(ckpt_table(g->ckpt, original), s->table_names[f->table])) continue;
             g->tables[t].are_hashes |= f->cfg->key == KEY_HASH;
             g->tables[t].are_numbers |= f->cfg->key == KEY_UINT64;
         }

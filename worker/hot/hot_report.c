@@ -10,6 +10,16 @@
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
 
+/* What each epoch does to a loaded table with evict.each_epoch, or NULL. */
+static const char *epoch_note(const struct hot_plan *p, const struct hot_target *t)
+{
+    static const char *const notes[] = {
+        [EPOCH_RESTORES] = "trained rows begin each epoch as loaded",
+        [EPOCH_RESTORES_HALVED] = "trained rows begin each epoch halved and with a fresh state, "
+                                  "because a task is new"};
+    return t->is_table ? notes[rates_epoch_start(p, t)] : NULL;
+}
+
 static const char *mode_name(const struct hot_start *h)
 {
     return hot_mode_name(h->plan->settings->hot_start.mode);
@@ -89,7 +99,9 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
     for (size_t i = 0; i < p->n; i++) {
         const struct hot_target *t = &p->targets[i];
         bool counted = t->is_table && coverage && i < p->n_tables;
-        json_array_append_new(targets, target_json(t, counted ? coverage->rows[i] : t->rows));
+        json_t *target = target_json(t, counted ? coverage->rows[i] : t->rows);
+        if (epoch_note(p, t)) json_object_set_new(target, "each_epoch", json_string(epoch_note(p, t)));
+        json_array_append_new(targets, target);
     }
     json_t *doc = json_pack("{s:s, s:s, s:I, s:o}", "from", p->path, "mode", mode_name(h),
                             "loaded", (json_int_t)p->n_loaded, "targets", targets);
@@ -159,6 +171,7 @@ static size_t put_line(FILE *f, const struct hot_plan *p, const struct hot_cover
         fputs("  state converted", f);
     else if (t->action == HOT_LOADED)
         fputs(t->keep_state ? "  with state" : "  state fresh", f);
+    if (epoch_note(p, t)) fprintf(f, "  %s", epoch_note(p, t));
     fprintf(f, "%s%s\n", *t->reason ? "  " : "", t->reason);
     return n;
 }
@@ -225,22 +238,6 @@ static void write_file(const struct hot_start *h, const struct hot_coverage *cov
     json_decref(doc);
 }
 
-static void note_each_epoch(const struct hot_plan *p)
-{
-    const struct train_cfg *train = &p->settings->train;
-    bool any_kept = false;
-    for (size_t i = 0; i < p->n_tables && train->epochs > 1; i++) {
-        if (!rates_keeps_rows(p, &p->targets[i])) continue;
-        any_kept = true;
-        log_line(LOG_INFO, "hot", "%s keeps its loaded embedding rows in spite of evict.each_epoch%s",
-                 p->targets[i].name,
-                 train->early_stop ? "" : ", and does not learn before the last epoch");
-    }
-    if (any_kept)
-        log_line(LOG_INFO, "hot",
-                 "a new task that is unlike the old ones may need a second table of such ids (docs/hot-start.md)");
-}
-
 static const char *verb_of(const struct hot_note *n)
 {
     return !strcmp(n->name, "erasures") || !strcmp(n->name, "seen items") ? "are" : "is";
@@ -265,7 +262,6 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     mem_free(text);
     warn_of_notes(h->plan->notes, h->plan->n_notes);
     warn_of_notes(h->state.v, h->state.n);
-    note_each_epoch(h->plan);
     write_file(h, coverage, run_dir);
     return ST_OK;
 }

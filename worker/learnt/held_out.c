@@ -289,13 +289,33 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     return held_out_check(s, err);
 }
 
+/* Collective. It comes before the run lists its own files. */
+static enum status warn_without_new_rows(struct session *s, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    const char *where = settings->data.train.where.text;
+    struct learnt_overlap overlap;
+    if (!settings->hot_start.from || session_follows(s)) return ST_OK;
+    if (!session_step_limit(s) || settings->data.one_pass) return ST_OK;
+    TRY(overlap_find(s->learnt, s->train, false, &overlap, err));
+    if (!leads(s) || !overlap.rows || overlap.learnt < overlap.rows) return ST_OK;
+    log_line(LOG_WARN, "hot",
+             "hot start: none of the %" PRIu64 " training rows is new to the checkpoint; "
+             "to train on newer rows, list their files in data.train.files%s%s",
+             overlap.rows, where ? " and change data.train.where, which is: " : "",
+             where ? where : "");
+    return ST_OK;
+}
+
 enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
     enum status st = begin(s, loads_weights(s->spec.settings) ? from : NULL, err);
     if (st == ST_OK && leads(s)) st = learnt_hand_on(s->learnt, err);
-    if (st == ST_OK && leads(s)) st = list_own_files(s, err);
+    TRY(team_agree(s->team, st, err));
+    TRY(warn_without_new_rows(s, err));
+    if (leads(s)) st = list_own_files(s, err);
     TRY(team_agree(s->team, st, err));
     return held_out_check(s, err);
 }

@@ -174,17 +174,9 @@ enum status load_rates(struct run_parts *state, struct ckpt *from, struct error 
     return rates_read(from, &m, &state->session->rates, err);
 }
 
-static uint64_t last_epoch_of(const struct session *s)
-{
-    if (!s->train || session_follows(s)) return 0;
-    const uint64_t total = session_total_steps(s), epoch = session_epoch_steps(s);
-    return total > epoch ? total - epoch : 0;
-}
-
 enum status inherit_rates(struct run_parts *state, UNUSED struct ckpt *from,
                           struct error *err)
 {
-    struct rates_model m = rates_model_of(state->session);
-    m.last_epoch = state->plan ? last_epoch_of(state->session) : 0;
+    const struct rates_model m = rates_model_of(state->session);
     return state->plan ? rates_make(state->plan, &m, &state->session->rates, err) : ST_OK;
 }

@@ -284,7 +284,7 @@ static const struct option evict_rows[] = {
          "Reinitialises the embeddings at the start of every epoch after the first. "
          "The dense layers keep their weights, "
          "so they can train for several epochs without overfitting on rare ids. "
-         "A table that a hot start loads is kept instead, and learns in the last epoch. "
+         "A table that a hot start loads returns to its loaded values instead. "
          "train.schedule does not apply to such a table (docs/models.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};

@@ -1,6 +1,7 @@
 /* An open checkpoint: manifest, tensors and state. */
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
+#include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <inttypes.h>
@@ -246,11 +247,22 @@ const struct ckpt_file_info *ckpt_file(const struct ckpt *c, size_t i)
     return &c->m.files[i].info;
 }
 
+size_t ckpt_original_table(const struct ckpt *c, size_t table)
+{
+    const char *name = c->m.tables[table].name, *end = strrchr(name, '/');
+    if (!end || strcmp(end, CKPT_COPIES) != 0) return table;
+    size_t n = (size_t)(end - name);
+    for (size_t t = 0; t < c->m.n_tables; t++)
+        if (!strncmp(c->m.tables[t].name, name, n) && !c->m.tables[t].name[n]) return t;
+    return table;
+}
+
 struct ckpt_counts ckpt_count_rows(const struct ckpt *c)
 {
     struct ckpt_counts n = {0, 0};
     for (size_t t = 0; t < c->m.n_tables; t++)
-        *(c->m.tables[t].dim ? &n.rows : &n.waiting) += c->m.table_rows[t];
+        if (!ckpt_holds_copies(c, t))
+            *(c->m.tables[t].dim ? &n.rows : &n.waiting) += c->m.table_rows[t];
     return n;
 }
 

@@ -117,8 +117,16 @@ static enum status no_label(const struct fitting *g, size_t k, struct error *err
               (unsigned long long)dataset_rows(g->d),
               g->d->spec.one_pass ? " in the sample of data.one_pass" : "",
               t->row_weight.text ? " and a `row_weight` above 0" : "");
+    const char *where = g->schema->settings->data.train.where.text;
+    if (where)
+        return error_hint(err, ST_DATA,
+                          "if the labels are in newer rows, move the limit of data.train.where (%.60s) "
+                          "past them, and any in data.valid.where and data.eval.where too; "
+                          "otherwise check the task's `present` and `row_weight`",
+                          where);
     return error_hint(err, ST_DATA,
-                      "check the task's `present` and `row_weight`, and data.train.where");
+                      "add files with this label to data.train.files, or check the task's "
+                      "`present` and `row_weight`");
 }
 
 static enum status equal_labels(const struct fitting *g, size_t k, double label,

@@ -4,10 +4,10 @@
 
 # The label follows from `kind`, with noise. An id has two rows and says nothing, so all
 # that a model learns of it is overfitting. 2,048 training rows: 32 steps an epoch.
-awk 'BEGIN { srand(3); print "part,id,kind,click"
+awk 'BEGIN { srand(3); print "part,id,kind,click,digit"
     for (i = 0; i < 3072; i++) {
         kind = int(rand() * 8)
-        printf "%d,%d,%d,%d\n", i / 1024, i % 1024, kind, rand() < 0.15 + kind / 10
+        printf "%d,%d,%d,%d,a%d\n", i / 1024, i % 1024, kind, rand() < 0.15 + kind / 10, i % 10
     } }' >log.csv
 cat >anew.yaml <<'YAML'
 data:
@@ -68,13 +68,56 @@ same "keeps the loaded rows" 1024 "$(ids hot | wc -l)"
 weights anew >anew.weights
 weights hot >hot.weights
 same "and changes those of its data" 512 "$(comm -13 anew.weights hot.weights | wc -l)"
-expect_exit 75 "before the last epoch" "${hot[@]}" --run-dir hot-stopped --until 48
-same "they are as loaded" "$(weights anew | checksum)" "$(weights hot-stopped | checksum)"
-expect_exit 0 "it resumes on other ranks" ranks 3 "${hot[@]}" --run-dir hot-stopped
-same "to the same bits" "$(digest hot)" "$(digest hot-stopped)"
-expect_exit 0 "further epochs" "${hot[@]}" --run-dir hot --set train.epochs=5
-same "keep the rows too" 1024 "$(ids hot | wc -l)"
+check "the plan says how" grep -q 'table/id .* each epoch halved' "$err"
+same "it knows that no row is new" 1 "$(grep -c 'none of the 1024 training rows is new.*id < 512' "$err")"
 
+# A step changes at most 64 of the 512 rows after they have been restored.
+scaled_by() { # FACTOR RUN: counts the rows that are this multiple of the loaded ones
+    weights "$2" | awk -v f="$1" 'NR == FNR { old[$1] = $2; next }
+        { n += ($2 / old[$1] - f) ^ 2 < 1e-12 } END { print n }' anew.weights -
+}
+in_parts=("${hot[@]}" --run-dir hot-stopped --set checkpoint.increments=8
+    --set checkpoint.increments_share=10 --set 'checkpoint.every=8 steps')
+expect_exit 75 "one step into the third epoch" "${in_parts[@]}" --until 33
+check "the trained rows are half the loaded ones" test "$(scaled_by 0.5 hot-stopped)" -ge 448
+same "and the others are as loaded" 512 "$(scaled_by 1 hot-stopped)"
+expect_exit 0 "its increments are whole" "$MTPS" ckpt verify hot-stopped
+expect_exit 0 "it resumes on other ranks" ranks 4 "${in_parts[@]}" --servers 2
+same "to the same bits" "$(digest hot)" "$(digest hot-stopped)"
+expect_exit 0 "a further epoch" "${hot[@]}" --run-dir hot --set train.epochs=5
+expect_exit 0 "and five at once" "${hot[@]}" --run-dir five --set train.epochs=5
+same "give the same bits" "$(digest five)" "$(digest hot)"
+expect_exit 75 "without a new task" "${hot[@]}" --run-dir same-tasks --set tasks.high=null --until 33
+n=$(scaled_by 1 same-tasks)
+check "the rows return to the loaded values" test "$n" -ge 960 -a "$n" -lt 1024
+
+copies() { "$MTPS" ckpt dump --table id/epoch_start "$1" 2>/dev/null | tail -n +2 | wc -l; }
+same "only trained rows have a copy" 512 "$(copies hot)"
+expect_exit 0 "erasing an id" "$MTPS" forget hot --id id=7
+same "erases its copy" 511 "$(copies hot)"
+expect_exit 0 "an export" "$MTPS" export hot -o hot.mtps
+same "has no copies" 0 "$(grep -rah epoch_start hot.mtps | wc -l)"
+expect_exit 0 "a second hot start" "${hot[@]}" --run-dir second --set hot_start.from=hot \
+    --set 'data.train.where=id < 100'
+same "has new rows, and no copies in its plan" 0 "$(grep -c 'epoch_start\|rows is new' "$err")"
+same "it makes its own" 100 "$(copies second)"
+expect_exit 0 "a hot start of one pass" "${hot[@]}" --run-dir once --set data.one_pass=true \
+    --set train.epochs=1
+
+# The wide rows of `digit` load two servers unevenly, so buckets move.
+moving=("${train[@]}" --set 'tables.digit={dim: 4096, evict: {each_epoch: true}}'
+    --set tables.id.dtype=bf16 --set tables.id.evict.max_rows=1024 --set 'model.bottom={layers: [1], activation: tanh}'
+    --set 'features=[{names: [id, digit]}]')
+expect_exit 0 "a model with wide rows and a limited table" "${moving[@]}" --run-dir wide
+moving+=(--set hot_start.from=wide --set 'tasks.high={label: kind > 1 and click}')
+expect_exit 0 "is hot-started in one process" "${moving[@]}" --run-dir unmoved --set cluster.threads=2
+expect_exit 0 "and on two servers" ranks 4 "${moving[@]}" --run-dir moved --servers 2
+check "which are rebalanced" grep -q 'rebalancing embedding rows' "$err"
+same "with the same bits" "$(digest unmoved)" "$(digest moved)"
+
+expect_error 65 'task late: none of' "a task whose labels the split leaves out" "${hot[@]}" \
+    --run-dir unlabelled --set 'tasks.late={label: click, present: part == 2}'
+check "names the limit" grep -q 'move the limit of data.train.where (part < 2' "$err"
 expect_error 64 'each_epoch cannot be combined with train.epochs with a partial' "a last epoch in part is refused" \
     "${train[@]}" --set train.epochs=2.5
 finish

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/store/ckpt/ckpt_copies.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/state/train_state.h"
@@ -95,6 +96,12 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
     return ST_OK;
 }
 
+/* The checkpoint's other tables hold waiting ids or copies of rows. */
+static bool is_of_model(const struct planning *pl, size_t table)
+{
+    return ckpt_table(pl->ckpt, table)->dim && !ckpt_holds_copies(pl->ckpt, table);
+}
+
 static enum status list_then(struct planning *pl)
 {
     struct arena *a = pl->p->arena;
@@ -107,7 +114,7 @@ static enum status list_then(struct planning *pl)
     if (!side->names || !pl->taken) return hot_no_memory(pl);
     for (size_t i = 0; i < n; i++) {
         const struct ckpt_table *t = i < tables ? ckpt_table(pl->ckpt, i) : NULL;
-        side->names[i] = t ? arena_printf(a, "%s/%s", t->dim ? "table" : "waiting", t->name)
+        side->names[i] = t ? arena_printf(a, "%s/%s", is_of_model(pl, i) ? "table" : "auxiliary", t->name)
                            : ckpt_tensor_shape(pl->ckpt, i - tables).name;
         if (!side->names[i]) return hot_no_memory(pl);
     }
@@ -412,7 +419,7 @@ static void list_skipped(struct planning *pl)
     for (size_t i = 0; i < pl->then.n; i++) {
         const char *reason;
         bool table = i < pl->then.n_tables;
-        if (pl->taken[i] || (table && !ckpt_table(pl->ckpt, i)->dim)) continue;
+        if (pl->taken[i] || (table && !is_of_model(pl, i))) continue;
         struct hot_target *t = &p->targets[p->n++];
         *t = (struct hot_target){.name = pl->then.names[i],
                                  .is_table = table,

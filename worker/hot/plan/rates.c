@@ -62,12 +62,14 @@ static enum status read_values(struct rates *r, struct ckpt *c, size_t n, struct
     const uint64_t *steps = find(c, "rates/steps", DTYPE_U64, n, 2);
     const uint64_t *ramp = find(c, "rates/ramp", DTYPE_U64, 2, 0);
     const uint64_t *opened = find(c, "rates/opened", DTYPE_U64, n, 0);
-    const uint8_t *keeps_rows = find(c, "rates/keeps_rows", DTYPE_U8, n, 0);
+    const uint8_t *epoch_start = find(c, "rates/epoch_start", DTYPE_U8, n, 0);
     if (!values || !steps || !ramp || !n || n > WIRE_MAX_RATES) return damaged(err);
+    for (size_t i = 0; epoch_start && i < n; i++)
+        if (epoch_start[i] > EPOCH_RESTORES_HALVED) return damaged(err);
     r->n = n;
     for (size_t i = 0; i < n; i++)
         r->v[i] = (struct wire_rate){values[i], steps[2 * i], steps[2 * i + 1],
-                                     opened ? opened[i] : 0, keeps_rows && keeps_rows[i]};
+                                     opened ? opened[i] : 0, epoch_start ? epoch_start[i] : EPOCH_EMPTIES};
     r->ramp_from = ramp[0];
     r->ramp = ramp[1];
     return ST_OK;
@@ -81,7 +83,7 @@ static enum status place_of(struct rates *r, struct wire_rate rate, uint8_t *out
     size_t i = 0;
     while (i < r->n && (r->v[i].scale != rate.scale || r->v[i].from != rate.from ||
                         r->v[i].open != rate.open || r->v[i].opened != rate.opened ||
-                        r->v[i].keeps_rows != rate.keeps_rows))
+                        r->v[i].epoch_start != rate.epoch_start))
         i++;
     if (i == WIRE_MAX_RATES)
         return error_set(err, ST_MISMATCH,
@@ -109,19 +111,24 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
     return rate;
 }
 
-bool rates_keeps_rows(const struct hot_plan *plan, const struct hot_target *table)
+enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table)
 {
-    return table->action == HOT_LOADED &&
-           model_tables_cfg(plan->settings, table->name + strlen("table/")).evict.each_epoch;
+    const struct settings *s = plan->settings;
+    if (table->action != HOT_LOADED || s->data.one_pass) return EPOCH_EMPTIES;
+    if (!model_tables_cfg(s, table->name + strlen("table/")).evict.each_epoch) return EPOCH_EMPTIES;
+    const struct wire_rate rate = rate_of(plan, table);
+    if (rate.from == UINT64_MAX) return EPOCH_EMPTIES; /* which spares a frozen table */
+    if (rate.scale < 1) return EPOCH_RESTORES;         /* the user protects its values */
+    if (!ckpt_n_tensors(plan->ckpt)) return EPOCH_RESTORES; /* imported rows have no old tasks */
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (plan->new_task[k]) return EPOCH_RESTORES_HALVED;
+    return EPOCH_RESTORES;
 }
 
-static struct wire_rate table_rate(const struct hot_plan *plan, const struct hot_target *t,
-                                   uint64_t last_epoch)
+static struct wire_rate table_rate(const struct hot_plan *plan, const struct hot_target *t)
 {
     struct wire_rate rate = rate_of(plan, t);
-    rate.keeps_rows = rates_keeps_rows(plan, t);
-    bool waits = rate.keeps_rows && !plan->settings->train.early_stop;
-    if (waits && rate.from < last_epoch) rate.from = last_epoch;
+    rate.epoch_start = rates_epoch_start(plan, t);
     return rate;
 }
 
@@ -206,7 +213,7 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
     struct old_rates old;
     TRY(read_old(plan->ckpt, &old, err));
     for (size_t i = 0; i < m->n_tables; i++)
-        TRY(place_of(r, table_rate(plan, &plan->targets[i], m->last_epoch), &r->tables[i], err));
+        TRY(place_of(r, table_rate(plan, &plan->targets[i]), &r->tables[i], err));
     for (size_t i = 0; i < m->n_tensors; i++)
         TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, err));
     for (struct wire_rate *v = r->v + 1; v < r->v + r->n; v++)
@@ -241,15 +248,15 @@ static bool list_values(struct rates *r)
     uint64_t *steps = arena_take(r->arena, 2 * r->n, sizeof *steps);
     uint64_t *ramp = arena_take(r->arena, 2, sizeof *ramp);
     uint64_t *opened = arena_take(r->arena, r->n, sizeof *opened);
-    uint8_t *keeps_rows = arena_take(r->arena, r->n, 1);
+    uint8_t *epoch_start = arena_take(r->arena, r->n, 1);
     bool any_opened = false;
-    if (!values || !steps || !ramp || !opened || !keeps_rows) return false;
+    if (!values || !steps || !ramp || !opened || !epoch_start) return false;
     for (size_t i = 0; i < r->n; i++) {
         values[i] = r->v[i].scale;
         steps[2 * i] = r->v[i].from;
         steps[2 * i + 1] = r->v[i].open;
         opened[i] = r->v[i].opened;
-        keeps_rows[i] = r->v[i].keeps_rows;
+        epoch_start[i] = (uint8_t)r->v[i].epoch_start;
         any_opened |= opened[i] > 0;
     }
     ramp[0] = r->ramp_from;
@@ -257,7 +264,7 @@ static bool list_values(struct rates *r)
     return add(r, "rates/values", DTYPE_F64, r->n, 0, 0, values) &&
            add(r, "rates/steps", DTYPE_U64, r->n, 2, 0, steps) &&
            add(r, "rates/ramp", DTYPE_U64, 2, 0, 0, ramp) &&
-           (!any(keeps_rows, r->n) || add(r, "rates/keeps_rows", DTYPE_U8, r->n, 0, 0, keeps_rows)) &&
+           (!any(epoch_start, r->n) || add(r, "rates/epoch_start", DTYPE_U8, r->n, 0, 0, epoch_start)) &&
            (!any_opened || add(r, "rates/opened", DTYPE_U64, r->n, 0, 0, opened));
 }
 

@@ -7,7 +7,7 @@
  *   values f64[n], steps u64[n, 2]   factor of changes; step from which it learns, steps in
  *                                    which it opens
  *   opened u64[n]                    steps of opening that runs before have done; or absent
- *   keeps_rows u8[n]                 1: evict.each_epoch does not empty the table; or absent
+ *   epoch_start u8[n]                an enum wire_epoch_start; or absent
  *   dense/NAME u8 as the tensor, table/NAME u8[1]   which of these n, where it is not 0
  *   ramp u64[2], task/NAME u8[1]     first step and steps in which the loss of new tasks
  *                                    rises; which they are */
@@ -37,13 +37,10 @@ struct rates_model {
     const struct model_tensor *tensors;
     size_t n_tensors, n_params;
     const struct settings *settings;
-    uint64_t last_epoch; /* the step from which one epoch is left; only for rates_make() */
 };
 
-/* Whether this is a loaded table with evict.each_epoch. Such a table is never emptied. It must still
- * learn each example only once, so it is frozen until the last epoch. With early stopping no epoch
- * is known to be the last, and it learns from the start. */
-bool rates_keeps_rows(const struct hot_plan *plan, const struct hot_target *table);
+/* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or with one pass, too. */
+enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table);
 
 /* *out NULL when everything learns plainly. */
 enum status rates_make(const struct hot_plan *plan, const struct rates_model *m,

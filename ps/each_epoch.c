@@ -1,0 +1,129 @@
+/* evict.each_epoch: a table forgets what it has learnt in the epoch before. After a cold start it is
+ * emptied. A loaded table copies each row before its first update, and returns to these copies. */
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/math/optim_convert.h"
+#include "ps/server_impl.h"
+
+static enum wire_epoch_start epoch_start_of(const struct server *s, size_t table)
+{
+    return s->n_rates ? s->rates[s->tables[table].rate].epoch_start : EPOCH_EMPTIES;
+}
+
+bool each_epoch_restores(const struct server *s, size_t table)
+{
+    return s->tables[table].copies && epoch_start_of(s, table) != EPOCH_EMPTIES;
+}
+
+/* An incremental checkpoint finds a changed row by its last step. */
+static enum status stamp(const struct server *s, struct shard *h, size_t table,
+                         struct table *store, struct row *row, struct error *err)
+{
+    struct row_usage usage = table_usage(store, row);
+    if (usage.last_step < s->marked)
+        h->changed_bytes += server_row_bytes(&s->tables[table], table_dim(store));
+    usage.last_step = s->past.steps + s->step;
+    return table_set_usage(store, row, usage, err);
+}
+
+/* Large weights and full accumulators would leave a new task little say in one epoch. */
+static void halve_row(const struct server_table *info, struct table *rows,
+                      struct row *row, float *room)
+{
+    float *state, *weights = table_change(rows, row, room, &state);
+    for (size_t j = 0; j < info->dim; j++) weights[j] /= 2;
+    for (size_t j = 0; j < info->layout.floats; j++)
+        state[j] = optim_initial_state(&info->optimizer);
+    for (size_t j = 0; info->optimizer.kind == OPT_FTRL && j < info->dim; j++)
+        state[j] =
+            optim_anchor(&info->optimizer, weights[j], state[j], state[info->dim + j]);
+    table_changed(rows, row, weights);
+}
+
+static enum status copy_row(const struct server *s, struct shard *h, size_t table,
+                            struct row *row, struct row **copy, struct error *err)
+{
+    if (epoch_start_of(s, table) == EPOCH_RESTORES_HALVED)
+        halve_row(&s->tables[table], h->tables[table], row, h->weights);
+    const float *state, *weights = table_read(h->tables[table], row, h->before, &state);
+    float *copied_state;
+    TRY(table_insert(h->copies[table], row->key, weights, copy, err));
+    table_change(h->copies[table], *copy, h->weights, &copied_state);
+    memcpy(copied_state, state, s->tables[table].layout.floats * sizeof *state);
+    return ST_OK;
+}
+
+enum status each_epoch_copy(const struct server *s, struct shard *h, size_t table,
+                            const struct join_rows *in, struct row *const *rows,
+                            struct error *err)
+{
+    struct row *copies[JOIN_KEYS];
+    assert(each_epoch_restores(s, table) && in->n <= JOIN_KEYS);
+    /* Under a limit, a copy must age like its row, or it would be evicted while in use. */
+    bool is_limited = s->tables[table].has_max_rows || s->spec.table_memory;
+    table_find(h->copies[table], in->n, in->keys, copies);
+    for (size_t i = 0; i < in->n; i++) {
+        if (!rows[i] || (copies[i] && !is_limited)) continue;
+        if (copies[i])
+            table_change(h->copies[table], copies[i], h->weights, NULL);
+        else
+            TRY(copy_row(s, h, table, rows[i], &copies[i], err));
+        TRY(stamp(s, h, table, h->copies[table], copies[i], err));
+    }
+    return ST_OK;
+}
+
+static enum status restore_row(const struct server *s, struct shard *h, size_t table,
+                               uint64_t key, struct error *err)
+{
+    const struct server_table *info = &s->tables[table];
+    struct table *rows = h->tables[table];
+    struct row *row, *copy;
+    table_find(rows, 1, &key, &row);
+    if (!row) return table_remove(h->copies[table], key, err); /* it has been evicted */
+    table_find(h->copies[table], 1, &key, &copy);
+    assert(copy);
+    const float *old_state;
+    const float *old = table_read(h->copies[table], copy, h->before, &old_state);
+    float *state, *weights = table_change(rows, row, h->weights, &state);
+    TRY(stamp(s, h, table, rows, row, err));
+    memcpy(weights, old, info->dim * sizeof *weights);
+    memcpy(state, old_state, info->layout.floats * sizeof *state);
+    table_changed(rows, row, weights);
+    return ST_OK;
+}
+
+static enum status restore(const struct server *s, struct shard *h, size_t table,
+                           struct error *err)
+{
+    uint64_t *keys;
+    size_t n;
+    TRY(table_list_keys(h->copies[table], &keys, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++)
+        st = restore_row(s, h, table, keys[i], err);
+    mem_free(keys);
+    return st;
+}
+
+static enum status empty(struct shard *h, size_t table, struct error *err)
+{
+    if (h->waiting[table]) TRY(table_evict_all(h->waiting[table], err));
+    return table_evict_all(h->tables[table], err);
+}
+
+/* This comes with the first step of an epoch, skipped or not, so that evaluations and checkpoints
+ * between two epochs have the learnt rows. */
+enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err)
+{
+    if (s->step == 0 || s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;
+    for (size_t t = 0; t < s->spec.n_tables; t++) {
+        uint64_t every = s->tables[t].empty_every;
+        if (every == 0 || s->step % every != 0) continue;
+        if (rates_of_table(s, t).kind == RATE_FROZEN) continue;
+        TRY(each_epoch_restores(s, t) ? restore(s, h, t, err) : empty(h, t, err));
+    }
+    return ST_OK;
+}
