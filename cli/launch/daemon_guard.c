@@ -14,6 +14,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/os/child.h"
+#include "common/base/os/file.h"
 
 static const double LINGER_S = 5; /* how long a daemon may outlive its ranks */
 enum { POLL_MS = 250, NOT_STARTED = 127 };
@@ -95,8 +96,23 @@ static int supervise(pid_t daemon)
     return ended.code;
 }
 
+/* A login script or a scheduler may name a scratch disk that this host lacks. Open MPI's daemon
+ * would then fail without naming the host. */
+static void replace_unusable_tmpdir(void)
+{
+    const char *folder = getenv("TMPDIR");
+    struct error err;
+    if (!folder || !*folder) return;
+    if (file_mkdirs(folder, &err) == ST_OK && access(folder, W_OK | X_OK) == 0) return;
+    char host[256] = "";
+    gethostname(host, sizeof host - 1);
+    fprintf(stderr, "warning: TMPDIR %s cannot be written on %s, so that host uses /tmp\n", folder, host);
+    setenv("TMPDIR", "/tmp", 1);
+}
+
 int daemon_guard_run(char **argv)
 {
+    replace_unusable_tmpdir();
     daemon_guard_adopt_orphans();
     /* The connection that started the guard may break before the job ends. */
     signal(SIGHUP, SIG_IGN);

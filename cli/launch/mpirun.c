@@ -235,6 +235,19 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
     ADD(line, names->option, names->shell, line->shell);
 }
 
+/* Makes Open MPI 4 log in as the probe has: from this host, and by the names as given. */
+static void match_probed_logins(const struct mpirun_job *job, const char *n_ranks)
+{
+    /* Hosts beyond the radix are started by other hosts. With no_tree_spawn alone, they
+     * hang in MPI_Init. All logins stay open during the job. */
+    setenv("OMPI_MCA_routed_radix", n_ranks, 0);
+    setenv("OMPI_MCA_plm_rsh_num_concurrent", n_ranks, 0);
+    if (!job->hosts || !strchr(job->hosts, '@')) return;
+    /* By default, user@host is cut at its first dot, and then refused. */
+    setenv("OMPI_MCA_orte_keep_fqdn_hostnames", "1", 0);
+    setenv("OMPI_MCA_regx", "naive", 0);
+}
+
 static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *job,
                              struct command_line *line)
 {
@@ -245,6 +258,8 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
     if (getuid() == 0) ADD(line, "--allow-run-as-root");
     if (job->hosts) ADD(line, "--host", job->hosts);
     if (job->remote) {
+        if (m->kind == LAUNCHER_OPEN_MPI_4 && !remote_shell_is_srun())
+            match_probed_logins(job, line->ranks);
         open_mpi_remote(m, names, line);
         return;
     }
@@ -329,13 +344,26 @@ bool mpirun_hides_lost_hosts(const struct mpirun *m)
     return m->kind == LAUNCHER_OPEN_MPI_5;
 }
 
+/* Gives the whole list if none of its programs is installed. */
+static const char *first_installed(const char *list)
+{
+    for (const char *at = list; *at; at += strcspn(at, ":")) {
+        char name[PATH_MAX], path[PATH_MAX];
+        at += strspn(at, ": ");
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ": "), at);
+        if (strchr(name, '/') ? is_program(name) : *name && in_path(name, path))
+            return at;
+    }
+    return list;
+}
+
 const char *mpirun_remote_shell(void)
 {
     static const char *const variables[] = {
         "OMPI_MCA_plm_rsh_agent", "PRTE_MCA_plm_ssh_agent", "HYDRA_LAUNCHER_EXEC"};
     for (size_t i = 0; i < sizeof variables / sizeof *variables; i++) {
         const char *shell = getenv(variables[i]);
-        if (shell && *shell) return shell;
+        if (shell && *shell) return first_installed(shell);
     }
     return NULL;
 }

@@ -49,7 +49,8 @@ int mpirun_exit_code(const struct mpirun *m, int code);
 /* Whether mpirun may exit with 0 after it has lost a host. */
 bool mpirun_hides_lost_hosts(const struct mpirun *m);
 
-/* The user's replacement for ssh in the variables of any MPI, or NULL. */
+/* The user's replacement for ssh in the variables of any MPI, or NULL. Of a list such as
+ * "rsh : ssh", this is the part from the first program that is installed. */
 const char *mpirun_remote_shell(void);
 
 /* What Open MPI needs to start on another host. Each text is empty if it is unknown. */

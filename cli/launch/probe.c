@@ -27,15 +27,24 @@ static const double MARKER_WAIT_S = 5; /* some file systems show a new file late
 /* Hosts are used in the order given, so a spare replaces only one that is clearly slower. */
 static const double SPARE_DELAY_S = 2;
 
+static const char GREETING[] = "mtps has started";
+
+/* The stdout or stderr of a probe. */
+struct stream {
+    int fd;                      /* a pipe, while the probe runs */
+    char line[HOST_REASON_SIZE]; /* the incomplete current line, of n bytes */
+    size_t n;
+    char said[HOST_REASON_SIZE];    /* the last line that may be a reason */
+    char closing[HOST_REASON_SIZE]; /* ssh's line about the end of the connection */
+    bool has_greeting;
+};
+
 struct probe {
-    pid_t pid;  /* 0 while none runs */
-    int errors; /* the pipe of its stderr, while it runs */
+    pid_t pid; /* 0 while none runs */
+    struct stream output, errors;
     double started_at, next_at;
     int tries;
     bool lacks_folder;
-    char line[HOST_REASON_SIZE]; /* the incomplete current line, of n bytes */
-    size_t n;
-    char said[HOST_REASON_SIZE]; /* the last line that may be a reason */
 };
 
 struct round {
@@ -60,6 +69,7 @@ static int check_writable(const char *marker)
 
 int probe_answer(const char *marker, const char *daemon)
 {
+    dprintf(STDOUT_FILENO, "\n%s\n", GREETING);
     if (daemon && access(daemon, X_OK)) {
         fprintf(stderr, "Open MPI's %s cannot be run there: %s\n", daemon,
                 strerror(errno));
@@ -82,22 +92,52 @@ static bool is_afterword(const char *line)
            strstr(line, "Disconnected from");
 }
 
-static void end_line(struct probe *p)
+static bool is_closing(const char *line)
 {
-    p->line[p->n] = '\0';
-    if (p->n && !(*p->said && is_afterword(p->line))) memcpy(p->said, p->line, p->n + 1);
-    p->n = 0;
+    return strstr(line, "Connection closed by ") ||
+           (strcasestr(line, "connection to ") && strstr(line, " closed"));
 }
 
-static void read_errors(struct probe *p)
+static void end_line(struct stream *s)
+{
+    s->line[s->n] = '\0';
+    if (strstr(s->line, GREETING))
+        s->has_greeting = true;
+    else if (is_closing(s->line))
+        memcpy(s->closing, s->line, s->n + 1);
+    else if (s->n && !(*s->said && is_afterword(s->line)))
+        memcpy(s->said, s->line, s->n + 1);
+    s->n = 0;
+}
+
+static void read_stream(struct stream *s)
 {
     char text[1 << 16]; /* all that a pipe holds */
-    ssize_t n = read(p->errors, text, sizeof text);
+    ssize_t n = read(s->fd, text, sizeof text);
     for (ssize_t i = 0; i < n; i++)
         if (text[i] == '\n' || text[i] == '\r')
-            end_line(p);
-        else if (p->n < sizeof p->line - 1)
-            p->line[p->n++] = text[i];
+            end_line(s);
+        else if (s->n < sizeof s->line - 1)
+            s->line[s->n++] = text[i];
+}
+
+static enum status open_stream(struct stream *s, int *writer, struct error *err)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC))
+        return error_set(err, ST_IO, "it cannot be probed: %s", strerror(errno));
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    s->fd = ends[0];
+    *writer = ends[1];
+    return ST_OK;
+}
+
+static void close_streams(struct probe *p)
+{
+    end_line(&p->output);
+    end_line(&p->errors);
+    if (p->output.fd) close(p->output.fd);
+    if (p->errors.fd) close(p->errors.fd);
 }
 
 /* The probe has its own process group, so that it can be killed with its children. */
@@ -107,21 +147,18 @@ static enum status start(const struct round *r, const char *host, struct probe *
     const char *daemon = *r->login.daemon ? r->login.daemon : NULL;
     const char *const command[] = {
         r->spec->mpirun->self, "launch", "--probe", r->marker, daemon, NULL};
-    const struct child_stream null = {.path = "/dev/null"};
-    int ends[2];
+    struct child_spec spec = {.in = {.path = "/dev/null"}, .own_group = true};
     assert(!p->pid);
     *p = (struct probe){
         .started_at = clock_seconds(), .next_at = INFINITY, .tries = p->tries + 1};
-    if (pipe2(ends, O_CLOEXEC))
-        return error_set(err, ST_IO, "it cannot be probed: %s", strerror(errno));
-    fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    p->errors = ends[0];
-    const struct child_spec spec = {
-        .in = null, .out = null, .errors = {.fd = ends[1]}, .own_group = true};
-    enum status st =
-        remote_shell_start(r->login.shell_options, host, command, spec, &p->pid, err);
-    close(ends[1]);
-    if (st != ST_OK) close(ends[0]);
+    enum status st = open_stream(&p->output, &spec.out.fd, err);
+    if (st == ST_OK) st = open_stream(&p->errors, &spec.errors.fd, err);
+    if (st == ST_OK)
+        st =
+            remote_shell_start(r->login.shell_options, host, command, spec, &p->pid, err);
+    if (spec.out.fd) close(spec.out.fd);
+    if (spec.errors.fd) close(spec.errors.fd);
+    if (st != ST_OK) close_streams(p);
     return st;
 }
 
@@ -129,18 +166,40 @@ static enum status start(const struct round *r, const char *host, struct probe *
  * again, because sites ban clients for that. */
 static bool may_be_temporary(const struct probe *p, int code)
 {
-    if (p->lacks_folder || code == UNFIT || code == NOT_FOUND) return false;
-    return !strstr(p->said, "Permission denied") &&
-           !strstr(p->said, "authentication failures");
+    if (p->lacks_folder || code == 0 || code == UNFIT || code == NOT_FOUND) return false;
+    return !strstr(p->errors.said, "Permission denied") &&
+           !strstr(p->errors.said, "Access denied") &&
+           !strstr(p->errors.said, "authentication failures");
+}
+
+static void explain(const struct round *r, const struct probe *p, int code,
+                    char reason[HOST_REASON_SIZE])
+{
+    /* If ssh has made a terminal, the errors of the command arrive on stdout. */
+    const char *before = *p->errors.said ? p->errors.said : p->output.said;
+    if (p->lacks_folder)
+        snprintf(reason, HOST_REASON_SIZE,
+                 "the run directory %.200s is not shared with it", r->spec->run_dir);
+    else if (code == 0)
+        snprintf(reason, HOST_REASON_SIZE,
+                 "the login did not run mtps, and printed: %.250s", p->output.said);
+    else if (*p->errors.closing)
+        snprintf(reason, HOST_REASON_SIZE, "%.220s%s%.90s", before, *before ? "; " : "",
+                 p->errors.closing);
+    else if (*p->errors.said)
+        memcpy(reason, p->errors.said, HOST_REASON_SIZE);
+    else
+        snprintf(reason, HOST_REASON_SIZE, "starting mtps there failed with exit code %d",
+                 code);
 }
 
 static void conclude(struct round *r, struct host *host, struct probe *p, int code)
 {
     double now = clock_seconds();
-    end_line(p);
-    close(p->errors);
+    close_streams(p);
     p->pid = 0;
-    host->reachable = code == 0;
+    /* Some remote shells of schedulers carry no output, so silence proves nothing. */
+    host->reachable = code == 0 && (p->output.has_greeting || !*p->output.said);
     if (host->reachable) {
         r->last_answer_s = now - r->start;
         r->hosts->slowest_login_s = fmax(r->hosts->slowest_login_s, now - p->started_at);
@@ -151,14 +210,7 @@ static void conclude(struct round *r, struct host *host, struct probe *p, int co
         p->next_at = now + RETRY_PAUSE_S;
     else if (p->tries < CONNECTION_TRIES && may_be_temporary(p, code))
         p->next_at = now + p->tries * RETRY_PAUSE_S;
-    if (p->lacks_folder)
-        snprintf(host->reason, sizeof host->reason,
-                 "the run directory %.200s is not shared with it", r->spec->run_dir);
-    else if (*p->said)
-        memcpy(host->reason, p->said, sizeof host->reason);
-    else
-        snprintf(host->reason, sizeof host->reason,
-                 "starting mtps there failed with exit code %d", code);
+    explain(r, p, code, host->reason);
 }
 
 static void advance(struct round *r, struct host *host, struct probe *p)
@@ -169,7 +221,8 @@ static void advance(struct round *r, struct host *host, struct probe *p)
         snprintf(host->reason, sizeof host->reason, "%.250s", why.text);
     if (!p->pid) return;
     bool has_ended = child_poll(p->pid, &end);
-    read_errors(p);
+    read_stream(&p->output);
+    read_stream(&p->errors);
     if (has_ended) conclude(r, host, p, end.code);
 }
 
@@ -178,11 +231,11 @@ static void give_up(const struct round *r, struct host *host, struct probe *p)
     if (!p->pid) return;
     kill(-p->pid, SIGKILL);
     child_wait(p->pid);
-    close(p->errors);
+    close_streams(p);
     if (*host->reason) return; /* that of an earlier try says more */
     snprintf(host->reason, sizeof host->reason, "it did not answer within %.0f s%s%.200s",
-             clock_seconds() - r->start, *p->said ? "; its last message was: " : "",
-             p->said);
+             clock_seconds() - r->start,
+             *p->errors.said ? "; its last message was: " : "", p->errors.said);
 }
 
 /* ---- all hosts ---- */

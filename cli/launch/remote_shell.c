@@ -46,7 +46,7 @@ void remote_shell_text(char text[REMOTE_SHELL_SIZE])
              own                      ? own
              : remote_shell_is_srun() ? srun
                                       : ssh);
-    text[strcspn(text, ":")] = '\0'; /* the first of several alternatives */
+    text[strcspn(text, ":")] = '\0'; /* without the later alternatives */
 }
 
 const char *remote_shell_library_path(void)

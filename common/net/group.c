@@ -86,6 +86,16 @@ static enum status verdict_share(struct transport *t, struct verdict *v, const c
     return verdict_open(v, err);
 }
 
+/* A file may be missing on one host alone, and the user would look for it on that of rank 0. */
+static void verdict_name_host(const struct transport *t, int rank, struct verdict *v)
+{
+    const char *host = transport_host(t, rank);
+    if (!strcmp(host, transport_host(t, 0))) return;
+    struct error err = {0};
+    enum status st = verdict_open(v, &err);
+    verdict_make(v, error_wrap(&err, st, "on %s", host), &err);
+}
+
 enum status transport_agree(struct transport *t, enum status mine, const char *what,
                             struct error *err)
 {
@@ -97,7 +107,9 @@ enum status transport_agree(struct transport *t, enum status mine, const char *w
     }
     for (int r = 1; !t->rank && r < t->size; r++) {
         TRY(verdict_recv(t, r, what, &other, err));
-        if (other.code > worst.code) worst = other;
+        if (other.code <= worst.code) continue;
+        worst = other;
+        verdict_name_host(t, r, &worst);
     }
     return verdict_share(t, &worst, what, err);
 }

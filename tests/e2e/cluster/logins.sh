@@ -15,6 +15,7 @@ port=22
 host=\$1
 shift
 echo \$host >>$PWD/logins
+[ -z "\$LOGGED_IN" ] || { echo 'Host key verification failed.' >&2; exit 255; }
 case \$host in
 *.3) [ -e $PWD/awake ] || { until grep -q 'waiting up to' $err; do sleep 0.1; done; touch $PWD/awake; } ;;
 *.4) printf 'Welcome\r\nPermission denied (publickey).\r\n' >&2; exit 255 ;;
@@ -25,12 +26,17 @@ case \$host in
 *.9) [ \$port = 2222 ] || { echo 'Connection refused' >&2; exit 255; } ;;
 *.10) set -- "\$(echo "\$*" | sed 's,/[op]rted,/absent&,')" ;;
 *.11) set -- "export LD_PRELOAD=$site ASAN_OPTIONS=verify_asan_link_order=0 SITE_READ_ONLY=1; \$*" ;;
+*.12) printf '%s\n' 'Access denied: you have no job here' 'Connection closed by 127.0.0.12 port 22' >&2; exit 255 ;;
+*.13) echo 'libz.so: cannot open'; echo 'Connection to 127.0.0.13 closed.' >&2; exit 127 ;;
+*.14) echo 'Log in as another user.'; case \$* in *--probe*) exit 0 ;; *) exit 1 ;; esac ;;
+*.15) printf Welcome; set -- "export TMPDIR=$PWD/shell/tmp; \$*" ;;
+*.16) exec unshare -um sh -c "hostname other; mount -t tmpfs none $PWD/local; \$*" ;;
 esac
 mkdir -p $TMPDIR/\$host
-exec env -i PATH="$PATH" HOME="$HOME" TMPDIR=$TMPDIR/\$host sh -c "\$*"
+exec env -i LOGGED_IN=1 PATH="$PATH" HOME="$HOME" TMPDIR=$TMPDIR/\$host sh -c "\$*"
 END
 chmod +x shell
-unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base
+unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base OMPI_MCA_plm_rsh_no_tree_spawn
 launch() { with_remote_shell "$PWD/shell" "$MTPS" launch --retries 0 "$@"; }
 said() { check "$1" grep -qE -e "$2" "$err"; }
 
@@ -50,6 +56,20 @@ said "a read-only mount is named" 'without 127.0.0.11: it cannot write to .*runs
 same "the job has the lanes of both" 2 "$(cat runs/half/checkpoints/step-*/MANIFEST.json | json lanes)"
 LD_PRELOAD=$site SITE_SPEED=100 expect_error 76 '127.0.0.7: it did not answer within' "a silent host is given up" \
     launch --hosts 127.0.0.7 "${train[@]}" --run-dir runs/silent
+expect_exit 0 "a job runs on a host whose TMPDIR cannot be made" \
+    launch --hosts "$(echo 127.0.0.{12..15})" "${train[@]}" --run-dir runs/closed
+said "and warns of that" 'TMPDIR .*/shell/tmp cannot be written'
+said "a closed connection does not hide its reason" 'without 127.0.0.12: Access denied.*Connection closed'
+said "nor does a terminal" 'without 127.0.0.13: libz.so: cannot open'
+said "a login that ignores the command is named" 'without 127.0.0.14: .*did not run mtps.*another user'
+with_remote_shell "absent-shell -x : $PWD/shell : false" expect_exit 0 "the first remote shell that is installed is used" \
+    "$MTPS" launch --retries 0 --hosts 127.0.0.2 "${train[@]}" --run-dir runs/shells
+if unshare -um true 2>/dev/null; then
+    mkdir local
+    printf 'version: 2\ninclude: ../small.yaml\n' >local/job.yaml
+    expect_error 66 'on other: local/job.yaml' "an error of one host names that host" \
+        launch --hosts 127.0.0.2,127.0.0.16 --ranks-per-host 1 train -c local/job.yaml --run-dir runs/local
+fi
 
 # ---- the environment
 mkdir -p home/.openmpi bin
@@ -71,6 +91,15 @@ if [ "$mpi" = open_mpi ]; then
     HOME=$PWD/home expect_exit 0 "hosts are probed with the options that mpirun gives to ssh" \
         launch --hosts 127.0.0.9,127.0.0.10 "${train[@]}" --run-dir runs/port
     said "a host without Open MPI's daemon is named" 'without 127.0.0.10: .*rted cannot be run there: No such file'
+fi
+if [[ $("$mpirun_path" --version) == *') 4.'* ]]; then
+    # With these limits, two hosts are started as hundreds are.
+    printf '%s = 1\n' routed_radix plm_rsh_num_concurrent >home/.openmpi/mca-params.conf
+    HOME=$PWD/home expect_exit 0 "many hosts need not log in to each other" \
+        launch --hosts 127.0.0.2,127.0.0.8 --ranks-per-host 1 "${train[@]}" --run-dir runs/many
+    expect_exit 0 "a host may have a user's name" \
+        launch --hosts 127.0.0.2,me@127.0.0.8 --ranks-per-host 1 "${train[@]}" --run-dir runs/user
+    same "which both logins use" 2 "$(grep -cx me@127.0.0.8 logins)"
 fi
 
 # ---- stops, and UCX
