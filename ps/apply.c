@@ -99,7 +99,6 @@ static enum status evict(struct shard *h, size_t t)
 {
     uint64_t ids = 0;
     if (h->waiting[t]) TRY(table_evict(h->waiting[t], &ids, &h->err));
-    if (h->copies[t]) TRY(table_evict(h->copies[t], &ids, &h->err));
     return table_evict(h->tables[t], &h->evicted, &h->err);
 }
 

@@ -61,15 +61,10 @@ enum status each_epoch_copy(const struct server *s, struct shard *h, size_t tabl
 {
     struct row *copies[JOIN_KEYS];
     assert(each_epoch_restores(s, table) && in->n <= JOIN_KEYS);
-    /* Under a limit, a copy must age like its row, or it would be evicted while in use. */
-    bool is_limited = s->tables[table].has_max_rows || s->spec.table_memory;
     table_find(h->copies[table], in->n, in->keys, copies);
     for (size_t i = 0; i < in->n; i++) {
-        if (!rows[i] || (copies[i] && !is_limited)) continue;
-        if (copies[i])
-            table_change(h->copies[table], copies[i], h->weights, NULL);
-        else
-            TRY(copy_row(s, h, table, rows[i], &copies[i], err));
+        if (!rows[i] || copies[i]) continue;
+        TRY(copy_row(s, h, table, rows[i], &copies[i], err));
         TRY(stamp(s, h, table, h->copies[table], copies[i], err));
     }
     return ST_OK;
@@ -82,7 +77,7 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     struct table *rows = h->tables[table];
     struct row *row, *copy;
     table_find(rows, 1, &key, &row);
-    if (!row) return table_remove(h->copies[table], key, err); /* it has been evicted */
+    if (!row) return table_remove(h->copies[table], key, err);
     table_find(h->copies[table], 1, &key, &copy);
     assert(copy);
     const float *old_state;

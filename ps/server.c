@@ -116,7 +116,10 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
             .shares_memory = shape.shares_memory, .heap = &h->heap};
         if (keys.name) TRY(table_create(&keys, &h->waiting[t], err));
         shape.name = s->tables[t].copies;
-        if (shape.name) TRY(table_create(&shape, &h->copies[t], err));
+        if (shape.name) {
+            TRY(table_create(&shape, &h->copies[t], err));
+            table_attach_copies(h->tables[t], h->copies[t]);
+        }
         if (ts->dim > max_dim) max_dim = ts->dim;
     }
     ARENA_ARRAY(a, h->grad, max_dim);

@@ -74,12 +74,25 @@ static void list_part(const struct table *t, const struct index_part *p, size_t 
     assert(n == p->n_rows);
 }
 
+void table_attach_copies(struct table *t, struct table *copies)
+{
+    assert(t->n_parts == copies->n_parts);
+    t->copies = copies;
+    copies->holds_copies = true;
+}
+
+static enum status evict_row(struct table *t, uint64_t key, struct error *err)
+{
+    if (t->copies) TRY(table_remove(t->copies, key, err));
+    return table_remove(t, key, err);
+}
+
 static enum status evict_from(struct table *t, const struct index_part *p, size_t n_evict,
                               struct row_use *uses, struct error *err)
 {
     list_part(t, p, 0, uses);
     select_first(uses, p->n_rows, n_evict);
-    for (size_t i = 0; i < n_evict; i++) TRY(table_remove(t, uses[i].key, err));
+    for (size_t i = 0; i < n_evict; i++) TRY(evict_row(t, uses[i].key, err));
     return ST_OK;
 }
 
@@ -190,11 +203,17 @@ static struct bucket_usage measure(struct table *const *tables, size_t n, size_t
     for (size_t t = 0; t < n; t++) {
         if (!tables[t]) continue;
         size_t rows = tables[t]->parts[part].n_rows, bytes = table_row_bytes(tables[t]);
-        b.n_rows += rows;
+        if (!tables[t]->holds_copies) b.n_rows += rows;
         b.bytes += rows * bytes;
         if (bytes < b.narrowest) b.narrowest = bytes;
     }
     return b;
+}
+
+static uint64_t bytes_with_copies(struct table *t, size_t part)
+{
+    struct table *const both[] = {t, t->copies};
+    return measure(both, 2, part).bytes;
 }
 
 static int compare_uses(const void *a, const void *b)
@@ -207,7 +226,7 @@ static enum status evict_down_to(struct bucket_usage *b, uint64_t bytes,
                                  struct error *err)
 {
     for (size_t t = 0, at = 0; t < b->n_tables; t++) {
-        if (!b->tables[t]) continue;
+        if (!b->tables[t] || b->tables[t]->holds_copies) continue;
         const struct index_part *p = &b->tables[t]->parts[b->part];
         list_part(b->tables[t], p, t, uses + at);
         at += p->n_rows;
@@ -216,10 +235,11 @@ static enum status evict_down_to(struct bucket_usage *b, uint64_t bytes,
     if (most > b->n_rows) most = b->n_rows;
     select_first(uses, b->n_rows, most);
     qsort(uses, most, sizeof *uses, compare_uses);
-    for (const struct row_use *u = uses; b->bytes > bytes; u++) {
+    for (const struct row_use *u = uses; u < uses + most && b->bytes > bytes; u++) {
         struct table *t = b->tables[u->table];
-        TRY(table_remove(t, u->key, err));
-        b->bytes -= table_row_bytes(t);
+        uint64_t before = bytes_with_copies(t, b->part);
+        TRY(evict_row(t, u->key, err));
+        b->bytes -= before - bytes_with_copies(t, b->part);
         *evicted += t->dim > 0;
     }
     for (size_t t = 0; t < b->n_tables; t++)

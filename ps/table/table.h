@@ -42,7 +42,8 @@ typedef uint64_t row_key __attribute__((aligned(4)));
 /* Only the key may be read directly. The functions below give the rest. */
 struct row {
     row_key key;
-    uint32_t short_step, short_count; /* the usage, or ROW_SPILLED and its place in the spill */
+    uint32_t short_step,
+        short_count; /* the usage, or ROW_SPILLED and its place in the spill */
     float values[];
 };
 #define ROW_SPILLED UINT32_MAX
@@ -51,7 +52,7 @@ struct table_shape {
     const char *name; /* copied */
     size_t dim;       /* weights */
     bool bf16;
-    size_t n_state;   /* floats of optimiser state */
+    size_t n_state; /* floats of optimiser state */
     float initial_state;
     struct init_cfg init;
     uint64_t seed;
@@ -99,8 +100,8 @@ void table_prefetch_rest(const struct table *t, const struct row *r);
 
 /* Copies the weights of rows[n] to out[n, dim]. Gives the number of rows that are NULL, and their
  * indices in missing[n]; their part of `out` is left for the caller to write. */
-size_t table_copy_weights(const struct table *t, size_t n, struct row *const *rows, float *out,
-                          uint32_t *missing);
+size_t table_copy_weights(const struct table *t, size_t n, struct row *const *rows,
+                          float *out, uint32_t *missing);
 
 /* Room in the index for so many rows: cheaper than to grow on the way. */
 enum status table_reserve(struct table *t, uint64_t rows, struct error *err) MUST_USE;
@@ -122,7 +123,8 @@ const float *table_read(const struct table *t, const struct row *r, float *room,
 float *table_change(struct table *t, struct row *r, float *room, float **state);
 /* Prepares rows[n], which may be NULL, for a change. True when the weights are floats: then
  * values[i] points to a row's weights, followed by its state, or is NULL like the row. */
-bool table_change_many(struct table *t, size_t n, struct row *const *rows, float **values);
+bool table_change_many(struct table *t, size_t n, struct row *const *rows,
+                       float **values);
 /* What table_change gives, for a row that table_change_many has prepared. */
 float *table_values(const struct table *t, struct row *r, float *room, float **state);
 /* After its weights have changed, with what table_change gave. Those of bf16 are rounded by a
@@ -142,11 +144,12 @@ static inline struct row_usage table_usage(const struct table *t, const struct r
 
 /* Call it after table_change. Incremental checkpoints find changed rows by their last step, so
  * after a checkpoint of step s no push has one below s. ST_NOMEM leaves the row as it was. */
-MUST_USE static inline enum status table_set_usage(struct table *t, struct row *r,
-                                                   struct row_usage usage, struct error *err)
+MUST_USE static inline enum status
+table_set_usage(struct table *t, struct row *r, struct row_usage usage, struct error *err)
 {
     bool fits = usage.last_step < ROW_SPILLED && usage.count <= UINT32_MAX;
-    if (UNLIKELY(!fits || r->short_step == ROW_SPILLED)) return table_spill_usage(t, r, usage, err);
+    if (UNLIKELY(!fits || r->short_step == ROW_SPILLED))
+        return table_spill_usage(t, r, usage, err);
     r->short_count = (uint32_t)usage.count;
     /* A saving thread may look at the step. */
     __atomic_store_n(&r->short_step, (uint32_t)usage.last_step, __ATOMIC_RELEASE);
@@ -160,6 +163,10 @@ void table_mark(struct table *t, uint64_t step);
 /* Takes a key out, if it is there. Rows found before are no longer valid. */
 enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_USE;
 
+/* `copies` is borrowed, and has only keys of t. A limit then evicts a copy with its row, never alone.
+ * table_evict_bytes must be given both tables. */
+void table_attach_copies(struct table *t, struct table *copies);
+
 /* With max_rows: each bucket has its share of them, as even as can be. Where it has more, the rows
  * that were used least recently go, until 95 % of the share is left; of rows last used in the
  * same step those with the lowest count, then the lowest key. So what goes depends on the rows
@@ -167,8 +174,8 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_
 enum status table_evict(struct table *t, uint64_t *evicted, struct error *err) MUST_USE;
 /* Removes the rows whose last_step is below min_step from n_buckets buckets, which begin at
  * first_bucket and wrap around. A large table looks at no other rows. Adds to *evicted. */
-enum status table_expire(struct table *t, uint64_t min_step, size_t first_bucket, size_t n_buckets,
-                         uint64_t *evicted, struct error *err) MUST_USE;
+enum status table_expire(struct table *t, uint64_t min_step, size_t first_bucket,
+                         size_t n_buckets, uint64_t *evicted, struct error *err) MUST_USE;
 /* Gives all keys, in no particular order. The caller frees *keys with mem_free. */
 enum status table_list_keys(const struct table *t, uint64_t **keys, size_t *n,
                             struct error *err) MUST_USE;
@@ -180,7 +187,8 @@ size_t table_row_bytes(const struct table *t);
 /* The same for a table that does not exist yet. Only dim, bf16 and n_state matter. */
 size_t table_shape_row_bytes(const struct table_shape *shape);
 /* ST_USAGE when a bucket could not keep a row of it. */
-enum status table_check_memory(const struct table *t, uint64_t max_bytes, struct error *err) MUST_USE;
+enum status table_check_memory(const struct table *t, uint64_t max_bytes,
+                               struct error *err) MUST_USE;
 /* The rule of table_evict for n tables of one shard (NULL entries are left out) that have max_bytes together,
  * over all shards: a bucket beyond its share loses the least recently used rows of any table until
  * 97 % is left. A table that shrinks gives memory back. Ids without weights do not count in *evicted. */

@@ -57,6 +57,9 @@ struct table {
     uint64_t rounding;
     char *name;
 
+    struct table *copies; /* see table_attach_copies(); or NULL */
+    bool holds_copies;
+
     struct spill spill;
     uint32_t *removed; /* rows removed during the snapshot */
     size_t n_removed, max_removed;

@@ -91,6 +91,18 @@ expect_exit 75 "without a new task" "${hot[@]}" --run-dir same-tasks --set tasks
 n=$(scaled_by 1 same-tasks)
 check "the rows return to the loaded values" test "$n" -ge 960 -a "$n" -lt 1024
 
+expect_exit 0 "a table with a learning rate of 0" "${hot[@]}" --run-dir still \
+    --set tables.id.optimizer.adagrad.lr=0
+same "is not halved" 1024 "$(scaled_by 1 still)"
+for limit in tables.id.evict.max_rows=2048 'train.table_memory=900 KiB'; do
+    run=${limit%%=*}
+    expect_exit 0 "a hot start with $limit" "${hot[@]}" --run-dir "$run" --set "$limit" \
+        --set tables.id.optimizer.adagrad.lr=1e-20 --set 'data.train.where=part < 1'
+    check "evicts rows" test "$(ids "$run" | wc -l)" -lt 1024
+    check "halves others" test "$(scaled_by 0.5 "$run")" -gt 100
+    same "and none of them twice" 0 "$(scaled_by 0.25 "$run")"
+done
+
 copies() { "$MTPS" ckpt dump --table id/epoch_start "$1" 2>/dev/null | tail -n +2 | wc -l; }
 same "only trained rows have a copy" 512 "$(copies hot)"
 expect_exit 0 "erasing an id" "$MTPS" forget hot --id id=7

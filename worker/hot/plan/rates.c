@@ -115,10 +115,12 @@ enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struc
 {
     const struct settings *s = plan->settings;
     if (table->action != HOT_LOADED || s->data.one_pass) return EPOCH_EMPTIES;
-    if (!model_tables_cfg(s, table->name + strlen("table/")).evict.each_epoch) return EPOCH_EMPTIES;
+    const struct table_cfg cfg = model_tables_cfg(s, table->name + strlen("table/"));
+    if (!cfg.evict.each_epoch) return EPOCH_EMPTIES;
     const struct wire_rate rate = rate_of(plan, table);
     if (rate.from == UINT64_MAX) return EPOCH_EMPTIES; /* which spares a frozen table */
     if (rate.scale < 1) return EPOCH_RESTORES;         /* the user protects its values */
+    if (cfg.optimizer.lr <= 0) return EPOCH_RESTORES;  /* it could not learn them back */
     if (!ckpt_n_tensors(plan->ckpt)) return EPOCH_RESTORES; /* imported rows have no old tasks */
     for (size_t k = 0; k < s->n_tasks; k++)
         if (plan->new_task[k]) return EPOCH_RESTORES_HALVED;
