@@ -93,6 +93,7 @@ enum status resume_changes_apply(struct train_run *r, struct error *err)
     settings_destroy(then);
     TRY(team_agree(r->spec->session->team, st, err));
     bool is_trained = stored.step || stored.has_best;
-    if (!rejudges || !is_trained || !r->spec->session->valid) return ST_OK;
+    if (!is_trained || !r->spec->session->valid) return ST_OK;
+    if (!rejudges) return validation_check_best(r, err);
     return validation_rejudge(r, stored.has_best ? stored.best_step : stored.step, err);
 }

@@ -9,7 +9,7 @@
 uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt);
 
 /* Collective, before the first step of a run whose data has an end. Logs the consequences of the
- * changes, and chooses the best checkpoint again if early stopping has changed. */
+ * changes, and chooses the best checkpoint again if it is damaged or early stopping has changed. */
 enum status resume_changes_apply(struct train_run *r, struct error *err) MUST_USE;
 
 #endif

@@ -256,7 +256,7 @@ static json_t *times_json(const struct train_run *r)
                      "model", t.model, "apply", t.apply);
 }
 
-static json_t *result_json(const struct train_run *r)
+static json_t *result_json(const struct train_run *r, uint64_t scored)
 {
     uint64_t rows = rows_until(r, &r->state);
     uint64_t fresh = rows - r->start_rows;
@@ -266,7 +266,7 @@ static json_t *result_json(const struct train_run *r)
         "samples_per_s", r->train_s > 0 ? (double)fresh / r->train_s : 0.0, "wall_s",
         clock_seconds() - r->started_s, "times", times_json(r), "checkpoint", r->path ? r->path : "");
     if (doc && r->settings->train.early_stop && r->state.has_best) {
-        json_object_set_new(doc, "best_step", json_integer((json_int_t)r->state.best_step));
+        json_object_set_new(doc, "best_step", json_integer((json_int_t)scored));
         json_object_set_new(doc, "stopped_early", json_boolean(r->state.stopped_early));
     }
     if (doc && r->spec->publisher)
@@ -352,7 +352,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
         if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
     }
     if (r->spec->publisher) TRY(publish_result(r, scored, err));
-    *result = result_json(r);
+    *result = result_json(r, scored);
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));

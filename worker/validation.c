@@ -231,13 +231,27 @@ enum status validation_rejudge(struct train_run *r, uint64_t earlier_best,
     if (earlier_best != r->state.step) TRY(judge_earlier_best(r, earlier_best, err));
     TRY(validation_look(r, &better, err));
     if (leads(r))
-        log_line(
-            LOG_INFO, "train",
-            "early stopping has changed, so the best and the last checkpoint were measured again; "
-            "step %llu is the best, with %s %.5f, and the patience starts again",
-            (unsigned long long)r->state.best_step, r->settings->train.early_stop_metric,
-            r->state.best);
+        log_line(LOG_INFO, "train",
+                 "the candidates for the best checkpoint were measured again; "
+                 "step %llu is the best, with %s %.5f, and the patience starts again",
+                 (unsigned long long)r->state.best_step,
+                 r->settings->train.early_stop_metric, r->state.best);
     return ST_OK;
+}
+
+enum status validation_check_best(struct train_run *r, struct error *err)
+{
+    struct train_state *state = &r->state;
+    bool trains = state->step < r->total_steps && !state->stopped_early;
+    if (!trains || !state->has_best || state->best_step == state->step) return ST_OK;
+    char path[PATH_MAX];
+    path_of_step(r, state->best_step, path);
+    bool is_damaged = leads(r) && ckpt_is_damaged(path);
+    TRY(crew_tell(r->spec->crew, &is_damaged, sizeof is_damaged,
+                  "the best checkpoint to be checked", err));
+    if (!is_damaged) return ST_OK;
+    state->has_best = false;
+    return validation_rejudge(r, state->best_step, err);
 }
 
 /* ---- calibration ---- */

@@ -18,6 +18,10 @@ enum status validation_look(struct train_run *r, bool *better, struct error *err
  * step of the model that the servers hold afterwards. */
 enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
 
+/* For a resumed run, before its first step. A damaged best checkpoint gives way to the resumed one,
+ * or its value would keep every later model from being saved as the best. */
+enum status validation_check_best(struct train_run *r, struct error *err) MUST_USE;
+
 /* For a run that resumes with another early stopping, before its first step. The resumed model and
  * the checkpoint of `earlier_best` are evaluated, and r->state records the better one. The servers
  * then hold the resumed model again. */

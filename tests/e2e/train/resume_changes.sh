@@ -28,7 +28,15 @@ click=("${stopping[@]}" --set train.early_stop.task=click)
 expect_exit 0 "a run that watches one task" "${click[@]}" --run-dir straight --set train.early_stop.patience=2
 expect_exit 0 "a run that watches the mean" "${stopping[@]}" --run-dir changed
 cp -r changed lost
-expect_exit 0 "  goes on with that task, on several ranks" ranks 3 "${click[@]}" --servers 1 --run-dir changed
+cp -r changed damaged
+truncate -s -1 damaged/checkpoints/step-000000000032/sparse-00000-*
+expect_exit 0 "a stopped run whose best checkpoint is damaged" "${stopping[@]}" --run-dir damaged --json
+same "  reports the step of the model that it has" 64 "$(json best_step <"$out")"
+expect_exit 0 "  gets more patience" ranks 3 "${stopping[@]}" --servers 1 --run-dir damaged --json \
+    --set train.early_stop.patience=3
+says 'the earlier best checkpoint is given up'
+same "  and keeps the best sound one" damaged/checkpoints/step-000000000064 "$(json checkpoint <"$out")"
+expect_exit 0 "the sound run goes on with one task, on several ranks" ranks 3 "${click[@]}" --servers 1 --run-dir changed
 says 'measured again; step 32 is the best'
 same_bytes "  has the same best checkpoint and value" straight/checkpoints/best.json changed/checkpoints/best.json
 same "  and has trained on from its last one" "$(last_digest straight)" "$(last_digest changed)"
