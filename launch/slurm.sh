@@ -17,6 +17,14 @@
 #SBATCH --no-kill
 set -uo pipefail
 
+requeue() { # a busy controller lets requests time out
+    for pause in 0 1 4 15 40; do
+        sleep "$pause"
+        if [ "$signalled" = 1 ] || scontrol requeue "$SLURM_JOB_ID"; then return; fi
+    done
+    echo "error: Slurm did not requeue the job; submit it again to resume" >&2
+}
+
 mtps launch train "$@" &
 job=$!
 limit=0
@@ -28,5 +36,5 @@ while [ "$signalled" = 1 ]; do # a signal interrupts wait while the job still ru
     wait "$job"
     code=$?
 done
-if [ "$limit" = 1 ] && { [ "$code" = 75 ] || [ "$code" = 76 ]; }; then scontrol requeue "$SLURM_JOB_ID"; fi
+if [ "$limit" = 1 ] && { [ "$code" = 75 ] || [ "$code" = 76 ]; }; then requeue; fi
 exit "$code"

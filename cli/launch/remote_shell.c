@@ -27,6 +27,8 @@ void remote_shell_prepare_srun(void)
 {
     /* Otherwise a step waits for the previous one, which Slurm may still be ending on a lost host. */
     setenv("SLURM_OVERLAP", "1", 0);
+    /* Steps inherit sbatch's --export=NONE, and would lose the modules that the script loaded. */
+    setenv("SLURM_EXPORT_ENV", "ALL", 1);
     /* A step has one task on each host, which starts all ranks there. Each of these stands for
      * --cpus-per-task or --exact in some release, and would give it the cores of one rank. */
     static const char *const limits[] = {"SLURM_CPUS_PER_TASK", "SRUN_CPUS_PER_TASK",

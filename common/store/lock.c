@@ -255,15 +255,25 @@ static enum status succeed(struct lock *l, const struct sighting *last, struct e
     return st;
 }
 
-/* On ST_BUSY the file is closed again, so that a job that waits holds nothing. */
-static enum status try_once(struct lock *l, struct error *err)
+static enum status open_and_lock(struct lock *l, struct error *err)
 {
-    long_wait_renew(&l->storage);
     l->fd = open(l->path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
     if (l->fd < 0)
         return error_set(err, ST_CANTCREATE, "%s: cannot create it: %s", l->path,
                          strerror(errno));
     l->kernel = file_lock(l->fd, FILE_LOCK_EXCLUSIVE);
+    return ST_OK;
+}
+
+/* On ST_BUSY the file is closed again, so that a job that waits holds nothing. */
+static enum status try_once(struct lock *l, struct error *err)
+{
+    long_wait_renew(&l->storage);
+    TRY(open_and_lock(l, err));
+    if (l->kernel == FILE_LOCK_UNSUPPORTED) { /* or NFS's handle was only stale */
+        close(l->fd);
+        TRY(open_and_lock(l, err));
+    }
     struct sighting s = look_at(l->path);
     if (!s.file.st_mode) return file_error(ST_IO, err, "cannot read it", l->path);
     enum status st = owner_is_gone(l, &s) ? succeed(l, &s, err) : ST_BUSY;

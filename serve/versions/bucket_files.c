@@ -10,6 +10,7 @@
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
+#include "common/base/os/shared_file.h"
 #include "serve/infer/loaded.h"
 
 /* Beside a model file: the stamp of the object that it copies. */
@@ -130,7 +131,8 @@ static enum status commit(const struct bucket_files *f, const struct bucket_vers
         return file_error(ST_IO, err, "cannot set its time", model);
     if (!file_exists(version_folder_version(&f->folder, v->number, path)))
         TRY(version_folder_commit(&f->folder, temp, v->number, err));
-    else if (rename(model, version_folder_bundle(&f->folder, v->number, path)) != 0)
+    else if (shared_file_rename(model,
+                                version_folder_bundle(&f->folder, v->number, path)) != 0)
         return file_error(ST_IO, err, "cannot create it", path);
     stamp_path(f, v->number, path);
     return file_write_atomic(path, &stamp, sizeof stamp, err);

@@ -9,6 +9,7 @@
 
 #include "common/base/containers/sets.h"
 #include "common/base/os/file.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 
 #define TEMP_PREFIX ".tmp-%s"
@@ -115,7 +116,8 @@ enum status version_folder_add_part(const struct version_folder *f, const char *
     char path[PATH_MAX];
     version_folder_part(f, id, path);
     enum status st = ST_OK;
-    if (version_folder_check(path, id, NULL) != ST_OK && rename(temp, path) != 0)
+    if (version_folder_check(path, id, NULL) != ST_OK &&
+        shared_file_rename(temp, path) != 0)
         st = file_error(ST_IO, err, "cannot create it", path);
     version_folder_discard(temp);
     return st;
@@ -179,7 +181,7 @@ static enum status remove_version(const struct version_folder *f, uint64_t versi
 {
     char path[PATH_MAX], temp[PATH_MAX];
     version_folder_version(f, version, path);
-    if (rename(path, version_folder_temp(f, temp)) != 0 && errno != ENOENT)
+    if (shared_file_rename(path, version_folder_temp(f, temp)) != 0 && errno != ENOENT)
         return file_error(ST_IO, err, "cannot remove it", path);
     return file_remove_tree(temp, err);
 }

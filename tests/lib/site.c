@@ -6,6 +6,8 @@
  * SITE_AWAY     The name of a file. While it exists, the file server does not answer futimens().
  * SITE_STUCK    A file NAME does not open while NAME.no-open exists, and pread() of it hangs while
  *               NAME.no-read exists.
+ * SITE_RESENT   Each rename is sent twice, as after a lost reply, and takes no flags.
+ * SITE_STALE    The first flock() of a file named LOCK meets a stale handle.
  * SITE_READ_ONLY  access() finds every file system mounted read-only.
  * SITE_SPEED    The monotonic clock and sleeps run so many times as fast, to shorten long waits.
  * SITE_UCX      The thread level of UCX: 1 without --enable-mt, or 2. The level that MPI is asked
@@ -24,6 +26,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <time.h>
@@ -121,7 +124,28 @@ int mkdir(const char *path, mode_t mode)
 int rename(const char *from, const char *to)
 {
     forget(to, true);
+    if (setting("SITE_RESENT")) (void)REAL(rename)(from, to);
     return REAL(rename)(from, to);
+}
+
+int renameat2(int from_dir, const char *from, int to_dir, const char *to, unsigned flags)
+{
+    if (!setting("SITE_RESENT"))
+        return REAL(renameat2)(from_dir, from, to_dir, to, flags);
+    errno = EINVAL;
+    return -1;
+}
+
+int flock(int fd, int operation)
+{
+    static _Atomic int n_calls;
+    char link[NAME_BYTES], path[PATH_MAX] = "";
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    bool is_lock = readlink(link, path, sizeof path - 1) > 0 && strstr(path, "/LOCK");
+    if (!setting("SITE_STALE") || !is_lock) return REAL(flock)(fd, operation);
+    if (n_calls++ > 0) return REAL(flock)(fd, operation);
+    errno = ESTALE;
+    return -1;
 }
 
 int statfs(const char *path, struct statfs *out)

@@ -108,7 +108,7 @@ static enum status flush_and_rename(const struct atomic_file *f, enum atomic_syn
     link_of(f->fd, link);
     if (f->unnamed && linkat(AT_FDCWD, link, AT_FDCWD, f->temp, AT_SYMLINK_FOLLOW))
         return file_error(ST_IO, err, "cannot create it", f->path);
-    if (rename(f->temp, f->path))
+    if (shared_file_rename(f->temp, f->path))
         return file_error(ST_IO, err, "cannot rename the temporary file to this name",
                           f->path);
     return ST_OK;

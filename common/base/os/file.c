@@ -154,7 +154,7 @@ bool file_rename_new(const char *from, const char *to)
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return true;
     if (errno != EINVAL && errno != ENOSYS) return false;
     /* NFS, for one, has no RENAME_NOREPLACE. */
-    if (!file_exists(to)) return rename(from, to) == 0;
+    if (!file_exists(to)) return shared_file_rename(from, to) == 0;
     errno = EEXIST;
     return false;
 }

@@ -104,3 +104,24 @@ int shared_file_stat(const char *path, struct stat *out)
     file_calls_end(&call);
     return result;
 }
+
+static bool has_name(const struct stat *file, const char *path)
+{
+    struct stat named;
+    int fd = shared_file_open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return false;
+    bool is_known = fstat(fd, &named) == 0;
+    close(fd);
+    return is_known && named.st_dev == file->st_dev && named.st_ino == file->st_ino;
+}
+
+int shared_file_rename(const char *from, const char *to)
+{
+    struct stat file;
+    bool existed = lstat(from, &file) == 0;
+    if (rename(from, to) == 0) return 0;
+    if (errno != ENOENT || !existed) return -1;
+    if (has_name(&file, to)) return 0;
+    errno = ENOENT;
+    return -1;
+}

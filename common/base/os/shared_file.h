@@ -18,4 +18,8 @@ int shared_file_create(const char *path, int flags, mode_t mode);
 /* Drops what this host remembers of the path's name, for a caller that opens it in another way. */
 void shared_file_refresh(const char *path);
 
+/* As rename(). NFS repeats a request whose reply was lost, and may then report that `from` is
+ * missing. That counts as success if the same file now has the name `to`. */
+int shared_file_rename(const char *from, const char *to);
+
 #endif

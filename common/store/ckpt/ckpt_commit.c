@@ -12,6 +12,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "common/base/os/shared_file.h"
+
 struct ckpt_save {
     char *dir;
     char *temp;
@@ -319,7 +321,7 @@ static enum status settle_existing(const struct ckpt_save *s, const char *final,
     int n = snprintf(aside, sizeof aside, "%s/.trash-%s%s", s->dir, s->name, nonce);
     if (n < 0 || (size_t)n >= sizeof aside)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", s->dir);
-    if (rename(final, aside))
+    if (shared_file_rename(final, aside))
         return error_set(err, ST_IO, "%s: cannot move the existing folder out of the way: %s", final,
                          strerror(errno));
     remove_quietly(aside);

@@ -11,6 +11,7 @@
 
 #include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/store/history.h"
 #include "common/store/mirror/fetch.h"
@@ -341,7 +342,7 @@ static enum status remove_checkpoint(const char *dir, const char *name, struct e
     int n = snprintf(trash, sizeof trash, "%s/.trash-%s-%08x", dir, name, unique_number());
     if (n < 0 || (size_t)n >= sizeof trash)
         return error_set(err, ST_IO, "%s: the path is too long", dir);
-    if (rename(path, trash))
+    if (shared_file_rename(path, trash))
         return error_set(err, ST_IO, "%s: cannot rename it for deletion: %s", path,
                          strerror(errno));
     remove_trash(trash);

@@ -23,6 +23,13 @@ done
 run "${train[@]}" --set data.train.files=log --run-dir runs/alone
 same "and train the model of one process" "$(digest runs/alone)" "$(digest runs/6)"
 
+# ---- errors that do not last
+expect_exit 0 "a rename that was carried out is no failure" "${site[@]}" SITE_NFS=1 SITE_RESENT=1 "${train[@]}" \
+    --set data.train.files=log --set 'checkpoint.every=1 steps' --run-dir runs/resent
+same "and the model is the same" "$(digest runs/alone)" "$(digest runs/resent)"
+expect_exit 0 "a job meets a stale handle of its lock" "${site[@]}" SITE_STALE=1 "${train[@]}" --run-dir runs/stale
+same "and still takes the lock" 0 "$(grep -c 'has no locks' "$err")"
+
 # ---- the data is on another file server than the run directory, and that one hangs
 for call in open read; do
     rows 1000 1200 >$call.csv

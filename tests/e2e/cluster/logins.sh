@@ -82,9 +82,10 @@ HOME=$PWD/home MTPS_RCLONE=$PWD/bin/srun RCLONE_CONFIG_DISK_TYPE=alias LD_LIBRAR
 check "the ranks get the variables of stores" grep -qx RCLONE_CONFIG_DISK_TYPE=alias seen.env
 check "and the libraries of modules" grep -q '^LD_LIBRARY_PATH=.*/module/lib' seen.env
 same "a wrong setting prints no banner" 0 "$(grep -c non-zero "$err")"
-PATH=$PWD/bin:$PATH SLURM_JOB_ID=1 SLURM_CPUS_PER_TASK=4 SRUN_CPUS_PER_TASK=4 SLURM_TRES_PER_TASK=cpu=4 \
+PATH=$PWD/bin:$PATH SLURM_JOB_ID=1 SLURM_CPUS_PER_TASK=4 SRUN_CPUS_PER_TASK=4 SLURM_TRES_PER_TASK=cpu=4 SLURM_EXPORT_ENV=NONE \
     run "$MTPS" launch --hosts 127.0.0.2 "${train[@]}" --run-dir runs/slurm
 same "srun is not limited to the cores of one task" SLURM_JOB_ID=1 "$(grep -E '^SLURM_JOB_ID|_PER_TASK' seen.env)"
+same "and passes the environment on after sbatch --export=NONE" SLURM_EXPORT_ENV=ALL "$(grep _EXPORT_ENV seen.env)"
 if [ "$mpi" = open_mpi ]; then
     echo 'plm_rsh_args = -p 2222' >home/.openmpi/mca-params.conf
     [[ $("$mpirun_path" --version) == *') 4.'* ]] || export PRTE_MCA_plm_ssh_args='-p 2222'
@@ -101,6 +102,28 @@ if [[ $("$mpirun_path" --version) == *') 4.'* ]]; then
         launch --hosts 127.0.0.2,me@127.0.0.8 --ranks-per-host 1 "${train[@]}" --run-dir runs/user
     same "which both logins use" 2 "$(grep -cx me@127.0.0.8 logins)"
 fi
+
+# ---- the time limit, while Slurm's controller is busy
+mkdir busy
+cat >busy/mtps <<'END'
+#!/bin/sh
+trap 'exit 75' USR2
+sleep 0.5
+kill -USR2 $PPID
+for _ in $(seq 100); do sleep 0.1; done
+END
+cat >busy/scontrol <<'END'
+#!/bin/sh
+echo "$*" >>requests
+[ "$2" != cancelled ] || kill $PPID
+[ "$(grep -c "$2" requests)" = 2 ]
+END
+chmod +x busy/*
+for id in 7 cancelled; do
+    PATH=$PWD/busy:$PATH SLURM_JOB_ID=$id run bash "$TOP/launch/slurm.sh"
+done
+same "a failed requeue is repeated" 2 "$(grep -cx 'requeue 7' requests)"
+same "unless the job is cancelled" 1 "$(grep -c cancelled requests)"
 
 # ---- stops, and UCX
 for level in 1 2; do

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/os/file.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/text/raw_text.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/raw/io/source_guard.h"
@@ -80,7 +81,7 @@ static enum status write_copy(const char *run_dir, struct copy copy,
     print_hash(hash, hash_text);
     folder_of(run_dir, hash_text, to);
     if (file_exists(to)) return file_remove_tree(temporary, err);
-    if (rename(temporary, to))
+    if (shared_file_rename(temporary, to))
         return file_error(ST_CANTCREATE, err, "cannot be created", to);
     return sync_folders(to, strlen(run_dir), err);
 }
@@ -179,7 +180,8 @@ void copies_prune(const char *run_dir, const struct text_set *wanted)
     for (size_t i = 0; i < n; i++) {
         if (text_set_find(wanted, raw_text_of(names[i])) != SET_NONE) continue;
         folder_of(run_dir, names[i], folder);
-        if (rename(folder, temporary) || file_remove_tree(temporary, NULL) != ST_OK)
+        if (shared_file_rename(folder, temporary) ||
+            file_remove_tree(temporary, NULL) != ST_OK)
             break;
     }
     mem_free(names);
