@@ -199,7 +199,8 @@ static enum status apply_group(struct update *u, struct error *err)
         return server_not_finite(u->server, u->info->name, err);
     if (m.n) find_rows(u, &m);
     if (m.n) TRY(make_rows(u, &m, err));
-    if (u->copies_rows) TRY(each_epoch_copy(u->server, u->shard, u->index, &u->in, u->rows, err));
+    if (u->copies_rows)
+        TRY(each_epoch_copy(u->server, u->shard, u->index, &u->in, u->rows, err));
     TRY(learn(u, err));
     u->shard->keys_pushed += u->in.n;
     return ST_OK;

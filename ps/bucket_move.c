@@ -117,7 +117,8 @@ static enum status move_next(struct server *s, struct buffer *reply, struct erro
 enum status bucket_move_out(struct server *s, struct wire_reader *r, struct buffer *reply,
                             struct error *err)
 {
-    uint64_t bytes = wire_get(r), end = STORES_PER_TABLE * s->spec.n_tables * s->spec.n_shards;
+    uint64_t bytes = wire_get(r),
+             end = STORES_PER_TABLE * s->spec.n_tables * s->spec.n_shards;
     TRY(wire_close(r, err));
     wire_begin_reply(reply, ST_OK, NULL);
     size_t head = reply->n;

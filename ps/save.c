@@ -47,7 +47,8 @@ struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table *tables; /* the embedding tables, then their waiting ids and copies */
+    struct ckpt_table
+        *tables; /* the embedding tables, then their waiting ids and copies */
     size_t n_tables;
     struct source *sources; /* [n_tables][n_shards] */
     size_t n_sources;
@@ -359,7 +360,8 @@ void server_mark_tables(struct server *s)
 
 static enum status start(struct save *save, const char *temp, struct error *err)
 {
-    ARENA_ARRAY(&save->arena, save->tables, STORES_PER_TABLE * save->server->spec.n_tables);
+    ARENA_ARRAY(&save->arena, save->tables,
+                STORES_PER_TABLE * save->server->spec.n_tables);
     ARENA_ARRAY(&save->arena, save->info, save->how.files);
     save->temp = arena_strdup(&save->arena, temp);
     TRY(arena_status(&save->arena, "table list for a checkpoint", err));
@@ -459,7 +461,8 @@ uint64_t server_file_bytes(const struct server *s)
             bytes +=
                 table_rows(s->shards[i].tables[t]) * server_row_bytes(table, table->dim);
             if (table->copies)
-                bytes += table_rows(s->shards[i].copies[t]) * server_row_bytes(table, table->dim);
+                bytes += table_rows(s->shards[i].copies[t]) *
+                         server_row_bytes(table, table->dim);
             if (waiting) bytes += table_rows(waiting) * server_row_bytes(table, 0);
         }
     return bytes;

@@ -106,7 +106,9 @@ static void replace_unusable_tmpdir(void)
     if (file_mkdirs(folder, &err) == ST_OK && access(folder, W_OK | X_OK) == 0) return;
     char host[256] = "";
     gethostname(host, sizeof host - 1);
-    fprintf(stderr, "warning: TMPDIR %s cannot be written on %s, so that host uses /tmp\n", folder, host);
+    fprintf(stderr,
+            "warning: TMPDIR %s cannot be written on %s, so that host uses /tmp\n",
+            folder, host);
     setenv("TMPDIR", "/tmp", 1);
 }
 

@@ -166,7 +166,8 @@ static enum status find_tables(struct erasing *g, struct error *err)
         if (!is_keyed_by(s, i, g->erasure->column)) continue;
         for (size_t t = 0; t < ckpt_n_tables(g->ckpt); t++) {
             size_t original = ckpt_original_table(g->ckpt, t);
-            if (!has_keys_of(ckpt_table(g->ckpt, original), s->table_names[f->table])) continue;
+            if (!has_keys_of(ckpt_table(g->ckpt, original), s->table_names[f->table]))
+                continue;
             g->tables[t].are_hashes |= f->cfg->key == KEY_HASH;
             g->tables[t].are_numbers |= f->cfg->key == KEY_UINT64;
         }
