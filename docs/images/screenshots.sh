@@ -20,6 +20,6 @@ shoot() { # PAGE NAME HEIGHT
 job=(-q -c configs/kuairand-mmoe.yaml --set 'data.valid={where: "date == 20220503"}'
     --set 'train.eval_every=20 steps' --set 'log.every=5 steps')
 "$mtps" train "${job[@]}" --run-dir runs/kuairand-mmoe >/dev/null
-shoot runs/kuairand-mmoe/report.html report 925
+shoot runs/kuairand-mmoe/report.html report 1500
 "$mtps" compare "${job[@]}" --vary model.type=mmoe,share_bottom,cgc,lr --seeds 3 --out runs/types >/dev/null
 shoot runs/types/compare.html compare 930
