@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A job builds no checkpoint or version on a damaged file, and its mirror stays usable.
+# A job builds no checkpoint or version on a damaged file.
 . "${TOP:?}/tests/e2e/lib.sh"
 . "$TOP/tests/e2e/follow/follow_lib.sh"
 need python3
@@ -95,28 +95,4 @@ next_pass
 next_pass
 is_sound "silent damage"
 stop TERM
-
-# ---- the mirror
-PATH=$TOP/build/store-tools/bin:$PATH
-need rclone
-export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_DISK_TYPE=alias RCLONE_CONFIG_DISK_REMOTE=$work/store
-mkdir -p store/b
-at=rclone://disk/b/job
-plain=("$MTPS" train -c job.yaml --set data.train.files=large.csv --set checkpoint.keep=9 --run-dir copied)
-mirrored=("${plain[@]}" "${chain[@]}" --set "checkpoint.mirror=$at")
-lists_step() { grep -c "step-0*$1/MANIFEST" store/b/job/index/* || true; }
-expect_exit 75 "a run has three checkpoints" "${plain[@]}" --set 'checkpoint.every=1 steps' --until 3
-flip copied/checkpoints/step-000000000001/dense.h5
-expect_exit 75 "it gets a mirror" "${mirrored[@]}" --until 4
-same "  which leaves out the damaged one" "0 1" "$(lists_step 1) $(lists_step 2)"
-shorten copied/checkpoints/step-000000000002/dense.h5
-object_of() {
-    python3 -c 'import json, sys; print(*(f["object"] for f in json.load(sys.stdin)["files"] if f["path"].endswith(sys.argv[1])))' \
-        "$1" <store/b/job/index/*
-}
-rm "store/b/job/$(object_of "03/$sparse")"
-shorten "store/b/job/$(object_of 04/dense.h5)"
-expect_exit 75 "the run goes on after copies of its bases were lost" "${mirrored[@]}" --until 5
-same "  and the mirror has its newest model" "$(digest copied)" "$(digest "$at")"
-same "  and keeps the copy of what was damaged later" 1 "$(lists_step 2)"
 finish

@@ -1,5 +1,6 @@
 mtps_e2e(mirror_resume resume COST 10 EXTENDED "needs rclone")
 mtps_e2e(mirror_released released EXTENDED "needs rclone")
+mtps_e2e(mirror_damage damage EXTENDED "needs rclone")
 mtps_e2e(mirror_follow follow COST 20 EXTENDED "needs an S3 server" TIMEOUT 900)
 mtps_e2e(mirror_joins joins COST 15 EXTENDED "needs an S3 server" TIMEOUT 900)
 mtps_e2e(mirror_lost_disks lost_disks ARGS 3 1 COST 20 EXTENDED "needs an S3 server" TIMEOUT 900)
