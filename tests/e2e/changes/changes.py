@@ -67,7 +67,9 @@ MEMORY = {
 # ---- hot starts: tasks and the scale of gradients ----
 
 GRADIENTS = {"topic": "gradients", "unchecked": "optimiser/dense"}
-hot("task added", CARRIED, "", {"tasks.share": {"label": "share"}}, topic="gradients")
+# The tables' state depends on the mode and on the optimiser; hot_optimizer.py checks it.
+NEW_TASK = {"topic": "gradients", "unchecked": "optimiser/sparse"}
+hot("task added", CARRIED, "", {"tasks.share": {"label": "share"}}, **NEW_TASK)
 hot("task removed", CARRIED, "", {"tasks.like": None}, **GRADIENTS)
 hot("regression removed", RESET, "optimiser/sparse", {"tasks.watch": None, "hot_start.mode": "sparse"},
     WATCH | ADAGRAD, **GRADIENTS)
@@ -131,7 +133,7 @@ hot("expert added", CARRIED, "", {"model.experts.count": 3},
 hot("eviction by epoch", CARRIED, "", {}, {"tables.default.evict.each_epoch": True, "train.epochs": 2},
     says="trained rows begin each epoch")
 hot("task added under eviction by epoch", CARRIED, "", {"tasks.share": {"label": "share"}},
-    {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch halved", topic="gradients")
+    {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch halved", **NEW_TASK)
 
 # ---- hot starts: counters ----
 
@@ -156,7 +158,8 @@ hot("file grown", CARRIED, "", GROWN_FILE, COUNTERS, topic="files")
 hot("file added", CARRIED, "", {"run.files": {"day1.csv": DAYS[1], "day2.csv": DAYS[2]}}, COUNTERS, topic="files")
 hot("file replaced", CARRIED, "", {"run.files": {"day1.csv": DAYS[2]}}, COUNTERS, topic="files")
 hot("sliding window", CARRIED, "", {"run.files": {"window.csv": DAYS[1][1:] + DAYS[2]}}, COUNTERS, topic="files")
-hot("same holdout again", CARRIED, "", SAME_FILE, HOLDOUT | MEMORY, topic="files")
+hot("same holdout again", CARRIED, "", SAME_FILE | {"run.overfits": True}, HOLDOUT | MEMORY,
+    says=r"none of the \d+ training rows is new", topic="files")
 hot("holdout of learnt rows", CARRIED, "", SAME_FILE | HOLDOUT | {"run.all_learnt": True}, LEARNS_ALL, topic="files")
 hot("old holdout on a grown file", CARRIED, "", GROWN_FILE,
     HOLDOUT | MEMORY | {"run.held_out": (DAYS[1][-1], DAYS[2][-1])}, oldest={"run.held_out": None}, topic="files")

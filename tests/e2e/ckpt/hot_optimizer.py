@@ -53,6 +53,7 @@ CHANGES = [
     ("", LIKE, {"tasks.like": None}, "kept kept"),
     ("", {**LIKE, "tasks.like.weight": 1000}, {"tasks.like": None}, "converted converted"),
     ("", {}, LIKE, "kept kept"),
+    ("", {}, {**LIKE, "hot_start.mode": "sparse"}, "converted none"),
     ("", {}, WATCH, "kept fresh"),
     ("tasks.TASK.weight", WATCH, {"tasks.watch.weight": 0}, "fresh none"),
     ("tasks.TASK.weight", {**LR, **LIKE, "tasks.click.weight": 1000}, {"tasks.click.weight": 1}, "fresh converted"),

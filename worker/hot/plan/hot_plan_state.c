@@ -94,6 +94,22 @@ static struct hot_factor with_clipping(const struct planning *pl, struct hot_fac
                                now == then ? f.cause : "`train.clip_norm` changed"};
 }
 
+/* Embeddings must move to fit new labels, and the accumulators of the old labels slow that down.
+ * For an added task, a reset would cost accuracy on real logs, so the steps are only doubled. */
+static struct hot_factor for_new_labels(struct planning *pl, const char *table)
+{
+    const struct hot_gradients *g = pl->changes->gradients;
+    if (pl->now.settings->hot_start.mode == HOT_SPARSE) {
+        const char *task = hot_gradients_added(g, table);
+        if (!task) return HOT_SAME_SIZE;
+        const char *cause = hot_text(pl, "the new task %s needs larger steps", task);
+        return (struct hot_factor){0.5, 0.5, cause};
+    }
+    const char *task = hot_gradients_relabelled(g, table);
+    if (!task) return HOT_SAME_SIZE;
+    return hot_factor_up_to(0, hot_text(pl, "the labels of task %s changed", task));
+}
+
 static struct hot_factor factor_of(struct planning *pl, const struct hot_target *t)
 {
     /* pretrain.weight exists to choose the size of the state that the main training gets. */
@@ -103,17 +119,13 @@ static struct hot_factor factor_of(struct planning *pl, const struct hot_target 
         .old_name = part_of(pl, &pl->then, t->source),
         .has_task_columns = t->is_table && hot_is_by_task(&pl->now, t->name),
         .is_summed = t->optimizer.kind != OPT_ADAM};
-    /* Under loaded layers, embeddings must move far to fit other labels. The accumulators
-     * of the old labels would prevent that. */
-    const bool loads_layers = pl->now.settings->hot_start.mode != HOT_SPARSE;
-    const char *task = hot_gradients_relabelled(pl->changes->gradients, part.name);
-    if (task && loads_layers && t->is_table && part.is_summed && !part.has_task_columns)
-        return hot_factor_up_to(0, hot_text(pl, "the labels of task %s changed", task));
     struct hot_factor share = hot_gradients_share(pl->changes->gradients);
     /* Adam has a mean over steps, and the noise of a step falls with the root of its examples. */
     if (!part.is_summed) share.low = share.high = sqrt(share.low);
     struct hot_factor f =
         hot_factor_times(hot_gradients_factor(pl->changes->gradients, &part), share);
+    if (t->is_table && part.is_summed && !part.has_task_columns)
+        f = hot_factor_times(for_new_labels(pl, part.name), f);
     /* This accumulator is a mean over the row, whose gradient now spreads over more columns. */
     if (t->optimizer.kind == OPT_ROWWISE_ADAGRAD && t->resized &&
         t->members == t->source_members) {
