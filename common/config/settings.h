@@ -181,7 +181,7 @@ bool join_has_key(const struct join_cfg *join, const char *column);
 
 /* A column made of the rows before a row (data/counters/arithmetic/state.h). Durations are in
  * seconds, and 0 where they are not given. */
-enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS, COUNTER_SESSION };
+enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS, COUNTER_SESSION, COUNTER_AGE };
 enum counter_kind { COUNTER_COUNT, COUNTER_SUM, COUNTER_MEAN, COUNTER_LIST };
 struct counter_cfg {
     const char *name;
@@ -423,6 +423,7 @@ struct task_cfg {
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta;
+    double list_weight; /* of the loss within the lists of data.group; 0: none */
     struct list_cfg output; /* blocks whose sum is the logit: own or the model's, filled in */
     struct mlp_cfg tower; /* own or the model's, filled in */
     struct mlp_cfg gate;
