@@ -181,6 +181,7 @@ struct guess {
     size_t n_idle;
     const struct guess_retrieval *retrieval; /* NULL: the tasks rank */
     struct feed_plan *feed;                  /* with `retrieval` */
+    const struct guess_impressions *impressions; /* NULL: the rows are no log of impressions */
     const char *picked;      /* labels were chosen, not asked for: what they are */
     const char *group;       /* column, NULL = none */
     const char *weight;      /* expression for rows, NULL = none */
