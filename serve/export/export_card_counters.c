@@ -8,7 +8,8 @@ static void put_kind(struct buffer *b, const struct counter_cfg *c)
     static const char *const of_count[] = {
         [COUNTER_ROWS] = "number of earlier rows",
         [COUNTER_SECONDS] = "seconds since the previous row",
-        [COUNTER_SESSION] = "time of the first row since the last gap"};
+        [COUNTER_SESSION] = "time of the first row since the last gap",
+        [COUNTER_AGE] = "age: seconds since the first row"};
     if (c->kind == COUNTER_COUNT) {
         buffer_puts(b, of_count[c->gives]);
     } else if (c->kind == COUNTER_LIST) {
@@ -123,6 +124,6 @@ void export_card_counters(const struct export *e, const struct mtps_model *m,
     put_table(
         b, e, m, false,
         "## Counters\n\nThe caller must compute these inputs from earlier rows "
-        "(events) with the same key. If there is no earlier row, a count is 0 and a "
-        "number of seconds is missing.");
+        "(events) with the same key. If there is no earlier row, a count or an age is 0, "
+        "and the seconds since the previous row are missing.");
 }

@@ -160,7 +160,7 @@ bool export_needs_counters(const struct export *e)
     bool needs = e->counters.n > 0;
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++)
-        needs |= !counter_is_plain(c) || c->gives == COUNTER_SESSION;
+        needs |= !counter_is_plain(c) || c->gives == COUNTER_AGE;
     return needs;
 }
 

@@ -4,7 +4,7 @@
 
 #include "common/config/settings.h"
 
-enum { N_COUNTER_KINDS = 9 };
+enum { N_COUNTER_KINDS = 10 };
 
 static inline struct counter_cfg counter_of_kind(size_t i)
 {
@@ -18,7 +18,8 @@ static inline struct counter_cfg counter_of_kind(size_t i)
         {.kind = COUNTER_SUM, .half_life = 0.25},
         {.kind = COUNTER_MEAN, .half_life = 30, .smooth = 2, .prior_from_log = true},
         {.kind = COUNTER_LIST, .last = 4, .delay = 2},
-        {.kind = COUNTER_LIST, .last = 3, .gap = 10}};
+        {.kind = COUNTER_LIST, .last = 3, .gap = 10},
+        {.gives = COUNTER_AGE, .gap = 12}};
     struct counter_cfg cfg = kinds[i];
     cfg.name = "counter";
     cfg.time.text = "t";

@@ -68,6 +68,8 @@ def value_at(counter, known, values, now, prior):
         return now - known[-1] if len(known) else math.nan
     if counter.get("gives") == "session":
         return round(1000 * (known[0] if len(known) else now))
+    if counter.get("gives") == "age":
+        return now - known[0] if len(known) else 0
     weights = 0.5 ** ((now - known) / counter.get("half_life", math.inf))
     total = (weights * values.astype(float)).sum()
     if "mean" not in counter:

@@ -11,7 +11,7 @@ static const char *const readings[] = {"as_written", "normalized", NULL};
 static const char *const decimals[] = {"open", "point", "comma", NULL};
 static const char *const date_orders[] = {"open", "day_first", "month_first", NULL};
 static const char *const quote_styles[] = {"double", "none", NULL};
-static const char *const counter_outputs[] = {"rows", "seconds", "session", NULL};
+static const char *const counter_outputs[] = {"rows", "seconds", "session", "age", NULL};
 static const char *const eval_countings[] = {"separate", "continued", NULL};
 static const char *const slot_orders[] = {"name_first", "value_first", NULL};
 
@@ -248,7 +248,7 @@ static const struct option counter_rows[] = {
          "Value of the counter. rows: the number of earlier rows in the group. seconds: "
          "the time since the group's previous row, or missing if there is none. "
          "session: a session id, which is the time of the session's first row in "
-         "milliseconds."},
+         "milliseconds. age: the seconds since the group's first row, or 0 if there is none."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
      .help = "Only the earlier rows for which this expression is true count. It may read "
              "labels and late events, such as `is_like`."},

@@ -67,7 +67,8 @@ static inline double counter_step_length(const struct counter_cfg *cfg)
 }
 
 /* A count without weights keeps in `sum` the value that the rows at the time `last` got. Its events
- * of that time need not stay pending, so its state is small even if many rows have one time. */
+ * of that time need not stay pending, so its state is small even if many rows have one time.
+ * An age keeps there the time of the first event since the last gap. */
 static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 {
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;

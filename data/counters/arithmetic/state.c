@@ -188,6 +188,7 @@ void counter_state_move(const struct counter_cfg *cfg, void *state, double secon
     struct counter_pending *pending = (void *)(buckets + n_buckets(cfg, head));
     head->latest += seconds;
     head->last += seconds;
+    if (cfg->gives == COUNTER_AGE) head->sum += seconds;
     for (size_t i = 0; i < n_buckets(cfg, head); i++)
         buckets[i].step += floor(seconds / counter_step_length(cfg));
     for (size_t i = 0; i < head->n_pending; i++) pending[i].known += seconds;

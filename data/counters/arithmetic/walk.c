@@ -134,11 +134,16 @@ static void fold_with_half_life(struct counter_walk *w, const struct counter_eve
         w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
 }
 
-/* ---- counts, seconds and sessions ---- */
+/* ---- counts, seconds, sessions and ages ---- */
 
 static bool starts_anew(const struct counter_walk *w, double time)
 {
     return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
+}
+
+static double seconds_since(double then, double now)
+{
+    return now > then ? round((now - then) * 1e6) / 1e6 : 0;
 }
 
 static double count_at(const struct counter_walk *w, double time)
@@ -146,15 +151,28 @@ static double count_at(const struct counter_walk *w, double time)
     bool gives_rows = w->cfg->gives == COUNTER_ROWS;
     if (w->cfg->gives == COUNTER_SESSION)
         return starts_anew(w, time) ? round(time * 1e3) : w->sum;
+    if (w->cfg->gives == COUNTER_AGE)
+        return starts_anew(w, time) ? 0 : seconds_since(w->sum, time);
     if (starts_anew(w, time)) return gives_rows ? 0 : (double)NAN;
     if (time == w->last) return w->sum;
     if (gives_rows) return w->n;
-    return time > w->last ? round((time - w->last) * 1e6) / 1e6 : 0;
+    return seconds_since(w->last, time);
+}
+
+/* An event that arrives late can be the group's first, unless a gap lies after it. */
+static double first_known(const struct counter_walk *w, double known)
+{
+    if (starts_anew(w, known)) return known;
+    bool is_before_gap = w->cfg->gap > 0 && w->sum - known > w->cfg->gap;
+    return is_before_gap ? w->sum : fmin(w->sum, known);
 }
 
 static void fold_count(struct counter_walk *w, double known)
 {
-    if (known > w->last) w->sum = count_at(w, known);
+    if (w->cfg->gives == COUNTER_AGE)
+        w->sum = first_known(w, known);
+    else if (known > w->last)
+        w->sum = count_at(w, known);
     w->n = starts_anew(w, known) ? 1 : w->n + 1;
 }
 

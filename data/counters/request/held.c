@@ -14,7 +14,7 @@ struct unmatched {
 };
 
 /* The number of events of the latest moment that the state has folded already. It is 0 unless the
- * counter counts rows, because a repeated row changes neither seconds nor sessions. */
+ * counter counts rows, because a repeated row changes no seconds, session or age. */
 static double n_folded_last(const struct counter_cfg *cfg, struct text state)
 {
     const struct counter_head *head = counter_layout_of(cfg, state).head;

@@ -23,6 +23,8 @@ EXACT = {
     "visit": {"of": "user", "gap": 300},
     "since": {"of": ["user", "tab"], "gives": "seconds"},
     "since_click": {"of": "user", "gives": "seconds", "where": "click", "delay": 30, "gap": 900},
+    "age": {"of": "video", "gives": "age"},
+    "clicking_for": {"of": "user", "gives": "age", "where": "click", "delay": 30, "gap": 400},
     "clicks": {"of": "video", "where": "click > 0", "window": 1200},
     "tab_rows": {"of": "tab", "delay": 60},
     "clicked": {"of": "user", "last": 5, "value": "video", "where": "click"},

@@ -22,6 +22,7 @@ AUTHOR = {f"v{v}": f"a{v % 5}" for v in range(30)}
 COUNTERS = [
     {"name": "shown", "of": ["user"]},
     {"name": "shown_now", "of": ["user"], "gap": 200},
+    {"name": "known_for", "of": "user", "gives": "age"},
     {"name": "since", "of": ["user", "tab"], "gives": "seconds"},
     {"name": "of_author", "of": ["user", "author"], "window": 2400},
     {"name": "played", "of": ["user"], "sum": "play", "half_life": 600},
