@@ -1,0 +1,18 @@
+/* How old the states of a counter may be when they are read. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_FRESHNESS_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_FRESHNESS_H
+
+#include <math.h>
+
+#include "common/config/settings.h"
+
+/* The age in seconds beyond which a counter's states are *stale*: with steady traffic, they then
+ * lack three quarters of the weight that the counter had in training. Rows within the delay would
+ * not count yet anyway. It is INFINITY for a counter without a half-life or a window. */
+static inline double counter_max_age(const struct counter_cfg *cfg)
+{
+    if (cfg->half_life > 0) return cfg->delay + 2 * cfg->half_life;
+    return cfg->window > 0 ? cfg->delay + 0.75 * cfg->window : (double)INFINITY;
+}
+
+#endif
