@@ -24,7 +24,7 @@ mtps_library(prepared
     follow/joins/joiner_sides.c
     follow/joins/ledger.c follow/joins/scan.c follow/joins/side_watch.c
     learnt/changed.c learnt/first_rows.c learnt/match.c learnt/overlap.c learnt/record.c
-    stream/ahead.c stream/deal.c stream/passes.c stream/stream.c stream/windows.c
+    stream/ahead.c stream/deal.c stream/passes.c stream/shuffle.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)
 # Their loops become vector code.

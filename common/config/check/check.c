@@ -6,6 +6,7 @@
 #include "common/config/check/command.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
+#include "common/config/lists.h"
 #include "common/config/rules/rules.h"
 #include "common/base/text/nearest.h"
 
@@ -45,6 +46,8 @@ static enum status check_valid(struct settings *s, struct error *err)
     }
     if (v->by.text && !(v->fraction > 0))
         return config_fail(err, v->by.at, "data.valid: 'by' can only be used with 'fraction'");
+    /* A split by row numbers would take rows out of most lists. */
+    if (v->fraction > 0 && !v->by.text && lists_are_learnt(s)) v->by = s->data.group;
     if (files) {
         v->source.where = v->where;
         v->where = (struct text_cfg){0};

@@ -10,6 +10,7 @@
 #include "common/base/partition.h"
 #include "common/base/rng.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/prepared/stream/shuffle.h"
 
 #define NOBODY UINT32_MAX
 
@@ -270,9 +271,9 @@ enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err)
     return parallel_for(n_threads, d->n_slices, store_slice, d, err);
 }
 
-/* Writes the order of one of this worker's lanes, and returns its length. */
-static size_t order_lane(const struct dealer *d, const struct pass *pass, size_t own,
-                         const struct hand *hand)
+/* Writes the order of one of this worker's lanes, and where the next lane begins. */
+static enum status order_lane(const struct dealer *d, const struct pass *pass, size_t own,
+                              struct hand *hand, struct error *err)
 {
     const struct stream_spec *spec = d->spec;
     uint32_t *order = hand->order + hand->first[own];
@@ -282,16 +283,17 @@ static size_t order_lane(const struct dealer *d, const struct pass *pass, size_t
         for (size_t batch = own * d->lane_rows; batch < hand->store->n; batch += stride)
             for (size_t i = batch; i < batch + d->lane_rows && i < hand->store->n; i++)
                 order[n++] = (uint32_t)i;
-        return n;
+        hand->first[own + 1] = hand->first[own] + n;
+        return ST_OK;
     }
     size_t lane = spec->lane_first + own;
     struct range part = partition_part(pass->n_rows, lane, spec->n_lanes);
     struct rng r =
         rng_make(spec->seed, RNG_WINDOW_ORDER, hash_pair(pass->start.pass, lane));
     n = part.end - part.first;
-    rng_permutation(&r, (uint32_t)n, order);
-    for (size_t i = 0; i < n; i++) order[i] += (uint32_t)hand->first[own];
-    return n;
+    hand->first[own + 1] = hand->first[own] + n;
+    const struct shuffle_rows rows = {hand->store, NULL, hand->first[own], n};
+    return shuffle_order(&rows, &r, order, err);
 }
 
 enum status dealer_order(const struct dealer *d, const struct pass *pass,
@@ -299,6 +301,6 @@ enum status dealer_order(const struct dealer *d, const struct pass *pass,
 {
     TRY(ARRAY_NEED(hand->order, hand->capacity, hand->store->n + 1, "row order", err));
     for (size_t own = 0; own < d->spec->lane_end - d->spec->lane_first; own++)
-        hand->first[own + 1] = hand->first[own] + order_lane(d, pass, own, hand);
+        TRY(order_lane(d, pass, own, hand, err));
     return ST_OK;
 }

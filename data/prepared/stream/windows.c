@@ -11,6 +11,7 @@
 #include "common/base/parallel.h"
 #include "common/base/partition.h"
 #include "data/prepared/read/loader.h"
+#include "data/prepared/stream/shuffle.h"
 
 struct window {
     struct store *store; /* NULL if all rows are in one store */
@@ -83,14 +84,15 @@ static enum status read_window(struct windows *s, size_t lane, uint64_t window,
     uint64_t stream = hash_pair(hash_pair(epoch, s->spec->lane_first + lane),
                                 window % s->windows_per_epoch);
     struct rng r = rng_make(s->spec->seed, RNG_WINDOW_ORDER, stream);
-    rng_permutation(&r, (uint32_t)n, w->order);
     uint64_t first = l->first + from;
-    if (!s->all)
-        return loader_load(s->loader, &s->order, first, first + n, w->store, err);
+    if (!s->all) {
+        TRY(loader_load(s->loader, &s->order, first, first + n, w->store, err));
+        return shuffle_order(&(struct shuffle_rows){w->store, .n = n}, &r, w->order, err);
+    }
     if (!s->all->n) TRY(loader_load(s->loader, NULL, 0, dataset_rows(s->d), s->all, err));
     block_order_positions(s->d, &s->order, first, first + n, s->positions);
-    for (size_t i = 0; i < n; i++) w->order[i] = s->positions[w->order[i]];
-    return ST_OK;
+    const struct shuffle_rows rows = {s->all, s->positions, .n = n};
+    return shuffle_order(&rows, &r, w->order, err);
 }
 
 /* The first of the lanes that need a window soonest; SIZE_MAX if none has space for one. */

@@ -4,7 +4,7 @@
  *             epoch's sequence of N rows
  *   lane      positions [l N / L, (l + 1) N / L) of it
  *   window    data.shuffle_window rows of the lane's part, rounded down to whole batches, and
- *             permuted
+ *             shuffled (shuffle.h)
  *
  * A lane holds two windows: the one in use, and the next, which is read meanwhile. If
  * all rows need no more memory than that, they are read once; the batches are the same. */

@@ -1,0 +1,15 @@
+/* What the settings say about lists, which are runs of neighbouring rows with one data.group. */
+#ifndef MTPS_CONFIG_LISTS_H
+#define MTPS_CONFIG_LISTS_H
+
+#include "common/config/settings.h"
+
+/* Whether some task has a loss within lists. The rows of a list must then stay together. */
+static inline bool lists_are_learnt(const struct settings *s)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (s->tasks[k].list_weight > 0) return true;
+    return false;
+}
+
+#endif

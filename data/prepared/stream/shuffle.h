@@ -1,0 +1,24 @@
+/* Shuffles the rows of a lane's window or pass.
+ *
+ * A *list* is a run of neighbouring rows with one value of data.group. If a task has a loss within
+ * lists, they are shuffled whole, and each keeps the order of its rows. A row without a group is a
+ * list of its own. */
+#ifndef MTPS_DATA_PREPARED_STREAM_SHUFFLE_H
+#define MTPS_DATA_PREPARED_STREAM_SHUFFLE_H
+
+#include "common/base/rng.h"
+#include "data/prepared/read/store.h"
+
+/* Rows of a store, in the order in which they were read. */
+struct shuffle_rows {
+    const struct store *store;
+    const uint32_t *indexes; /* [n], or NULL for the n rows from `first` on */
+    size_t first, n;
+};
+
+/* Fills order[rows->n] with their indexes in the store. The permutation depends only on the
+ * generator and on the rows' groups, and not on where the store has the rows. */
+enum status shuffle_order(const struct shuffle_rows *rows, const struct rng *r,
+                          uint32_t *order, struct error *err) MUST_USE;
+
+#endif
