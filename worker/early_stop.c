@@ -12,6 +12,8 @@ static double metric_of(const struct settings *s, const struct metric_result *m)
     if (recall != SIZE_MAX) return m->top[recall].recall;
     if (!strcmp(name, "logloss")) return m->logloss;
     if (!strcmp(name, "gauc")) return m->gauc;
+    if (!strcmp(name, "list_auc")) return m->lists.n ? m->lists.auc : (double)NAN;
+    if (!strcmp(name, "mrr")) return m->lists.n ? m->lists.mrr : (double)NAN;
     if (!strcmp(name, "mae")) return m->mae;
     if (!strcmp(name, "rmse")) return m->rmse;
     if (!strcmp(name, "xauc")) return m->xauc;
@@ -43,7 +45,7 @@ bool early_stop_rises(const struct settings *s)
 {
     const char *name = s->train.early_stop_metric;
     size_t n = strlen(name);
-    return strchr(name, '@') != NULL || (n >= 3 && !strcmp(name + n - 3, "auc"));
+    return strchr(name, '@') != NULL || !strcmp(name, "mrr") || (n >= 3 && !strcmp(name + n - 3, "auc"));
 }
 
 bool early_stop_better(const struct settings *s, double value, double than)

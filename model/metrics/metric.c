@@ -342,6 +342,7 @@ static enum status rank_task(struct finalizing *f, size_t k, struct metric_resul
     if (!two_classes) TRY(metric_rank_xauc(&f->share, out, err));
     if (f->totals->grouped) TRY(metric_rank_groups(&f->share, &which, out, err));
     if (f->totals->grouped && k < m->n_named_tasks) TRY(rank_named(f, k, &which, out, err));
+    if (!two_classes) out->lists.mrr = NAN;
     if (two_classes) {
         out->xauc = out->auc;
         out->gxauc = out->gauc;

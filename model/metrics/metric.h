@@ -15,6 +15,8 @@
  *            are left out
  *   top      means of the groups' nDCG@k and recall@k (metric_top.h), each group counted
  *            once; groups with one label are left out. NaN with a label below 0
+ *   lists    means of the groups' aucs and of 1 / the rank of their first positives, each
+ *            group counted once; groups with one class are left out
  *   named    gauc, gxauc and nDCG@k again, with the rows in the order of each named score
  *            (docs/ranking.md) in place of that of the predictions
  *   tenths   means of predictions and labels in each tenth of the rows, in order of their
@@ -44,6 +46,12 @@ struct metric_named {
     double gauc, gxauc, ndcg[MOST_TOP_K];
 };
 
+struct metric_lists {
+    uint64_t n;            /* groups with both classes; with 0, the rest has no meaning */
+    double auc, auc_error; /* the mean and its standard error, which one group lacks */
+    double mrr;            /* NaN unless every label is 0 or 1 */
+};
+
 struct metric_result {
     double auc, logloss, pcoc, gauc, mae, rmse, xauc, gxauc;
     double label_mean, label_variance; /* weighted; they describe a constant predictor */
@@ -53,6 +61,12 @@ struct metric_result {
     uint64_t ungrouped; /* rows with a label whose group is missing */
     struct metric_top top[MOST_TOP_K]; /* [n_top], as metric_set_top_k asked */
     size_t n_top;
+    struct metric_lists lists;
+    /* The same groups in the order of their items' recent rates, if the caller measures that. */
+    struct metric_item_rate {
+        struct metric_lists lists;
+        double ndcg[MOST_TOP_K];
+    } item_rate;
     /* Of a retrieval task, whose `top` is over the whole catalogue (worker/eval/recall.h). Any
      * other task has no users. */
     struct metric_retrieval {

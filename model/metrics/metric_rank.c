@@ -209,7 +209,12 @@ struct group_mean {
     uint64_t n_groups;
 };
 
+struct list_sums {
+    double auc, squared_auc, reciprocal_rank;
+};
+
 struct group_summary {
+    struct list_sums lists; /* over the groups that count in auc */
     struct group_mean auc, xauc;
     struct metric_top top[MOST_TOP_K];
     uint64_t n_top_groups;
@@ -254,6 +259,68 @@ static double group_auc(const struct metric_row *rows, size_t n)
         metric_stretch_of(rows, n, WORD_SCORE, WORD_SCORE, PAIR_CLASSES);
     metric_pairs_join(&pairs, &all);
     return auc_of(pairs);
+}
+
+/* The mean of 1 / the first positive's rank over all orders of some tied rows, which
+ * follow `ahead` negatives. A huge row weight would make the sum endless, so it stops
+ * where all further terms add less than 1 / MOST_TERMS. */
+static double tied_reciprocal_rank(double ahead, double positives, double tied)
+{
+    enum { MOST_TERMS = 100000 };
+    assert(positives > 0 && positives <= tied);
+    double mean = 0, none_yet = 1;
+    for (int i = 0; i < MOST_TERMS && none_yet > DBL_EPSILON; i++) {
+        double chance = tied - i > positives ? positives / (tied - i) : 1;
+        mean += none_yet * chance / (ahead + i + 1);
+        none_yet *= 1 - chance;
+    }
+    return mean;
+}
+
+/* The rows are sorted by score, so the best is the last. */
+static double group_reciprocal_rank(const struct metric_row *rows, size_t n)
+{
+    double ahead = 0;
+    while (n > 0) {
+        uint32_t score = rows[n - 1].word[WORD_SCORE];
+        double positives = 0, tied = 0;
+        for (; n > 0 && rows[n - 1].word[WORD_SCORE] == score; n--) {
+            positives += (double)rows[n - 1].weight * value_of(&rows[n - 1], WORD_LABEL);
+            tied += (double)rows[n - 1].weight;
+        }
+        if (positives > 0) return tied_reciprocal_rank(ahead, positives, tied);
+        ahead += tied;
+    }
+    return 0;
+}
+
+static void add_lists(struct list_sums *sums, struct list_sums more)
+{
+    sums->auc += more.auc;
+    sums->squared_auc += more.squared_auc;
+    sums->reciprocal_rank += more.reciprocal_rank;
+}
+
+/* The rows are sorted by score. */
+static void add_group_auc(struct group_summary *s, const struct metric_row *rows,
+                          size_t n)
+{
+    double auc = group_auc(rows, n);
+    if (isnan(auc)) return;
+    add_group(&s->auc, auc, rows, n);
+    add_lists(&s->lists,
+              (struct list_sums){auc, auc * auc, group_reciprocal_rank(rows, n)});
+}
+
+static struct metric_lists lists_of(const struct group_summary *s)
+{
+    double n = (double)s->auc.n_groups, auc = ratio(s->lists.auc, n);
+    double variance = ratio(s->lists.squared_auc, n) - auc * auc;
+    return (struct metric_lists){
+        .n = s->auc.n_groups,
+        .auc = auc,
+        .auc_error = __builtin_sqrt(ratio(variance < 0 ? 0 : variance, n - 1)),
+        .mrr = ratio(s->lists.reciprocal_rank, n)};
 }
 
 /* Most groups are too small to repay the tables of a radix sort. */
@@ -342,7 +409,7 @@ static void summarize_groups(const void *arg, struct metric_part *p, void *summa
         const struct metric_part group = {
             .rows = p->rows + first, .spare = p->spare, .n = n};
         if (which->wide) narrow_scores(group.rows, n);
-        if (which->gauc) add_group(&s->auc, group_auc(group.rows, n), group.rows, n);
+        if (which->gauc) add_group_auc(s, group.rows, n);
         if (which->top) add_group_top(s, pass->result->n_top, &group);
         if (which->gxauc)
             add_group_xauc(&s->xauc, group); /* last: it reorders the rows */
@@ -353,6 +420,7 @@ static void join_groups(void *arg, const void *summary)
 {
     struct group_summary *total = &((struct group_pass *)arg)->total;
     const struct group_summary *s = summary;
+    add_lists(&total->lists, s->lists);
     add_mean(&total->auc, s->auc);
     add_mean(&total->xauc, s->xauc);
     total->n_top_groups += s->n_top_groups;
@@ -374,6 +442,7 @@ enum status metric_rank_groups(struct metric_share *s,
     TRY(metric_reduce(s, &reducer, err));
     out->gauc = ratio(total->auc.sum, total->auc.weight);
     out->gxauc = ratio(total->xauc.sum, total->xauc.weight);
+    out->lists = lists_of(total);
     out->groups = total->auc.n_groups;
     for (size_t i = 0; i < out->n_top; i++) {
         out->top[i].ndcg = ratio(total->top[i].ndcg, (double)total->n_top_groups);

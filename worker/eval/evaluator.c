@@ -73,6 +73,7 @@ void evaluator_drop_meaningless(const struct settings *s, struct metric_result *
             continue;
         }
         r->auc = r->logloss = r->gauc = NAN;
+        r->lists.n = 0;
         for (size_t j = 0; j < r->n_top; j++) r->top[j].recall = NAN;
         if (!target_is_time(loss)) r->pcoc = NAN;
     }

@@ -108,6 +108,7 @@ static enum status measure_task(const struct settings *s, size_t task,
     out->gauc = is_binary ? found.gauc : (double)NAN;
     out->gxauc = is_binary ? (double)NAN : found.gxauc;
     out->groups = found.groups;
+    if (is_binary) out->lists = found.lists;
     out->n_top = found.n_top;
     for (size_t i = 0; i < found.n_top; i++) {
         out->top[i] = found.top[i];

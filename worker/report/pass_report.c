@@ -225,6 +225,13 @@ static void log_review(const struct pass_report *r, const struct pass_summary *p
                      r->settings->tasks[k].name, p->pass);
 }
 
+static void print_lists(struct buffer *b, const struct metric_result *m)
+{
+    buffer_printf(b, " list_auc %.4f", m->lists.auc);
+    if (isfinite(m->lists.mrr)) buffer_printf(b, " mrr %.4f", m->lists.mrr);
+    if (m->n_top) buffer_printf(b, " ndcg@%zu %.4f", m->top[0].k, m->top[0].ndcg);
+}
+
 static void log_metrics(struct pass_report *r, const struct pass_summary *p)
 {
     char lag[DURATION_SIZE];
@@ -239,6 +246,7 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
         if (isfinite(m->rmse)) buffer_printf(b, " rmse %.4g", m->rmse);
         if (isfinite(m->pcoc)) buffer_printf(b, " pcoc %.2f", m->pcoc);
         if (isfinite(m->gauc)) buffer_printf(b, " gauc %.4f", m->gauc);
+        if (m->lists.n) print_lists(b, m);
         if (m->retrieval.users)
             buffer_printf(b, " recall@%zu %.4f popular %.4f lately %.4f", m->top[0].k,
                           m->top[0].recall, m->retrieval.popular[0].recall,

@@ -369,6 +369,17 @@ static void set_retrieval(json_t *object, const struct metric_result *m)
     json_object_set_new(object, "users", json_integer((json_int_t)r->users));
 }
 
+static void set_lists(json_t *object, const struct metric_result *m)
+{
+    set_number(object, "list_auc", m->lists.auc);
+    set_number(object, "mrr", m->lists.mrr);
+    if (!m->item_rate.lists.n) return;
+    set_number(object, "item_rate.list_auc", m->item_rate.lists.auc);
+    set_number(object, "item_rate.mrr", m->item_rate.lists.mrr);
+    for (size_t i = 0; i < m->n_top; i++)
+        set_at_k(object, "item_rate.ndcg", m->top[i].k, m->item_rate.ndcg[i]);
+}
+
 json_t *report_metric_json(const struct metric_result *m)
 {
     json_t *o = json_object();
@@ -386,6 +397,7 @@ json_t *report_metric_json(const struct metric_result *m)
     }
     if (m->retrieval.users) set_retrieval(o, m);
     for (size_t i = 0; i < m->n_named; i++) set_named(o, m, &m->named[i]);
+    if (m->lists.n) set_lists(o, m);
     json_object_set_new(o, "rows", json_integer((json_int_t)m->rows));
     return o;
 }

@@ -264,7 +264,8 @@ bool settings_stop_by_group(const struct settings *s)
 {
     const char *metric = s->train.early_stop_metric;
     if (!s->train.early_stop || watches_retrieval(s)) return false;
-    return !strcmp(metric, "gauc") || !strcmp(metric, "gxauc") || strchr(metric, '@');
+    return !strcmp(metric, "gauc") || !strcmp(metric, "gxauc") ||
+           !strcmp(metric, "list_auc") || !strcmp(metric, "mrr") || strchr(metric, '@');
 }
 
 static enum status choose_metric(struct settings *s, struct error *err)
@@ -278,8 +279,8 @@ static enum status choose_metric(struct settings *s, struct error *err)
 
 static enum status check_metric(const struct settings *s, struct error *err)
 {
-    static const char *const metrics[] = {"auc",  "logloss", "gauc", "mae",
-                                          "rmse", "xauc",    "gxauc"};
+    static const char *const metrics[] = {"auc", "logloss", "gauc", "list_auc", "mrr",
+                                          "mae", "rmse",    "xauc", "gxauc"};
     enum { N_METRICS = sizeof metrics / sizeof *metrics };
     const char *metric = s->train.early_stop_metric, *task = s->train.early_stop_task;
     bool is_default;
@@ -289,7 +290,7 @@ static enum status check_metric(const struct settings *s, struct error *err)
     if (m == N_METRICS && settings_top_index(s, "ndcg", metric) == SIZE_MAX &&
         settings_top_index(s, "recall", metric) == SIZE_MAX) {
         config_fail(err, at, "train.early_stop.metric: '%s' is unknown: expected auc | logloss | "
-                             "gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
+                             "gauc | list_auc | mrr | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
                              "from metrics.top_k", metric);
         const char *nearest = nearest_word(metric, metrics, N_METRICS);
         return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
@@ -308,7 +309,7 @@ static enum status check_metric(const struct settings *s, struct error *err)
             return error_hint(err, ST_USAGE, "a retrieval task has recall@K and ndcg@K");
         return error_hint(
             err, ST_USAGE,
-            "auc, logloss, gauc and recall@K are for bce; mae, rmse, xauc and "
+            "auc, logloss, gauc, list_auc, mrr and recall@K are for bce; mae, rmse, xauc and "
             "gxauc for the other losses%s",
             mean ? "; name one task in train.early_stop.task" : "");
     }

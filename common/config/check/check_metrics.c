@@ -4,7 +4,7 @@
 
 #include "common/config/config.h"
 
-enum { RETRIEVAL_TOP_K = 20 };
+enum { RETRIEVAL_TOP_K = 20, LIST_TOP_K = 5 };
 
 size_t settings_top_index(const struct settings *s, const char *kind, const char *name)
 {
@@ -16,13 +16,22 @@ size_t settings_top_index(const struct settings *s, const char *kind, const char
     return SIZE_MAX;
 }
 
+/* 0 means that there is none. */
+static size_t default_top_k(const struct settings *s)
+{
+    if (s->retrieve) return RETRIEVAL_TOP_K;
+    for (size_t k = 0; s->data.group.text && k < s->n_tasks; k++)
+        if (s->tasks[k].list_weight > 0) return LIST_TOP_K;
+    return 0;
+}
+
 enum status check_metrics(struct settings *s, struct error *err)
 {
     struct sizes_cfg *top_k = &s->metrics.top_k;
-    if (s->retrieve && !top_k->n) {
+    if (!top_k->n && default_top_k(s)) {
         *top_k = (struct sizes_cfg){arena_take(s->arena, 1, sizeof *top_k->v), 1};
         if (!top_k->v) return config_no_memory(err);
-        top_k->v[0] = RETRIEVAL_TOP_K;
+        top_k->v[0] = default_top_k(s);
     }
     bool is_default;
     struct origin at = config_origin(s, "metrics.top_k", &is_default);
