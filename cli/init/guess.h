@@ -128,6 +128,10 @@ struct guess_task {
  * AMOUNTS_AS_BOTH, but a column of many values is an id only if its shape is `coded`. */
 enum guess_amounts { AMOUNTS_AS_IDS, AMOUNTS_AS_BOTH, AMOUNTS_BY_SHAPE };
 
+/* Which ids of a surveyed log are features: all, those that later rows have too, or only those
+ * among these that are not rare. */
+enum guess_ids { IDS_ALL, IDS_LASTING, IDS_COMMON };
+
 /* What is trained and how: filled from the number of rows, changed by the caller. */
 struct guess_plan {
     const char *type; /* a model type of the option table */
@@ -137,6 +141,9 @@ struct guess_plan {
     double dropout; /* of bottom and experts */
     size_t dim;
     enum guess_amounts amounts;
+    enum guess_ids ids;
+    unsigned counters;  /* enum drafted_counters */
+    double list_weight; /* of the binary tasks; 0: not written */
     bool screened;  /* weak numbers are left out */
     enum guess_pieces pieces;
     bool trend;     /* the time of the row is a feature */
@@ -182,6 +189,7 @@ struct guess {
     const struct guess_retrieval *retrieval; /* NULL: the tasks rank */
     struct feed_plan *feed;                  /* with `retrieval` */
     const struct guess_impressions *impressions; /* NULL: the rows are no log of impressions */
+    const struct log_survey *survey;             /* NULL: the log lacks items or times */
     const char *picked;      /* labels were chosen, not asked for: what they are */
     const char *group;       /* column, NULL = none */
     const char *weight;      /* expression for rows, NULL = none */

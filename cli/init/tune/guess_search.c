@@ -1,5 +1,8 @@
 /* A greedy search: each step changes one aspect of the best recipe so far, and keeps the
  * change if the held-out score improves. */
+#include "cli/init/impressions/counters.h"
+#include "cli/init/impressions/roles.h"
+#include "cli/init/impressions/survey.h"
 #include "cli/init/tune/guess_search.h"
 
 #include <math.h>
@@ -17,6 +20,7 @@ enum { ROWS_FOR_VALID = 20000 };
  * one core. The rows are sampled so that it pays for at least LEAST_TRIALS. */
 static const double budget = 4e11;
 enum { LEAST_TRIALS = 7 };
+static const double usual_list_weight = 10;
 
 /* ---- recipes ---- */
 
@@ -25,10 +29,18 @@ struct recipe {
     bool screened, trend, wide;
     enum guess_pieces pieces;
     enum guess_amounts amounts;
+    enum guess_ids ids;
+    unsigned counters;
+    double list_weight;
     double length; /* multiplies the usual number of epochs */
     double memory; /* the epochs in which weight decay shrinks a weight by the factor e */
     double dropout;
 };
+
+static bool has_lists(const struct guess *g)
+{
+    return g->impressions && g->impressions->has_lists;
+}
 
 static bool has_rare_ids(const struct guess *g)
 {
@@ -55,6 +67,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->pieces = r->pieces;
     p->trend = r->trend;
     p->amounts = r->amounts;
+    p->ids = r->ids;
+    p->counters = r->counters;
+    p->list_weight = r->list_weight;
     p->dropout = r->dropout;
     if (p->expert)
         p->expert = r->wide ? "128" : "64";
@@ -329,6 +344,19 @@ static void plan_one_pass(struct guess *g)
     g->valid_fraction = 0.01;
 }
 
+/* What a log of impressions gets by rule. Data that are read once get no counters, which would
+ * need two more passes. */
+static enum status plan_impressions(struct guess *g, struct recipe *r, struct error *err)
+{
+    if (!g->data.one_pass) TRY(survey_log(g, err));
+    r->counters = drafted_counters_allowed(g);
+    if (r->counters && g->survey->is_short_lived) r->ids = IDS_COMMON;
+    if (!has_lists(g) || !g->impressions->contiguous) return ST_OK;
+    for (size_t k = 0; k < g->n_tasks; k++)
+        if (g->tasks[k].loss == LOSS_BCE) r->list_weight = usual_list_weight;
+    return ST_OK;
+}
+
 enum status guess_tune(struct guess *g, bool search, struct error *err)
 {
     struct recipe recipe = {
@@ -340,17 +368,20 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
         .dropout = g->rows >= 3e6 ? 0 : 0.2};
     TRY(guess_bin_edges(g, &g->shapes, err));
     plan_one_pass(g);
+    TRY(plan_impressions(g, &recipe, err));
     if (search && !g->data.one_pass && g->rows >= LEAST_ROWS && guess_is_small(g))
         TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
+    drafted_counters_tell(g);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
     if (g->trial_note) {
         double members = fmin(4, floor(budget / 3 / work_of(g, g->rows)));
         g->plan.members = members > 1 ? (size_t)members : 0;
     }
     /* Early stopping guards a length that no trial has checked. Otherwise all rows train,
-     * unless the validation rows are the only source of metrics. */
-    bool guard = !g->trial_note && epochs > 1;
+     * unless the validation rows are the only source of metrics. The log loss cannot guard a
+     * model that gives some of it up for the order. */
+    bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0;
     if (guard && (g->valid_where || g->valid_fraction > 0))
         g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/impressions/counters.h"
+#include "cli/init/impressions/survey.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
@@ -151,22 +153,35 @@ static bool is_amount(const struct guess *g, const struct guess_column *c)
            (c->distinct > FEW_VALUES || !has_common_values(g, c)) && !shape_of(g, c)->coded;
 }
 
+static bool is_rare(const struct guess *g, const struct guess_column *c)
+{
+    double values = (double)g->rows_seen * fmax(c->per_row, 1);
+    double enough = c->distinct > FEW_VALUES ? 300 : 20; /* examples of an id */
+    return c->capped || values < enough * (double)c->distinct;
+}
+
+/* Why the plan leaves this id out, or NULL. */
+static const char *why_unused(const struct guess *g, const struct guess_column *c)
+{
+    if (g->plan.ids == IDS_ALL || c->kind != GUESS_ID || c->unsure || c->table) return NULL;
+    if (g->survey->columns[c - g->columns].is_passing) return "most later rows have new ids";
+    return g->plan.ids == IDS_COMMON && is_rare(g, c) ? "its ids have few rows each" : NULL;
+}
+
 bool guess_is_embedded(const struct guess *g, const struct guess_column *c)
 {
-    return c->kind == GUESS_LIST || (c->kind == GUESS_ID && !is_amount(g, c));
+    return c->kind == GUESS_LIST || (c->kind == GUESS_ID && !is_amount(g, c) && !why_unused(g, c));
 }
 
 bool guess_has_rare_ids(const struct guess *g, const struct guess_column *c)
 {
-    double values = (double)g->rows_seen * fmax(c->per_row, 1);
-    double enough = c->distinct > FEW_VALUES ? 300 : 20; /* examples of an id */
-    return guess_is_embedded(g, c) && (c->capped || values < enough * (double)c->distinct);
+    return guess_is_embedded(g, c) && is_rare(g, c);
 }
 
 static bool is_id(const struct guess *g, const struct guess_column *c, unsigned way)
 {
     (void)way;
-    return c->kind == GUESS_ID && !is_amount(g, c) && !c->table;
+    return c->kind == GUESS_ID && guess_is_embedded(g, c) && !c->table;
 }
 
 static bool is_slot_list(const struct guess *g, const struct guess_column *c,
@@ -388,7 +403,8 @@ static void write_left_out(const struct guess *g, struct buffer *b)
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays && !g->plan.trend;
-        if (c->kind != GUESS_OUT && !time) continue;
+        const char *why = c->kind == GUESS_OUT ? c->why : why_unused(g, c);
+        if (!why && !time) continue;
         if (first)
             text_comment(b, 2,
                          "Columns that are not used as features, each with the reason:");
@@ -397,7 +413,7 @@ static void write_left_out(const struct guess *g, struct buffer *b)
         text_clean(b, c->name);
         buffer_printf(b, "%*s  ", (int)(strlen(c->name) < 24 ? 24 - strlen(c->name) : 0),
                       "");
-        text_clean(b, time ? "a timestamp" : c->why);
+        text_clean(b, time ? "a timestamp" : why);
         buffer_puts(b, "\n");
     }
 }
@@ -487,6 +503,7 @@ void guess_features(struct guess *g, struct buffer *b)
     write_vectors(g, b);
     write_time(g, b);
     if (g->retrieval) feed_write_features(g, b);
+    drafted_counters_write_features(g, b);
     write_screened(g, b);
     write_left_out(g, b);
     buffer_puts(b, "\n");

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/impressions/counters.h"
+#include "cli/init/impressions/roles.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
@@ -151,7 +153,7 @@ static const struct guess_column *find_id(const struct guess *g, unsigned hint)
     return NULL;
 }
 
-/* Counters change how a model is served, so the draft only suggests them. */
+/* For a log in which the draft cannot judge counters. */
 static void suggest_counters(const struct guess *g, struct buffer *b)
 {
     const struct guess_column *user = find_id(g, HINT_USER), *item = find_id(g, HINT_ITEM);
@@ -196,7 +198,8 @@ static void write_data(struct guess *g, struct buffer *b)
                 : "GAUC groups the rows by this column and averages the AUC of the groups.");
         text_entry(b, "  group: ", g->group, "\n");
     }
-    suggest_counters(g, b);
+    drafted_counters_write(g, b);
+    if (!drafted_counters_allowed(g)) suggest_counters(g, b);
     if (g->retrieval) feed_write_data(g, b);
     write_bad_rows(g, b);
     buffer_puts(b, "\n");
@@ -241,6 +244,7 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     if (t->present) text_entry(b, ", present: ", t->present, "");
     if (t->loss != LOSS_BCE) buffer_printf(b, ", loss: %s", losses[t->loss]);
     if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
+    if (t->loss == LOSS_BCE && g->plan.list_weight > 0) buffer_printf(b, ", list_weight: %g", g->plan.list_weight);
     if (t->options) buffer_printf(b, ", %s", t->options);
     buffer_puts(b, "}");
     double mean = t->labelled ? t->sum / (double)t->labelled : 0;
@@ -261,6 +265,10 @@ static void write_tasks(const struct guess *g, struct buffer *b)
         text_comment(
             b, 2, "No --label was given. Each label below was chosen because it is %s.",
             g->picked);
+    if (g->plan.list_weight > 0)
+        text_comment(b, 2,
+                     "list_weight adds a loss for the order within each list. A smaller weight "
+                     "gives a better log loss (docs/ranking.md).");
     for (size_t k = 0; k < g->n_tasks; k++) write_task(g, &g->tasks[k], b);
     for (size_t k = 0; k < g->n_idle; k++)
         text_comment(b, 2, "No task for %.80s: this label is %g in every row.",
@@ -400,6 +408,8 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
         write_tasks(g, &b);
         write_model(g, &b);
         write_train(g, &b);
+        if (g->impressions && g->impressions->has_lists) buffer_puts(&b, "\nmetrics: {top_k: [5, 10]}\n");
+        drafted_counters_write_publish(g, &b);
     }
     write_unsupported(g, &b);
     char *text;

@@ -1,0 +1,305 @@
+#include "cli/init/impressions/counters.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "cli/init/guess_impl.h"
+#include "cli/init/impressions/roles.h"
+#include "cli/init/impressions/survey.h"
+#include "cli/init/write/guess_text.h"
+#include "common/base/log.h"
+
+enum { MINUTE = 60, HOUR = 3600, DAY = 86400 };
+enum { MOST_COUNTERS = 20, MOST_OTHER_TASKS = 3, MOST_CATEGORIES = 3 };
+
+/* ---- periods ---- */
+
+/* In seconds. The first two are half-lives, and the last is a gap. */
+struct periods {
+    double brief, longer, memory;
+};
+
+/* The nearest period that reads well. */
+static double rounded(double seconds)
+{
+    static const int usual[] = {10 * MINUTE, 20 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR,
+        DAY, 2 * DAY, 4 * DAY, 7 * DAY, 14 * DAY, 30 * DAY, 90 * DAY};
+    size_t i = 0;
+    while (i + 1 < sizeof usual / sizeof *usual && seconds * seconds > (double)usual[i] * usual[i + 1]) i++;
+    return usual[i];
+}
+
+/* An item's demand changes several times within its life. Lasting items live at least as long as the log. */
+static struct periods periods_of(const struct guess *g)
+{
+    double life = fmin(g->survey->lifetime, fmax(g->survey->span, 2 * DAY));
+    /* With dates alone, the latest known rows are a day old. */
+    if (g->impressions->time->time == TIME_DATE) life = fmax(life, 6 * DAY);
+    return (struct periods){rounded(life / 6), rounded(fmax(life, HOUR)), rounded(fmax(30 * life, 7 * DAY))};
+}
+
+static const char *duration(struct guess *g, double seconds)
+{
+    if (seconds >= 2 * DAY) return guess_print(g, "%.0f d", seconds / DAY);
+    if (seconds >= HOUR) return guess_print(g, "%.0f h", seconds / HOUR);
+    return guess_print(g, "%.0f min", seconds / MINUTE);
+}
+
+/* ---- kinds of counters ---- */
+
+struct drafted_counter {
+    const char *comment; /* for it and the following ones; may be NULL */
+    const char *name, *of, *keys;
+    const char *feature; /* an expression whose values are mostly between -2 and 2 */
+};
+
+struct counter_draft {
+    struct guess *g;
+    struct periods periods;
+    const char *comment, *of; /* of the counter that is added next */
+    struct drafted_counter v[MOST_COUNTERS];
+    size_t n;
+};
+
+static const char *scalar(struct guess *g, const char *text)
+{
+    struct buffer b = {0};
+    text_scalar(&b, text);
+    return guess_take(g, &b);
+}
+
+/* The next counters group the rows by one column or two. */
+static void group_by(struct counter_draft *d, const struct guess_column *first, const struct guess_column *second)
+{
+    struct guess *g = d->g;
+    d->of = scalar(g, guess_quoted(g, first->name));
+    if (second) d->of = guess_print(g, "[%s, %s]", d->of, scalar(g, guess_quoted(g, second->name)));
+}
+
+static bool has_name(const struct counter_draft *d, const char *name)
+{
+    for (size_t i = 0; i < d->n; i++)
+        if (!strcmp(d->v[i].name, name)) return true;
+    return guess_find(d->g, name) != NULL;
+}
+
+/* The feature is the counter's name between `before` and `after`. */
+static void add(struct counter_draft *d, const char *name, const char *keys, const char *before, const char *after)
+{
+    struct guess *g = d->g;
+    assert(d->n < MOST_COUNTERS);
+    while (*name && has_name(d, name)) name = guess_print(g, "%s_", name);
+    d->v[d->n++] = (struct drafted_counter){d->comment, name, d->of, keys,
+        guess_print(g, "%s%s%s", before, guess_quoted(g, name), after)};
+    d->comment = NULL;
+}
+
+static const char *fading(struct counter_draft *d, double half_life)
+{
+    return guess_print(d->g, "half_life: %s", duration(d->g, half_life));
+}
+
+static const char *lasting(struct counter_draft *d)
+{
+    return guess_print(d->g, "gap: %s", duration(d->g, d->periods.memory));
+}
+
+static double rate_of(const struct guess_task *t)
+{
+    return t->sum / (double)t->labelled;
+}
+
+/* The keys of a `sum` or `mean` of the task's label. */
+static const char *of_label(struct guess *g, const char *kind, const struct guess_task *t, const char *period)
+{
+    const char *where = t->present ? guess_print(g, ", where: %s", scalar(g, t->present)) : "";
+    return guess_print(g, "%s: %s%s, %s, delay: 5 min", kind, scalar(g, t->label), where, period);
+}
+
+/* Large counts are divided by a typical one, so that a busy log has the inputs of a quiet one. */
+static void add_count(struct counter_draft *d, const char *name, const char *keys, double typical)
+{
+    if (typical < 2)
+        add(d, name, keys, "log1p(", ")");
+    else
+        add(d, name, keys, "log((1 + ", guess_print(d->g, ") / %.0f)", typical));
+}
+
+/* The prior weighs as much as the rows that have one positive. */
+static void add_rate(struct counter_draft *d, const char *name, const struct guess_task *t, const char *period)
+{
+    struct guess *g = d->g;
+    double rate = rate_of(t);
+    const char *keys = guess_print(g, "%s,\n       prior: %.2g, smooth: %.0f", of_label(g, "mean", t, period), rate, fmax(10, 1 / rate));
+    add(d, name, keys, "log(", guess_print(g, " / %.2g)", rate));
+}
+
+/* A group without earlier rows counts as one that was forgotten just now. */
+static void add_seconds(struct counter_draft *d, const char *name, const char *gives)
+{
+    struct guess *g = d->g;
+    add(d, name, guess_print(g, "gives: %s, %s", gives, lasting(d)), "log((10 + coalesce(",
+        guess_print(g, ", %.0f)) / %.0f) / 2", d->periods.memory, d->periods.brief));
+}
+
+/* ---- the sets ---- */
+
+static bool has_rate(const struct guess_task *t)
+{
+    return t->loss == LOSS_BCE && t->sum > 0;
+}
+
+/* The task with the most positives gives the steadiest rates. NULL if no task has a rate. */
+static const struct guess_task *main_task(const struct guess *g)
+{
+    const struct guess_task *best = NULL;
+    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
+        if (has_rate(t) && (!best || t->sum > best->sum)) best = t;
+    return best;
+}
+
+static void add_item_rates(struct counter_draft *d, const struct guess_task *task)
+{
+    struct guess *g = d->g;
+    const char *longer = fading(d, d->periods.longer);
+    add_rate(d, "item_rate", task, longer);
+    add_rate(d, "item_rate_now", task, fading(d, d->periods.brief));
+    size_t n_others = 0;
+    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
+        if (t != task && has_rate(t) && n_others++ < MOST_OTHER_TASKS)
+            add_rate(d, guess_print(g, "item_rate_%s", t->name), t, longer);
+}
+
+static void add_item_counters(struct counter_draft *d, const struct guess_task *task)
+{
+    const struct periods *p = &d->periods;
+    /* An item has had about a quarter of its rows within its latest half-life. */
+    double typical = d->g->survey->item_rows / 4;
+    d->comment = "How often the item is chosen, how much it is shown, and how old it is.";
+    group_by(d, d->g->impressions->item, NULL);
+    if (task) add_item_rates(d, task);
+    add_count(d, "item_shown", fading(d, p->longer), typical);
+    add_count(d, "item_shown_now", fading(d, p->brief), typical * p->brief / p->longer);
+    add_seconds(d, "item_pause", "seconds");
+    /* The age of a lasting item would only tell the age of the log. */
+    if (isfinite(d->g->survey->lifetime)) add_seconds(d, "item_age", "age");
+}
+
+static void add_pair_counters(struct counter_draft *d, const struct guess_task *task)
+{
+    struct guess *g = d->g;
+    d->comment = "How often and how lately this user was shown this item, and chose it.";
+    group_by(d, g->impressions->user, g->impressions->item);
+    add_count(d, "pair_shown", lasting(d), 0);
+    add_seconds(d, "pair_pause", "seconds");
+    if (task) add_count(d, "pair_chosen", of_label(g, "sum", task, lasting(d)), 0);
+}
+
+static void add_user_counters(struct counter_draft *d, const struct guess_task *task)
+{
+    struct guess *g = d->g;
+    assert(task);
+    d->comment = "How often this user chooses an item.";
+    group_by(d, g->impressions->user, NULL);
+    add_rate(d, "user_rate", task, lasting(d));
+    d->comment = "The same among items like this one.";
+    size_t n_categories = 0;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (!g->survey->columns[i].is_category || n_categories++ >= MOST_CATEGORIES) continue;
+        group_by(d, g->impressions->user, c);
+        add_rate(d, guess_print(g, "user_rate_%s", guess_feature_name(g, c)), task, lasting(d));
+    }
+}
+
+static struct counter_draft draft_of(struct guess *g)
+{
+    struct counter_draft d = {.g = g};
+    if (!g->plan.counters) return d;
+    assert(!(g->plan.counters & ~drafted_counters_allowed(g)));
+    d.periods = periods_of(g);
+    if (g->plan.counters & DRAFTED_ITEM) add_item_counters(&d, main_task(g));
+    if (g->plan.counters & DRAFTED_PAIR) add_pair_counters(&d, main_task(g));
+    if (g->plan.counters & DRAFTED_USER) add_user_counters(&d, main_task(g));
+    return d;
+}
+
+unsigned drafted_counters_allowed(const struct guess *g)
+{
+    if (!g->survey) return 0;
+    bool has_lists = g->impressions->has_lists;
+    /* Embeddings learn lasting items, and need no refreshing. Only lists can show that counters
+     * order such items better, and do not merely tell good moments from bad ones. */
+    if (!has_lists && !g->survey->is_short_lived) return 0;
+    unsigned sets = DRAFTED_ITEM;
+    if (g->survey->repeats >= 0.02) sets |= DRAFTED_PAIR;
+    if (has_lists && g->impressions->user && main_task(g)) sets |= DRAFTED_USER;
+    return sets;
+}
+
+size_t drafted_counters_count(struct guess *g)
+{
+    return draft_of(g).n;
+}
+
+/* ---- text ---- */
+
+static const char *freshness(struct guess *g)
+{
+    return guess_print(g, "should be less than %s old when they score a request; "
+        "mtps train --follow publishes fresh ones (docs/counters.md#keep-counters-fresh)", duration(g, periods_of(g).brief));
+}
+
+void drafted_counters_write(struct guess *g, struct buffer *b)
+{
+    const struct counter_draft d = draft_of(g);
+    if (!d.n) return;
+    text_comment(b, 2, "Counters are computed from the earlier rows (docs/counters.md). They %s. "
+        "Set each `delay` to the time that a label needs to arrive.", freshness(g));
+    buffer_puts(b, "  eval_counters: continued\n  counters:\n");
+    for (const struct drafted_counter *c = d.v; c < d.v + d.n; c++) {
+        if (c->comment) text_comment(b, 4, "%s", c->comment);
+        text_entry(b, "    - {name: ", c->name, "");
+        buffer_printf(b, ", of: %s, %s}\n", c->of, c->keys);
+    }
+}
+
+static void write_number(const char *name, const char *expression, struct buffer *b)
+{
+    text_entry(b, "  - {name: ", name, ", kind: dense");
+    text_entry(b, ", expr: ", expression, "}\n");
+}
+
+void drafted_counters_write_features(struct guess *g, struct buffer *b)
+{
+    const struct counter_draft d = draft_of(g);
+    if (!d.n) return;
+    text_comment(b, 2, "The counters, as logarithms with a fixed scale, which also suits a followed log.");
+    for (size_t i = 0; i < d.n; i++) write_number(d.v[i].name, d.v[i].feature, b);
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (!g->survey->columns[i].is_another_item) continue;
+        text_comment(b, 2, "Whether %s is the shown item.", c->name);
+        write_number(guess_free_name(g, guess_print(g, "is_%s", guess_feature_name(g, c))),
+            guess_print(g, "%s == %s", guess_quoted(g, c->name), guess_quoted(g, g->impressions->item->name)), b);
+    }
+}
+
+void drafted_counters_write_publish(struct guess *g, struct buffer *b)
+{
+    if (!g->plan.counters) return;
+    buffer_puts(b, "\n");
+    text_comment(b, 0, "Bundles hold the counters, so a request needs only ids, context and the time.%s",
+        g->plan.counters == DRAFTED_ITEM ? "" : " The users' counters are personal data (docs/erasing.md).");
+    buffer_puts(b, "publish: {with_counters: always}\n");
+}
+
+void drafted_counters_tell(struct guess *g)
+{
+    if (!g->plan.counters) return;
+    if (g->survey->is_short_lived)
+        log_line(LOG_INFO, "init", "items are short-lived: the item of a typical row is about %s old",
+                 duration(g, fmax(g->survey->lifetime, MINUTE)));
+    log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", drafted_counters_count(g), freshness(g));
+}

@@ -1,0 +1,31 @@
+/* The counters in the draft for a log of impressions, and the features that read them.
+ *
+ * The draft must also serve a followed job. So each counter has a gap or a half-life, which lets
+ * idle groups be forgotten, and each feature has a fixed scale, because statistics from the first
+ * minutes of a log would not fit later counts. */
+#ifndef MTPS_CLI_INIT_IMPRESSIONS_COUNTERS_H
+#define MTPS_CLI_INIT_IMPRESSIONS_COUNTERS_H
+
+#include "cli/init/guess.h"
+
+/* Sets of counters that trials keep or drop together. They are the bits of guess_plan.counters. */
+enum drafted_counters {
+    DRAFTED_ITEM = 1, /* the item's rates, demand and age */
+    DRAFTED_PAIR = 2, /* how often this user was shown this item, and chose it */
+    DRAFTED_USER = 4  /* the user's rate, overall and in the item's categories */
+};
+
+/* The sets that the log allows. It needs survey_log(). */
+unsigned drafted_counters_allowed(const struct guess *g);
+/* The number of counters in g->plan. */
+size_t drafted_counters_count(struct guess *g);
+
+/* These append to `data:`, to `features:`, and to the end of the draft. */
+void drafted_counters_write(struct guess *g, struct buffer *b);
+void drafted_counters_write_features(struct guess *g, struct buffer *b);
+void drafted_counters_write_publish(struct guess *g, struct buffer *b);
+
+/* Logs how fresh the counters must be, if g->plan has any. */
+void drafted_counters_tell(struct guess *g);
+
+#endif

@@ -1,0 +1,25 @@
+/* What all rows of a log of impressions show about its items and ids over time. */
+#ifndef MTPS_CLI_INIT_IMPRESSIONS_SURVEY_H
+#define MTPS_CLI_INIT_IMPRESSIONS_SURVEY_H
+
+#include "cli/init/guess.h"
+
+struct surveyed_column {
+    bool is_passing;     /* most of the newest rows have a value that no earlier row has */
+    bool is_category;    /* it is a property that several items share */
+    bool is_another_item; /* its values are items too, such as that of the open page */
+};
+
+struct log_survey {
+    double lifetime; /* as in struct guess_log */
+    bool is_short_lived;
+    double span;      /* the seconds that the log covers; above 0 */
+    double item_rows; /* the rows of a typical row's item, in the whole log */
+    double repeats;   /* the share of the rows whose user has an earlier row with the item */
+    struct surveyed_column *columns; /* [g->n_columns] */
+};
+
+/* Reads the training files and sets g->survey, if the rows have an item and times that differ. */
+enum status survey_log(struct guess *g, struct error *err) MUST_USE;
+
+#endif
