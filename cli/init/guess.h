@@ -196,6 +196,7 @@ struct guess {
     const char *when;        /* column that the split goes by, NULL = none */
     bool hours, weekdays;    /* of the time, as features */
     const char *valid_where; /* expression, NULL = none; the others are in data */
+    double newest_held_out;  /* share of the training files that is cut off by time for evaluation */
     double valid_fraction;   /* 0: none */
     const char
         *split_note; /* how rows to evaluate on were found, or why there are none */

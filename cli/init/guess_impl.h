@@ -201,6 +201,11 @@ enum status guess_label_spelling(struct guess *g, const struct guess_column *c,
 const char *guess_row_hash(struct guess *g);
 /* The time of the row as an expression with a number: whole days, or the number itself. */
 const char *guess_time_expression(struct guess *g);
+/* Sets *where to a condition for about this share of the training rows, the newest. It leaves
+ * *where alone if the times allow no such cut, or if the evaluation rows are mostly older: the
+ * model is then not meant for later rows. */
+enum status guess_newest_rows(struct guess *g, double share, const char **where,
+                              struct error *err) MUST_USE;
 /* Are the training files small enough to be read once more? */
 bool guess_is_small(const struct guess *g);
 

@@ -39,18 +39,26 @@ static int by_value(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-const char *guess_time_expression(struct guess *g)
+/* `function` turns a time that is written as text into a number. */
+static const char *time_as_number(struct guess *g, const char *function)
 {
     const struct guess_column *c = guess_find(g, g->when);
     const char *name = guess_quoted(g, c->name);
     bool text =
         (c->time == TIME_TEXT || c->time == TIME_DATE) && !guess_is_number(c->profile);
-    return text ? guess_print(g, "date(concat(%s))", name) : name;
+    return text ? guess_print(g, "%s(concat(%s))", function, name) : name;
 }
 
-static enum status read_times(struct guess *g, const char *text, struct times *t,
-                              struct error *err)
+const char *guess_time_expression(struct guess *g)
 {
+    return time_as_number(g, "date");
+}
+
+static enum status read_times(struct guess *g, const struct source_cfg *source, const char *text,
+                              struct times *t, struct error *err)
+{
+    t->n = t->seen = 0;
+    t->step = 1;
     struct expr *e = NULL;
     struct expr_scratch *scratch = NULL;
     struct raw *raw = NULL;
@@ -63,7 +71,7 @@ static enum status read_times(struct guess *g, const char *text, struct times *t
         expr_parse(&(struct text_cfg){text, {"guess", 1, 1}, &g->data.values}, &g->when, 1, &e, err);
     if (st == ST_OK) st = expr_scratch_create(&scratch, err);
     if (st == ST_OK)
-        st = raw_open(&data, &data.train, &g->when, NULL, 1, &bad, &raw, err);
+        st = raw_open(&data, source, &g->when, NULL, 1, &bad, &raw, err);
     while (st == ST_OK && (st = raw_next(raw, &row, err)) == ST_OK && row) {
         struct value v;
         struct error unheeded;
@@ -80,9 +88,9 @@ static enum status read_times(struct guess *g, const char *text, struct times *t
     return st;
 }
 
-/* The time from which on about a tenth of the first n sampled rows are; NaN when
+/* The time from which on about the share `wanted` of the first n sampled rows are; NaN when
  * there is none near it. *kept: how many are before. */
-static double cut_at(const struct times *t, size_t n, size_t *kept)
+static double cut_at(const struct times *t, size_t n, double wanted, size_t *kept)
 {
     double best = (double)NAN;
     double nearest = most_part;
@@ -90,8 +98,8 @@ static double cut_at(const struct times *t, size_t n, size_t *kept)
         if (t->v[i] == t->v[i - 1]) continue;
         double share = (double)(n - i) / (double)n;
         if (share < least_part || share > most_part) continue;
-        if (isnan(best) || fabs(share - part) < nearest) {
-            nearest = fabs(share - part);
+        if (isnan(best) || fabs(share - wanted) < nearest) {
+            nearest = fabs(share - wanted);
             best = t->v[i];
             *kept = i;
         }
@@ -138,7 +146,7 @@ bool guess_is_small(const struct guess *g)
 static void cut_by_time(struct guess *g, const struct times *t, const char *name)
 {
     size_t kept = 0, left = 0;
-    double at = cut_at(t, t->n, &kept);
+    double at = cut_at(t, t->n, part, &kept);
     if (isnan(at) || !is_enough(g, g->rows * (double)(t->n - kept) / (double)t->n))
         return;
     const char *text = guess_number(g, at);
@@ -146,22 +154,57 @@ static void cut_by_time(struct guess *g, const struct times *t, const char *name
     bool gaps = guess_find(g, g->when)->has_missing;
     wheres(g, guess_print(g, gaps ? "coalesce(%s, 0) < %s" : "%s < %s", name, text),
            guess_print(g, "%s >= %s", name, text));
+    g->newest_held_out = (double)(t->n - kept) / (double)t->n;
     g->split_note = guess_print(g, "the newest %.0f%% of the rows, by %s",
-                                100.0 * (double)(t->n - kept) / (double)t->n, g->when);
-    at = cut_at(t, kept, &left);
+                                100.0 * g->newest_held_out, g->when);
+    at = cut_at(t, kept, part, &left);
     double rows = g->rows * (double)(kept - left) / (double)t->n;
     if (!isnan(at) && g->rows <= many_rows && is_enough(g, rows))
         g->valid_where = guess_print(g, "%s >= %s", name, guess_number(g, at));
 }
 
-static enum status split_by_time(struct guess *g, struct error *err)
+static enum status split_by(struct guess *g, const char *name, struct error *err)
 {
-    const char *name = guess_time_expression(g);
     struct times *t = mem_zeroed(1, sizeof *t);
     if (!t) return mem_error(err, "timestamps", sizeof *t);
-    t->step = 1;
-    enum status st = read_times(g, name, t, err);
+    enum status st = read_times(g, &g->data.train, name, t, err);
     if (st == ST_OK && t->n > 1) cut_by_time(g, t, name);
+    mem_free(t);
+    return st;
+}
+
+/* Whole days read best, but a log of a day or two must be cut within a day. */
+static enum status split_by_time(struct guess *g, struct error *err)
+{
+    const char *days = guess_time_expression(g), *seconds = time_as_number(g, "seconds");
+    TRY(split_by(g, days, err));
+    return g->data.eval.files.n || !strcmp(days, seconds) ? ST_OK : split_by(g, seconds, err);
+}
+
+static enum status find_newest(struct guess *g, struct times *t, double share, const char **where,
+                               struct error *err)
+{
+    const char *name = time_as_number(g, "seconds");
+    size_t kept = 0;
+    TRY(read_times(g, &g->data.train, name, t, err));
+    size_t n = t->n - (size_t)round(g->newest_held_out * (double)t->n);
+    double at = cut_at(t, n, share, &kept);
+    if (isnan(at) || !is_enough(g, g->rows * (double)(n - kept) / (double)t->n)) return ST_OK;
+    if (g->data.eval.files.n && !g->data.eval.where.text) {
+        TRY(read_times(g, &g->data.eval, name, t, err));
+        if (t->n && t->v[t->n / 2] < at) return ST_OK;
+    }
+    *where = guess_print(g, guess_find(g, g->when)->has_missing ? "coalesce(%s, 0) >= %s" : "%s >= %s",
+                         name, guess_number(g, at));
+    return ST_OK;
+}
+
+enum status guess_newest_rows(struct guess *g, double share, const char **where, struct error *err)
+{
+    if (!g->when) return ST_OK;
+    struct times *t = mem_zeroed(1, sizeof *t);
+    if (!t) return mem_error(err, "timestamps", sizeof *t);
+    enum status st = find_newest(g, t, share, where, err);
     mem_free(t);
     return st;
 }

@@ -234,7 +234,9 @@ unsigned drafted_counters_allowed(const struct guess *g)
     if (!has_lists && !g->survey->is_short_lived) return 0;
     unsigned sets = DRAFTED_ITEM;
     if (g->survey->repeats >= 0.02) sets |= DRAFTED_PAIR;
-    if (has_lists && g->impressions->user && main_task(g)) sets |= DRAFTED_USER;
+    /* If a list is all rows of a user, the user's rate reveals the earlier labels of that list. */
+    const struct guess_column *user = g->impressions->user;
+    if (has_lists && user && user != g->impressions->list && main_task(g)) sets |= DRAFTED_USER;
     return sets;
 }
 
@@ -248,7 +250,7 @@ size_t drafted_counters_count(struct guess *g)
 static const char *freshness(struct guess *g)
 {
     return guess_print(g, "should be less than %s old when they score a request; "
-        "mtps train --follow publishes fresh ones (docs/counters.md#keep-counters-fresh)", duration(g, periods_of(g).brief));
+        "mtps train --follow --publish DIR keeps them fresh (docs/counters.md#keep-counters-fresh)", duration(g, periods_of(g).brief));
 }
 
 void drafted_counters_write(struct guess *g, struct buffer *b)

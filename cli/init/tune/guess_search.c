@@ -20,6 +20,8 @@ enum { ROWS_FOR_VALID = 20000 };
  * one core. The rows are sampled so that it pays for at least LEAST_TRIALS. */
 static const double budget = 4e11;
 enum { LEAST_TRIALS = 7 };
+/* Computing a counter costs as much as reading so many columns. */
+enum { COUNTER_COLUMNS = 10 };
 static const double usual_list_weight = 10;
 
 /* ---- recipes ---- */
@@ -95,10 +97,10 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
 
 /* The work of training g->plan on so many rows. Reading a value costs about as much as 300
  * multiply-adds, and an update as much as 32 more examples. */
-static double work_of(const struct guess *g, double rows)
+static double work_of(struct guess *g, double rows)
 {
     const struct guess_plan *p = &g->plan;
-    double inputs = 0, values = 0;
+    double inputs = (double)drafted_counters_count(g), values = inputs;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         const struct guess_shape *s = &g->shapes[i];
@@ -129,10 +131,24 @@ struct search {
     bool improved;              /* by the latest attempt */
 };
 
-/* AUC alone would not notice overconfidence. */
-static double score_of(struct trial_result r)
+/* AUC alone would not notice overconfidence. In lists the order is what counts, and the loss
+ * mostly tells how well whole lists are told apart, so it only breaks near ties. */
+static double score_of(const struct guess *g, struct trial_result r)
 {
-    return r.auc - r.loss;
+    return r.auc - (has_lists(g) ? 0.03 : 1) * r.loss;
+}
+
+/* A small gain on few rows is noise. A recipe that only drops counters need not gain anything. */
+static double least_gain(const struct search *t, const struct recipe *r)
+{
+    if (t->best.counters & ~r->counters) return 0;
+    if (has_lists(t->g)) return fmax(0.0005, 0.2 / sqrt(t->sampled / t->g->impressions->mean_length));
+    return fmax(0.0005, 2 / t->sampled);
+}
+
+static const char *auc_name(const struct guess *g)
+{
+    return has_lists(g) ? "list AUC" : "AUC";
 }
 
 /* Trains the recipe if the budget allows it, and keeps it if it is the best so far. */
@@ -141,22 +157,20 @@ static enum status attempt(struct search *t, const struct recipe *r, const char 
 {
     struct guess *g = t->g;
     apply(g, r, t->rows);
-    double reading = g->rows * (double)g->n_columns * 300;
+    double reading = g->rows * (double)(g->n_columns + COUNTER_COLUMNS * drafted_counters_count(g)) * 300;
     double work = (double)t->n_folds * (work_of(g, t->rows) + reading);
     t->improved = false;
     if (t->n_tried && t->spent + work > budget) return ST_OK;
     struct trial_result result;
     TRY(trial_runner_train(t->runner, t->folds, t->n_folds, &result, err));
     t->spent += work;
-    /* A small gain on few rows is noise. */
-    double gain = score_of(result) - score_of(t->result);
-    t->improved =
-        t->n_tried++ ? gain > fmax(0.0005, 2 / t->sampled) : !isnan(result.loss);
+    double gain = score_of(g, result) - score_of(g, t->result);
+    t->improved = t->n_tried++ ? gain > least_gain(t, r) : !isnan(result.loss);
     if (isnan(result.loss))
         log_line(LOG_INFO, "init", "trial %zu, %s: failed", t->n_tried, what);
     else
-        log_line(LOG_INFO, "init", "trial %zu, %s: AUC %.4f, relative loss %.4f%s",
-                 t->n_tried, what, result.auc, result.loss,
+        log_line(LOG_INFO, "init", "trial %zu, %s: %s %.4f, relative loss %.4f%s",
+                 t->n_tried, what, auc_name(g), result.auc, result.loss,
                  t->improved ? " (best so far)" : "");
     if (t->improved) {
         t->best = *r;
@@ -189,6 +203,44 @@ static struct findings findings_of(const struct guess *g,
     return f;
 }
 
+static size_t count_embedded(const struct guess *g, enum guess_ids ids)
+{
+    struct guess with = *g;
+    size_t n = 0;
+    with.plan.ids = ids;
+    for (size_t i = 0; i < g->n_columns; i++) n += guess_is_embedded(&with, &g->columns[i]);
+    return n;
+}
+
+/* Counters can do the work of rare ids, so these must earn their place. */
+static enum status try_ids(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    r.ids = r.ids == IDS_COMMON ? IDS_LASTING : IDS_COMMON;
+    if (!r.counters || count_embedded(t->g, r.ids) == count_embedded(t->g, t->best.ids)) return ST_OK;
+    return attempt(t, &r, r.ids == IDS_COMMON ? "without the rare ids" : "with the rare ids", err);
+}
+
+static enum status try_without(struct search *t, unsigned counters, const char *what, struct error *err)
+{
+    struct recipe r = t->best;
+    r.counters &= ~counters;
+    /* Something must tell the items apart. */
+    if (counters & DRAFTED_ITEM) r.ids = IDS_ALL;
+    return r.counters == t->best.counters ? ST_OK : attempt(t, &r, what, err);
+}
+
+static enum status try_impressions(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    r.list_weight = 0;
+    if (t->best.list_weight > 0) TRY(attempt(t, &r, "without the loss within the list", err));
+    TRY(try_ids(t, err));
+    TRY(try_without(t, DRAFTED_USER, "without the user's counters", err));
+    TRY(try_without(t, DRAFTED_PAIR, "without the counters of user and item", err));
+    return try_without(t, DRAFTED_ITEM, "without the item's counters", err);
+}
+
 static enum status try_features(struct search *t, struct error *err)
 {
     const struct findings f = findings_of(t->g, t->g->shapes);
@@ -197,7 +249,8 @@ static enum status try_features(struct search *t, struct error *err)
     if (t->best.screened) TRY(attempt(t, &r, "with all numeric columns", err));
     r = t->best;
     r.trend = true;
-    if (t->g->when) TRY(attempt(t, &r, "with the period of the row", err));
+    /* The period is the same throughout a list, and counters follow a trend by themselves. */
+    if (t->g->when && !r.counters && !has_lists(t->g)) TRY(attempt(t, &r, "with the period of the row", err));
     r = t->best;
     r.amounts = AMOUNTS_AS_BOTH;
     if (f.amounts) TRY(attempt(t, &r, "with all integer columns as ids too", err));
@@ -285,12 +338,16 @@ static enum status prepare_trials(struct search *t, struct error *err)
 /* The steps are ordered by their usual gain, because the budget may end before the last. */
 static enum status run_trials(struct search *t, struct error *err)
 {
+    /* Lists are far fewer than rows, so they need more than the draft's own validation rows. */
+    if (!t->g->valid_where || has_lists(t->g))
+        TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
     TRY(prepare_trials(t, err));
     log_line(LOG_INFO, "init",
              "tuning the model with trial runs on %.0f rows; --quick skips them",
              t->sampled);
     TRY(attempt(t, &t->best, "the usual settings", err));
     if (!t->improved) return ST_OK;
+    TRY(try_impressions(t, err));
     TRY(try_features(t, err));
     TRY(try_lengths(t, err));
     return try_networks(t, err);
@@ -321,10 +378,10 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
     *recipe = t.best;
     g->trial_note =
         guess_print(g,
-                    "Best of %zu trial runs on %.0f rows: held-out AUC %.2f. The trials "
+                    "Best of %zu trial runs on %.0f rows: held-out %s %.2f. The trials "
                     "chose the features, the layer sizes, the regularisation and the "
                     "number of epochs.",
-                    t.n_tried, t.sampled, t.result.auc);
+                    t.n_tried, t.sampled, auc_name(g), t.result.auc);
     return ST_OK;
 }
 

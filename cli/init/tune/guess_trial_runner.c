@@ -1,4 +1,5 @@
 /* Trials run as children, so that one that fails cannot harm init. */
+#include "cli/init/impressions/roles.h"
 #include "cli/init/tune/guess_trial_runner.h"
 
 #include <errno.h>
@@ -86,7 +87,10 @@ static void read_line(void *arg, const struct run_log_line *line)
         }
         double plain = plain_loss(t), n = (double)s->g->n_tasks;
         double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
-        s->result.auc += metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5) / n;
+        double auc = metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5);
+        if (s->g->impressions && s->g->impressions->has_lists)
+            auc = metric(metrics, t->loss == LOSS_BCE ? "list_auc" : "gxauc", auc);
+        s->result.auc += auc / n;
         s->result.loss += (plain > 0 ? loss / plain : 1) / n;
     }
 }

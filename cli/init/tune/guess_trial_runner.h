@@ -17,7 +17,7 @@ struct trial_fold {
 
 /* Means over the folds and tasks, after the last epoch. NaN if a run failed. */
 struct trial_result {
-    double auc; /* XAUC for a regression task */
+    double auc; /* within the lists if there are any; XAUC for a regression task */
     double
         loss; /* log loss or RMSE, divided by that of always predicting the mean label */
     /* A retrieval task has these instead: its recall at 20, and the users behind it. */
