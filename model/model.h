@@ -47,6 +47,13 @@ static inline bool model_input_attends(const struct model_input *in)
     return in->kind == INPUT_ID && in->pool == POOL_ATTENTION;
 }
 
+/* A task's loss within the lists of batch.group (train/list_loss.h). */
+struct model_list_loss {
+    double weight;          /* 0: there is none */
+    double negative_weight; /* of a sampled row, if all positives of the task are kept; else 1 */
+    uint64_t missing_group; /* the group of the rows that are in no list */
+};
+
 struct loss_formula;
 struct model_task {
     const char *name;
@@ -54,6 +61,7 @@ struct model_task {
     double huber_delta;
     const struct loss_formula *formula; /* what training minimises instead, or NULL */
     double weight;
+    struct model_list_loss list;
     struct mlp_cfg tower, gate;
     size_t own;
     struct list_cfg output; /* as in struct task_cfg */

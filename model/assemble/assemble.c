@@ -3,6 +3,8 @@
 #include "common/base/mem.h"
 #include "common/math/bf16/bf16.h"
 #include "common/math/target.h"
+#include "data/feature/feature.h"
+#include "data/feature/negatives.h"
 #include "model/assemble/describe.h"
 #include "model/assemble/loss_expression.h"
 
@@ -81,6 +83,18 @@ static double task_base(const struct assembly *a, size_t task)
     return target_logit(settings->tasks[task].loss, rate);
 }
 
+static struct model_list_loss list_loss_of(const struct settings *s, size_t task)
+{
+    const struct negatives_cfg *sampling = &s->data.negatives;
+    struct model_list_loss list = {.weight = s->tasks[task].list_weight,
+                                   .negative_weight = 1,
+                                   .missing_group = feature_missing_key()};
+    for (size_t i = 0; i < sampling->decisive.n; i++)
+        if (sampling->decisive.v[i] == task)
+            list.negative_weight = (double)negatives_training_weight(sampling);
+    return list;
+}
+
 static void fill_tasks(const struct assembly *a, struct model_task *tasks)
 {
     for (size_t k = 0; k < a->settings->n_tasks; k++) {
@@ -89,6 +103,7 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
                                        .loss = t->loss,
                                        .huber_delta = t->huber_delta,
                                        .weight = t->weight,
+                                       .list = list_loss_of(a->settings, k),
                                        .tower = t->tower,
                                        .gate = t->gate,
                                        .own = t->own,

@@ -9,6 +9,9 @@
  * With a retrieval task, the phases named "negatives" take the step's pool through the item's side:
  * forward before the examples, and backward after them (model/retrieval/softmax.h).
  *
+ * A loss within lists needs logits from other chunks. The examples of the whole lane then go forward,
+ * the phase "lists" adds that loss's gradients (list_loss.h), and the examples go backward.
+ *
  * A large lane goes through the second and third phase in several rounds. No sum depends on
  * the rounds or on the threads, so a thread that is ahead may take work from others (steal.h).
  * With several lanes, the threads form groups that take one each. */
@@ -26,6 +29,7 @@
 #include "model/train/balance.h"
 #include "model/train/bias_tower.h"
 #include "model/train/chunk_loss.h"
+#include "model/train/list_loss.h"
 #include "model/train/work.h"
 
 /* Points the thread's view at some examples of the round that begins at `round`. */
@@ -157,32 +161,44 @@ static void chunk_gradients(const struct member_step *s, size_t thread, size_t f
     if (m->net.bias.heads == NULL) return;
     bias_tower_forward(m, s->params, s->b, first, c);
     chunk_losses(m, s->b, first, s->scale, factor, c, loss);
-    bias_tower_backward(m, s->params, c);
 }
 
-/* One chunk, there and back. */
-static void chunk_step(const struct member_step *s, size_t thread, size_t round,
-                       struct range examples)
+static void chunk_forward(const struct member_step *s, size_t thread, struct range examples,
+                          struct level_chunk *c)
 {
     const struct model *m = s->m;
-    const struct net *net = &m->net;
+    input_forward(s, examples, c);
+    level_forward_later(&m->net, s->params, PRODUCT_TRAINING, c);
+    gather_direct_forward(m, m->direct, m->n_direct, s->params, s->b, &s->rows, examples.first, c);
+    keep_logits(s, examples.first, c);
+    chunk_gradients(s, thread, examples.first, c);
+}
+
+static void chunk_backward(const struct member_step *s, struct range examples, struct level_chunk *c)
+{
+    const struct model *m = s->m;
     const struct batch *b = s->b;
-    struct lane_work *w = s->w;
-    struct level_chunk *c = view_of(s, thread, round, examples);
-    size_t first = examples.first;
-    if (net->dropout && c->n > 0)
-        dropout_keys(m->seed, b->step, c->n, b->row + first, w->thread[thread].keys);
+    gather_begin(b, &s->rows, examples.first, c); /* another thread may have gone forward */
     if (c->surgery != NULL) {
         const struct surgery_turn turn = {m->seed, b->step, b->n_rows > 0 ? b->row[0] : 0};
-        surgery_begin(c->surgery, &turn, first, b->n_rows);
+        surgery_begin(c->surgery, &turn, examples.first, b->n_rows);
     }
-    input_forward(s, examples, c);
-    level_forward_later(net, s->params, PRODUCT_TRAINING, c);
-    gather_direct_forward(m, m->direct, m->n_direct, s->params, b, &s->rows, first, c);
-    keep_logits(s, first, c);
-    chunk_gradients(s, thread, first, c);
-    level_backward_from(net, net_early_levels(net), s->params, c);
+    if (m->net.bias.heads != NULL) bias_tower_backward(m, s->params, c);
+    level_backward_from(&m->net, net_early_levels(&m->net), s->params, c);
     input_backward(s, examples, c);
+}
+
+enum direction { FORWARD, BACKWARD, THERE_AND_BACK };
+
+static void chunk_step(const struct member_step *s, size_t thread, size_t round,
+                       struct range examples, enum direction direction)
+{
+    const struct batch *b = s->b;
+    struct level_chunk *c = view_of(s, thread, round, examples);
+    if (s->m->net.dropout && c->n > 0)
+        dropout_keys(s->m->seed, b->step, c->n, b->row + examples.first, s->w->thread[thread].keys);
+    if (direction != BACKWARD) chunk_forward(s, thread, examples, c);
+    if (direction != FORWARD) chunk_backward(s, examples, c);
 }
 
 static struct range examples_of(struct range round, struct range blocks)
@@ -191,18 +207,47 @@ static struct range examples_of(struct range round, struct range blocks)
                           smaller(round.first + blocks.end * NET_BLOCK, round.end)};
 }
 
-static void examples_phase(const struct member_step *s, size_t thread, struct range round)
+static void take_chunks(const struct member_step *s, size_t thread, struct range round,
+                        enum direction direction)
 {
     const struct lane_work *w = s->w;
     size_t blocks = net_blocks(round.end - round.first), chunk = w->chunk_rows / NET_BLOCK;
     /* Surgery has barriers, so every thread has one chunk, even if it is empty. */
     if (w->surgery != NULL) {
-        chunk_step(s, thread, round.first, examples_of(round, partition_part(blocks, thread, w->group.n)));
+        chunk_step(s, thread, round.first, examples_of(round, partition_part(blocks, thread, w->group.n)),
+                   direction);
         return;
     }
     const struct steal_job job = {blocks, (chunk + 3) / 4, chunk};
     for (struct range piece; steal_next(&w->examples, thread, job, &piece);)
-        chunk_step(s, thread, round.first, examples_of(round, piece));
+        chunk_step(s, thread, round.first, examples_of(round, piece), direction);
+}
+
+static void lists_phase(const struct member_step *s, size_t thread, struct range round)
+{
+    assert(s->rounds == 1);
+    const struct list_loss_lane lane = {.m = s->m,
+                                        .b = s->b,
+                                        .rows = view_of(s, thread, round.first, round),
+                                        .scale = s->scale,
+                                        .factor = s->w->thread[thread].factor,
+                                        .scratch = s->w->list_scratch};
+    list_loss_add_gradients(&lane, partition_part(s->b->n_rows, thread, s->w->group.n));
+}
+
+static void examples_phase(const struct member_step *s, size_t thread, struct range round)
+{
+    const struct lane_work *w = s->w;
+    if (w->list_scratch == NULL) {
+        take_chunks(s, thread, round, THERE_AND_BACK);
+        return;
+    }
+    take_chunks(s, thread, round, FORWARD);
+    thread_group_barrier(&w->group, thread, "lists");
+    steal_reset(&w->examples, thread);
+    lists_phase(s, thread, round);
+    thread_group_barrier(&w->group, thread, "examples");
+    take_chunks(s, thread, round, BACKWARD);
 }
 
 /* ---- weights ---- */

@@ -6,6 +6,7 @@
 #include "common/base/os/control_group.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
+#include "model/train/list_loss.h"
 
 static const char WHAT[] = "a lane's buffers";
 
@@ -18,12 +19,17 @@ enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
 /* A model without weights gains nothing from long chunks. */
 enum { SHORT_CHUNK = 3 * NET_BLOCK };
 
-/* Surgery compares the gradients of a whole lane, so it has one round. */
+/* Surgery compares the gradients of a whole lane, and a list may be as long as one. */
+static bool needs_whole_lane(const struct model *m)
+{
+    return model_has_surgery(m) || list_loss_is_used(m);
+}
+
 static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
 {
     size_t all = net_blocks(max_rows > 0 ? max_rows : 1) * NET_BLOCK;
-    return model_has_surgery(m) || all < threads * THREAD_ROWS ? all
-                                                               : threads * THREAD_ROWS;
+    return needs_whole_lane(m) || all < threads * THREAD_ROWS ? all
+                                                              : threads * THREAD_ROWS;
 }
 
 /* With surgery, each thread has one chunk of that round. */
@@ -36,7 +42,7 @@ static void choose_rows(struct lane_work *w)
     if (w->m->layer1 != NULL) weights -= w->m->n_x * net->buffers[NET_Y].width;
     w->chunk_rows = weights > CACHED_WEIGHTS ? LONG_CHUNK : NET_CHUNK;
     if (model_has_surgery(w->m)) w->chunk_rows = blocks * NET_BLOCK;
-    w->reuses_chunks = net->n_params == 0 && !model_has_surgery(w->m);
+    w->reuses_chunks = net->n_params == 0 && !needs_whole_lane(w->m);
     if (!w->reuses_chunks) return;
     w->round_rows = net_round(w->max_rows + 1, NET_BLOCK);
     w->chunk_rows = SHORT_CHUNK;
@@ -132,6 +138,8 @@ static enum status make_results(struct lane_work *w, struct error *err)
 {
     const struct model *m = w->m;
     ARENA_ARRAY(&w->arena, w->block_loss, net_blocks(w->max_rows) * m->n_tasks);
+    if (list_loss_is_used(m))
+        ARENA_ARRAY(&w->arena, w->list_scratch, LIST_LOSS_SCRATCH * w->round_rows);
     size_t members = m->ensemble != NULL ? m->ensemble->n : 0;
     if (members > 0) ARENA_ARRAY(&w->arena, w->member_logits, members);
     for (size_t i = 0; w->member_logits != NULL && i < members; i++)

@@ -40,6 +40,7 @@ struct lane_work {
     struct row_grads *row_grads;
     struct surgery_lane *surgery; /* NULL: balance does without */
     struct softmax *softmax; /* of the retrieval task, from model_work_reserve() on */
+    float *list_scratch;     /* of list_loss.h; NULL: no task has that loss */
     double *block_loss;      /* [blocks of a lane, K] */
     float **member_logits;   /* [members] -> [max_rows, K]; NULL without an ensemble */
 };

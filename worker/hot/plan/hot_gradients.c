@@ -146,6 +146,13 @@ static double size_of_loss(const struct task_cfg *cfg, const struct fit *fit, si
     return labelled > 0 ? size / sqrt(labelled) : size;
 }
 
+/* The loss within a list has about the derivative of the task's own loss, unless few lists
+ * have different labels. */
+static double gain_of_lists(const struct task_cfg *cfg)
+{
+    return 1 + cfg->list_weight;
+}
+
 static bool describe_run(struct arena *a, const struct graph *graph,
                          const struct fit *fit, struct run_gradients *run)
 {
@@ -158,7 +165,7 @@ static bool describe_run(struct arena *a, const struct graph *graph,
         struct task_gradient *t = &run->tasks[k];
         t->gain = fmax(1, graph->funnel_constraint);
         if (!follow_gradient(run, graph, k)) return false;
-        t->size = cfg->weight * t->gain * size_of_loss(cfg, fit, k);
+        t->size = cfg->weight * t->gain * gain_of_lists(cfg) * size_of_loss(cfg, fit, k);
         t->may_be_larger = hot_has_units(cfg->loss) || cfg->loss == LOSS_SOFTMAX ||
                            cfg->loss_expression.text || cfg->row_weight.text;
     }
@@ -220,6 +227,8 @@ static struct hot_factor factor_of_task(const struct estimating *e, size_t k)
     if (a->loss == LOSS_HUBER && b->loss == LOSS_HUBER)
         multiply(&f, hot_factor_up_to(a->huber_delta / b->huber_delta,
                                       changed(e, k, "`huber_delta`")));
+    multiply(&f, hot_factor_up_to(gain_of_lists(a) / gain_of_lists(b),
+                                  changed(e, k, "`list_weight`")));
     if (!same_text(a->loss_expression.text, b->loss_expression.text))
         multiply(&f, unknown(changed(e, k, "`loss_expression`")));
     if (!same_text(a->row_weight.text, b->row_weight.text))
