@@ -5,13 +5,15 @@
 #include "data/prepared/read/cursor.h"
 #include "worker/checks/column_roles.h"
 #include "worker/checks/list_lengths.h"
+#include "worker/checks/list_runs.h"
 
 /* Long stretches of consecutive rows have an item twice, however briefly items live. */
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
 
 struct row_checks {
-    struct column_roles *roles; /* either is NULL if the model has nothing to check */
+    struct column_roles *roles; /* each is NULL if the model has nothing to check */
     struct list_lengths *lengths;
+    struct list_runs *runs;
 };
 
 void row_checks_destroy(struct row_checks *c)
@@ -19,6 +21,7 @@ void row_checks_destroy(struct row_checks *c)
     if (!c) return;
     column_roles_destroy(c->roles);
     list_lengths_destroy(c->lengths);
+    list_runs_destroy(c->runs);
     mem_free(c);
 }
 
@@ -27,16 +30,17 @@ static enum status create(struct session *s, struct error *err)
     struct row_checks *c = s->row_checks = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "the checks of the rows", sizeof *c);
     TRY(column_roles_create(s->schema, s->tables, &c->roles, err));
+    TRY(list_runs_create(s->spec.settings, &c->runs, err));
     return list_lengths_create(s->schema, s->tables->graph, &c->lengths, err);
 }
 
 static enum status add_slice(void *row_checks, const struct page_slice *rows,
-                             UNUSED struct error *err)
+                             struct error *err)
 {
     struct row_checks *c = row_checks;
     if (c->roles) column_roles_add(c->roles, rows);
     if (c->lengths) list_lengths_add(c->lengths, rows);
-    return ST_OK;
+    return c->runs ? list_runs_add(c->runs, rows, err) : ST_OK;
 }
 
 static enum status read_sample(struct row_checks *c, const struct dataset *d,
@@ -59,10 +63,11 @@ static enum status run(struct session *s, const struct dataset *rows, struct err
 {
     if (!s->row_checks) TRY(create(s, err));
     struct row_checks *c = s->row_checks;
-    if (!c->roles && !c->lengths) return ST_OK;
+    if (!c->roles && !c->lengths && !c->runs) return ST_OK;
     if (c->roles) column_roles_expect(c->roles, dataset_rows(rows));
     TRY(read_sample(c, rows, err));
     if (c->lengths) list_lengths_warn(c->lengths);
+    if (c->runs) list_runs_warn(c->runs, session_lane_rows(s->spec.settings));
     return c->roles ? column_roles_warn(c->roles, err) : ST_OK;
 }
 

@@ -132,7 +132,8 @@ static const struct option valid_rows[] = {
      .def_text = "none", .flags = OPTION_ABOVE_MIN,
      .help = "Fraction of the training rows that is held out for validation, "
              "chosen by a hash of `by`."},
-    {"by", OPTION_TEXT, .def_text = "the row number", AT(valid_cfg, by),
+    {"by", OPTION_TEXT, .def_text = "the row number; with list_weight, data.group",
+     AT(valid_cfg, by),
      .help = "Column or expression to split by. Rows with the same value, such as all "
              "rows of one user, are either all training rows or all validation rows."},
     {"where", OPTION_TEXT, .def_text = "no condition", AT(valid_cfg, where),
