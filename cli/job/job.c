@@ -310,7 +310,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
             .l2 = (float)cfg.l2,
             .admit = cfg.admit.min_count,
             .max_rows = cfg.evict.max_rows,
-            .empty_every = cfg.evict.each_epoch ? epoch_steps : 0};
+            .empty_every = cfg.evict.each_epoch && !s->follow.enabled ? epoch_steps : 0};
     }
     struct server_spec spec = {
         .index = j->net ? j->topology.index : 0,

@@ -114,7 +114,7 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table)
 {
     const struct settings *s = plan->settings;
-    if (table->action != HOT_LOADED || s->data.one_pass) return EPOCH_EMPTIES;
+    if (table->action != HOT_LOADED || s->data.one_pass || s->follow.enabled) return EPOCH_EMPTIES;
     const struct table_cfg cfg = model_tables_cfg(s, table->name + strlen("table/"));
     if (!cfg.evict.each_epoch) return EPOCH_EMPTIES;
     const struct wire_rate rate = rate_of(plan, table);

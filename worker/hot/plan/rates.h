@@ -39,7 +39,7 @@ struct rates_model {
     const struct settings *settings;
 };
 
-/* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or with one pass, too. */
+/* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or without epochs, too. */
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table);
 
 /* *out NULL when everything learns plainly. */
