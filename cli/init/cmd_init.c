@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess.h"
+#include "cli/init/impressions/roles.h"
 #include "cli/init/tune/guess_search.h"
 #include "cli/init/import/paddlerec.h"
 #include "cli/init/retrieval/feed.h"
@@ -27,7 +28,7 @@ struct argument_list {
 struct args {
     struct common_args common;
     struct argument_list files, eval, labels, joins, columns, ids;
-    const char *output, *paddlerec, *easyrec, *command, *user, *item, *session, *time, *event, *goal;
+    const char *output, *paddlerec, *easyrec, *command, *user, *item, *session, *time, *event, *goal, *group;
     uint64_t rows;
     bool force, each_class, quick;
 };
@@ -43,10 +44,16 @@ static enum status check_options(struct cli_parser *p)
     if (!a->files.n && a->command) a->files.v[a->files.n++] = SOURCE_STREAM;
     if (!a->files.n && !a->paddlerec && !a->easyrec)
         return cli_refuse(p, "no training data: give the files with --data FILE...");
-    bool asks_retrieval = a->user || a->item || a->session || a->time || a->event || a->goal;
-    if (asks_retrieval && (a->labels.n || a->each_class || a->paddlerec || a->easyrec))
-        return cli_refuse(p, "--user, --item, --session, --time, --event and --goal draft retrieval, so they cannot "
-                             "be used with labels or an imported model; add a `label` to the draft instead");
+    bool only_of_feed = a->session || a->event || a->goal;
+    bool names_role = only_of_feed || a->user || a->item || a->time || a->group;
+    if (names_role && (a->paddlerec || a->easyrec))
+        return cli_refuse(p, "--user, --item, --time, --group, --session, --event and --goal cannot be used with "
+                             "an imported model; edit the draft instead");
+    if (only_of_feed && (a->labels.n || a->group))
+        return cli_refuse(p, "--session, --event and --goal draft retrieval, so they cannot be used with labels "
+                             "or --group; add a `label` to the draft instead");
+    if (names_role && a->each_class && !a->labels.n)
+        return cli_refuse(p, "--each-class needs a label: name it with --label COLUMN");
     return ST_OK;
 }
 
@@ -63,12 +70,15 @@ static const struct cli_option options[] = {
              "detected from the columns)"},
     {"each-class", AS_FLAG(each_class), .help = "turn a multi-class label into one binary task per class"},
     {"user", 0, "COL", AS_TEXT(user),
-     .help = "draft a retrieval task, with this column as the user (default: detected in a log without labels)"},
+     .help = "the column of the user (default: detected); without --label or --group, it asks for a retrieval task"},
     {"item", 0, "COL", AS_TEXT(item),
-     .help = "draft a retrieval task, with this column as the item (default: detected in a log without labels)"},
+     .help = "the column of the item (default: detected); without --label or --group, it asks for a retrieval task"},
+    {"group", 0, "COL", AS_TEXT(group),
+     .help = "for ranking, the column with the id of the list, request or query that a row was shown in (default: detected)"},
     {"session", 0, "COL", AS_TEXT(session), .help = "for retrieval, the column of the session or basket (default: detected)"},
     {"time", 0, "COL", AS_TEXT(time),
-     .help = "for retrieval, the column with the time or position of an event (default: detected)"},
+     .help = "the column with the time or position of an event (default: detected); without --label or --group, "
+             "it asks for a retrieval task"},
     {"event", 0, "COL", AS_TEXT(event),
      .help = "for retrieval, the column with the kind of event, such as view or purchase (default: detected)"},
     {"goal", 0, "VALUE", AS_TEXT(goal),
@@ -219,6 +229,7 @@ static void tell(const struct args *a, const struct guess *g)
 {
     size_t n_left_out = 0, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
     if (g->retrieval) tell_of_log(g->retrieval);
+    if (g->impressions) impressions_tell_roles(g);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
         log_line(LOG_INFO, "init",
                  "no --label was given: using '%s' as a label because it is %s",
@@ -272,6 +283,7 @@ static enum status run(const struct args *a, struct error *err)
                               .time = a->time,
                               .event = a->event,
                               .goal = a->goal,
+                              .group = a->group,
                               .may_retrieve = !a->paddlerec && !a->easyrec,
                               .rows = a->rows,
                               .each_class = a->each_class};

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/impressions/roles.h"
+#include "cli/init/impressions/shown_lists.h"
 #include "cli/init/retrieval/feed.h"
 
 enum status guess_create(struct guess **out, struct error *err)
@@ -99,6 +101,13 @@ static enum status mark_ids(struct guess *g, const struct guess_request *q, stru
     return ST_OK;
 }
 
+/* A named user or item is an id, whatever it looks like. An unknown name is reported later. */
+static void mark_role(struct guess *g, const char *name)
+{
+    struct guess_column *c = name ? guess_find(g, name) : NULL;
+    if (c && c->said < SAID_BAG) c->said = SAID_TOKEN;
+}
+
 static enum status read_retrieval(struct guess *g, const struct guess_request *q,
                                   struct error *err)
 {
@@ -107,18 +116,23 @@ static enum status read_retrieval(struct guess *g, const struct guess_request *q
     return feed_plan(g, err);
 }
 
-static enum status read_all(struct guess *g, const struct guess_request *q,
+static enum status read_all(struct guess *g, struct guess_request *q,
                             struct error *err)
 {
     TRY(guess_layout(g, q, err));
+    TRY(shown_lists_find(g, q, err));
     TRY(guess_profile(g, q->rows, err));
     TRY(mark_ids(g, q, err));
     TRY(guess_roles(g, q, err));
     if (g->retrieval) return read_retrieval(g, q, err);
     TRY(guess_tasks(g, q, err));
+    shown_lists_drop_unused(g);
+    mark_role(g, q->user);
+    mark_role(g, q->item);
     TRY(guess_kinds(g, err));
     TRY(guess_leaks(g, q->rows, err));
     TRY(guess_drop_constant(g, q->keep_constant, err));
+    if (q->may_retrieve) TRY(impressions_find_roles(g, q, err));
     TRY(check_inputs(g, err));
     TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));
@@ -131,7 +145,8 @@ enum status guess_read(const struct guess_request *q, struct guess **out,
 {
     struct guess *g;
     TRY(guess_create(&g, err));
-    enum status st = guess_status(g, read_all(g, q, err), err);
+    struct guess_request completed = *q;
+    enum status st = guess_status(g, read_all(g, &completed, err), err);
     if (st != ST_OK) {
         guess_destroy(g);
         return st;

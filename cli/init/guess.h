@@ -24,9 +24,11 @@ struct guess_request {
     struct list_cfg columns; /* names, for files without a header line; may be empty */
     struct list_cfg ids;     /* columns that are ids, whatever they look like; may be empty */
     const char *command;     /* prints the rows (data.command, as one text); NULL: none */
-    /* Columns of a log of events, and a value of `event`. Each asks for retrieval; NULL: not named. */
+    /* Columns of a log of events, and a value of `event`. NULL: not named. Each asks for
+     * retrieval, unless there are `labels` or a `group`. */
     const char *user, *item, *session, *time, *event, *goal;
-    bool may_retrieve;       /* a log without labels gets a retrieval task */
+    const char *group;       /* the column with the id of a list of impressions; NULL: not named */
+    bool may_retrieve;       /* roles are looked for, and a log without labels gets a retrieval task */
     uint64_t rows;           /* 0: GUESS_ROWS */
     bool each_class;    /* a label of several texts is a task each */
     bool keep_constant; /* a sample: its only label may be one value throughout */

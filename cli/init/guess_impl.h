@@ -3,11 +3,13 @@
  * guess_read() runs these stages in order:
  *
  *   guess_layout         sniff/guess_layout.c     file format, column names, side tables
+ *   shown_lists_find     impressions/shown_lists.c   lists that become rows
  *   guess_profile        columns/guess_profile.c  statistics of every column
  *   guess_tasks          columns/guess_task.c     labels, from --label or by name
  *   guess_kinds          columns/guess_kind.c     id, list, number, time, or dropped
  *   guess_leaks          columns/guess_leak.c     losses; columns that reveal a label
  *   guess_drop_constant  columns/guess_leak.c     labels that never vary
+ *   impressions_find_roles  impressions/roles.c   the user, item, time and list
  *   guess_split          columns/guess_split.c    evaluation and validation rows
  *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
  *   guess_plan_default   guess.c                  a plain model
@@ -165,6 +167,9 @@ enum status guess_label_values(struct guess *g, uint64_t most_rows,
 /* What the format or the header line of its source says of a column (guess_sparse.c). */
 enum guess_said guess_says(const struct guess *g, const struct source_cfg *source,
                            const char *name);
+
+/* Whether the options ask for a feed, whatever the columns are (guess_roles.c). */
+bool guess_asks_for_retrieval(const struct guess_request *q);
 
 enum status guess_layout(struct guess *g, const struct guess_request *q,
                          struct error *err) MUST_USE;

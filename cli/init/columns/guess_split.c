@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/impressions/roles.h"
 #include "data/raw/convert/raw_convert.h"
 
 enum { SAMPLE = 1 << 16, ENOUGH_ROWS = 10, DAY_SECONDS = 86400 };
@@ -122,6 +123,11 @@ static bool is_enough(const struct guess *g, double rows)
     return false;
 }
 
+static bool has_lists(const struct guess *g)
+{
+    return g->impressions && g->impressions->has_lists;
+}
+
 static void wheres(struct guess *g, const char *train, const char *eval)
 {
     g->data.eval = g->data.train;
@@ -196,7 +202,7 @@ static enum status find_newest(struct guess *g, struct times *t, double share, c
     }
     *where = guess_print(g, guess_find(g, g->when)->has_missing ? "coalesce(%s, 0) >= %s" : "%s >= %s",
                          name, guess_number(g, at));
-    return ST_OK;
+    return impressions_keep_lists_whole(g, where, NULL, err);
 }
 
 enum status guess_newest_rows(struct guess *g, double share, const char **where, struct error *err)
@@ -222,6 +228,7 @@ const char *guess_row_hash(struct guess *g)
 {
     enum { MOST = 3 };
     const struct guess_column *best[MOST] = {NULL};
+    if (has_lists(g)) return guess_print(g, "hash(%s)", g->impressions->list_text);
     for (size_t i = 0; i < g->n_own; i++) {
         const struct guess_column *c = &g->columns[i];
         for (size_t k = 0; k < MOST; k++)
@@ -248,7 +255,10 @@ static void split_by_hash(struct guess *g)
 {
     const char *hash = source_is_sparse(g->data.train.format) ? NULL : guess_row_hash(g);
     if (!hash || !is_enough(g, g->rows * part)) return;
+    /* Of a few lists, a hash might choose none. */
+    if (has_lists(g) && g->rows < 50 * g->impressions->mean_length) return;
     g->split_note =
+        has_lists(g) ? "10% of the lists, chosen by a hash" :
         "10% of the rows, chosen by a hash of the columns with the most distinct values";
     wheres(g, guess_print(g, "%s %% 10 != 0", hash),
            guess_print(g, "%s %% 10 == 0", hash));
@@ -305,6 +315,8 @@ enum status guess_split(struct guess *g, struct error *err)
         TRY(check_eval(g, err));
     } else {
         if (g->when && guess_is_small(g)) TRY(split_by_time(g, err));
+        TRY(impressions_keep_lists_whole(g, &g->data.eval.where.text, &g->data.train.where.text, err));
+        TRY(impressions_keep_lists_whole(g, &g->valid_where, NULL, err));
         if (!g->data.eval.files.n) split_by_hash(g);
     }
     bool held = g->data.eval.files.n > 0;

@@ -28,6 +28,9 @@ WORD_LIST(times, "time", "timestamp", "ts", "datetime", "date", "day", "dt", "at
 WORD_LIST(positions, "position", "pos", "order", "step", "seq", "sequence");
 WORD_LIST(events, "event", "action", "behavior", "behaviour", "interaction", "activity",
           "feedback");
+WORD_LIST(requests, "impression", "impr", "imp", "request", "req", "query", "qid", "search",
+          "srch", "serp", "list", "slate", "ranking", "recommendation", "rec", "pageview",
+          "pvid", "exposure", "auction", "displayid", "traceid");
 
 static const struct role_words {
     const char *const *nouns, *const *endings;
@@ -37,7 +40,8 @@ static const struct role_words {
                          [ROLE_SESSION] = {sessions, id_endings, 0},
                          [ROLE_TIME] = {times, time_endings, HINT_TIME | HINT_DAY},
                          [ROLE_POSITION] = {positions, position_endings, HINT_POSITION},
-                         [ROLE_EVENT] = {events, kind_endings, 0}};
+                         [ROLE_EVENT] = {events, kind_endings, 0},
+                         [ROLE_LIST] = {requests, id_endings, 0}};
 
 static bool is_noun_with_ending(const char *text, const struct role_words *role)
 {
@@ -83,6 +87,16 @@ bool name_tells_future(const char *name)
     WORD_LIST(later, "end", "last", "final", "next", "remaining", "future", "exit",
               "bounce", "bounced", "converted");
     return has_word(name, later);
+}
+
+bool name_tells_reaction(const char *name)
+{
+    WORD_LIST(earlier, "last", "prev", "previous", "prior", "past", "recent", "history", "hist",
+              "avg", "mean", "user", "before", "since");
+    WORD_LIST(reactions, "next", "scroll", "scrolled", "dwell", "read", "reading", "readtime",
+              "spent", "timeonpage", "exit", "bounce", "bounced", "converted", "clicked",
+              "nclicks", "numclicks", "clickcount", "clickposition");
+    return has_word(name, reactions) && !has_word(name, earlier);
 }
 
 bool name_tells_repeat(const char *name)
@@ -137,4 +151,21 @@ enum interest interest_of(const char *kind)
         if (has_word(kind, lists[i].words) || word_is_one_of(kind, lists[i].words))
             return lists[i].interest;
     return INTEREST_UNKNOWN;
+}
+
+bool name_tells_shown(const char *name)
+{
+    WORD_LIST(shown, "shown", "inview", "impression", "impressions", "displayed", "exposed",
+              "served", "slate", "candidates", "results", "recommended", "recommendations", "recs",
+              "offered");
+    return has_word(name, shown);
+}
+
+bool name_tells_chosen(const char *name)
+{
+    WORD_LIST(chosen, "chosen", "choice", "selected", "positive", "positives", "relevant");
+    WORD_LIST(earlier, "last", "prev", "previous", "past", "recent", "history", "hist");
+    enum interest interest = interest_of(name);
+    bool is_choice = interest >= INTEREST_CLICK && interest != INTEREST_UNKNOWN;
+    return (is_choice || has_word(name, chosen)) && !has_word(name, earlier);
 }

@@ -11,6 +11,7 @@ enum column_role {
     ROLE_TIME,
     ROLE_POSITION,
     ROLE_EVENT, /* its kind */
+    ROLE_LIST,  /* of items that were shown together */
     N_ROLES
 };
 
@@ -24,6 +25,8 @@ enum name_match {
 enum name_match name_says(const char *name, enum column_role role);
 /* Whether the name speaks of later events, as from_end and next_page do. */
 bool name_tells_future(const char *name);
+/* Whether the name speaks of what the user did with a list, as read_time and next_page do. */
+bool name_tells_reaction(const char *name);
 /* Whether the name is that of a flag for items that the user had before. */
 bool name_tells_repeat(const char *name);
 
@@ -42,5 +45,9 @@ enum interest {
 };
 
 enum interest interest_of(const char *kind);
+
+/* Whether the name is that of a list of shown items, or of the items that were chosen from it. */
+bool name_tells_shown(const char *name);
+bool name_tells_chosen(const char *name);
 
 #endif

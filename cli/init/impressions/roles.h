@@ -13,7 +13,27 @@ struct guess_impressions {
     /* g->group tells the lists apart: it is `list`, or else an expression of the user and the time. */
     bool has_lists;
     bool contiguous;    /* the rows of a list are neighbours in the files */
+    bool spans_times;   /* the rows of some list differ in their time */
     double mean_length; /* in rows; 0 without lists */
+    const char
+        *list_text;  /* with lists: an expression with a text for each, never missing */
+    const char *why; /* with lists: completes "this is the list, because" */
 };
+
+/* Sets g->impressions if the rows are such a log, and then g->group and g->when. It drops the list's
+ * id and outcomes from the features. It runs after guess_leaks(). ST_USAGE if an option does not fit. */
+enum status impressions_find_roles(struct guess *g, const struct guess_request *q,
+                                   struct error *err) MUST_USE;
+
+/* `newer` is a condition for the rows after some time, and `older` its opposite. Both are extended so
+ * that a list with rows on either side counts as older. `*newer` and `older` may be NULL. */
+enum status impressions_keep_lists_whole(struct guess *g, const char **newer,
+                                         const char **older, struct error *err) MUST_USE;
+
+/* These need g->impressions. They append data.time and data.user, append the position's entry of
+ * `features`, and log the roles. */
+void impressions_write_roles(const struct guess *g, struct buffer *b);
+void impressions_write_position(struct guess *g, struct buffer *b);
+void impressions_tell_roles(const struct guess *g);
 
 #endif

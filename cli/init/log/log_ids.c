@@ -27,6 +27,29 @@ static bool decides(struct log_reading *l, const struct event_column *owner,
 
 /* ---- by name ---- */
 
+enum status log_take_asked(struct log_reading *l, const char *option, const char *name,
+                           struct log_role *role, struct error *err)
+{
+    struct guess *g = l->g;
+    if (!name) return ST_OK;
+    struct guess_column *column = guess_find(g, name);
+    if (!column || column >= g->columns + g->n_own) {
+        error_set(err, ST_USAGE, "%s: the log has no column '%s'", option, name);
+        return column ? error_hint(err, ST_USAGE,
+                                   "name a column of --data, not of a side table")
+                      : raw_columns_tell(g->found, g->cause, err);
+    }
+    if (event_table_find(&l->table, column))
+        return error_set(
+            err, ST_USAGE,
+            "%s: another option also names '%s', but two roles need two columns", option,
+            name);
+    event_table_add(&l->table, column);
+    *role = (struct log_role){event_table_find(&l->table, column),
+                              guess_print(g, "%s names it", option)};
+    return ST_OK;
+}
+
 /* Of qualified names, the column with the most values wins: click_article_id over top_article. */
 static struct event_column *find_named(struct log_reading *l, enum column_role role)
 {

@@ -69,6 +69,9 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r);
 
 /* ---- log_ids.c ---- */
 
+/* Adds the column that an option names to the table, and gives it the role. The name may be NULL. */
+enum status log_take_asked(struct log_reading *l, const char *option, const char *name,
+                           struct log_role *role, struct error *err) MUST_USE;
 /* Gives the open roles of the user, the item and the session to columns with such names. */
 void log_find_named_ids(struct log_reading *l);
 /* Fills those that are still open by the values, if these are clear. The table must be sorted by

@@ -8,8 +8,9 @@
 
 /* ---- labels ---- */
 
-static bool asks_for_retrieval(const struct guess_request *q)
+bool guess_asks_for_retrieval(const struct guess_request *q)
 {
+    if (q->labels.n || q->group) return false;
     return q->user || q->item || q->session || q->time || q->event || q->goal;
 }
 
@@ -117,29 +118,6 @@ static enum status find_label(struct log_reading *l, bool *found, struct error *
 
 /* ---- roles ---- */
 
-static enum status take_asked(struct log_reading *l, const char *option, const char *name,
-                              struct log_role *role, struct error *err)
-{
-    struct guess *g = l->g;
-    if (!name) return ST_OK;
-    struct guess_column *column = guess_find(g, name);
-    if (!column || column >= g->columns + g->n_own) {
-        error_set(err, ST_USAGE, "%s: the log has no column '%s'", option, name);
-        return column ? error_hint(err, ST_USAGE,
-                                   "name a column of --data, not of a side table")
-                      : raw_columns_tell(g->found, g->cause, err);
-    }
-    if (event_table_find(&l->table, column))
-        return error_set(
-            err, ST_USAGE,
-            "%s: another option also names '%s', but two roles need two columns", option,
-            name);
-    event_table_add(&l->table, column);
-    *role = (struct log_role){event_table_find(&l->table, column),
-                              guess_print(g, "%s names it", option)};
-    return ST_OK;
-}
-
 static bool has_name_of_role(const struct guess_column *c)
 {
     for (int role = 0; role < N_ROLES; role++)
@@ -152,11 +130,11 @@ static enum status choose_columns(struct log_reading *l, struct error *err)
 {
     const struct guess_request *q = l->q;
     struct guess *g = l->g;
-    TRY(take_asked(l, "--user", q->user, &l->user, err));
-    TRY(take_asked(l, "--item", q->item, &l->item, err));
-    TRY(take_asked(l, "--session", q->session, &l->session, err));
-    TRY(take_asked(l, "--time", q->time, &l->time, err));
-    TRY(take_asked(l, "--event", q->event, &l->event, err));
+    TRY(log_take_asked(l, "--user", q->user, &l->user, err));
+    TRY(log_take_asked(l, "--item", q->item, &l->item, err));
+    TRY(log_take_asked(l, "--session", q->session, &l->session, err));
+    TRY(log_take_asked(l, "--time", q->time, &l->time, err));
+    TRY(log_take_asked(l, "--event", q->event, &l->event, err));
     for (size_t i = 0; i < g->n_own && g->n_own > EVENT_COLUMNS; i++)
         if (has_name_of_role(&g->columns[i])) event_table_add(&l->table, &g->columns[i]);
     for (size_t i = 0; i < g->n_own; i++) event_table_add(&l->table, &g->columns[i]);
@@ -191,11 +169,11 @@ static enum status find_roles(struct log_reading *l, struct error *err)
 static enum status ask_for_roles(const struct log_reading *l, struct error *err)
 {
     const char *what = l->user.c ? "item" : "user";
-    if (!l->user.c && !l->item.c && asks_for_retrieval(l->q))
+    if (!l->user.c && !l->item.c && guess_asks_for_retrieval(l->q))
         return error_set(
             err, ST_USAGE,
             "no column is clearly the user or the item; name them with --user COLUMN --item COLUMN");
-    if (asks_for_retrieval(l->q))
+    if (guess_asks_for_retrieval(l->q))
         return error_set(err, ST_USAGE,
                          "no column is clearly the %s; name it with --%s COLUMN", what,
                          what);
@@ -272,16 +250,16 @@ static enum status read_log(struct log_reading *l, struct error *err)
 {
     bool has_label = false;
     TRY(find_roles(l, err));
-    if (!asks_for_retrieval(l->q)) TRY(find_label(l, &has_label, err));
+    if (!guess_asks_for_retrieval(l->q)) TRY(find_label(l, &has_label, err));
     if (has_label) return ST_OK;
     return l->user.c && l->item.c ? describe_log(l, err) : ask_for_roles(l, err);
 }
 
 enum status guess_roles(struct guess *g, const struct guess_request *q, struct error *err)
 {
-    bool may_be_log =
-        q->may_retrieve && !q->labels.n && !source_is_sparse(g->data.train.format);
-    if (!asks_for_retrieval(q) && (!may_be_log || has_sure_label(g))) return ST_OK;
+    if (q->labels.n || q->group) return ST_OK;
+    bool may_be_log = q->may_retrieve && !source_is_sparse(g->data.train.format);
+    if (!guess_asks_for_retrieval(q) && (!may_be_log || has_sure_label(g))) return ST_OK;
     struct log_reading l = {.g = g, .q = q, .table = {.g = g}};
     enum status st = read_log(&l, err);
     event_table_close(&l.table);

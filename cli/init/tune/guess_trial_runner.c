@@ -184,8 +184,10 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
  * saved copy as their standard input. */
 static enum status find_input(struct trial_runner *r, struct error *err)
 {
-    const struct source_cfg *source = &r->g->data.train;
+    struct source_cfg unexploded = r->g->data.train;
+    const struct source_cfg *source = &unexploded;
     struct raw_form form;
+    unexploded.items = (struct items_cfg){0};
     if (strcmp(source->files.v[0], SOURCE_STREAM) != 0) return ST_OK;
     TRY(raw_convert_form(source, source->files.v, source->files.n, &form, err));
     return raw_convert_path(&form, SOURCE_STREAM, &r->input, err);

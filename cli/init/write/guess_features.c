@@ -8,6 +8,7 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
+#include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/survey.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
@@ -501,6 +502,7 @@ void guess_features(struct guess *g, struct buffer *b)
     write_pieces(g, b);
     if (g->shapes && !g->sparse) write_indicators(g, b);
     write_vectors(g, b);
+    if (g->impressions) impressions_write_position(g, b);
     write_time(g, b);
     if (g->retrieval) feed_write_features(g, b);
     drafted_counters_write_features(g, b);

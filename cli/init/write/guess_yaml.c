@@ -5,6 +5,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/roles.h"
+#include "cli/init/impressions/shown_lists.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
@@ -90,6 +91,7 @@ static void write_source(const struct guess *g, const char *key,
         text_list(b, s->command.n ? ",\n    files: " : "files: ", &s->files, 12, "");
     if (g->names_listed && s->header) buffer_puts(b, ", header: true");
     if (s->skip_lines) buffer_printf(b, ", skip_lines: %zu", s->skip_lines);
+    shown_lists_write(&s->items, b);
     if (s->where.text) text_entry(b, ",\n    where: ", s->where.text, "");
     buffer_puts(b, "}\n");
 }
@@ -128,7 +130,7 @@ static void write_valid(const struct guess *g, struct buffer *b)
         /* Rows that are ranked against one another stay together. */
         bool ranked = g->group && guess_find(g, g->group) && guess_find(g, g->group)->said == SAID_GROUP;
         buffer_printf(b, "  valid: {fraction: %g", g->valid_fraction);
-        if (ranked) text_entry(b, ", by: ", g->group, "");
+        if (ranked || (g->impressions && g->impressions->has_lists)) text_entry(b, ", by: ", g->group, "");
         buffer_puts(b, "}\n");
     }
 }
@@ -164,7 +166,8 @@ static void suggest_counters(const struct guess *g, struct buffer *b)
                  "An item's rate and a user's latest items often help (docs/counters.md). To try them, "
                  "uncomment these lines and add the features {name: item_rate, kind: dense, default: mean} "
                  "and {name: latest_items, pool: mean}. Set `delay` to the time that a label needs to arrive.");
-    text_entry(b, "  # time: ", time->name, "\n  # counters:\n");
+    if (!g->impressions || !g->impressions->time) text_entry(b, "  # time: ", time->name, "\n");
+    buffer_puts(b, "  # counters:\n");
     text_entry(b, "  #   - {name: item_rate, of: ", item->name, "");
     text_entry(b, ", mean: ", g->tasks[0].label, ", delay: 5 min}\n");
     text_entry(b, "  #   - {name: latest_items, of: ", user->name, "");
@@ -195,9 +198,12 @@ static void write_data(struct guess *g, struct buffer *b)
             b, 2,
             g->retrieval
                 ? "The session or basket. It groups the rows for the metrics of ranking tasks."
+            : g->impressions && g->impressions->has_lists
+                ? "The list: rows that were shown together, and are ranked against one another."
                 : "GAUC groups the rows by this column and averages the AUC of the groups.");
         text_entry(b, "  group: ", g->group, "\n");
     }
+    if (g->impressions) impressions_write_roles(g, b);
     drafted_counters_write(g, b);
     if (!drafted_counters_allowed(g)) suggest_counters(g, b);
     if (g->retrieval) feed_write_data(g, b);
