@@ -13,6 +13,7 @@
 #include "worker/calibrate/calibrator.h"
 #include "worker/early_stop.h"
 #include "worker/eval/evaluator.h"
+#include "worker/eval/item_rate.h"
 #include "worker/eval/recall_warnings.h"
 #include "worker/learnt/held_out.h"
 #include "worker/loss_warning.h"
@@ -73,6 +74,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
     const struct session *session = r->spec->session;
     /* data.eval is scored once, after the training, and gets the fuller report. */
     bool last = data == session->eval;
+    const char *what = r->settings->split_by ? "data.holdout" : "data.eval";
     struct health_result found;
     if (r->trainer) TRY(trainer_settle(r->trainer, err));
     struct scorer_spec scorer = scorer_of(r, data);
@@ -81,8 +83,10 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
     enum status st = health_create(session->model, &scorer.health, err);
     if (st == ST_OK && last) st = unseen_create(session, &scorer.unseen, err);
     if (st == ST_OK) st = evaluate(&scorer, r->results, err);
-    if (st == ST_OK && last && leads(r))
+    if (st == ST_OK && last && leads(r)) {
         served_recall_measure(session, r->path, r->results);
+        item_rate_compare(session, what, r->results);
+    }
     struct health *health = scorer.health;
     if (st == ST_OK && leads(r)) st = health_finalize(health, &found, err);
     if (st == ST_OK && leads(r))
@@ -90,7 +94,6 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
                        (struct measured_rows){kind, held_out_note(session, data)}, step,
                        r->results, last ? model_n_members(session->model) : 0, &found);
     if (st == ST_OK && last && leads(r)) {
-        const char *what = r->settings->split_by ? "data.holdout" : "data.eval";
         unseen_warn(scorer.unseen, what);
         warn_results(r->settings, r->results, what);
         if (!held_out_is_spoilt(session, data))

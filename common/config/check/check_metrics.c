@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/lists.h"
 
 enum { RETRIEVAL_TOP_K = 20, LIST_TOP_K = 5 };
 
@@ -20,9 +21,7 @@ size_t settings_top_index(const struct settings *s, const char *kind, const char
 static size_t default_top_k(const struct settings *s)
 {
     if (s->retrieve) return RETRIEVAL_TOP_K;
-    for (size_t k = 0; s->data.group.text && k < s->n_tasks; k++)
-        if (s->tasks[k].list_weight > 0) return LIST_TOP_K;
-    return 0;
+    return s->data.group.text && lists_are_learnt(s) ? LIST_TOP_K : 0;
 }
 
 enum status check_metrics(struct settings *s, struct error *err)

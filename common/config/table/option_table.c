@@ -279,7 +279,8 @@ static const struct option metrics_rows[] = {
      .help =
          "Reports ndcg@K and recall@K within each group of data.group, for each K in this "
          "list (at most 8 values). A retrieval task is measured over the whole catalogue "
-         "at these K, or at 20 if the list is empty."},
+         "at these K, or at 20 if the list is empty. Without such a task, a list_weight "
+         "makes the default [5]."},
 };
 static const struct option_group metrics = {ROWS(metrics_rows)};
 

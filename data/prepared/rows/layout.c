@@ -11,6 +11,7 @@
 #include "data/counters/arithmetic/reader.h"
 #include "data/feature/item_columns.h"
 #include "data/feature/ranking/ranking.h"
+#include "data/prepared/rows/shown_columns.h"
 #include "data/raw/raw.h"
 
 enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4 };
@@ -164,16 +165,17 @@ static enum status add_checked(struct choice *c, const struct schema *s,
 }
 
 /* A mistake in the time is reported by whatever cannot do without it. */
-static enum status add_clock(struct choice *c, const struct data_cfg *data,
+static enum status add_clock(struct choice *c, const struct text_cfg *time,
+                             enum status (*add_column)(struct choice *, const char *,
+                                                       struct error *),
                              struct error *err)
 {
-    const struct text_cfg *time = seen_clock(data);
     struct expr *e;
     enum status st =
         time ? expr_parse(time, c->columns.names, c->columns.n, &e, NULL) : ST_USAGE;
     if (st != ST_OK) return st == ST_NOMEM ? mem_error(err, "kept columns", 0) : ST_OK;
     for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
-        st = add_staying(c, expr_column(e, i), err);
+        st = add_column(c, expr_column(e, i), err);
     expr_destroy(e);
     return st;
 }
@@ -188,8 +190,30 @@ static enum status add_retrieval(struct choice *c, const struct schema *s,
             TRY(add_history(c, data, i, err));
     if (!s->settings->retrieve) return ST_OK;
     TRY(add_checked(c, s, err));
-    TRY(add_clock(c, data, err));
+    TRY(add_clock(c, seen_clock(data), add_staying, err));
     return add_items(c, s, err);
+}
+
+/* Keeping any other column could make a side table or a counter needed. */
+static enum status add_of_main_rows(struct choice *c, const char *name, struct error *err)
+{
+    for (size_t i = 0; i < c->columns.n; i++)
+        if (c->columns.owner[i] == -1 && !strcmp(c->columns.names[i], name))
+            return add(c, (struct kept_column){.name = name}, err);
+    return ST_OK;
+}
+
+static enum status add_shown(struct choice *c, const struct schema *s,
+                             const struct source_cfg *source, struct error *err)
+{
+    const struct data_cfg *data = &s->settings->data;
+    struct shown_columns shown;
+    bool is_read_once = c->is_followed || (data->one_pass && source == &data->train);
+    if (is_read_once || !shown_columns_find(s, &shown)) return ST_OK;
+    for (size_t i = 0; i < shown.n_items; i++)
+        if (shown.items[i].feature == SIZE_MAX)
+            TRY(add_of_main_rows(c, shown.items[i].column, err));
+    return add_clock(c, &shown.time, add_of_main_rows, err);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -223,6 +247,7 @@ static enum status choose(struct choice c, const struct schema *s,
 {
     enum status st = add_filters(&c, &s->settings->data, source, err);
     if (st == ST_OK) st = add_retrieval(&c, s, err);
+    if (st == ST_OK) st = add_shown(&c, s, source, err);
     for (size_t i = 0; i < n_keep && st == ST_OK; i++)
         st = add_requested(&c, &keep[i], err);
     if (st == ST_OK) pack_distinct(&c, out);

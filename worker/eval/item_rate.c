@@ -1,0 +1,267 @@
+/* Goes through the rows in the order of time, once for each task and half-life. */
+#include "worker/eval/item_rate.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/base/smaller.h"
+#include "common/math/fmath.h"
+#include "data/prepared/rows/layout.h"
+#include "worker/eval/evaluator.h"
+#include "worker/eval/shown_rows.h"
+
+enum {
+    SMOOTHING_ROWS = 10,
+    LEAST_DELAY_SECONDS = 300,
+    CHOOSING_ROWS = 65536, /* about so many rows choose the half-life */
+    LEAST_JUDGED_LISTS = 30
+};
+
+/* They reach from news to items that last. */
+static const struct half_life {
+    double seconds;
+    const char *text;
+} half_lives[] = {
+    {900, "15 min"}, {3600, "1 h"}, {21600, "6 h"}, {172800, "2 d"}, {2592000, "30 d"}};
+
+struct tally {
+    double positives, rows, time;
+};
+
+struct baseline {
+    const struct settings *settings;
+    const char *what;
+    struct shown_rows shown;
+    double delay;
+    struct tally *tallies; /* [shown.items.n] */
+    float *rates;          /* [shown.n_measured] */
+    size_t *chosen;        /* [n_scores] indices of half_lives */
+};
+
+/* ---- rates ---- */
+
+/* The baseline must not know a label sooner than the model's own inputs do. */
+static double label_delay(const struct data_cfg *data)
+{
+    double delay = LEAST_DELAY_SECONDS;
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (data->counters[i].kind == COUNTER_MEAN && data->counters[i].delay > delay)
+            delay = data->counters[i].delay;
+    for (size_t i = 0; i < data->n_joins; i++)
+        if (data->joins[i].events.given && data->joins[i].events.wait > delay)
+            delay = data->joins[i].events.wait;
+    return delay;
+}
+
+static struct tally faded(struct tally t, double now, double half_life)
+{
+    static const double LN_2 = 0.6931471805599453;
+    if (t.rows == 0) return (struct tally){.time = now};
+    assert(t.time <= now);
+    double left = fmath_exp((t.time - now) * LN_2 / half_life);
+    return (struct tally){t.positives * left, t.rows * left, now};
+}
+
+static void count_row(struct baseline *b, const struct shown_row *row, size_t score,
+                      double half_life, struct tally *all)
+{
+    size_t at = row->place * b->settings->n_scores + score;
+    double label = (double)b->shown.labels[at], weight = (double)b->shown.weights[at];
+    if (row->item == SET_NONE || isnan(label)) return;
+    struct tally *item = &b->tallies[row->item];
+    *item = faded(*item, row->time, half_life);
+    item->positives += weight * label;
+    item->rows += weight;
+    all->positives += weight * label;
+    all->rows += weight;
+}
+
+static void compute_rates(struct baseline *b, size_t score, double half_life)
+{
+    const struct shown_row *rows = b->shown.rows, *unknown = rows;
+    struct tally all = {0};
+    memset(b->tallies, 0, b->shown.items.n * sizeof *b->tallies);
+    for (const struct shown_row *row = rows; row < rows + b->shown.n; row++) {
+        if (row->place >= b->shown.n_measured) continue;
+        for (; unknown->time < row->time - b->delay; unknown++)
+            count_row(b, unknown, score, half_life, &all);
+        assert(unknown <= row); /* a row never knows its own label */
+        struct tally item = {0};
+        if (row->item != SET_NONE)
+            item = faded(b->tallies[row->item], row->time, half_life);
+        double mean = all.rows > 0 ? all.positives / all.rows : 0;
+        b->rates[row->place] = (float)((item.positives + SMOOTHING_ROWS * mean) /
+                                       (item.rows + SMOOTHING_ROWS));
+    }
+}
+
+/* ---- metrics ---- */
+
+/* Whole groups are left out, so that about `most` rows remain. */
+static enum status add_rates(const struct baseline *b, size_t score, size_t most,
+                             struct metric *m, struct error *err)
+{
+    const struct shown_rows *r = &b->shown;
+    float labels[SCORE_BLOCK], weights[SCORE_BLOCK];
+    for (size_t first = 0; first < r->n_measured; first += SCORE_BLOCK) {
+        size_t n = smaller(r->n_measured - first, SCORE_BLOCK);
+        for (size_t i = 0; i < n; i++) {
+            size_t at = (first + i) * b->settings->n_scores + score;
+            bool is_kept = hash_mix(r->groups[first + i]) % r->n_measured < most;
+            labels[i] = is_kept ? r->labels[at] : NAN;
+            weights[i] = r->weights[at];
+        }
+        const float *rates = b->rates + first; /* as logits too, which no order needs */
+        TRY(metric_add(m, first, n, rates, rates, labels, weights, r->groups + first,
+                       err));
+    }
+    return ST_OK;
+}
+
+static enum status measure_rates(const struct baseline *b, size_t score, size_t most,
+                                 struct metric_result *out, struct error *err)
+{
+    struct metric *m;
+    TRY(evaluator_metric(b->settings, 1, &m, err));
+    enum status st = add_rates(b, score, most, m, err);
+    if (st == ST_OK) st = metric_finalize(m, NULL, out, err);
+    metric_destroy(m);
+    return st;
+}
+
+static enum status measure_task(struct baseline *b, size_t score,
+                                struct metric_result *model, struct error *err)
+{
+    struct metric_result found;
+    double best = 0;
+    for (size_t i = 0; i < sizeof half_lives / sizeof *half_lives; i++) {
+        compute_rates(b, score, half_lives[i].seconds);
+        TRY(measure_rates(b, score, CHOOSING_ROWS, &found, err));
+        if (found.lists.n && found.lists.auc < best) continue;
+        best = found.lists.auc;
+        b->chosen[score] = i;
+    }
+    compute_rates(b, score, half_lives[b->chosen[score]].seconds);
+    TRY(measure_rates(b, score, SIZE_MAX, &found, err));
+    model->item_rate.lists = found.lists;
+    for (size_t i = 0; i < found.n_top; i++) model->item_rate.ndcg[i] = found.top[i].ndcg;
+    log_line(LOG_INFO, "baseline",
+             "item_rate sorts each list by the recent rate of %s for each %s "
+             "(half-life %s, labels known %.0f s after %s)",
+             b->settings->scores[score].name, b->shown.item.column,
+             half_lives[b->chosen[score]].text, b->delay, b->shown.time.text);
+    return ST_OK;
+}
+
+/* ---- the warning ---- */
+
+/* The model must be two standard errors behind. Taking the two means as independent overstates
+ * that error, since both orders tend to fail on the same lists. */
+static bool loses(const struct metric_result *m)
+{
+    const struct metric_lists *own = &m->lists, *rate = &m->item_rate.lists;
+    if (rate->n < LEAST_JUDGED_LISTS) return false;
+    double variance = own->auc_error * own->auc_error + rate->auc_error * rate->auc_error;
+    return rate->auc - own->auc > 2 * __builtin_sqrt(variance);
+}
+
+static const struct counter_cfg *rate_counter(const struct data_cfg *data,
+                                              const char *item)
+{
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_cfg *c = &data->counters[i];
+        if (c->kind == COUNTER_MEAN && c->of.n == 1 && !strcmp(c->of.v[0], item))
+            return c;
+    }
+    return NULL;
+}
+
+static void advise(const struct baseline *b, size_t score, struct buffer *out)
+{
+    const struct data_cfg *data = &b->settings->data;
+    const struct task_cfg *task = &b->settings->tasks[b->settings->scores[score].task];
+    const struct counter_cfg *counter = rate_counter(data, b->shown.item.column);
+    const char *half_life = half_lives[b->chosen[score]].text;
+    if (counter)
+        buffer_printf(
+            out,
+            "check that the counter %s is a feature and has a half_life near %s, "
+            "or raise tasks.%s.list_weight",
+            counter->name, half_life, task->name);
+    else
+        buffer_printf(
+            out,
+            "add {name: item_rate, of: %s, mean: \"%s\", half_life: %s, delay: %.0f} "
+            "to data.counters and use it as a dense feature",
+            b->shown.item.column, task->label.text, half_life, b->delay);
+    if (!counter && !data->time.text)
+        buffer_printf(out, "; set data.time: %s", b->shown.time.text);
+    bool has_own_files = !layout_shares_filters(&data->train, &data->eval);
+    if (has_own_files && data->eval_counters == EVAL_COUNTERS_SEPARATE)
+        buffer_printf(out, "; set data.eval_counters: continued");
+}
+
+/* One warning is enough, because the advice is much the same for every task. */
+static void warn_of_first_loser(const struct baseline *b,
+                                const struct metric_result *results)
+{
+    size_t k = 0;
+    while (k < b->settings->n_scores && !loses(&results[k])) k++;
+    if (k == b->settings->n_scores) return;
+    struct buffer advice = {0};
+    advise(b, k, &advice);
+    log_line(LOG_WARN, "baseline",
+             "%s: task %s orders the lists worse than the item's recent rate does "
+             "(list_auc %.3f against %.3f); %s",
+             b->what, b->settings->scores[k].name, results[k].lists.auc,
+             results[k].item_rate.lists.auc,
+             advice.failed ? "see docs/metrics.md" : advice.text);
+    buffer_close(&advice);
+}
+
+static enum status compare(const struct session *s, struct baseline *b,
+                           struct metric_result *results, struct error *err)
+{
+    TRY(shown_rows_open(s, &b->shown, err));
+    if (!b->shown.item.column) return ST_OK;
+    if (dataset_rows(s->eval) > SHOWN_MOST_MEASURED) {
+        log_line(LOG_INFO, "baseline",
+                 "item_rate is not measured, because %s has more than %d rows", b->what,
+                 SHOWN_MOST_MEASURED);
+        return ST_OK;
+    }
+    TRY(shown_rows_read(s, &b->shown, err));
+    struct arena *arena = &b->shown.arena;
+    ARENA_ARRAY(arena, b->tallies, b->shown.items.n);
+    ARENA_ARRAY(arena, b->rates, b->shown.n_measured);
+    ARENA_ARRAY(arena, b->chosen, b->settings->n_scores);
+    TRY(arena_status(arena, "the items' rates", err));
+    for (size_t k = 0; k < b->settings->n_scores; k++)
+        if (results[k].lists.n) TRY(measure_task(b, k, &results[k], err));
+    warn_of_first_loser(b, results);
+    return ST_OK;
+}
+
+/* A named score's metrics have the same form, and keep their names. */
+static bool is_name_taken(const struct settings *s)
+{
+    for (size_t i = 0; i < s->ranking.scores.n; i++)
+        if (!strcmp(s->ranking.scores.key[i], "item_rate")) return true;
+    return false;
+}
+
+void item_rate_compare(const struct session *s, const char *what,
+                       struct metric_result *results)
+{
+    const struct settings *settings = s->spec.settings;
+    if (session_follows(s) || is_name_taken(settings)) return;
+    struct baseline b = {
+        .settings = settings, .what = what, .delay = label_delay(&settings->data)};
+    struct error err;
+    if (compare(s, &b, results, &err) != ST_OK)
+        log_line(LOG_WARN, "baseline", "item_rate is not measured: %s", err.text);
+    shown_rows_close(&b.shown);
+}

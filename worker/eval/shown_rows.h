@@ -1,0 +1,39 @@
+/* What the rows of data.eval have shown, when, and with which labels; and the same for the last rows
+ * of training and validation. One worker reads them alone. */
+#ifndef MTPS_WORKER_EVAL_SHOWN_ROWS_H
+#define MTPS_WORKER_EVAL_SHOWN_ROWS_H
+
+#include "common/base/containers/sets.h"
+#include "data/prepared/rows/shown_columns.h"
+#include "worker/session/session.h"
+
+/* These limit the rows of data.eval, and those that are read of each other data set. */
+enum { SHOWN_MOST_MEASURED = 5000000, SHOWN_MOST_EARLIER = 2000000 };
+
+struct shown_row {
+    double time;    /* in seconds; -INFINITY if the row has none */
+    uint32_t item;  /* an index of `items`; SET_NONE if the row has none */
+    uint32_t place; /* in the arrays below, where the rows of data.eval come first */
+};
+
+struct shown_rows {
+    struct text_cfg time;
+    struct shown_item item;
+    struct shown_row *rows; /* [n] by time */
+    size_t n, n_measured;
+    float *labels, *weights; /* [n, n_scores] */
+    uint64_t *groups;        /* [n] */
+    struct key_set items;
+    struct arena arena;
+};
+
+/* Finds the time and the item from the first rows of data.eval. out->item.column is NULL if one of
+ * them is missing, or if the groups are no lists. Close `out` also after a failure. */
+enum status shown_rows_open(const struct session *s, struct shown_rows *out,
+                            struct error *err) MUST_USE;
+/* Reads the rows, once an item is found. */
+enum status shown_rows_read(const struct session *s, struct shown_rows *r,
+                            struct error *err) MUST_USE;
+void shown_rows_close(struct shown_rows *r);
+
+#endif
