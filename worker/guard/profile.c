@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <math.h>
 
+#include "common/config/lists.h"
 #include "common/math/fmath.h"
 #include "common/math/target.h"
 #include "data/feature/item_columns.h"
@@ -15,6 +16,8 @@
 #define NO_VALUE UINT64_MAX
 
 enum { LEAST_ROWS = 20 }; /* for a correlation */
+/* A longer list counts as several, so that a constant data.group does not hide other faults. */
+enum { LONGEST_CLUSTER = 32 };
 /* The most readings of the whole pass, of one feature, and of one task. */
 enum { PASS_READINGS = 3, FEATURE_READINGS = 5, TASK_READINGS = 6 };
 
@@ -70,6 +73,7 @@ struct profile {
     double rows;
     size_t n;                   /* rows in the sample */
     float factors[SAMPLE_ROWS]; /* the rows that each stands for */
+    uint64_t *groups;           /* of those rows if they come in lists; else NULL */
     struct readings readings;
     struct demand demand;
 
@@ -136,6 +140,7 @@ enum status profile_create(const struct schema *s, struct profile **out,
     ARENA_ARRAY(&p->arena, p->features, s->n_features);
     ARENA_ARRAY(&p->arena, p->tasks, s->settings->n_tasks);
     ARENA_ARRAY(&p->arena, p->readings.v, most_readings(s));
+    if (lists_are_learnt(s->settings)) ARENA_ARRAY(&p->arena, p->groups, SAMPLE_ROWS);
     for (size_t f = 0; p->features && f < s->n_features; f++) describe_feature(p, f);
     for (size_t k = 0; p->tasks && k < s->settings->n_tasks; k++) describe_task(p, k);
     enum status st = arena_status(&p->arena, WHAT, err);
@@ -262,6 +267,9 @@ static enum status take_rows(void *arg, const struct page_slice *s, struct error
         if (p->features[f].checked)
             for (size_t i = 0; i < chosen.n; i++)
                 p->features[f].values[p->n + i] = value_of(s->page, f, rows[i]);
+    for (size_t i = 0; p->groups && i < chosen.n; i++)
+        p->groups[p->n + i] =
+            column_key(&s->page->columns[s->page->layout->group], rows[i]);
     if (p->settings->retrieve) add_demand(p, &chosen);
     p->n += chosen.n;
     return sample_add(p->sample, &chosen, err);
@@ -503,6 +511,23 @@ static enum status look_for_leak(struct profile *p, const struct feature_profile
     return ST_OK;
 }
 
+/* The rows of a list share the features of its user, and so are one observation of these. This
+ * gives the factor by which such clusters raise the variance of a mean: the mean size of a row's
+ * cluster. */
+static float design_effect(const struct profile *p, const struct feature_profile *f)
+{
+    if (!p->groups || !p->n) return 1;
+    size_t squares = 0;
+    for (size_t first = 0, end; first < p->n; first = end) {
+        size_t most = p->groups[first] == feature_missing_key() ? 1 : LONGEST_CLUSTER;
+        for (end = first + 1; end < p->n && end < first + most; end++)
+            if (p->groups[end] != p->groups[first] || f->values[end] != f->values[first])
+                break;
+        squares += (end - first) * (end - first);
+    }
+    return (float)squares / (float)p->n;
+}
+
 static enum status read_feature(struct profile *p, size_t feature,
                                 const struct seen *seen, struct error *err)
 {
@@ -513,7 +538,10 @@ static enum status read_feature(struct profile *p, size_t feature,
     TRY(find_codes(p, f->values, err));
     if (!f->is_number) read_known(p, r, seen);
     if (!f->is_number) read_pairs(p, r);
+    const size_t first = p->readings.n;
+    const float effect = design_effect(p, f);
     read_values(p, f, r);
+    for (size_t i = first; i < p->readings.n; i++) p->readings.v[i].point.n /= effect;
     return look_for_leak(p, f, r.name, err);
 }
 
