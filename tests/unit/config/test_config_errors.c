@@ -314,7 +314,7 @@ static void early_stop_needs_what_it_watches(void **state)
                    "name one task in train.early_stop.task");
     strcpy(text, with_valid);
     strcat(text, "train: {early_stop: {task: click, metric: gauc}}\n");
-    config_refused(text, NULL, "c.yaml:5:43: train.early_stop.metric by group (gauc, gxauc or a top K) needs "
+    config_refused(text, NULL, "c.yaml:5:43: train.early_stop.metric by group (gauc, gxauc, list_auc, mrr or a top K) needs "
                                "data.group, because it compares the rows of one group",
                    NULL);
 }
