@@ -9,7 +9,7 @@ mtps_library(http
   SOURCES
     ${page_c} batcher.c bucket_watch.c counts.c folder_watch.c metrics.c models.c router.c served.c server.c service.c
     skew_metrics.c skew_rules.c skew_sample.c skew_watch.c
-    list_log/list_columns.c list_log/list_files.c list_log/list_log.c list_log/list_rows.c protocol/log_json.c
+    list_log/list_columns.c list_log/list_files.c list_log/list_log.c list_log/list_rows.c list_log/list_values.c protocol/log_json.c
     protocol/ask.c protocol/describe.c protocol/features_json.c protocol/jsonout.c protocol/kserve.c protocol/names.c protocol/pad.c
     protocol/members.c protocol/params_json.c protocol/rank_json.c protocol/recommend_json.c protocol/rows_json.c
     protocol/tensor.c

@@ -76,7 +76,7 @@ static enum status add_inputs(struct list_columns *c, const struct mtps_model *m
     for (size_t cell = 0; cell < m->catalogue.cells.n_cells; cell++) {
         TRY(add_column(c, m->catalogue.names[cell], false, &column, err));
         column->is_cell = true;
-        c->cells[cell] = column->key;
+        c->cells[cell] = (size_t)(column - c->v);
     }
     return ST_OK;
 }
@@ -218,7 +218,11 @@ enum status list_columns_open(struct list_columns *c, const struct names *names,
     TRY(add_time(c, &data->time, err));
     for (size_t i = 0; i < data->n_counters; i++)
         TRY(add_time(c, &data->counters[i].time, err));
-    return add_own(c, names, err);
+    TRY(add_own(c, names, err));
+    c->text = (struct logged_form){.type = LOGGED_TEXT, .values = &data->values};
+    for (size_t i = 0; i < c->names.n; i++)
+        c->v[i].form = list_values_form(m, text_set_get(&c->names, i), c->v[i].ticks);
+    return ST_OK;
 }
 
 void list_columns_close(struct list_columns *c)

@@ -10,11 +10,13 @@
 #define MTPS_SERVE_HTTP_LIST_LOG_LIST_COLUMNS_H
 
 #include "common/base/mem.h"
+#include "serve/http/list_log/list_values.h"
 #include "serve/http/protocol/log_json.h"
 
 /* A column that training reads from the log, or an input that it gets elsewhere. */
 struct list_column {
     struct text key;
+    struct logged_form form;
     bool is_derived; /* by a side table or a counter; it is written only if it is sent */
     bool is_cell;    /* of the catalogue, which has the value of a recommended item */
     int64_t ticks;   /* in a second, if it holds the row's time; otherwise 0 */
@@ -26,7 +28,8 @@ struct list_columns {
     struct list_column *v;
     struct text_set names;          /* numbered like v */
     struct text own[N_OWN_COLUMNS]; /* keys; that of served_at is empty if v has it */
-    struct text *cells;             /* [catalogue.cells.n_cells] keys */
+    size_t *cells;                  /* [catalogue.cells.n_cells] places in v */
+    struct logged_form text;        /* of the values that have no column in v */
     struct text *scores;            /* [names_n_outputs()] keys */
     /* For warnings; NULL if there is none. */
     const char *clash; /* a name that the server has given up */

@@ -5,105 +5,17 @@
 #include <assert.h>
 #include <string.h>
 
-#include "common/base/text/float_text.h"
-#include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
 #include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/recommend_json.h"
 #include "serve/infer/recommend/items.h"
-
-/* ---- values ---- */
-
-static void put_bytes(void *out, const char *bytes, size_t n)
-{
-    buffer_add(out, bytes, n);
-}
 
 static void put_key(struct buffer *out, struct text key)
 {
     buffer_add(out, key.s, key.n);
 }
 
-static void put_text(struct buffer *out, struct text t)
-{
-    json_quote(t, JSON_QUOTE_VALID, put_bytes, out);
-}
-
-static void put_whole(struct buffer *out, uint64_t v)
-{
-    char digits[20], *end = digits + sizeof digits, *at = end;
-    do *--at = (char)('0' + v % 10);
-    while (v /= 10);
-    buffer_add(out, at, (size_t)(end - at));
-}
-
-static void put_float(struct buffer *out, float v)
-{
-    char digits[FLOAT_TEXT_BYTES];
-    if (isfinite(v))
-        buffer_add(out, digits, float_text(v, digits));
-    else
-        buffer_puts(out, "null");
-}
-
-static void put_real(struct buffer *out, double v)
-{
-    char digits[VALUES_ID];
-    const struct text t =
-        value_id_text(&(struct value){.kind = VALUE_FLOAT, .f = v}, digits);
-    buffer_add(out, t.s, t.n);
-}
-
-/* The escaped form is the id that the model makes of such bytes. */
-static void put_binary(struct buffer *out, struct text bytes)
-{
-    char *escaped = mem_array(bytes.n + 1, 4);
-    if (escaped)
-        put_text(out, (struct text){escaped, values_escape_binary(bytes, escaped)});
-    else
-        out->failed = true;
-    mem_free(escaped);
-}
-
-static void put_value(struct buffer *out, const struct mtps_value *v)
-{
-    switch (v->kind) {
-    case MTPS_TEXT:
-        put_text(out, (struct text){v->u.text, v->n});
-        break;
-    case MTPS_BYTES:
-        put_binary(out, (struct text){v->u.text, v->n});
-        break;
-    case MTPS_INTEGER:
-        if (v->u.integer < 0) buffer_puts(out, "-");
-        put_whole(out,
-                  v->u.integer < 0 ? -(uint64_t)v->u.integer : (uint64_t)v->u.integer);
-        break;
-    case MTPS_REAL:
-        put_real(out, v->u.real);
-        break;
-    case MTPS_LIST:
-        buffer_puts(out, "[");
-        for (size_t i = 0; i < v->n; i++) {
-            if (i) buffer_puts(out, ",");
-            put_value(out, &v->u.list[i]);
-        }
-        buffer_puts(out, "]");
-        break;
-    default:
-        buffer_puts(out, "null");
-    }
-}
-
 /* ---- the model's columns ---- */
-
-static struct mtps_value clock_value(double seconds, int64_t ticks)
-{
-    const double whole = floor(seconds);
-    return mtps_integer((int64_t)whole * ticks +
-                        (int64_t)((seconds - whole) * (double)ticks));
-}
 
 /* The value of a column for which the request has no input: that in "log", or else the time. */
 static struct mtps_value other_value(const struct answered_list *l, size_t column)
@@ -115,7 +27,7 @@ static struct mtps_value other_value(const struct answered_list *l, size_t colum
         if (a->logged[i].value.kind != MTPS_MISSING &&
             raw_text_equal(a->logged[i].name, name))
             return a->logged[i].value;
-    return ticks ? clock_value(l->time, ticks)
+    return ticks ? list_values_time(l->time, ticks)
                  : (struct mtps_value){.kind = MTPS_MISSING};
 }
 
@@ -128,7 +40,7 @@ static void put_column(const struct answered_list *l, size_t column,
     const struct mtps_value v = sent.kind == MTPS_MISSING ? other_value(l, column) : sent;
     if (c->is_derived && v.kind == MTPS_MISSING) return;
     put_key(out, c->key);
-    put_value(out, &v);
+    list_values_put(out, &c->form, &v);
 }
 
 /* ---- what the rows have in common ---- */
@@ -149,15 +61,15 @@ static void put_request(const struct answered_list *l, struct buffer *out)
     const struct text *own = l->columns->own;
     buffer_puts(out, "{");
     buffer_puts(out, own[OWN_REQUEST_ID].s + 1); /* without its comma */
-    put_text(out, raw_text_of(l->ask->request_id));
+    list_values_put_text(out, raw_text_of(l->ask->request_id));
     if (own[OWN_SERVED_AT].n) {
         put_key(out, own[OWN_SERVED_AT]);
-        put_whole(out, (uint64_t)clock_value(l->time, 1000).u.integer);
+        list_values_put_whole(out, (uint64_t)list_values_time(l->time, 1000).u.integer);
     }
     put_key(out, own[OWN_ENDPOINT]);
-    put_text(out, raw_text_of(endpoint_of(l->ask)));
+    list_values_put_text(out, raw_text_of(endpoint_of(l->ask)));
     put_key(out, own[OWN_VERSION]);
-    put_whole(out, l->version);
+    list_values_put_whole(out, l->version);
 }
 
 static void put_given_items(const struct answered_list *l, struct buffer *out)
@@ -169,7 +81,7 @@ static void put_given_items(const struct answered_list *l, struct buffer *out)
     buffer_puts(out, "[");
     for (size_t i = 0; i < related->n; i++) {
         if (i) buffer_puts(out, ",");
-        put_value(out, &related->items[i * names->n_wide + id]);
+        list_values_put(out, &l->columns->text, &related->items[i * names->n_wide + id]);
     }
     buffer_puts(out, "]");
 }
@@ -195,9 +107,9 @@ static void put_further_columns(const struct answered_list *l, struct buffer *ou
         const struct ask_column *c = &l->ask->logged[i];
         if (text_set_find(&l->columns->names, c->name) != SET_NONE) continue;
         buffer_puts(out, ",");
-        put_text(out, c->name);
+        list_values_put_text(out, c->name);
         buffer_puts(out, ":");
-        put_value(out, &c->value);
+        list_values_put(out, &l->columns->text, &c->value);
     }
 }
 
@@ -212,12 +124,12 @@ struct place {
 static void end_row(const struct answered_list *l, struct place place, struct buffer *out)
 {
     put_key(out, l->columns->own[OWN_POSITION]);
-    put_whole(out, place.position);
+    list_values_put_whole(out, place.position);
     put_key(out, l->columns->own[OWN_PROBABILITY]);
-    put_float(out, (float)place.probability); /* as in the answer */
+    list_values_put_float(out, (float)place.probability); /* as in the answer */
     for (size_t k = 0; k < names_n_outputs(l->ask->names); k++) {
         put_key(out, l->columns->scores[k]);
-        put_float(out, place.scores[k]);
+        list_values_put_float(out, place.scores[k]);
     }
     buffer_add(out, "}\n", 2);
 }
@@ -247,8 +159,9 @@ static void put_item(const struct answered_list *l, const struct mtps_value *id,
     for (size_t cell = 0; cell < catalogue->cells.n_cells; cell++) {
         struct mtps_value v = cell == 0 ? *id : (struct mtps_value){.kind = MTPS_MISSING};
         if (cell > 0 && item != SET_NONE) v = items_input(catalogue->items, item, cell);
-        put_key(out, l->columns->cells[cell]);
-        put_value(out, &v);
+        const struct list_column *c = &l->columns->v[l->columns->cells[cell]];
+        put_key(out, c->key);
+        list_values_put(out, &c->form, &v);
     }
 }
 

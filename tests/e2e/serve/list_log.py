@@ -192,10 +192,10 @@ def rows():
     assert_logged(read_log("rows/other"), other)
     for row in lists[plain["request_id"]]:
         assert began <= row["served_at"] == row["time_ms"] <= time.time() * 1000, row
-        want = {"endpoint": "recommend", "version": 7, "user": "u1", "tab": 2, "session": "a7", "price": None}
+        want = {"endpoint": "recommend", "version": 7, "user": "u1", "tab": "2", "session": "a7", "price": None}
         assert want.items() <= row.items() and row["topic"] == f"t{int(row['item'][1:]) % 7}", row
         assert not {"brand", "clicks", "sent.brand"} & row.keys(), row
-    assert all((row["time_ms"], row["tab"]) == (START, 0) for row in lists[timed["request_id"]])
+    assert all((row["time_ms"], row["tab"]) == (START, "0") for row in lists[timed["request_id"]])
     for position, (row, entry) in enumerate(zip(lists[ranked["request_id"]], ranked["ranking"], strict=True), 1):
         sent = candidates[entry["index"]]
         want = {"endpoint": "rank", "position": position, "probability": 1, "item": sent["item"], "time_ms": START}
@@ -218,6 +218,27 @@ def values():
     mtps("predict", "--bundle", "feed", "-i", str(file), "--set", "data.format=jsonl", "-o", "scores.csv")
     scored = [{"click": float(row["click"])} for row in csv.DictReader(open("scores.csv"))]
     assert_scores([scores_of(row) for rows in lists.values() for row in rows], scored, "logged rows")
+
+
+def types():
+    spellings = [
+        {"user": 7, "tab": 2, "price": 3, "words": [5, "w1"], "moods": {"m1": 2}, "time_ms": START},
+        {"user": "7", "tab": 2.0, "price": "3", "words": "5 w1", "moods": "m1:2", "time_ms": "2023-11-14T22:13:20Z"},
+        {"user": 7.0, "tab": "2", "price": 3.0, "words": '[5, "w1"]', "moods": [["m1", 2]], "time_ms": str(START)},
+    ]
+    with Replica("types") as server:
+        for user, session in zip(spellings, (1, "1", True), strict=True):
+            server.post("recommend", user=user, top_k=1, log={"session": session})
+            server.post("similar", user=user, items=["i3", 17], top_k=1, log={"session": session})
+            server.post("rank", user=user, candidates=[{"item": 17, "topic": 4}], by="click", log={"session": session})
+    logged = [row for rows in read_log("types/m").values() for row in rows]
+    want = {"user": "7", "tab": "2", "price": 3.0, "words": ["5", "w1"], "moods": ["m1:2"], "time_ms": START}
+    want |= {"session": "1", "probability": 1.0, "position": 1}
+    assert len(logged) == 9
+    for row in logged:
+        assert repr({name: row[name] for name in want}) == repr(want), row
+        assert isinstance(row["item"], str) and isinstance(row["topic"], str), row
+        assert row["endpoint"] != "similar" or row["similar_to"] == ["i3", "17"], row
 
 
 def names():

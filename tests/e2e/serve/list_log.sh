@@ -16,6 +16,7 @@ if [ "${1:-}" = store ]; then
 fi
 expect_exit 0 "the rows of each model are those of its answers" ask list_log.py rows
 expect_exit 0 "the model gives a logged row its logged scores, whatever its texts are" ask list_log.py values
+expect_exit 0 "a column has one type, whatever the route and the spelling" ask list_log.py types
 expect_exit 0 "the model's columns keep their names and their unit of time" ask list_log.py names
 expect_exit 0 "a followed job learns all rows, also when a version adds inputs and scores" ask list_log.py follow
 expect_exit 0 "20 kills of two replicas break and double no row" ask list_log.py kills

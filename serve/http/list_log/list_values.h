@@ -1,0 +1,43 @@
+/* Writes the values of the log of lists as JSON.
+ *
+ * Requests may spell one value in several ways, such as 7 and "7", but most readers of JSON Lines
+ * need one type in a column. So each column has a form, and its values are converted such that
+ * training reads what the model has got. A missing value is null in every form. */
+#ifndef MTPS_SERVE_HTTP_LIST_LOG_LIST_VALUES_H
+#define MTPS_SERVE_HTTP_LIST_LOG_LIST_VALUES_H
+
+#include "common/base/containers/buffer.h"
+#include "common/base/text/text.h"
+#include "common/config/settings.h"
+#include "serve/infer/include/mtps.h"
+
+enum logged_type {
+    LOGGED_TEXT,   /* a string */
+    LOGGED_NUMBER, /* a number with a point or an exponent */
+    LOGGED_TIME,   /* a whole number */
+    LOGGED_LIST,   /* an array of strings */
+    LOGGED_VECTOR  /* an array of numbers */
+};
+
+/* Its pointers borrow from the model. */
+struct logged_form {
+    enum logged_type type;
+    const struct values_cfg *values;
+    const char *split, *pair; /* of a list: between items, and before a weight; or NULL */
+    int64_t ticks;            /* of a time, in a second */
+};
+
+/* The form for a column of this name. `ticks` is 0 unless it holds the row's time. */
+struct logged_form list_values_form(const struct mtps_model *m, struct text name,
+                                    int64_t ticks);
+/* A time in Unix seconds as a whole number of ticks. */
+struct mtps_value list_values_time(double seconds, int64_t ticks);
+
+/* These append one value. A lack of memory shows in out->failed. */
+void list_values_put(struct buffer *out, const struct logged_form *form,
+                     const struct mtps_value *v);
+void list_values_put_text(struct buffer *out, struct text t);
+void list_values_put_whole(struct buffer *out, uint64_t v);
+void list_values_put_float(struct buffer *out, float v);
+
+#endif
