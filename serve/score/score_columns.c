@@ -149,7 +149,11 @@ bool score_columns_need(const struct score_columns *c, size_t place)
 
 bool score_columns_have(const struct score_columns *c, const char *name)
 {
-    return name_index_find(&c->index, name) != SIZE_MAX;
+    const size_t i = name_index_find(&c->index, name);
+    if (i == SIZE_MAX) return false;
+    /* A file of users or items cannot be joined with an event log, whatever columns that has. */
+    const int owner = c->columns.owner[i];
+    return !c->is_needed || owner < 0 || !c->data.joins[owner].events.given;
 }
 
 /* ---- what is not there ---- */
