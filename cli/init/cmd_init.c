@@ -10,6 +10,7 @@
 #include "cli/init/impressions/roles.h"
 #include "cli/init/tune/guess_search.h"
 #include "cli/init/import/paddlerec.h"
+#include "cli/init/lists/step.h"
 #include "cli/init/retrieval/feed.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -31,6 +32,8 @@ struct args {
     const char *output, *paddlerec, *easyrec, *command, *user, *item, *session, *time, *event, *goal, *group;
     uint64_t rows;
     bool force, each_class, quick;
+    const char *feed;
+    struct argument_list actions;
 };
 
 static enum status refuse_word(struct cli_parser *p, char *word)
@@ -38,9 +41,23 @@ static enum status refuse_word(struct cli_parser *p, char *word)
     return cli_refuse(p, "unexpected argument '%s': put data files after --data", word);
 }
 
+static enum status check_step_options(struct cli_parser *p)
+{
+    const struct args *a = p->args;
+    if (!a->feed || !a->files.n || !a->actions.n)
+        return cli_refuse(p, "the step to a log of lists needs three options: "
+                             "--from-feed FILE --data LISTS --actions EVENTS");
+    bool names_roles = a->user || a->item || a->session || a->goal || a->labels.n || a->ids.n || a->each_class;
+    if (names_roles || a->group || a->eval.n || a->joins.n || a->command || a->paddlerec || a->easyrec)
+        return cli_refuse(p, "--from-feed takes the tasks, ids and side tables from the feed; "
+                             "only --event, --time, --columns and --rows can describe the events");
+    return ST_OK;
+}
+
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
+    if (a->feed || a->actions.n) return check_step_options(p);
     if (!a->files.n && a->command) a->files.v[a->files.n++] = SOURCE_STREAM;
     if (!a->files.n && !a->paddlerec && !a->easyrec)
         return cli_refuse(p, "no training data: give the files with --data FILE...");
@@ -94,6 +111,10 @@ static const struct cli_option options[] = {
     {"rows", 0, "N", AS_WHOLE(rows, 1, UINT64_MAX), .help = "number of rows to inspect (default: 100000)"},
     {"quick", AS_FLAG(quick),
      .help = "skip the trial training runs and choose layer sizes and training length by rule"},
+    {"from-feed", 0, "FILE", AS_TEXT(feed),
+     .help = "let the feed of this configuration learn from its log of lists, which --data names"},
+    {"actions", 0, "FILE...", AS_LIST(actions.v, actions.n, VALUES), .address = true, .several = true,
+     .help = "with --from-feed, the users' events, each with the request_id of its list"},
     {"from-paddlerec", 0, "FILE", AS_TEXT(paddlerec),
      .help = "import the model and training settings from a PaddleRec YAML file"},
     {"from-easyrec", 0, "FILE", AS_TEXT(easyrec),
@@ -115,6 +136,7 @@ static const struct cli_syntax command_line = {
              "choice. An interaction log without labels gets a feed, with a retrieval task for each kind of event.\v"
              "Examples:\n"
              "  mtps init --data events.csv -o feed.yaml\n"
+             "  mtps init --from-feed feed.yaml --data served/feed --actions actions\n"
              "  mtps init --data 'train*.csv' --label click buy -o my.yaml"};
 
 /* ---- options that take several words ---- */
@@ -168,7 +190,10 @@ static bool is_among(const char *output, const struct argument_list *patterns)
 static enum status check_output(const struct args *a, struct error *err)
 {
     if (!a->output || !file_exists(a->output)) return ST_OK;
-    if (is_among(a->output, &a->files) || is_among(a->output, &a->eval)) {
+    if (a->feed && file_is_same(a->output, a->feed))
+        return error_set(err, ST_CANTCREATE, "%s: the draft includes this file, so it cannot replace it; "
+                                             "name another file with -o", a->output);
+    if (is_among(a->output, &a->files) || is_among(a->output, &a->actions) || is_among(a->output, &a->eval)) {
         error_set(err, ST_CANTCREATE, "%s: writing the draft would overwrite this data file", a->output);
         return error_hint(err, ST_CANTCREATE, "name another file with -o");
     }
@@ -308,11 +333,29 @@ static enum status run(const struct args *a, struct error *err)
     return st;
 }
 
+static enum status run_step(const struct args *a, struct error *err)
+{
+    const struct step_request q = {.feed = a->feed,
+                                   .output = a->output,
+                                   .lists = list(&a->files),
+                                   .actions = {.files = list(&a->actions),
+                                               .columns = list(&a->columns),
+                                               .time = a->time,
+                                               .event = a->event,
+                                               .rows = a->rows}};
+    char *text = NULL;
+    TRY(check_output(a, err));
+    TRY(step_draft(&q, &text, err));
+    enum status st = write_output(a, text, err);
+    mem_free(text);
+    return st;
+}
+
 int cmd_init(int argc, char **argv)
 {
     static struct args a;
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
-    if (st == ST_OK) st = run(&a, &err);
+    if (st == ST_OK) st = a.feed ? run_step(&a, &err) : run(&a, &err);
     return cli_finish(st, &err);
 }

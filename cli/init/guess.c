@@ -6,6 +6,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/shown_lists.h"
+#include "cli/init/lists/step.h"
 #include "cli/init/retrieval/feed.h"
 
 enum status guess_create(struct guess **out, struct error *err)
@@ -122,6 +123,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     TRY(guess_layout(g, q, err));
     TRY(shown_lists_find(g, q, err));
     TRY(guess_profile(g, q->rows, err));
+    TRY(step_refuse_bare_lists(g, q, err));
     TRY(mark_ids(g, q, err));
     TRY(guess_roles(g, q, err));
     if (g->retrieval) return read_retrieval(g, q, err);

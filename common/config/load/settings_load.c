@@ -3,6 +3,7 @@
 
 #include "common/config/config.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/config/load/unsaved.h"
 #include "common/config/load/yaml.h"
 
 /* configs/kuairand-w2.yaml -> name: kuairand-w2 */
@@ -120,8 +121,11 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     return settle(s, root, err);
 }
 
+/* A stored text is complete: it includes no files, and gets no defaults of retrieval. */
+enum loading { LOAD_FILE, LOAD_FILE_TO_MEASURE, LOAD_STORED };
+
 static enum status load(const char *file, const char *text, const char *const *sets,
-                        size_t n_sets, bool only_measures, struct settings **out,
+                        size_t n_sets, enum loading how, struct settings **out,
                         struct error *err)
 {
     struct settings *s = NULL;
@@ -132,10 +136,10 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && !text) st = yaml_read(s->arena, name, &root, err);
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
-    if (st == ST_OK) st = fill(s, &root, name, !text, sets, n_sets, err);
+    if (st == ST_OK) st = fill(s, &root, name, how != LOAD_STORED, sets, n_sets, err);
     struct node *written = s->tree->written;
     if (st == ST_OK)
-        st = only_measures ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
+        st = how == LOAD_FILE_TO_MEASURE ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
     s->tree->written = written;
     if (st != ST_OK) {
         settings_destroy(s);
@@ -148,19 +152,25 @@ static enum status load(const char *file, const char *text, const char *const *s
 enum status settings_load(const char *file, const char *const *sets, size_t n_sets,
                           struct settings **out, struct error *err)
 {
-    return load(file, NULL, sets, n_sets, false, out, err);
+    return load(file, NULL, sets, n_sets, LOAD_FILE, out, err);
 }
 
 enum status settings_load_to_measure(const char *file, const char *const *sets, size_t n_sets,
                                      struct settings **out, struct error *err)
 {
-    return load(file, NULL, sets, n_sets, true, out, err);
+    return load(file, NULL, sets, n_sets, LOAD_FILE_TO_MEASURE, out, err);
 }
 
 enum status settings_parse(const char *text, const char *name, const char *const *sets,
                            size_t n_sets, struct settings **out, struct error *err)
 {
-    return load(name, text, sets, n_sets, false, out, err);
+    return load(name, text, sets, n_sets, LOAD_STORED, out, err);
+}
+
+enum status settings_load_unsaved(const char *text, const char *file, struct settings **out,
+                                  struct error *err)
+{
+    return load(file, text, NULL, 0, LOAD_FILE, out, err);
 }
 
 /* Settings point into themselves, so they are made anew in their place. */

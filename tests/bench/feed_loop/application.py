@@ -14,7 +14,7 @@ import numpy as np
 from world import DAY, FIRST_DAY, PLACES
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs" / "impressions.md").read_text()
-CONFIG = re.search(r"```yaml file=impressions.yaml\n(.*?)```", PAGE, re.S)[1]
+STEP = re.search(r"^mtps (init --from-feed .*)", PAGE, re.M)[1].split()
 EXPLORE = json.loads(re.search(r"```json\n(.*?)```", PAGE, re.S)[1])["explore"]
 COLUMNS = ("time", "user_id", "item_id", "event", "request_id")
 # A simulated day takes seconds, so the job starts once a day, and cuts the day's one file into passes.
@@ -79,6 +79,8 @@ class Application:
 
     def learn(self):
         config = "impressions.yaml" if self.logs_lists else "feed.yaml"
+        if not (self.folder / config).exists():
+            self.run(*STEP)
         keys = [word for key in JOB_KEYS for word in ("--set", key)]
         self.run("train", "-c", config, "--follow", "--publish", "bundles/feed", *keys)
 
@@ -88,7 +90,6 @@ class Application:
         return Application(self.mtps, folder, copy.deepcopy(self.audience))
 
     def go_over_to_impressions(self):
-        (self.folder / "impressions.yaml").write_text(CONFIG)
         self.logs_lists = True
 
     def ask(self, server, now, user):

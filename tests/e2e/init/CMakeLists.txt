@@ -1,5 +1,6 @@
 mtps_e2e(init init COST 30)
 mtps_e2e(init_paddlerec init_paddlerec)
+mtps_e2e(init_from_feed from_feed)
 mtps_e2e(init_easyrec init_easyrec)
 mtps_e2e(init_retrieval init_retrieval)
 mtps_e2e(init_feeds feeds EXTENDED "it trains and follows twenty drafts" COST 30)

@@ -1,0 +1,30 @@
+/* Drafts the step from a feed that learns from events to one that learns from the log of its own
+ * lists (mtps init --from-feed, docs/impressions.md).
+ *
+ * The draft includes the feed's file. A row used to be an event, and is now a listed item. So each
+ * condition that the feed puts on an event becomes a join with the event log, and the flag of that
+ * join takes the condition's place. */
+#ifndef MTPS_CLI_INIT_LISTS_STEP_H
+#define MTPS_CLI_INIT_LISTS_STEP_H
+
+#include "cli/init/guess.h"
+
+/* Everything is borrowed. */
+struct step_request {
+    const char *feed;   /* the feed's configuration file */
+    const char *output; /* where the draft will be saved; NULL: the current folder */
+    struct list_cfg lists;
+    struct guess_request actions; /* its files, columns, event, time and rows are used */
+};
+
+/* Gives a draft that has been checked against the files, and logs its choices. The caller frees it
+ * with mem_free(). ST_USAGE if the feed, the lists and the events do not fit together. */
+enum status step_draft(const struct step_request *q, char **out,
+                       struct error *err) MUST_USE;
+
+/* ST_USAGE, with the command to use, if the profiled data is a server's log of lists and the request
+ * does not say what to learn from it. */
+enum status step_refuse_bare_lists(const struct guess *g, const struct guess_request *q,
+                                   struct error *err) MUST_USE;
+
+#endif

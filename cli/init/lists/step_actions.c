@@ -1,0 +1,241 @@
+/* Reads the events that follow a feed's lists. */
+#include <string.h>
+
+#include "cli/init/columns/guess_vocabulary.h"
+#include "cli/init/columns/guess_words.h"
+#include "cli/init/lists/step_plan.h"
+#include "common/base/text/raw_text.h"
+
+static const char *place_of(const struct step *s)
+{
+    return s->q->actions.files.v[0];
+}
+
+static enum status find_named(const struct step *s, const char *option, const char *name,
+                              const struct guess_column **out, struct error *err)
+{
+    *out = guess_find(s->g, name);
+    if (*out) return ST_OK;
+    return error_set(err, ST_USAGE, "%s: %s has no column '%s'", option, place_of(s),
+                     name);
+}
+
+static bool has_value(const struct guess_column *c, bool (*fits)(const char *))
+{
+    for (size_t i = 0; i < SHOWN_TEXTS && c->profile->texts[i]; i++)
+        if (fits(c->profile->texts[i])) return true;
+    return false;
+}
+
+/* ---- counting ---- */
+
+struct counting {
+    struct expr *where;
+    struct expr_scratch *scratch;
+    struct text *cells; /* [expr_n_columns(where)] */
+    uint64_t n;
+};
+
+static enum status count_event(void *arg, const struct raw_row *row, struct error *err)
+{
+    struct counting *c = arg;
+    struct value result;
+    for (size_t i = 0; i < expr_n_columns(c->where); i++)
+        c->cells[i] = row->fields[i].n ? row->fields[i].v[0] : (struct text){0};
+    enum status st = expr_eval(c->where, c->cells, c->scratch, &result, err);
+    c->n += st == ST_OK && value_is_true(&result);
+    return st == ST_DATA ? ST_OK : st; /* Training reports bad rows. */
+}
+
+static enum status count_all(struct step *s, struct counting *c, struct error *err)
+{
+    const size_t n = expr_n_columns(c->where);
+    const char **names = arena_take(s->g->arena, n, sizeof *names);
+    c->cells = arena_take(s->g->arena, n, sizeof *c->cells);
+    if (!names || !c->cells) return guess_no_memory(err);
+    for (size_t i = 0; i < n; i++) names[i] = expr_column(c->where, i);
+    struct data_cfg data = s->g->data;
+    data.train = s->actions;
+    struct guess_head head = {.most_rows = guess_rows(s->g, s->q->actions.rows),
+                              .columns = names,
+                              .n_columns = n,
+                              .visit = count_event,
+                              .arg = c};
+    return guess_head(&data, &head, err);
+}
+
+enum status step_count_events(struct step *s, const char *where, uint64_t *n,
+                              struct error *err)
+{
+    const struct text_cfg text = {
+        .text = guess_print(s->g, "%s != \"\" and (%s)", s->request, where ? where : "1"),
+        .values = &s->feed->data.values};
+    struct counting c = {0};
+    TRY(expr_parse(&text, NULL, 0, &c.where, err));
+    enum status st = expr_scratch_create(&c.scratch, err);
+    if (st == ST_OK) st = count_all(s, &c, err);
+    expr_scratch_destroy(c.scratch);
+    expr_destroy(c.where);
+    *n = c.n;
+    return st;
+}
+
+/* ---- the keys ---- */
+
+/* This is the form that list_log_make_id() gives. */
+static bool is_request_id(const char *text)
+{
+    enum { HALF = 16 };
+    return strspn(text, "0123456789abcdef-") == 2 * HALF + 1 && text[HALF] == '-' &&
+           !text[2 * HALF + 1];
+}
+
+/* A key needs one name on both sides of a join, and `columns` can rename those of a CSV file. */
+static enum status rename_request(struct step *s, struct error *err)
+{
+    struct guess *g = s->g;
+    size_t n = g->n_own;
+    while (n && g->columns[n - 1].of_path) n--;
+    for (size_t i = 0; i < n && !source_names_values(s->actions.format); i++) {
+        if (!has_value(&g->columns[i], is_request_id)) continue;
+        TRY(guess_copy_list(g, g->names, n, &s->actions.columns, err));
+        s->actions.columns.v[i] = s->request;
+        break;
+    }
+    return ST_OK;
+}
+
+static enum status find_keys(struct step *s, struct error *err)
+{
+    const char *item = s->feed->retrieve->item_column;
+    uint64_t n = 0;
+    if (!guess_find(s->g, item))
+        return error_set(err, ST_USAGE,
+                         "%s: the events have no column '%s', which is the feed's item; "
+                         "add it, or name the columns with --columns",
+                         place_of(s), item);
+    if (!guess_find(s->g, s->request)) TRY(rename_request(s, err));
+    if (guess_find(s->g, s->request) ||
+        guess_contains(s->actions.columns.v, s->actions.columns.n, s->request))
+        TRY(step_count_events(s, NULL, &n, err));
+    if (n) return ST_OK;
+    return error_set(
+        err, ST_USAGE,
+        "%s: no event names its list; log the request_id of the server's answer in a column '%s'",
+        place_of(s), s->request);
+}
+
+/* ---- the time ---- */
+
+/* A date alone cannot say whether an event came within minutes of its list. */
+static bool is_clock(const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    return 2 * (p->times[TIME_SECONDS] + p->times[TIME_MILLIS] + p->times[TIME_TEXT]) >
+           p->present;
+}
+
+/* The user's lists may have a finer time than data.time, which is then that of the session.
+ * Returns NULL if the feed has no time, or only a number that orders its events. */
+static const char *time_of_feed(const struct data_cfg *data)
+{
+    const char *time = data->time.text;
+    for (size_t i = data->n_counters; i-- > 0;)
+        if (data->counters[i].kind == COUNTER_LIST && data->counters[i].time.text)
+            time = data->counters[i].time.text;
+    return time && !raw_text_ends_with(time, " + 0") ? time : NULL;
+}
+
+static bool events_have_time(const struct guess *g, const char *time)
+{
+    struct expr *e;
+    if (expr_parse(&(struct text_cfg){.text = time}, g->names, g->n_columns, &e, NULL) !=
+        ST_OK)
+        return false;
+    const struct guess_column *c =
+        expr_is_column(e) ? guess_find(g, expr_column(e, 0)) : NULL;
+    expr_destroy(e);
+    return !c || 2 * c->profile->times[TIME_DATE] <= c->profile->present;
+}
+
+static enum status find_times(struct step *s, struct error *err)
+{
+    struct guess *g = s->g;
+    const char *time = time_of_feed(&s->feed->data);
+    const struct guess_column *c = NULL;
+    s->row_time = s->event_time = time;
+    if (s->q->actions.time) TRY(find_named(s, "--time", s->q->actions.time, &c, err));
+    if (!c && time && events_have_time(g, time)) return ST_OK;
+    for (size_t i = 0; !c && i < g->n_columns; i++)
+        if (guess_hints(g->names[i]) & HINT_TIME && is_clock(&g->columns[i]))
+            c = &g->columns[i];
+    if (!c)
+        return error_set(err, ST_USAGE,
+                         "%s: no column seems to hold the date and time of an event; "
+                         "add one, or name it with --time COLUMN",
+                         place_of(s));
+    if (!time) s->row_time = s->served_at;
+    s->event_time = guess_quoted(g, c->name);
+    return ST_OK;
+}
+
+/* ---- the kinds ---- */
+
+static bool is_display(const char *kind)
+{
+    WORD_LIST(displays, "display", "displayed", "impression", "impressions", "imp",
+              "show", "shown", "expose", "exposed", "exposure", "曝光", "展示");
+    struct words w;
+    words_split(kind, &w);
+    if (interest_of(kind) != INTEREST_NONE && w.n > 1) return false;
+    if (w.n > 1 && (!strcmp(w.v[0], "not") || !strcmp(w.v[0], "no"))) return false;
+    for (size_t i = 0; i < w.n; i++)
+        if (word_is_one_of(w.v[i], displays)) return true;
+    return word_is_one_of(kind, displays);
+}
+
+static bool is_choice(const char *kind)
+{
+    return interest_of(kind) > INTEREST_NONE && interest_of(kind) != INTEREST_UNKNOWN;
+}
+
+/* One sign is not enough: a column of advertising channels also has the value "display". */
+static const struct guess_column *likeliest_event(const struct guess *g)
+{
+    const struct guess_column *best = NULL;
+    int most = 1;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        const int signs = name_says(c->name, ROLE_EVENT) + has_value(c, is_display) +
+                          has_value(c, is_choice);
+        if (signs <= most) continue;
+        most = signs;
+        best = c;
+    }
+    return best;
+}
+
+static enum status find_kinds(struct step *s, struct error *err)
+{
+    struct guess *g = s->g;
+    const struct guess_column *c = likeliest_event(g);
+    if (s->q->actions.event) TRY(find_named(s, "--event", s->q->actions.event, &c, err));
+    if (!c) return ST_OK;
+    s->event = guess_quoted(g, c->name);
+    for (size_t i = 0; i < SHOWN_TEXTS && c->profile->texts[i]; i++) {
+        const char *kind = c->profile->texts[i], *constant = guess_constant(g, kind);
+        if (is_display(kind)) s->displays = guess_append(g, s->displays, ", ", constant);
+        if (is_display(kind) || interest_of(kind) <= INTEREST_NONE)
+            s->unchosen = guess_append(g, s->unchosen, ", ", constant);
+    }
+    return ST_OK;
+}
+
+enum status step_read_actions(struct step *s, struct error *err)
+{
+    TRY(guess_layout(s->g, &s->q->actions, err));
+    TRY(guess_profile(s->g, s->q->actions.rows, err));
+    s->actions = s->g->data.train;
+    TRY(find_keys(s, err));
+    TRY(find_times(s, err));
+    return find_kinds(s, err);
+}

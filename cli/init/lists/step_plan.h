@@ -1,0 +1,58 @@
+/* What the stages of step_draft() share. Private to this folder. */
+#ifndef MTPS_CLI_INIT_LISTS_STEP_PLAN_H
+#define MTPS_CLI_INIT_LISTS_STEP_PLAN_H
+
+#include "cli/init/guess_impl.h"
+#include "cli/init/lists/step.h"
+
+/* A join with some of the events. */
+struct step_join {
+    const char *where; /* NULL: all events */
+    const char *flag;
+};
+
+struct step {
+    const struct step_request *q;
+    struct settings *feed;
+    struct guess *g; /* of the event log; its arena owns all texts and arrays below */
+    struct raw_columns lists; /* with those of the feed's side tables and counters */
+    struct text_set names;    /* that the draft has added */
+
+    const char *request, *position, *served_at; /* the server's columns */
+    const char *row_time, *event_time;
+    struct source_cfg actions; /* its `columns` may rename the request's id */
+    const char *event;         /* the column of the kind, as an expression; NULL: none */
+    /* Kinds as constants with commas between them, or NULL. The second includes the first. */
+    const char *displays, *unchosen;
+
+    /* The first join has every event that shows interest. It comes first because a row takes the
+     * events' other columns from the first join that has them. */
+    struct step_join *joins;
+    size_t n_joins;
+    const char *displayed; /* a flag; NULL: every listed item counts as shown */
+    const char *row_filter, *event_filter; /* what data.train.where becomes, or NULL */
+    const char **labels;                   /* [feed->n_tasks] */
+    const char **counted;                  /* [feed->data.n_counters] their `where` */
+};
+
+/* ---- step_actions.c ---- */
+
+/* Finds the event log's format, its keys, its time and its kinds. */
+enum status step_read_actions(struct step *s, struct error *err) MUST_USE;
+/* Counts the inspected events that have a request's id and meet a condition, which may be NULL. */
+enum status step_count_events(struct step *s, const char *where, uint64_t *n,
+                              struct error *err) MUST_USE;
+
+/* ---- step_joins.c ---- */
+
+/* Sets `joins` and the members after it. */
+enum status step_plan_joins(struct step *s, struct error *err) MUST_USE;
+/* Makes the name longer until neither the feed, the data nor the draft has it, and reserves it. */
+const char *step_new_name(struct step *s, const char *name);
+
+/* ---- step_yaml.c ---- */
+
+/* Appends everything that follows the draft's `include`. Call it once, since it reserves names. */
+void step_write_body(struct step *s, struct buffer *b);
+
+#endif
