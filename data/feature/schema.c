@@ -597,6 +597,22 @@ static enum status place_features(struct schema *s, struct error *err)
 
 /* ---- building ---- */
 
+/* All rows of such a list would have one label, and the loss would silently do nothing. */
+static enum status check_group_lacks_label(const struct schema *s, size_t task, struct error *err)
+{
+    const struct schema_expr *group = &s->plan->group, *label = &s->plan->tasks[task].label;
+    const struct task_cfg *cfg = &s->settings->tasks[task];
+    if (cfg->list_weight == 0 || label->n != 1) return ST_OK;
+    for (size_t i = 0; i < group->n; i++) {
+        if (group->inputs[i] != label->inputs[0]) continue;
+        config_fail(err, s->settings->data.group.at,
+                    "data.group reads column %s, the label of task %s, so its list_weight has "
+                    "nothing to compare", s->plan->columns[group->inputs[i]].name, cfg->name);
+        return error_hint(err, ST_USAGE, "set data.group to the id of a request");
+    }
+    return ST_OK;
+}
+
 static enum status find_group(struct schema *s, struct error *err)
 {
     const struct text_cfg *group = &s->settings->data.group;
@@ -672,6 +688,8 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
     TRY(build_tasks(s, purpose, err));
     if (features) TRY(build_features(s, purpose, err));
     TRY(find_group(s, err));
+    for (size_t k = 0; purpose == FOR_TRAINING && k < s->settings->n_tasks; k++)
+        TRY(check_group_lacks_label(s, k, err));
     if (purpose == FOR_TRAINING) TRY(check_user(s, err));
     if (s->settings->ranking.scores.n && purpose != FOR_SCORING) TRY(check_scores(s, err));
     TRY(schema_check_counters(s, err));

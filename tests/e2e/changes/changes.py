@@ -56,6 +56,7 @@ HOLDOUT, TEST_FILE = {"run.holdout": True}, {"run.holdout": False}
 FINISHED = {"run.until": None}
 EARLY_STOP = {"data.valid": {"fraction": 0.1}, "train.early_stop": {"metric": "logloss"}}
 NO_EARLY_STOP = dict.fromkeys(EARLY_STOP)
+LISTS = {"data.group": "floor(ts / 8)"}
 COUNTERS = {"run.counters": True}
 WATCH = {"tasks.watch": {"label": "seconds", "loss": "mse"}} | NO_EARLY_STOP
 # With an id for each row, the model remembers labels, and is far too good on rows that it has learnt.
@@ -81,6 +82,9 @@ hot("lighter tasks", CONVERTED, "optimiser/sparse", {"tasks.click.weight": 1, "t
     {"tasks.click.weight": 8, "tasks.like.weight": 8} | ADAGRAD, **GRADIENTS)
 hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": None},
     {"tasks.like.row_weight": "price"} | ADAGRAD, **GRADIENTS)
+hot("list loss added", CARRIED, "", {"tasks.click.list_weight": 2} | LISTS, MODE_ALL | ADAGRAD, **GRADIENTS)
+hot("list loss removed", RESET, "optimiser/sparse", {"tasks.click.list_weight": 0},
+    {"tasks.click.list_weight": 50} | LISTS | ADAGRAD, **GRADIENTS)
 hot("larger batch", CONVERTED, "optimiser/sparse", {"train.batch_size": 128}, {"train.batch_size": 16} | ADAGRAD,
     **GRADIENTS)
 hot("other label", RESET, "tower/click optimiser/sparse", {"tasks.click.label": "share"}, MODE_ALL | ADAGRAD, **GRADIENTS)
@@ -201,6 +205,7 @@ resume("increments", CARRIED, {"checkpoint": {"every": "50 steps", "increments":
 resume("more threads", CARRIED, {"cluster.threads": 2})
 resume("resumed on a grown file", REFUSED, GROWN_FILE, says="data|files")
 resume("resumed with another batch", REFUSED, {"train.batch_size": 128}, says="batch_size")
+resume("resumed with a list loss", REFUSED, {"tasks.click.list_weight": 2}, LISTS, says="list_weight")
 resume("resumed with another task", REFUSED, {"tasks.share": {"label": "share"}}, says="share")
 resume("resumed with another optimiser", REFUSED, FTRL, ADAGRAD, says="optimizer")
 resume("resumed with another counter", REFUSED, {"data.counters.shown.where": "like"}, COUNTERS, says="counter")

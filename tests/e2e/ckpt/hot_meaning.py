@@ -138,6 +138,7 @@ CHANGES = [
     change("tasks.TASK.row_weight", {"tasks.y.row_weight": "1 + 9 * click"}, "shifted task/y"),
     change("tasks.TASK.weight", {"tasks.watch.weight": 0.00001}, "restarted dense network", {"tasks.watch.weight": 1}),
     change("tasks.TASK.huber_delta", {"tasks.watch.huber_delta": 20}, old={"tasks.watch.loss": "huber"}),
+    change("tasks.TASK.list_weight", {"tasks.y.list_weight": 20, "data.group": "floor(at / 8)"}),
     change("tasks.TASK.tower.layers", {"tasks.y.tower": {"layers": [8, 8]}}, "refused"),
     change("tasks.TASK.tower.activation", {"tasks.y.tower": {"activation": "tanh"}}, "restarted task/y"),
     change("tasks.TASK.tower.norm", {"tasks.y.tower": {"norm": "layer"}}, "restarted task/y"),

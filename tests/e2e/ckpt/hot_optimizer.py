@@ -37,6 +37,7 @@ WIDE = {"model": {"type": "deepfm", "bottom": {"layers": [8]}}}
 SIDES = {side: {"features": [side], "layers": [4]} for side in ("user", "item")}
 TOWERS = {"model": {"type": "two_tower", **SIDES}}
 HUBER = {**WATCH, "tasks.watch.loss": "huber", "tasks.watch.huber_delta": 100}
+LISTS = {"data.group": "price > 10000"}
 PRICE = {"features.price": {"kind": "dense", "transform": []}}
 TAGS = {"features.tags": {"split": " ", "table": "item", "pool": "sum"}}
 
@@ -60,6 +61,8 @@ CHANGES = [
     ("tasks.TASK.label", WATCH, {"tasks.watch.label": "seconds / 200"}, "fresh none"),
     ("tasks.TASK.loss", WATCH, {"tasks.watch.loss": "huber"}, "fresh none"),
     ("tasks.TASK.huber_delta", HUBER, {"tasks.watch.huber_delta": 0.1}, "fresh none"),
+    ("*.list_weight", {}, {**LISTS, "tasks.click.list_weight": 5}, "kept converted"),
+    ("*.list_weight", {**LISTS, "tasks.click.list_weight": 50}, {"tasks.click.list_weight": 0}, "fresh fresh"),
     ("*.loss_expression", {"tasks.click.loss_expression": "999 * (label - prediction) * (label - prediction)"}, {"tasks.click.loss_expression": None}, "fresh fresh"),
     ("*.row_weight", {"tasks.click.row_weight": "price"}, {"tasks.click.row_weight": None}, "fresh fresh"),
     ("*.present", {"tasks.click.present": "price < 2000"}, {"tasks.click.present": None}, "converted converted"),

@@ -187,6 +187,8 @@ for part in tower gate; do
     key "tasks.like.$part.norm" layer
     key "tasks.like.$part.dropout" 0.3
 done
+on data.group=day
+key tasks.like.list_weight 5
 on tasks.finish.label=play tasks.finish.loss=huber
 key tasks.finish.huber_delta 3
 on tasks.finish.label=play tasks.finish.loss=completion tasks.finish.duration=length

@@ -20,6 +20,8 @@ struct toy {
     float *params, *grad;
     float dense[ROWS][2], labels[ROWS], weights[ROWS]; /* dense: price, depth */
     uint32_t position[ROWS];
+    uint64_t group[ROWS];
+    double list_weight;
 };
 
 static float *element(const struct toy *t, float *flat, const char *name, size_t row,
@@ -45,7 +47,11 @@ static void make_model(struct toy *t)
     const struct model_input bias[] = {
         {.name = "position", .kind = INPUT_ONE_HOT, .width = LEVELS},
         {.name = "depth", .kind = INPUT_DENSE, .place = 1, .width = 1}};
-    const struct model_task task = {.name = "click", .loss = LOSS_BCE, .weight = 1};
+    const struct model_task task = {
+        .name = "click",
+        .loss = LOSS_BCE,
+        .weight = 1,
+        .list = {.weight = t->list_weight, .negative_weight = 1}};
     struct model_spec spec = {
         .cfg = {.type = MODEL_LR, .bias_tower.layers = {&hidden, 1}},
         .inputs = &price,
@@ -76,6 +82,7 @@ static double run_step(struct toy *t, float *logits)
                                 .one_hot = &levels,
                                 .dense = t->dense[0],
                                 .labels = t->labels,
+                                .group = t->group,
                                 .weights = t->weights};
     double loss, scale = 1;
     const struct model_lane lane = {
@@ -95,6 +102,7 @@ static double run_step(struct toy *t, float *logits)
 struct row {
     double x[INPUTS], h[HIDDEN], z, t;
     double with, without; /* slopes of the loss, with the tower and without it */
+    double of_list;       /* the slope of the loss within its list */
 };
 
 static struct row forward(const struct toy *t, size_t r)
@@ -116,6 +124,18 @@ static struct row forward(const struct toy *t, size_t r)
     return o;
 }
 
+static double list_slope(const struct toy *t, const struct row *rows, size_t r)
+{
+    double sum = 0, clicks = 0;
+    for (size_t i = 0; i < ROWS; i++) {
+        if (t->group[i] != t->group[r]) continue;
+        sum += t->weights[i] * exp(rows[i].z + rows[i].t);
+        clicks += t->weights[i] * t->labels[i];
+    }
+    double expected = clicks * exp(rows[r].z + rows[r].t) / sum;
+    return t->list_weight * t->weights[r] * (expected - t->labels[r]);
+}
+
 static double tower_gradient(const struct row *rows, size_t r)
 {
     double sum = 0, others = 0;
@@ -124,7 +144,7 @@ static double tower_gradient(const struct row *rows, size_t r)
         sum += rows[i].with - rows[i].without;
         others++;
     }
-    return rows[r].with + sum / others;
+    return rows[r].with + rows[r].of_list + sum / others;
 }
 
 static void expect_near(double got, double want)
@@ -149,10 +169,9 @@ static void expect_tower_gradients(const struct toy *t, const struct row *rows)
     }
 }
 
-static void test_step_matches_plain_loops(void **state)
+static void check_step(double list_weight)
 {
-    (void)state;
-    struct toy t;
+    struct toy t = {.list_weight = list_weight};
     struct row rows[ROWS];
     float logits[ROWS];
     double loss = 0, price = 0;
@@ -161,12 +180,16 @@ static void test_step_matches_plain_loops(void **state)
         t.dense[r][0] = (float)cos((double)r);
         t.dense[r][1] = (float)(r % 5) / 4;
         t.position[r] = r == 4 ? ONE_HOT_NONE : (uint32_t)(r % LEVELS);
+        t.group[r] = 1 + r / 7;
         t.labels[r] = r % 4 == 0;
         t.weights[r] = r % 2 ? 1 : 2;
         rows[r] = forward(&t, r);
         double logit = rows[r].z + rows[r].t;
         loss += t.weights[r] * (log1p(exp(logit)) - t.labels[r] * logit);
-        price += rows[r].with * t.dense[r][0];
+    }
+    for (size_t r = 0; r < ROWS; r++) {
+        rows[r].of_list = list_slope(&t, rows, r);
+        price += (rows[r].with + rows[r].of_list) * t.dense[r][0];
     }
     expect_near(run_step(&t, logits), loss);
     for (size_t r = 0; r < ROWS; r++) expect_near(logits[r], rows[r].z);
@@ -175,6 +198,13 @@ static void test_step_matches_plain_loops(void **state)
     model_destroy(t.model);
     mem_free(t.params);
     mem_free(t.grad);
+}
+
+static void test_step_matches_plain_loops(void **state)
+{
+    (void)state;
+    check_step(0);
+    check_step(2);
 }
 
 int main(void)

@@ -302,6 +302,7 @@ static void make_spec(struct toy *t)
                                           .loss = c->loss,
                                           .huber_delta = 0.7,
                                           .weight = 1 + 0.25 * (double)k,
+                                          .list = {k < 2 ? c->list_weight : 0, k == 1 ? 4 : 1, 0},
                                           .tower = m.towers,
                                           .gate = m.gates,
                                           .own = c->own,
@@ -329,6 +330,16 @@ static void make_spec(struct toy *t)
     if (c->attends) make_attention(t);
 }
 
+/* Groups return after others, and the group 0 is the missing one. */
+static void make_groups(struct toy *t)
+{
+    static const size_t lengths[] = {4, 3, 3, 1, 11, 2, 110};
+    uint64_t *group = keep(t, t->cfg.n_rows, sizeof *group);
+    for (size_t r = 0, list = 0; r < t->cfg.n_rows; list++)
+        for (size_t i = 0; i < lengths[list % 7] && r < t->cfg.n_rows; i++) group[r++] = (list + 1) % 3;
+    t->batch.group = group;
+}
+
 static void make_work(struct toy *t)
 {
     size_t *cap = keep(t, TOY_IDS, sizeof *cap);
@@ -353,6 +364,7 @@ void toy_create(struct toy *t, const struct toy_cfg *cfg)
     t->batch.n_rows = cfg->n_rows;
     make_ids(t);
     make_numbers(t);
+    make_groups(t);
     make_inputs(t);
     make_spec(t);
     make_rows(t);
@@ -429,6 +441,46 @@ static double task_cost(const struct toy *t, size_t k, double loss, double label
     return (gaussian ? 0.5 : 1) * exp(-s) * loss + s / 2 * labels;
 }
 
+static double loss_of_list(const struct toy *t, size_t k, size_t first, size_t end, const double *z)
+{
+    double sum = 0, gains = 0, chosen = 0, low = INFINITY, high = 0;
+    for (size_t r = first; r < end; r++) {
+        size_t at = r * t->cfg.n_tasks + k;
+        double w = label_weight(t, r, k), y = (double)t->batch.labels[at];
+        if (w == 0) continue;
+        if (t->cfg.loss == LOSS_COMPLETION) y = fmin(1, y / (double)t->batch.durations[at]);
+        double logit = z[at] + log(y > 0 ? w * t->tasks[k].list.negative_weight : w);
+        sum += exp(logit);
+        gains += w * y;
+        chosen += w * y * logit;
+        low = fmin(low, y);
+        high = fmax(high, y);
+    }
+    return low < high ? gains * log(sum) - chosen : 0;
+}
+
+static double loss_of_lists(const struct toy *t, const double *z)
+{
+    const uint64_t *group = t->batch.group;
+    double total = 0;
+    for (size_t first = 0, end = 1; t->cfg.list_weight > 0 && end <= t->batch.n_rows; end++) {
+        if (end < t->batch.n_rows && group[end] == group[first]) continue;
+        for (size_t k = 0; group[first] != 0 && k < t->cfg.n_tasks; k++)
+            total += t->tasks[k].weight * t->tasks[k].list.weight * loss_of_list(t, k, first, end, z);
+        first = end;
+    }
+    return total;
+}
+
+double toy_list_loss(struct toy *t)
+{
+    double *z = mem_array(t->batch.n_rows * t->cfg.n_tasks, sizeof *z);
+    reference_logits(t->model, t->params, &t->batch, &t->rows, true, z);
+    double total = loss_of_lists(t, z);
+    mem_free(z);
+    return total;
+}
+
 double toy_reference_loss(struct toy *t)
 {
     size_t B = t->batch.n_rows, K = t->cfg.n_tasks;
@@ -443,6 +495,7 @@ double toy_reference_loss(struct toy *t)
         }
         total += t->tasks[k].weight * task_cost(t, k, loss, labels);
     }
+    total += loss_of_lists(t, z);
     mem_free(z);
     return total;
 }

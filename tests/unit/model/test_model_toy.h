@@ -55,6 +55,7 @@ struct toy_cfg {
     size_t user[TOY_SIZES], item[TOY_SIZES]; /* layers of two_tower */
     size_t funnel[TOY_SIZES], n_funnel; /* tasks of the steps */
     bool stop_gradient, no_constraint; /* of aitm */
+    double list_weight; /* of the first two tasks; the second has sampled negatives */
     bool bf16; /* products of model_step */
     uint64_t seed;
 };
@@ -96,6 +97,8 @@ bool toy_step(struct toy *t);
 /* What the toy's gradients are those of, from the reference forward, in double: the
  * task-weighted sum of losses, with balance uncertainty of the labels' costs. */
 double toy_reference_loss(struct toy *t);
+/* The part of it that the losses within lists add. */
+double toy_list_loss(struct toy *t);
 /* The tensor of that name, or NULL; toy_need: or the test fails. */
 const struct model_tensor *toy_tensor(const struct toy *t, const char *name);
 const struct model_tensor *toy_need(const struct toy *t, const char *name);

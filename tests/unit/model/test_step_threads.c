@@ -110,6 +110,16 @@ static void test_every_balance(void **state)
     }
 }
 
+static void test_lists(void **state)
+{
+    (void)state;
+    check_model((struct toy_cfg){.type = MODEL_LR, .n_tasks = 2, .list_weight = 3});
+    check_model((struct toy_cfg){ALL_OPTIONS, .list_weight = 3});
+    check_model(
+        (struct toy_cfg){ALL_OPTIONS, .list_weight = 3, .balance.kind = BALANCE_MGDA});
+    check_model((struct toy_cfg){MMOE, .list_weight = 3, .wide = true, .bf16 = true});
+}
+
 /* These matrices are cut both between rows and between columns. */
 static void test_wide_layers(void **state)
 {
@@ -147,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_type),
         cmocka_unit_test(test_every_balance),
+        cmocka_unit_test(test_lists),
         cmocka_unit_test(test_wide_layers),
         cmocka_unit_test(test_logits_are_those_of_scoring),
     };

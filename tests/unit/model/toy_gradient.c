@@ -67,7 +67,8 @@ void toy_check_gradients(const struct toy_cfg *cfg)
         for (size_t r = 0; r < list[i].rows; r++)
             memset(t.grad + list[i].offset + r * list[i].stride, 0x7f, list[i].cols * sizeof(float));
     assert_true(toy_step(&t));
-    double sum = 0;
+    double sum = toy_list_loss(&t); /* which a step leaves out of its losses */
+    assert_true((sum > 0) == (cfg->list_weight > 0));
     for (size_t k = 0; k < cfg->n_tasks; k++) sum += t.loss[k] * t.tasks[k].weight;
     if (cfg->balance.kind == BALANCE_FIXED)
         assert_true(fabs(sum - toy_reference_loss(&t)) < 1e-6 * (1 + fabs(sum)));
