@@ -650,8 +650,7 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
         r->row.happened = r->happened;
         if (c->table) TRY(finished_counts_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
-        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, c->row.fault,
-                           (struct text){0});
+        raw_reader_add_bad(r->main, r->bad, r->row.line, 0, c->row.fault, (struct text){0});
         TRY(bad_rows_check(r->bad, false, err));
     }
 }
@@ -710,8 +709,7 @@ static enum status next_joined(struct raw *r, bool *got, struct error *err)
         if (st == ST_OK && r->moments.n) st = join_moments(r, raw_reader_fields(r->main), &why);
         if (st == ST_OK && r->counted.reader) st = join_counts(r, raw_reader_fields(r->main), &why);
         if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
-        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why.text,
-                           (struct text){0});
+        raw_reader_add_bad(r->main, r->bad, r->row.line, 0, why.text, (struct text){0});
         TRY(bad_rows_check(r->bad, false, err));
     }
 }
@@ -735,8 +733,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     r->bad->n_good--;
     r->rejected = true;
     if (column == SIZE_MAX) {
-        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why,
-                           (struct text){0});
+        raw_reader_add_bad(r->main, r->bad, r->row.line, 0, why, (struct text){0});
         return;
     }
     const struct raw_field *field = &r->row.fields[column];
@@ -756,7 +753,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
                  (unsigned long long)side_line);
         why = text;
     }
-    bad_rows_add_after(r->bad, r->row.file, r->row.offset, line, at, why, value);
+    raw_reader_add_bad(r->main, r->bad, line, at, why, value);
 }
 
 size_t raw_side_rows(const struct raw *r, size_t join)

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "common/base/mem.h"
+#include "data/raw/convert/raw_items.h"
 #include "data/raw/format/raw_text_rows.h"
 #include "data/raw/raw_path.h"
 
@@ -187,6 +188,17 @@ void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
     *column = 0;
     if (r->paths) i = raw_path_index(r->paths, i);
     if (i != SIZE_MAX) r->kind->locate(r->rows, i, line, column);
+}
+
+void raw_reader_add_bad(const struct raw_reader *r, struct bad_rows *bad, uint64_t line,
+                        uint64_t column, const char *why, struct text excerpt)
+{
+    const struct source_cfg *rows = r->spec.form->rows;
+    if (rows->items.given && bad->n_shown < BAD_ROWS_SHOWN) {
+        line = raw_items_origin(rows, r->row.file, line);
+        column = 0;
+    }
+    bad_rows_add_after(bad, r->row.file, r->row.offset, line, column, why, excerpt);
 }
 
 void raw_reader_progress(const struct raw_reader *r, uint64_t *done, uint64_t *total)

@@ -142,6 +142,9 @@ const struct raw_row *raw_reader_row(const struct raw_reader *r); /* without `si
 const struct raw_field *raw_reader_fields(const struct raw_reader *r);
 const char *raw_reader_file(const struct raw_reader *r);
 uint64_t raw_reader_line(const struct raw_reader *r);
+/* Counts the current row as bad. With `items`, the message names the line that holds its list. */
+void raw_reader_add_bad(const struct raw_reader *r, struct bad_rows *bad, uint64_t line,
+                        uint64_t column, const char *why, struct text excerpt);
 /* Line and column (from 1) where the value of wanted column i begins; 0 when missing. */
 void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
                       uint64_t *column);

@@ -70,6 +70,7 @@ struct ids {
 struct items_writer {
     struct source_cfg rows; /* without `items` */
     const struct items_cfg *items;
+    const char *file;
     struct raw_names columns; /* columns of the file */
     const char **names; /* [n]: the list, those it is compared with, then other columns */
     size_t n, n_lists;
@@ -80,6 +81,9 @@ struct items_writer {
     struct buffer row_tail, out; /* cells repeated for each item; pending output */
     raw_sink *sink;
     void *arg;
+    /* For raw_items_origin(): */
+    uint64_t lines_left; /* of the output, up to the wanted one */
+    uint64_t origin;     /* the file's line that gave it; 0 until it is reached */
 };
 
 /* ---- columns ---- */
@@ -233,32 +237,57 @@ static enum status write_all(struct items_writer *w, const char *file, struct er
     const struct raw_wanted want = {.source = &w->rows, .names = w->names, .n = w->n};
     enum status st = raw_reader_open(&want, &none, &w->reader, err);
     put_header(w);
-    while (st == ST_OK) {
+    while (st == ST_OK && !w->origin) {
         st = raw_reader_next(w->reader, &got, err);
         if (st != ST_OK || !got) break;
         st = write_row(w, raw_reader_fields(w->reader), err);
+        if (st == ST_OK && w->lines_left) st = flush(w, 0, err);
     }
     return st == ST_OK ? flush(w, 0, err) : st;
+}
+
+static enum status explode(struct items_writer *w, const struct source_cfg *rows,
+                           const char *file, struct error *err)
+{
+    assert(rows->items.given);
+    w->rows = *rows;
+    w->items = &rows->items;
+    w->file = file;
+    w->rows.items = (struct items_cfg){0};
+    w->rows.where = (struct text_cfg){0};
+    w->rows.files = (struct list_cfg){&w->file, 1, rows->files.at};
+    w->rows.as_listed = true;
+    enum status st = write_all(w, file, err);
+    raw_reader_close(w->reader);
+    raw_names_close(&w->columns);
+    for (size_t i = 0; w->in && i < w->n_lists; i++) mem_free(w->in[i].v);
+    mem_free(w->in);
+    mem_free(w->names);
+    mem_free(w->unescaped);
+    buffer_close(&w->row_tail);
+    buffer_close(&w->out);
+    return st;
 }
 
 enum status raw_items_write(const struct source_cfg *rows, const char *file,
                             raw_sink *sink, void *arg, struct error *err)
 {
-    assert(rows->items.given);
-    struct items_writer w = {
-        .rows = *rows, .items = &rows->items, .sink = sink, .arg = arg};
-    w.rows.items = (struct items_cfg){0};
-    w.rows.where = (struct text_cfg){0};
-    w.rows.files = (struct list_cfg){&file, 1, rows->files.at};
-    w.rows.as_listed = true;
-    enum status st = write_all(&w, file, err);
-    raw_reader_close(w.reader);
-    raw_names_close(&w.columns);
-    for (size_t i = 0; w.in && i < w.n_lists; i++) mem_free(w.in[i].v);
-    mem_free(w.in);
-    mem_free(w.names);
-    mem_free(w.unescaped);
-    buffer_close(&w.row_tail);
-    buffer_close(&w.out);
-    return st;
+    struct items_writer w = {.sink = sink, .arg = arg};
+    return explode(&w, rows, file, err);
+}
+
+static enum status count_lines(void *arg, const char *bytes, size_t n, struct error *err)
+{
+    struct items_writer *w = arg;
+    (void)err;
+    for (size_t i = 0; i < n && w->lines_left; i++) w->lines_left -= bytes[i] == '\n';
+    if (!w->lines_left) w->origin = raw_reader_line(w->reader);
+    return ST_OK;
+}
+
+uint64_t raw_items_origin(const struct source_cfg *rows, const char *file, uint64_t line)
+{
+    struct items_writer w = {.sink = count_lines, .arg = &w, .lines_left = line};
+    struct error unheeded;
+    return explode(&w, rows, file, &unheeded) == ST_OK ? w.origin : 0;
 }
