@@ -89,6 +89,14 @@ static uint64_t key_of(const struct list_sample *s, struct text item)
     return hash_id(item.s, item.n);
 }
 
+static bool is_flag(struct text item)
+{
+    struct value v;
+    double x;
+    return text_number(item, &v) && value_number(&v, &x) ? x == 0 || x == 1
+                                                         : values_truth(item) >= 0;
+}
+
 static bool ends_in_label(struct text item)
 {
     return item.n > 2 && strchr("-:", item.s[item.n - 2]) &&
@@ -104,13 +112,12 @@ static enum status compare_row(struct list_sample *s, const struct text *cells,
     struct values_items items = values_items(cells[list], split);
     while (values_next(&items, s->room, &item))
         fits &= key_set_add(&shown, key_of(s, item)) != SET_NONE;
-    SAMPLE_COLUMNS(c, s)
-    {
+    SAMPLE_COLUMNS (c, s) {
         items = values_items(cells[c - s->columns], split);
         while (values_next(&items, s->room, &item)) {
             c->items++;
             c->shown += key_set_find(&shown, key_of(s, item)) != SET_NONE;
-            c->flags += values_truth(item) >= 0;
+            c->flags += is_flag(item);
             c->marked += ends_in_label(item);
         }
     }
@@ -123,7 +130,7 @@ static enum status compare(struct list_sample *s, const struct list_column *list
 {
     const char *split = separator_of(s, list);
     assert(split);
-    SAMPLE_COLUMNS(c, s) c->items = c->shown = c->flags = c->marked = 0;
+    SAMPLE_COLUMNS (c, s) c->items = c->shown = c->flags = c->marked = 0;
     for (size_t at = 0; at < s->n_cells; at += s->n_columns)
         TRY(compare_row(s, s->cells + at, (size_t)(list - s->columns), split, err));
     return ST_OK;
@@ -157,10 +164,10 @@ static bool is_label_of(const struct list_sample *s, const struct list_column *c
 
 static bool has_label_of_row(const struct list_sample *s)
 {
-    SAMPLE_COLUMNS(c, s)
-    if (guess_hints(c->name) & HINT_OUTCOME && c->items && c->flags == c->items &&
-        !separator_of(s, c))
-        return true;
+    SAMPLE_COLUMNS (c, s)
+        if (guess_hints(c->name) & HINT_OUTCOME && c->items && c->flags == c->items &&
+            !separator_of(s, c))
+            return true;
     return false;
 }
 
@@ -194,8 +201,7 @@ static enum status find_shown(struct list_sample *s, const struct list_column **
                               struct error *err)
 {
     size_t most = 0;
-    SAMPLE_COLUMNS(list, s)
-    {
+    SAMPLE_COLUMNS (list, s) {
         if (!separator_of(s, list)) continue;
         TRY(compare(s, list, err));
         if (!s->q->labels.n && has_label_of_row(s)) continue;
@@ -203,8 +209,7 @@ static enum status find_shown(struct list_sample *s, const struct list_column **
         size_t merit =
             name_tells_shown(list->name) ? SIZE_MAX - list->items : list->items;
         if (s->q->item && !strcmp(s->q->item, list->name)) merit = SIZE_MAX;
-        SAMPLE_COLUMNS(c, s)
-        {
+        SAMPLE_COLUMNS (c, s) {
             if (merit <= most || !is_label_of(s, c, list)) continue;
             *best = list;
             most = merit;
@@ -217,8 +222,8 @@ static enum status find_shown(struct list_sample *s, const struct list_column **
 
 static bool has_column(const struct list_sample *s, const char *name)
 {
-    SAMPLE_COLUMNS(c, s)
-    if (!strcmp(c->name, name)) return true;
+    SAMPLE_COLUMNS (c, s)
+        if (!strcmp(c->name, name)) return true;
     return false;
 }
 
@@ -248,8 +253,7 @@ static enum status take_lists(struct list_sample *s, const struct list_column *l
                               .name = name_of_item(s, list),
                               .in = {.key = chosen, .value = chosen}};
     TRY(compare(s, list, err));
-    SAMPLE_COLUMNS(c, s)
-    {
+    SAMPLE_COLUMNS (c, s) {
         if (c == list || !strcmp(c->name, items.name)) continue;
         /* A rare label may have no item in the first rows. */
         bool is_rare = !c->items && (is_asked(s->q, c) || name_tells_chosen(c->name));

@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# init finds the user, the item, the time and the list in logs of impressions of many forms.
+. "${TOP:?}/tests/e2e/lib.sh"
+need python3
+
+log() { python3 -B "$TOP/tests/e2e/init/roles.py" "$@" >log.txt; }
+init() { "$MTPS" init --data log.txt --quick --force -o draft.yaml "$@"; }
+drafts() { # SENTENCE "USER ITEM TIME" GROUP [OPTION...]
+    expect_exit 0 "$1" init "${@:4}"
+    cp "$err" said.txt
+    same "  its roles" "$2" "$(grep 'are impressions' said.txt | grep -o "'[a-z_]*'" | xargs)"
+    same "  its list" "$3" "$(sed -n 's/^  group: //p' draft.yaml | tr -d "'\"\\\\")"
+}
+train() {
+    rm -rf run
+    "$MTPS" train -c draft.yaml --run-dir run --json --set cluster.threads=1 --set train.epochs=1
+}
+dropped() { check "  $1 is no feature" grep -q "^  #   $1 " draft.yaml; }
+whole_lists() {
+    expect_exit 0 "  it trains" train
+    check "  the evaluation rows are whole lists" python3 -c '
+import json
+lines = [json.loads(line) for line in open("run/metrics.jsonl")]
+rows = [task["rows"] for line in lines if line["kind"] in ("eval", "valid") for task in line["tasks"].values()]
+assert rows and all(n and n % 5 == 0 for n in rows), rows'
+}
+usual="user_id item_id time"
+
+log rows session_id page=article_id request_id user_id item_id time position read_time click
+drafts "a list beside a session and the page's item" "$usual" request_id
+dropped request_id
+dropped read_time
+check "  the position is a bias" grep -q 'name: position.*training_only: true' draft.yaml
+whole_lists
+drafts "--group overrides it" "$usual" session_id --group session_id --user user_id
+expect_error 64 "no column 'nothing'" "an unknown --group" init --group nothing
+expect_error 64 "is a label" "a label as --group" init --group click
+
+log rows session_id=a request_id=b user_id=c item_id=d time=e click
+drafts "names that say nothing" "c d e" b
+drafts "roles beside --label" "a d e" b --label click --user a --item d --time e
+log rows user_id item_id time click
+drafts "no id of the list" "$usual" "concat(user_id, /, time)"
+whole_lists
+log rows request_id=query_id item_id=url price click
+drafts "a search log without users and times" url query_id
+whole_lists
+log shuffled request_id user_id item_id time click
+drafts "shuffled rows" "$usual" request_id
+check "  are said to be scattered" grep -q scattered said.txt
+log rows request_id user_id item_id seen_at=time click
+drafts "lists that overlap in time" "$usual" request_id
+check "  those at the cut are named" grep -q ' not in \[' draft.yaml
+whole_lists
+log rows user_id item_id seen_at=time click
+drafts "single impressions have no list" "$usual" user_id
+
+log rows item_id click=clicked request_id user_id time
+expect_exit 0 "one row for each item" init
+expect_exit 0 "  it trains" train
+logloss() { grep '"eval"' run/metrics.jsonl | grep -o '"logloss": *[0-9.]*' | head -n 1; }
+wanted=$(logloss)
+for form in json brackets '|' ' '; do
+    log "$form" request_id user_id time item_id=shown clicked bought read_time
+    drafts "one row for each list: '$form'" "$usual" request_id --label clicked
+    dropped bought
+    expect_exit 0 "  it trains" train
+    same "  as on one row for each item" "$wanted" "$(logloss)"
+done
+drafts "without --label" "$usual" request_id
+same_count "  each list of chosen items is a task" 2 "$(grep -c '{label: ' draft.yaml)"
+awk 'BEGIN { print "sku,genre"; for (i = 0; i < 60; i++) print 100 + i ",g" i % 7 }' >items.csv
+drafts "a side table names the item" "user_id sku time" request_id --join items.csv:sku
+whole_lists
+
+log ' ' user_id time price item_id=shown clicked
+drafts "lists in cells, without an id" "$usual" "concat(user_id, /, time)"
+sed -i -E '401s/,[0-9]+\.[0-9]+,/,cheap,/' log.txt
+expect_error 65 "log.txt:401: " "a bad cell is named by the line of its list" train
+
+log ' ' user_id time marked=impressions
+expect_error 64 "end in their labels" "labels within the items" init
+log json user_id time item_id=shown click
+expect_error 64 "0 or 1 for each item" "a list of 0 and 1" init --label click
+finish
