@@ -7,7 +7,7 @@
 /* Whether some task has a loss within lists. The rows of a list must then stay together. */
 static inline bool lists_are_learnt(const struct settings *s)
 {
-    for (size_t k = 0; k < s->n_tasks; k++)
+    for (size_t k = 0; s->data.group.text && k < s->n_tasks; k++)
         if (s->tasks[k].list_weight > 0) return true;
     return false;
 }

@@ -83,6 +83,7 @@ for option in model.members=2 model.balance={pcgrad,uncertainty,dwa} \
 done
 
 expect_error 64 'list_weight needs data.group' "no group" "${lists[@]}" --set data.group=null
+expect_exit 0 "  does not stop a benchmark" "$MTPS" bench step rich.yaml -n 1 -t 0.01 --threads 1 --set data.group=null
 expect_error 64 'list_weight needs loss: bce' "a regression" "${lists[@]}" --set tasks.click.loss=mse
 expect_error 64 'data.group reads column click' "a group with the label" "${lists[@]}" --set 'data.group=[list, click]'
 
