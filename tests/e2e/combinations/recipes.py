@@ -103,7 +103,7 @@ RECIPES = {
     "HUBER": task(loss="huber"),
     "HUBER_DELTA": task(huber_delta=2),
     "WEIGHTED_LOGISTIC": task(loss="weighted_logistic", label="play"),
-    "LIST_WEIGHT": task(list_weight=2),
+    "LIST_WEIGHT": task(list_weight=2, loss="bce"),
     "SOFTMAX": task(loss="softmax"),
     "RETRIEVE": task("RETRIEVAL", retrieve={"item": "item", "negatives": 5, "user_side": {"of": ["user"]}}),
     "LOSS_EXPRESSION": task(loss_expression="(prediction - label) * (prediction - label)"),
