@@ -146,6 +146,8 @@ struct guess_plan {
     enum guess_ids ids;
     unsigned counters;  /* enum drafted_counters */
     double list_weight; /* of the binary tasks; 0: not written */
+    bool calibrated;    /* on the validation rows */
+    struct list_cfg unread; /* features that are prepared, but are no inputs; only in trials */
     bool screened;  /* weak numbers are left out */
     enum guess_pieces pieces;
     bool trend;     /* the time of the row is a feature */

@@ -211,6 +211,9 @@ const char *guess_time_expression(struct guess *g);
  * model is then not meant for later rows. */
 enum status guess_newest_rows(struct guess *g, double share, const char **where,
                               struct error *err) MUST_USE;
+/* Makes the evaluation rows in the training files data.holdout, so that they are learnt in the end
+ * and by a followed job. Those of --eval stay as they are. */
+void guess_learn_all_rows(struct guess *g);
 /* Are the training files small enough to be read once more? */
 bool guess_is_small(const struct guess *g);
 

@@ -331,3 +331,11 @@ enum status guess_split(struct guess *g, struct error *err)
                   "set";
     return ST_OK;
 }
+
+void guess_learn_all_rows(struct guess *g)
+{
+    if (!g->data.eval.where.text) return;
+    g->data.holdout = g->data.eval.where;
+    g->data.train.where.text = NULL;
+    g->data.eval = (struct source_cfg){0};
+}

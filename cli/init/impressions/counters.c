@@ -9,9 +9,10 @@
 #include "cli/init/impressions/survey.h"
 #include "cli/init/write/guess_text.h"
 #include "common/base/log.h"
+#include "data/counters/arithmetic/freshness.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 86400 };
-enum { MOST_COUNTERS = 20, MOST_OTHER_TASKS = 3, MOST_CATEGORIES = 3 };
+enum { MOST_COUNTERS = 24, MOST_OTHER_TASKS = 3, MOST_CATEGORIES = 3 };
 
 /* ---- periods ---- */
 
@@ -23,7 +24,7 @@ struct periods {
 /* The nearest period that reads well. */
 static double rounded(double seconds)
 {
-    static const int usual[] = {10 * MINUTE, 20 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR,
+    static const int usual[] = {20 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR,
         DAY, 2 * DAY, 4 * DAY, 7 * DAY, 14 * DAY, 30 * DAY, 90 * DAY};
     size_t i = 0;
     while (i + 1 < sizeof usual / sizeof *usual && seconds * seconds > (double)usual[i] * usual[i + 1]) i++;
@@ -34,9 +35,11 @@ static double rounded(double seconds)
 static struct periods periods_of(const struct guess *g)
 {
     double life = fmin(g->survey->lifetime, fmax(g->survey->span, 2 * DAY));
-    /* With dates alone, the latest known rows are a day old. */
-    if (g->impressions->time->time == TIME_DATE) life = fmax(life, 6 * DAY);
-    return (struct periods){rounded(life / 6), rounded(fmax(life, HOUR)), rounded(fmax(30 * life, 7 * DAY))};
+    /* With dates alone, the latest known rows are a day old. Otherwise a server's are some minutes old. */
+    double least = g->impressions->time->time == TIME_DATE ? DAY : 20 * MINUTE;
+    return (struct periods){        .brief = rounded(fmax(life / 6, least)),
+        .longer = rounded(fmax(life, 6 * least)),
+        .memory = rounded(fmax(30 * life, 7 * DAY))};
 }
 
 static const char *duration(struct guess *g, double seconds)
@@ -164,7 +167,7 @@ static void add_item_rates(struct counter_draft *d, const struct guess_task *tas
     struct guess *g = d->g;
     const char *longer = fading(d, d->periods.longer);
     add_rate(d, "item_rate", task, longer);
-    add_rate(d, "item_rate_now", task, fading(d, d->periods.brief));
+    add_rate(d, "item_rate_lately", task, fading(d, d->periods.brief));
     size_t n_others = 0;
     for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
         if (t != task && has_rate(t) && n_others++ < MOST_OTHER_TASKS)
@@ -180,10 +183,12 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     group_by(d, d->g->impressions->item, NULL);
     if (task) add_item_rates(d, task);
     add_count(d, "item_shown", fading(d, p->longer), typical);
-    add_count(d, "item_shown_now", fading(d, p->brief), typical * p->brief / p->longer);
+    add_count(d, "item_shown_lately", fading(d, p->brief), typical * p->brief / p->longer);
     add_seconds(d, "item_pause", "seconds");
-    /* The age of a lasting item would only tell the age of the log. */
-    if (isfinite(d->g->survey->lifetime)) add_seconds(d, "item_age", "age");
+    /* For a lasting item, these two would only tell the age of the log. */
+    if (!isfinite(d->g->survey->lifetime)) return;
+    add_count(d, "item_shown_ever", lasting(d), typical);
+    add_seconds(d, "item_age", "age");
 }
 
 static void add_pair_counters(struct counter_draft *d, const struct guess_task *task)
@@ -192,6 +197,7 @@ static void add_pair_counters(struct counter_draft *d, const struct guess_task *
     d->comment = "How often and how lately this user was shown this item, and chose it.";
     group_by(d, g->impressions->user, g->impressions->item);
     add_count(d, "pair_shown", lasting(d), 0);
+    add_count(d, "pair_shown_lately", fading(d, d->periods.brief), 0);
     add_seconds(d, "pair_pause", "seconds");
     if (task) add_count(d, "pair_chosen", of_label(g, "sum", task, lasting(d)), 0);
 }
@@ -200,10 +206,12 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
 {
     struct guess *g = d->g;
     assert(task);
-    d->comment = "How often this user chooses an item.";
+    d->comment = "How active this user is, and how often the user chooses an item.";
     group_by(d, g->impressions->user, NULL);
+    add_count(d, "user_shown_lately", fading(d, d->periods.brief), g->impressions->mean_length);
+    add_seconds(d, "user_pause", "seconds");
     add_rate(d, "user_rate", task, lasting(d));
-    d->comment = "The same among items like this one.";
+    d->comment = "That rate among items like this one.";
     size_t n_categories = 0;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
@@ -240,17 +248,27 @@ unsigned drafted_counters_allowed(const struct guess *g)
     return sets;
 }
 
-size_t drafted_counters_count(struct guess *g)
+struct list_cfg drafted_counters_names(struct guess *g)
 {
-    return draft_of(g).n;
+    const struct counter_draft d = draft_of(g);
+    struct list_cfg names = {.v = arena_take(g->arena, d.n + 1, sizeof *names.v)};
+    for (; names.v && names.n < d.n; names.n++) names.v[names.n] = d.v[names.n].name;
+    return names;
+}
+
+const char *drafted_counters_memory(struct guess *g)
+{
+    return duration(g, periods_of(g).memory);
 }
 
 /* ---- text ---- */
 
 static const char *freshness(struct guess *g)
 {
-    return guess_print(g, "should be less than %s old when they score a request; "
-        "mtps train --follow --publish DIR keeps them fresh (docs/counters.md#keep-counters-fresh)", duration(g, periods_of(g).brief));
+    const struct counter_cfg fastest = {.half_life = periods_of(g).brief};
+    return guess_print(g, "should be renewed about every %s, and are stale after %s; "
+        "mtps train --follow --publish DIR renews them (docs/counters.md#keep-counters-fresh)",
+        duration(g, fastest.half_life / 6), duration(g, counter_max_age(&fastest)));
 }
 
 void drafted_counters_write(struct guess *g, struct buffer *b)
@@ -273,19 +291,30 @@ static void write_number(const char *name, const char *expression, struct buffer
     text_entry(b, ", expr: ", expression, "}\n");
 }
 
+/* What an id says even if its values are new. */
+static void write_flags(struct guess *g, size_t column, struct buffer *b)
+{
+    const struct guess_column *c = &g->columns[column];
+    const struct surveyed_column *s = &g->survey->columns[column];
+    const char *name = guess_feature_name(g, c), *value = guess_quoted(g, c->name);
+    if (s->is_another_item) {
+        text_comment(b, 2, "Whether %s is the shown item.", c->name);
+        write_number(guess_free_name(g, guess_print(g, "%s_is_shown", name)),
+            guess_print(g, "%s == %s", value, guess_quoted(g, g->impressions->item->name)), b);
+    }
+    if (s->is_passing && c->has_missing && !c->unsure) {
+        text_comment(b, 2, "Whether the row lacks %s.", c->name);
+        write_number(guess_free_name(g, guess_print(g, "%s_missing", name)), guess_print(g, "is_missing(%s)", value), b);
+    }
+}
+
 void drafted_counters_write_features(struct guess *g, struct buffer *b)
 {
+    if (!drafted_counters_allowed(g)) return;
+    for (size_t i = 0; i < g->n_columns; i++) write_flags(g, i, b);
     const struct counter_draft d = draft_of(g);
-    if (!d.n) return;
-    text_comment(b, 2, "The counters, as logarithms with a fixed scale, which also suits a followed log.");
+    if (d.n) text_comment(b, 2, "The counters, as logarithms with a fixed scale, which also suits a followed log.");
     for (size_t i = 0; i < d.n; i++) write_number(d.v[i].name, d.v[i].feature, b);
-    for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        if (!g->survey->columns[i].is_another_item) continue;
-        text_comment(b, 2, "Whether %s is the shown item.", c->name);
-        write_number(guess_free_name(g, guess_print(g, "is_%s", guess_feature_name(g, c))),
-            guess_print(g, "%s == %s", guess_quoted(g, c->name), guess_quoted(g, g->impressions->item->name)), b);
-    }
 }
 
 void drafted_counters_write_publish(struct guess *g, struct buffer *b)
@@ -303,5 +332,5 @@ void drafted_counters_tell(struct guess *g)
     if (g->survey->is_short_lived)
         log_line(LOG_INFO, "init", "items are short-lived: the item of a typical row is about %s old",
                  duration(g, fmax(g->survey->lifetime, MINUTE)));
-    log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", drafted_counters_count(g), freshness(g));
+    log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", draft_of(g).n, freshness(g));
 }

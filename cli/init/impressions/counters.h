@@ -12,13 +12,15 @@
 enum drafted_counters {
     DRAFTED_ITEM = 1, /* the item's rates, demand and age */
     DRAFTED_PAIR = 2, /* how often this user was shown this item, and chose it */
-    DRAFTED_USER = 4  /* the user's rate, overall and in the item's categories */
+    DRAFTED_USER = 4  /* the user's activity, and rate overall and in the item's categories */
 };
 
 /* The sets that the log allows. It needs survey_log(). */
 unsigned drafted_counters_allowed(const struct guess *g);
-/* The number of counters in g->plan. */
-size_t drafted_counters_count(struct guess *g);
+/* The names of the counters in g->plan, which are also those of their features. */
+struct list_cfg drafted_counters_names(struct guess *g);
+/* The time after which an idle user or item is forgotten, such as "7 d". It needs g->survey. */
+const char *drafted_counters_memory(struct guess *g);
 
 /* These append to `data:`, to `features:`, and to the end of the draft. */
 void drafted_counters_write(struct guess *g, struct buffer *b);

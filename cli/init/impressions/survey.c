@@ -30,7 +30,7 @@ static bool is_another_item(const struct event_table *t, const struct event_colu
     size_t n_items = 0;
     for (size_t k = 0; k < c->keys.n; k++)
         if (key_set_find(&t->items, c->keys.keys[k]) != SET_NONE) n_items += c->values[k].rows;
-    return 2 * n_items > c->present && guess_hints(c->column->name) & HINT_ITEM;
+    return 2 * n_items > c->present && name_says(c->column->name, ROLE_ITEM);
 }
 
 static struct surveyed_column survey_column(struct log_reading *l, const struct guess_column *column)

@@ -127,13 +127,6 @@ static void write_time(struct guess *g, struct buffer *b)
 void feed_write_data(struct guess *g, struct buffer *b)
 {
     const struct guess_retrieval *r = g->retrieval;
-    if (g->data.holdout.text) {
-        text_comment(
-            b, 2,
-            "The printed figures come from a first training that leaves out %s. The model itself then learns all rows.",
-            g->split_note);
-        text_entry(b, "  holdout: ", g->data.holdout.text, "\n");
-    }
     text_comment(b, 2, "This column is the user, because %s.", r->user.why);
     text_entry(b, "  user: ", r->user.column->name, "\n");
     if (r->order) write_time(g, b);

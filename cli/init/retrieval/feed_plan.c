@@ -70,15 +70,6 @@ static struct guess_plan plan_for_lasting(const struct guess_retrieval *r)
                                .epochs = is_small ? "8" : NULL};
 }
 
-/* Held-out rows of the training files are learnt in the end. Those of --eval are not. */
-static void learn_all_rows(struct guess *g)
-{
-    if (!g->data.eval.where.text) return;
-    g->data.holdout = g->data.eval.where;
-    g->data.train.where.text = NULL;
-    g->data.eval = (struct source_cfg){0};
-}
-
 enum status feed_plan(struct guess *g, struct error *err)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -98,6 +89,6 @@ enum status feed_plan(struct guess *g, struct error *err)
         g->valid_fraction = 0;
     }
     g->hours = g->weekdays = false;
-    learn_all_rows(g);
+    guess_learn_all_rows(g);
     return ST_OK;
 }

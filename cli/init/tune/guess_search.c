@@ -20,9 +20,10 @@ enum { ROWS_FOR_VALID = 20000 };
  * one core. The rows are sampled so that it pays for at least LEAST_TRIALS. */
 static const double budget = 4e11;
 enum { LEAST_TRIALS = 7 };
-/* Computing a counter costs as much as reading so many columns. */
-enum { COUNTER_COLUMNS = 10 };
-static const double usual_list_weight = 10;
+/* Counters bring further choices, and so further trials. */
+enum { LEAST_TRIALS_WITH_COUNTERS = 11 };
+/* Weights of the loss within lists. The strong one needs calibration. */
+static const double strong_list_weight = 50, weak_list_weight = 3;
 
 /* ---- recipes ---- */
 
@@ -100,7 +101,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
 static double work_of(struct guess *g, double rows)
 {
     const struct guess_plan *p = &g->plan;
-    double inputs = (double)drafted_counters_count(g), values = inputs;
+    double inputs = (double)drafted_counters_names(g).n, values = inputs;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         const struct guess_shape *s = &g->shapes[i];
@@ -115,6 +116,12 @@ static double work_of(struct guess *g, double rows)
                   : width * (inputs + width / 2);
     double example = products * (1 + 32 / (double)p->batch_size) + 300 * values + 3000;
     return strtod(p->epochs, NULL) * rows * example;
+}
+
+/* The work of preparing the counters of g->plan. They read all rows, even in a trial on a sample. */
+static double work_of_counters(struct guess *g)
+{
+    return g->rows * (double)drafted_counters_names(g).n * 25000;
 }
 
 /* ---- trials ---- */
@@ -135,14 +142,14 @@ struct search {
  * mostly tells how well whole lists are told apart, so it only breaks near ties. */
 static double score_of(const struct guess *g, struct trial_result r)
 {
-    return r.auc - (has_lists(g) ? 0.03 : 1) * r.loss;
+    return r.auc - (has_lists(g) ? 0.02 : 1) * r.loss;
 }
 
-/* A small gain on few rows is noise. A recipe that only drops counters need not gain anything. */
+/* A small gain on few rows is noise. A recipe that only drops counters or weakens the list loss need not gain anything. */
 static double least_gain(const struct search *t, const struct recipe *r)
 {
-    if (t->best.counters & ~r->counters) return 0;
-    if (has_lists(t->g)) return fmax(0.0005, 0.2 / sqrt(t->sampled / t->g->impressions->mean_length));
+    if (t->best.counters & ~r->counters || r->list_weight < t->best.list_weight) return 0;
+    if (has_lists(t->g)) return fmax(0.0005, 0.2 / sqrt(t->g->rows / t->g->impressions->mean_length));
     return fmax(0.0005, 2 / t->sampled);
 }
 
@@ -151,14 +158,41 @@ static const char *auc_name(const struct guess *g)
     return has_lists(g) ? "list AUC" : "AUC";
 }
 
+/* Counters cost more to prepare than a trial to train. So every trial gets all counters and ids that
+ * any trial needs, and finds them in the cache. Its model leaves out those that g->plan lacked. */
+static void share_features(struct guess *g)
+{
+    if (!drafted_counters_allowed(g)) return;
+    struct guess wanted = *g;
+    g->plan.counters = drafted_counters_allowed(g);
+    g->plan.ids = g->survey->is_short_lived ? IDS_LASTING : IDS_ALL;
+    const struct list_cfg all = drafted_counters_names(g), kept = drafted_counters_names(&wanted);
+    struct list_cfg unread = {.v = arena_take(g->arena, all.n + g->n_columns, sizeof *unread.v)};
+    if (!unread.v) return;
+    for (size_t i = 0; i < all.n; i++)
+        if (!guess_contains(kept.v, kept.n, all.v[i])) unread.v[unread.n++] = all.v[i];
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++)
+        if (guess_is_embedded(g, c) && !guess_is_embedded(&wanted, c))
+            unread.v[unread.n++] = guess_feature_name(g, c);
+    g->plan.unread = unread;
+}
+
+static bool shares_cache(const struct recipe *a, const struct recipe *b)
+{
+    return a->screened == b->screened && a->trend == b->trend && a->pieces == b->pieces && a->amounts == b->amounts;
+}
+
 /* Trains the recipe if the budget allows it, and keeps it if it is the best so far. */
 static enum status attempt(struct search *t, const struct recipe *r, const char *what,
                            struct error *err)
 {
     struct guess *g = t->g;
     apply(g, r, t->rows);
-    double reading = g->rows * (double)(g->n_columns + COUNTER_COLUMNS * drafted_counters_count(g)) * 300;
+    double reading = g->rows * (double)g->n_columns * 300;
     double work = (double)t->n_folds * (work_of(g, t->rows) + reading);
+    share_features(g);
+    /* The first counting is limited by itself, in can_try(). */
+    if (!shares_cache(r, &t->best)) work += (double)t->n_folds * work_of_counters(g);
     t->improved = false;
     if (t->n_tried && t->spent + work > budget) return ST_OK;
     struct trial_result result;
@@ -233,11 +267,15 @@ static enum status try_without(struct search *t, unsigned counters, const char *
 static enum status try_impressions(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
+    r.list_weight = weak_list_weight;
+    if (t->best.list_weight > r.list_weight) TRY(attempt(t, &r, "a weaker loss within the list", err));
     r.list_weight = 0;
-    if (t->best.list_weight > 0) TRY(attempt(t, &r, "without the loss within the list", err));
+    if (t->best.list_weight == weak_list_weight) TRY(attempt(t, &r, "without the loss within the list", err));
     TRY(try_ids(t, err));
     TRY(try_without(t, DRAFTED_USER, "without the user's counters", err));
     TRY(try_without(t, DRAFTED_PAIR, "without the counters of user and item", err));
+    /* No embedding could replace the counters of a new item. */
+    if (t->g->survey && t->g->survey->is_short_lived) return ST_OK;
     return try_without(t, DRAFTED_ITEM, "without the item's counters", err);
 }
 
@@ -305,15 +343,19 @@ static enum status prepare_trials(struct search *t, struct error *err)
     struct guess *g = t->g;
     const char *hash = guess_row_hash(g), *where = g->data.train.where.text;
     size_t parts = SAMPLE_PARTS;
+    double n_trials = t->best.counters ? LEAST_TRIALS_WITH_COUNTERS : LEAST_TRIALS;
     for (;; parts = parts * 3 / 4) {
         t->sampled = g->rows * (double)parts / SAMPLE_PARTS;
         t->rows = 0.8 * t->sampled;
         apply(g, &t->best, t->rows);
-        if (!hash || parts < 4 || LEAST_TRIALS * work_of(g, t->rows) <= budget) break;
+        if (!hash || parts < 4 || n_trials * work_of(g, t->rows) <= budget) break;
     }
-    if (parts < SAMPLE_PARTS)
-        where =
-            both(g, where, guess_print(g, "%s %% %d < %zu", hash, SAMPLE_PARTS, parts));
+    if (parts < SAMPLE_PARTS) {
+        const char *sample = guess_print(g, "%s %% %d < %zu", hash, SAMPLE_PARTS, parts);
+        /* A mean over lists is noisy, so all held-out lists are scored. */
+        if (has_lists(g) && g->valid_where) sample = guess_print(g, "%s or (%s)", sample, g->valid_where);
+        where = both(g, where, sample);
+    }
     bool folds = hash && !g->valid_where && g->rows < ROWS_FOR_VALID &&
                  2 * LEAST_TRIALS * work_of(g, t->rows) <= budget;
     t->n_folds = folds ? TRIAL_FOLDS : 1;
@@ -401,17 +443,64 @@ static void plan_one_pass(struct guess *g)
     g->valid_fraction = 0.01;
 }
 
-/* What a log of impressions gets by rule. Data that are read once get no counters, which would
- * need two more passes. */
+/* ---- a log of impressions ---- */
+
+/* The estimated rows of the smaller class, in the binary task that has the fewest. INFINITY without such a task. */
+static double fewest_of_a_class(const struct guess *g)
+{
+    double fewest = (double)INFINITY;
+    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
+        if (t->loss == LOSS_BCE) fewest = fmin(fewest, fmin(t->sum, (double)t->labelled - t->sum));
+    return fewest * g->rows / (double)g->rows_seen;
+}
+
+/* The share of the lists on which to calibrate, or 0 if even a tenth of them is too noisy. */
+static double calibration_share(const struct guess *g)
+{
+    enum { LEAST = 100, ENOUGH = 400 }; /* rows of each class */
+    double rows = fewest_of_a_class(g);
+    return 0.1 * rows < LEAST ? 0 : fmin(0.1, ceil(100 * ENOUGH / rows) / 100);
+}
+
+/* What such a log gets by rule. Data that are read once get no counters, which would need two
+ * more passes. */
 static enum status plan_impressions(struct guess *g, struct recipe *r, struct error *err)
 {
+    if (has_lists(g) && g->impressions->contiguous && isfinite(fewest_of_a_class(g)))
+        r->list_weight = calibration_share(g) > 0 ? strong_list_weight : weak_list_weight;
     if (!g->data.one_pass) TRY(survey_log(g, err));
     r->counters = drafted_counters_allowed(g);
-    if (r->counters && g->survey->is_short_lived) r->ids = IDS_COMMON;
-    if (!has_lists(g) || !g->impressions->contiguous) return ST_OK;
-    for (size_t k = 0; k < g->n_tasks; k++)
-        if (g->tasks[k].loss == LOSS_BCE) r->list_weight = usual_list_weight;
+    if (!r->counters) return ST_OK;
+    /* In a shorter log, a weekday is just the name of one day. */
+    g->weekdays &= g->survey->span >= 13 * 86400;
+    if (!g->survey->is_short_lived) return ST_OK;
+    r->ids = IDS_COMMON;
+    /* Without rare ids, many rows leave little to memorise. */
+    if (g->rows >= 5e4) r->dropout = 0;
     return ST_OK;
+}
+
+static void finish_impressions(struct guess *g)
+{
+    g->plan.calibrated = g->plan.list_weight > 0 && calibration_share(g) > 0;
+    if (g->plan.calibrated) {
+        g->valid_where = NULL;
+        g->valid_fraction = calibration_share(g);
+    }
+    if (!g->plan.counters) return;
+    guess_learn_all_rows(g);
+    drafted_counters_tell(g);
+}
+
+/* ---- the whole ---- */
+
+static bool can_try(struct guess *g, const struct recipe *r)
+{
+    if (g->data.one_pass || g->rows < LEAST_ROWS || !guess_is_small(g)) return false;
+    apply(g, r, g->rows);
+    if (work_of_counters(g) <= budget) return true;
+    log_line(LOG_INFO, "init", "the log is too long to compute its counters for trial runs, so rules choose the settings");
+    return false;
 }
 
 enum status guess_tune(struct guess *g, bool search, struct error *err)
@@ -426,10 +515,9 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     TRY(guess_bin_edges(g, &g->shapes, err));
     plan_one_pass(g);
     TRY(plan_impressions(g, &recipe, err));
-    if (search && !g->data.one_pass && g->rows >= LEAST_ROWS && guess_is_small(g))
+    if (search && can_try(g, &recipe))
         TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
-    drafted_counters_tell(g);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
     if (g->trial_note) {
         double members = fmin(4, floor(budget / 3 / work_of(g, g->rows)));
@@ -437,13 +525,14 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     }
     /* Early stopping guards a length that no trial has checked. Otherwise all rows train,
      * unless the validation rows are the only source of metrics. The log loss cannot guard a
-     * model that gives some of it up for the order. */
-    bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0;
+     * model that gives some of it up for the order, and one with counters needs its newest rows. */
+    bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0))
         g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {
         g->valid_fraction = 0;
         g->valid_where = NULL;
     }
+    finish_impressions(g);
     return guess_status(g, ST_OK, err);
 }

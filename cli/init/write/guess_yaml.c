@@ -123,7 +123,8 @@ static void write_valid(const struct guess *g, struct buffer *b)
 {
     if (!g->valid_where && !(g->valid_fraction > 0)) return;
     text_comment(b, 2, "Validation rows: held out from training%s.",
-                 g->plan.patience ? " and used for early stopping" : "");
+                 g->plan.patience ? " and used for early stopping"
+                 : g->plan.calibrated ? " and used for calibration" : "");
     if (g->valid_where) {
         text_entry(b, "  valid: {where: ", g->valid_where, "}\n");
     } else {
@@ -192,6 +193,13 @@ static void write_data(struct guess *g, struct buffer *b)
                                           : "data.eval is not set: %s.",
                      g->split_note);
     if (g->data.eval.files.n) write_source(g, "eval", &g->data.eval, b);
+    if (g->data.holdout.text) {
+        text_comment(
+            b, 2,
+            "The printed figures come from a first training that leaves out %s. The model itself then learns all rows.",
+            g->split_note);
+        text_entry(b, "  holdout: ", g->data.holdout.text, "\n");
+    }
     write_valid(g, b);
     if (g->group) {
         text_comment(
@@ -216,7 +224,10 @@ static void write_data(struct guess *g, struct buffer *b)
 static void write_tables(struct guess *g, struct buffer *b)
 {
     enum { MOST_LISTED = 100 }; /* beyond, all tables restart */
-    static const char evict[] = "evict: {each_epoch: true}";
+    /* A draft with counters is meant to be followed, perhaps for months. */
+    const char *evict = g->plan.counters
+        ? guess_print(g, "evict: {each_epoch: true, unseen: %s}", drafted_counters_memory(g))
+        : "evict: {each_epoch: true}";
     const struct guess_plan *p = &g->plan;
     size_t n_rare = 0;
     for (size_t i = 0; p->reset && i < g->n_columns; i++) n_rare += guess_has_rare_ids(g, &g->columns[i]);
@@ -288,10 +299,19 @@ static void write_dropout(const struct guess_plan *p, struct buffer *b)
     buffer_puts(b, "}\n");
 }
 
+/* Gives the key by which the first layers read all features but the unread ones. */
+static const char *write_inputs(const struct guess_plan *p, struct buffer *b)
+{
+    if (!p->unread.n) return "";
+    text_list(b, "  blocks:\n    - {name: trial/input, concat: [\"*\"], except: ", &p->unread, 8, "}\n");
+    return ", of: [trial/input]";
+}
+
 static void write_model(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
     buffer_printf(b, "model:\n  type: %s\n", p->type);
+    const char *of = write_inputs(p, b);
     if (p->members)
         buffer_printf(b, "  members: %zu                      # an ensemble, which costs little on small data\n", p->members);
     if (p->user_tower) buffer_printf(b, "  user: %s\n", p->user_tower);
@@ -309,16 +329,16 @@ static void write_model(const struct guess *g, struct buffer *b)
         if (p->experts) buffer_printf(b, "count: %zu, ", p->experts);
         if (p->own) buffer_printf(b, "own: %zu, shared: %zu, ", p->own, p->shared);
         if (p->levels) buffer_printf(b, "levels: %zu, ", p->levels);
-        buffer_printf(b, "layers: [%s]", p->expert);
+        buffer_printf(b, "layers: [%s]%s", p->expert, of);
         write_dropout(p, b);
     }
-    if (p->gates) buffer_printf(b, "  gates: {layers: [%s]}\n", p->gates);
+    if (p->gates) buffer_printf(b, "  gates: {layers: [%s]%s}\n", p->gates, of);
     if (p->tower) {
         buffer_printf(b, "  towers: {layers: [%s]", p->tower);
         write_dropout(p->expert || p->bottom ? &(struct guess_plan){0} : p, b);
     }
     if (p->bottom) {
-        buffer_printf(b, "  bottom: {layers: [%s]", p->bottom);
+        buffer_printf(b, "  bottom: {layers: [%s]%s", p->bottom, of);
         write_dropout(p, b);
     }
     if (p->cross && p->cross_rank)
@@ -376,6 +396,16 @@ static void write_train(const struct guess *g, struct buffer *b)
     if (p->log_every) buffer_printf(b, "\nlog: {every: %s}\n", p->log_every);
 }
 
+static void write_list_keys(const struct guess *g, struct buffer *b)
+{
+    if (!g->impressions || !g->impressions->has_lists) return;
+    buffer_puts(b, "\nmetrics: {top_k: [5, 10]}\n");
+    if (!g->plan.calibrated) return;
+    buffer_puts(b, "\n");
+    text_comment(b, 0, "list_weight makes the probabilities too extreme. This corrects them, and keeps the order.");
+    buffer_puts(b, "calibration: {}\n");
+}
+
 static void write_unsupported(const struct guess *g, struct buffer *b)
 {
     b->failed |= g->unsupported.failed;
@@ -414,7 +444,7 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
         write_tasks(g, &b);
         write_model(g, &b);
         write_train(g, &b);
-        if (g->impressions && g->impressions->has_lists) buffer_puts(&b, "\nmetrics: {top_k: [5, 10]}\n");
+        write_list_keys(g, &b);
         drafted_counters_write_publish(g, &b);
     }
     write_unsupported(g, &b);
