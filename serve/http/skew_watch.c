@@ -148,8 +148,8 @@ static const struct {
                       "check that clients send these inputs, and the keys of side tables "
                       "and counters"},
     [SKEW_UNKNOWN] = {"requests have ids that the model does not know",
-                      "check that they are written as in the training files, and that "
-                      "the model is recent"},
+                      "if they are new, serve a more recent model; otherwise "
+                      "check that they are written as in the training files"},
     [SKEW_ZERO] = {"requests have zeros where training had other numbers",
                    "check that clients send null, not 0, for a missing value"},
     [SKEW_MAGNITUDE] = {"requests have much larger or smaller numbers than training had",
@@ -264,7 +264,8 @@ void skew_watch_user(struct skew_watch *w, bool is_unknown)
     if (atomic_exchange(&w->has_warned_of_users, true)) return;
     w->warn(w->arg, w->model,
             "nearly all users of the last 100 lists were unknown, so they got popular "
-            "items; check that their ids are written as in the training files, and that "
+            "items; unless these users are new, "
+            "check that their ids are written as in the training files, and that "
             "the bundle has their histories (--with-counters)");
 }
 

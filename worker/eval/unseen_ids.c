@@ -106,22 +106,24 @@ void unseen_warn(const struct unseen *u, const char *what)
     const struct schema *schema = u->session->schema;
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct unseen_count *c = &u->counts[i];
-        /* New ids are normal. Fewer than one known id in a hundred is a mistake. */
+        /* New ids are normal. Fewer than one known id in a hundred makes the feature useless. */
         uint64_t one_percent = (c->total + 99) / 100;
         if (c->total < MIN_IDS || c->known >= one_percent) continue;
         const char *limit = limit_of(u->session, i);
         if (limit) {
             log_line(LOG_WARN, "data",
-                     "%s: feature %s: only %llu of %llu ids have a trained embedding; "
-                     "either %s keeps too few of them, "
-                     "or the ids are formatted differently than in the training files",
+                     "%s: feature %s: only %llu of %llu values have a trained embedding; "
+                     "either %s keeps too few ids, or the ids are new, "
+                     "or they are formatted differently than in the training files",
                      what, schema->features[i].name, (unsigned long long)c->known,
                      (unsigned long long)c->total, limit);
             continue;
         }
         log_line(
             LOG_WARN, "data",
-            "%s: feature %s: only %llu of %llu ids were seen in training; "
+            "%s: feature %s: only %llu of %llu values were seen in training; "
+            "if the ids are new, as short-lived items are, describe them by attributes or "
+            "counters; otherwise "
             "check with `mtps data head` that they are formatted as in the training files",
             what, schema->features[i].name, (unsigned long long)c->known,
             (unsigned long long)c->total);

@@ -1,5 +1,5 @@
 /* Warns when scoring meets ids that training never saw. If hardly any id of a feature is
- * known, its column is usually formatted differently than in the training files (1005.0
+ * known, they are new, or formatted differently than in the training files (1005.0
  * for 1005), and every example is scored as if the feature were missing. An id counts as
  * known when its embedding differs from its initial value. Only the first examples of
  * worker 0 are checked. */

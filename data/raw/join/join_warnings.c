@@ -31,6 +31,7 @@ void join_warn_unmatched(const struct join_cfg *join, uint64_t n_matched, uint64
     else if (n_rows >= MIN_ROWS)
         log_line(LOG_WARN, "data",
                  "%s: only %llu of %llu rows have a matching %s in the joined file %s; "
+                 "the keys may be new to that file; otherwise "
                  "check that the key is formatted the same way in both files%s",
                  what, (unsigned long long)n_matched, (unsigned long long)n_rows,
                  join->key.text, join->source.files.v[0],

@@ -16,12 +16,12 @@ quiet "without a warning"
 # The same rows with users that training never met.
 awk -F, -v OFS=, 'NR > 1 { $2 = "u-" $2 } { print }' eval.csv >renamed.csv
 expect_exit 0 "users written otherwise are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[renamed.csv]'
-warns 'data.eval: feature user: only 0 of [0-9]+ ids were seen in training' "and are warned of"
+warns 'data.eval: feature user: only 0 of [0-9]+ values were seen in training; if the ids are new.*formatted' "and are warned of"
 expect_exit 0 "also in predictions" "$MTPS" predict --ckpt runs/small --input renamed.csv -o scores.csv
-warns '--input: feature user: only 0 of [0-9]+ ids were seen in training' "are they warned of"
+warns '--input: feature user: only 0 of [0-9]+ values were seen in training' "are they warned of"
 
 expect_exit 0 "a table that admits nobody" "$MTPS" train -c small.yaml --run-dir runs/few --set tables.user.admit.min_count=1000
-warns 'feature user: only 0 of [0-9]+ ids have a trained embedding; either admit.min_count' "is named as a cause"
+warns 'feature user: only 0 of [0-9]+ values have a trained embedding; either admit.min_count' "is named as a cause"
 
 # How many ids that were: those of the first 16,384 rows, as often as they stand there, without the
 # missing ones. One thread, as each takes its first rows from a part of its own.
@@ -30,8 +30,8 @@ read -r users tags < <(awk -F, 'NR > 1 && NR <= 16385 { users += $2 != ""; tags 
     END { print users, tags }' many.csv)
 expect_exit 0 "more rows than are looked at are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[many.csv]' \
     --set cluster.threads=1
-warns "data.eval: feature user: only 0 of $users ids were seen in training" "every id that is there counts"
-warns "data.eval: feature tags: only 0 of $tags ids were seen in training" "also several in a row"
+warns "data.eval: feature user: only 0 of $users values were seen in training" "every id that is there counts"
+warns "data.eval: feature tags: only 0 of $tags values were seen in training" "also several in a row"
 
 # A column that is there and empty, and a label that is always the same.
 awk -F, -v OFS=, -v c="$(head -n 1 eval.csv | tr , '\n' | grep -nx tags | cut -d: -f1)" 'NR > 1 { $c = "" } { print }' eval.csv >empty.csv
@@ -121,7 +121,7 @@ check "without one about its inputs" bash -c "! grep -qE 'empty|embedding row' '
 awk -F, -v OFS=, 'NR > 1 { $9 = "" } { print }' renamed.csv >useless.csv
 expect_exit 0 "and rows that give it little" "$MTPS" predict --bundle cents -i useless.csv -o scores.csv
 warns '--input: column length is empty in all [0-9]+ rows' "with a warning of the empty column"
-warns '--input: feature user: only 0 of [0-9]+ ids have an embedding row' "and of the unknown ids"
+warns '--input: feature user: only 0 of [0-9]+ values have an embedding row' "and of the unknown ids"
 awk -F, -v OFS=, 'NR == 70 { $9 = 999999999 } { print }' train.csv >sentinel.csv
 expect_exit 0 "one huge value among small ones" "$MTPS" train "${length[@]}" --run-dir runs/sentinel --set data.train=sentinel.csv
 warns 'feature length: a few values such as 1e\+09 dominate its standard deviation' "is named"
