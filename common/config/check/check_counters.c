@@ -102,10 +102,34 @@ bool counters_read_earlier_rows(const struct data_cfg *data)
     return false;
 }
 
+/* The default of `keep` cannot depend on the column: the same file must go on resuming the runs
+ * that it has started. So a feature that drops a history's newest values gets a warning. */
+static enum status warn_of_cut_history(struct settings *s, size_t feature,
+                                       struct error *err)
+{
+    const struct feature_cfg *f = &s->features[feature];
+    if (!f->max_len || f->keep != KEEP_FIRST) return ST_OK;
+    const struct node *keep =
+        node_get(config_node(s, "features")->items[feature], "keep");
+    if (keep && strcmp(keep->at.file, "default") != 0) return ST_OK;
+    for (size_t i = 0; i < f->names.n; i++) {
+        const struct counter_cfg *c =
+            counter_named(&s->data, f->column ? f->column : f->names.v[i]);
+        if (!c || counter_is_untimed(c) || c->last <= f->max_len) continue;
+        TRY(config_warn(
+            s, err, f->at,
+            "feature %s keeps the oldest %zu of the %zu values of counter %s; "
+            "set `keep: last` for the newest ones, or `keep: first` if you mean the oldest",
+            f->names.v[i], f->max_len, c->last, c->name));
+    }
+    return ST_OK;
+}
+
 enum status check_counters(struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->data.n_counters; i++)
         TRY(check_counter(&s->data, &s->data.counters[i], err));
+    for (size_t i = 0; i < s->n_features; i++) TRY(warn_of_cut_history(s, i, err));
     return ST_OK;
 }
 

@@ -84,4 +84,16 @@ expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
 rm train.csv
 expect_error 66 "eval_counters.*train.csv" "a missing one is named" "$MTPS" predict --ckpt runs/c
 expect_error 66 "eval_counters.*train.csv" "by a bundle, too" "$MTPS" predict --bundle bundle -i eval.csv
+rows 0 200 >train.csv
+cut_list() { # KEYS of the feature
+    "$MTPS" data head -c c.yaml --set 'data.counters=[{name: x, of: user, last: 9, value: item}]' --set "features=[{name: item}, {$1}]"
+}
+for keys in 'name: x, max_len: 3' 'name: y, column: x, max_len: 3'; do
+    expect_exit 0 "a list that is cut by $keys" cut_list "$keys"
+    check "gets a warning" grep -q "keeps the oldest 3 of the 9 values of counter x" "$err"
+done
+for keys in 'max_len: 3, keep: last' 'max_len: 3, keep: first' 'max_len: 9'; do
+    expect_exit 0 "a list with $keys" cut_list "name: x, $keys"
+    check "gets none" test "$(grep -c oldest "$err")" = 0
+done
 finish
