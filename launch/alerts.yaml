@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "Nearly all users of {{ $labels.model }} are unknown, and get only popular items."
 
+      - alert: MtpsCountersStale
+        expr: mtps_counters_stale > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The counters of {{ $labels.model }} on {{ $labels.instance }} are too old for its requests; the server's log names one."
+
       - alert: MtpsCannotFetchVersions
         expr: mtps_fetch_failing > 0
         for: 15m

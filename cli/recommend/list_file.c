@@ -13,6 +13,7 @@
 #include "common/store/output.h"
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/recommend/recommender.h"
+#include "serve/infer/scorer.h"
 #include "serve/score/score_rows.h"
 #include "worker/session/data_warnings.h"
 
@@ -242,6 +243,15 @@ static void warn_of_context(const struct listing *l)
     }
 }
 
+static void warn_of_stale_counters(const struct listing *l)
+{
+    struct counter_ages *all = &l->threads[0].scorer->parser.history.ages;
+    for (size_t i = 1; i < l->n_threads; i++)
+        counter_ages_add(all, &l->threads[i].scorer->parser.history.ages);
+    const char *warning = counter_ages_warning(all);
+    if (warning) warn(NULL, warning);
+}
+
 /* An empty list shows what is wrong with the query before any user is read. */
 static enum status check_query(const struct listing *l, struct error *err)
 {
@@ -250,6 +260,7 @@ static enum status check_query(const struct listing *l, struct error *err)
     query.top_k = 0;
     const struct list_order order = {&query, .page.explore = l->spec->explore};
     TRY(recommender_list(l->threads[0].scorer, &order, &list, err));
+    counter_ages_clear(&l->threads[0].scorer->parser.history.ages);
     const char *unfit = items_warning(l->spec->model->catalogue.items);
     if (unfit) warn(NULL, unfit);
     return ST_OK;
@@ -279,6 +290,7 @@ static enum status list_users(struct listing *l, struct error *err)
     put_header(l, &l->slices[0].text);
     TRY(score_rows(&rows, &bad, &n_users, err));
     warn_bad_rows(&bad);
+    warn_of_stale_counters(l);
     if (n_users && !spec->is_similar) warn_of_context(l);
     if (!n_users) score_text_flush(&l->slices[0].text);
     return write_text(l, &l->slices[0].text, err);

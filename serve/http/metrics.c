@@ -130,6 +130,18 @@ static void put_missing_versions(struct models *models, struct jsonout *out)
     one(out, "mtps_models_without_version", "gauge", "Models of which no version is loaded.", n_without);
 }
 
+/* Older versions are left out: they may get no further request, and would keep the alert firing. */
+static void put_stale_counters(struct models *models, struct jsonout *out)
+{
+    head(out, "mtps_counters_stale", "gauge", "1 while the model's counters are too old for its requests.");
+    for (size_t i = 0; i < models->n_items; i++) {
+        struct served *v = models_hold(&models->items[i], 0);
+        if (!v) continue;
+        counts_print(out, "mtps_counters_stale{model=\"%s\"} %d\n", models->items[i].name, (int)served_has_stale_counters(v));
+        served_release(v);
+    }
+}
+
 static void put_stores(struct models *models, struct jsonout *out)
 {
     struct buffer totals = {0};
@@ -171,6 +183,7 @@ void metrics_write(struct metrics *m, struct models *models, struct batcher *bat
     put_models(models, out);
     put_versions(models, out);
     put_missing_versions(models, out);
+    put_stale_counters(models, out);
     put_stores(models, out);
     skew_metrics_write(models, out);
     if (batcher) put_batches(batcher, out);

@@ -260,8 +260,31 @@ static struct mtps_scorer *take_scorer(struct served *v, uint64_t max_steps, boo
     bool is_free = waits || v->n_idle > v->n_waiting; /* nobody overtakes those who wait */
     struct mtps_scorer *scorer = is_free ? v->idle[--v->n_idle] : NULL;
     pthread_mutex_unlock(&v->lock);
-    if (scorer) meter_start(&scorer->parser.meter, max_steps);
+    if (!scorer) return NULL;
+    meter_start(&scorer->parser.meter, max_steps);
+    counter_ages_clear(&scorer->parser.history.ages);
     return scorer;
+}
+
+bool served_has_stale_counters(struct served *v)
+{
+    pthread_mutex_lock(&v->lock);
+    bool is_stale = counter_ages_are_stale(&v->age_votes);
+    pthread_mutex_unlock(&v->lock);
+    return is_stale;
+}
+
+/* The log gets one line for each version. */
+static void watch_ages(struct served *v, struct counter_ages *ages)
+{
+    if (!v->model->history.n_counters) return;
+    pthread_mutex_lock(&v->lock);
+    counter_ages_vote(ages, &v->age_votes);
+    bool is_news = !v->has_warned_of_age && counter_ages_are_stale(&v->age_votes);
+    const char *warning = is_news ? counter_ages_warning(ages) : NULL;
+    v->has_warned_of_age |= warning != NULL;
+    pthread_mutex_unlock(&v->lock);
+    if (warning) log_line(LOG_WARN, "serve", "%s: %s", v->info.path, warning);
 }
 
 /* Returns the outcome of the scorer's request. Too much work is not the fault of the row at which
@@ -275,6 +298,7 @@ static enum mtps_status return_scorer(struct served *v, struct mtps_scorer *scor
         meter_refuse(&scorer->parser.meter, &err);
         code = loaded_fail(ST_USAGE, &err, error);
     }
+    if (code == MTPS_OK) watch_ages(v, &scorer->parser.history.ages);
     pthread_mutex_lock(&v->lock);
     v->idle[v->n_idle++] = scorer;
     pthread_cond_signal(&v->back);

@@ -12,6 +12,7 @@
 #include "serve/http/list_log/list_columns.h"
 #include "serve/http/protocol/names.h"
 #include "serve/http/skew_watch.h"
+#include "serve/infer/counter_ages.h"
 #include "serve/infer/damage.h"
 
 /* The limit on the work of a request, in the steps of serve/infer/meter.h. */
@@ -60,6 +61,8 @@ struct served {
     struct mtps_scorer **idle; /* [n_scorers] */
     size_t n_idle, n_scorers;
     size_t n_waiting; /* threads, for a scorer */
+    struct age_votes age_votes;
+    bool has_warned_of_age;
 };
 
 /* version 0: the one that the bundle names. Every scorer scores the rows of the warm-up
@@ -71,6 +74,9 @@ void served_release(struct served *v); /* NULL is fine */
 /* served_release() for a version that no new request can find. Freeing it takes milliseconds, so
  * this waits a moment for the requests that still hold it, and spares the last one that work. */
 void served_retire(struct served *v);
+
+/* Whether its counters were too old for most of its latest requests. */
+bool served_has_stale_counters(struct served *v);
 
 /* The functions below wait for an idle scorer, and any thread may call them. MTPS_USAGE says that
  * the work exceeds its limit. */

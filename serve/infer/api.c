@@ -211,6 +211,14 @@ const char *mtps_scorer_events_warning(const struct mtps_scorer *scorer)
     return scorer && scorer->parser.history.n_incomplete_events ? scorer->parser.history.events_warning : NULL;
 }
 
+const char *mtps_scorer_counters_warning(struct mtps_scorer *scorer)
+{
+    if (!scorer) return NULL;
+    const char *warning = counter_ages_warning(&scorer->parser.history.ages);
+    counter_ages_clear(&scorer->parser.history.ages);
+    return warning;
+}
+
 /* ---- scoring ---- */
 
 /* One of the two forms of a batch. */

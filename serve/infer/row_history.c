@@ -348,6 +348,7 @@ enum status row_history_add_event(struct row_history *h, const struct raw_field 
     for (size_t i = 0; i < history->n_counters; i++)
         if (history->counters[i].takes_events)
             TRY(add_to_counter(h, i, fields, &is_incomplete, err));
+    h->ages.gets_events = true;
     h->n_incomplete_events += is_incomplete;
     return ST_OK;
 }
@@ -379,6 +380,7 @@ enum status row_history_open(struct row_history *h, const struct mtps_model *m,
     h->meter = meter;
     h->batch_row = SIZE_MAX;
     request_events_clear(&h->events);
+    counter_ages_init(&h->ages, m, &h->arena);
     if (!history->n_clocks && !history->n_counters) return ST_OK;
     ARENA_ARRAY(&h->arena, h->times, history->n_clocks);
     ARENA_ARRAY(&h->arena, h->texts, m->schema->plan->n_columns + 1);

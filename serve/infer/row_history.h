@@ -4,6 +4,7 @@
 #ifndef MTPS_SERVE_INFER_ROW_HISTORY_H
 #define MTPS_SERVE_INFER_ROW_HISTORY_H
 
+#include "serve/infer/counter_ages.h"
 #include "serve/infer/meter.h"
 #include "data/counters/request/request_events.h"
 
@@ -25,6 +26,7 @@ struct row_history {
     /* At these times, the row would get the same from dated tables and steady counters. */
     struct valid_times span;
     bool has_early_row; /* some row so far was no later than the bundle's latest */
+    struct counter_ages ages;
     struct request_events events;
     /* Those of them that some counter has left out, because they lack a value of its `of`. */
     size_t n_incomplete_events;

@@ -345,7 +345,7 @@ static enum status read_clocks(struct row_parser *s, size_t first, size_t end, s
     return ST_OK;
 }
 
-static enum status fill_counters(struct row_parser *s, size_t n_unsent, struct error *err)
+static enum status fill_counters(struct row_parser *s, const struct row_part *part, size_t n_unsent, struct error *err)
 {
     bool has_begun = false;
     for (size_t i = 0; i < n_unsent; i++) {
@@ -354,6 +354,7 @@ static enum status fill_counters(struct row_parser *s, size_t n_unsent, struct e
         if (!has_begun) row_history_begin_counters(&s->history, s->fields);
         has_begun = true;
         TRY(row_history_count(&s->history, counter, &s->fields[s->unsent[i]], err));
+        if (!part->is_timeless) counter_ages_note(&s->history.ages, counter, s->history.times);
     }
     return ST_OK;
 }
@@ -380,7 +381,7 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     for (size_t i = 0; i < n_unsent; i++)
         if (s->model->inputs.columns[s->unsent[i]].join) TRY(fill_side(s, s->unsent[i], err));
     TRY(read_clocks(s, n_early_clocks, n_clocks, err));
-    TRY(fill_counters(s, n_unsent, err));
+    TRY(fill_counters(s, part, n_unsent, err));
     return s->meter.limit ? meter_add_fields(&s->meter, s->fields, part->columns, part->n_columns, err) : ST_OK;
 }
 

@@ -630,6 +630,9 @@ static void warn_inputs(const struct scoring *s)
     const char *bad_text = s->n_named ? ranking_warning(s->reader->named.work) : NULL;
     if (bad_text) s->spec->warn(NULL, bad_text);
     score_warnings_log_early(s->reader, what);
+    /* A caller that takes the values makes requests of them, and judges those. */
+    const char *stale = s->spec->values ? NULL : mtps_scorer_counters_warning(s->reader);
+    if (stale) s->spec->warn(NULL, stale);
     if (s->spec->vectors) return; /* the other tower's columns may be empty */
     for (size_t j = 0; j < s->model->settings->data.n_joins; j++)
         if (j >= data->n_joins || !raw_reads_side(s->raw, j)) score_warnings_log_join(&s->warnings, j, what);

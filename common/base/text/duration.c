@@ -13,3 +13,10 @@ const char *duration_text(double seconds, char out[DURATION_SIZE])
         snprintf(out, DURATION_SIZE, "%.1f h", s / 3600);
     return out;
 }
+
+const char *duration_text_long(double seconds, char out[DURATION_SIZE])
+{
+    if (!(seconds >= 2 * 86400)) return duration_text(seconds, out);
+    snprintf(out, DURATION_SIZE, "%.1f d", seconds / 86400);
+    return out;
+}

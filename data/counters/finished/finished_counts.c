@@ -312,7 +312,9 @@ static enum status scan_all(struct counting *g, const struct finished_counts_spe
     TRY(scan_earlier(g, &history, err));
     TRY(counter_scan(&scan, &g->records, cut, err));
     counter_lines_finish(lines);
-    return ST_OK;
+    if (!history.n || !spec->source->files.n) return ST_OK;
+    return counter_pause_warn(g->records.pauses, g->plan, g->assignment->team,
+                              spec->source->files.v[0], err);
 }
 
 static enum status compute_values(struct counting *g,

@@ -41,11 +41,14 @@ enum status counter_records_open(const struct counter_plan *plan,
         .spool = {.memory = counter_memory(plan, MEMORY_OF_RECORDS), .dir = plan->dir},
         .first = mem_zeroed(plan->n + 1, sizeof *out->first),
         .first_rows = mem_zeroed(plan->n_families + 1, sizeof *out->first_rows),
+        .pauses = mem_array(plan->n_families + 1, sizeof *out->pauses),
         .spans = mem_array(plan->n_families + 1, sizeof *out->spans)};
-    if (!out->first || !out->spans || !out->first_rows)
+    if (!out->first || !out->spans || !out->first_rows || !out->pauses)
         return mem_error(err, "counters", plan->n * sizeof *out->first);
-    for (size_t f = 0; f < plan->n_families; f++)
+    for (size_t f = 0; f < plan->n_families; f++) {
         out->spans[f] = (struct time_span){INFINITY, -(double)INFINITY};
+        out->pauses[f] = counter_pause_empty();
+    }
     return ST_OK;
 }
 
@@ -88,6 +91,7 @@ void counter_records_close(struct counter_records *r)
         counter_first_events_close(&r->first[i]);
     mem_free(r->first);
     mem_free(r->spans);
+    mem_free(r->pauses);
     mem_free(r->first_rows);
     r->first_rows = NULL;
     r->first = NULL;
@@ -149,6 +153,7 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
         if (tag != COUNTER_WITHHELD)
             widen(&records->spans[k], &records->first_rows[k],
                   (struct extent){{time, time}, rows->fingerprint});
+        counter_pause_add(&records->pauses[k], time, s->spec->lines != NULL);
         size_t n_events = choose_events(s, f, tag, is_repeated);
         if (!n_events && (tag == COUNTER_NO_TAG || tag == COUNTER_WITHHELD)) continue;
         if (records->timeline) counter_timeline_add(records->timeline, time, n_events);

@@ -6,6 +6,7 @@
 #include "common/base/log_clock.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/finished/lines.h"
+#include "data/counters/finished/pause.h"
 #include "data/counters/finished/plan.h"
 #include "data/counters/finished/timeline.h"
 
@@ -30,6 +31,7 @@ struct counter_records {
     /* [plan->n_families] The times of those rows, and after counter_records_finish() of all
      * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
+    struct counter_pause *pauses; /* [plan->n_families] of this member's rows */
     uint64_t *first_rows; /* [plan->n_families] as in struct snapshot_times */
     struct counter_timeline
         *timeline; /* gets the events of those rows, unless it is NULL */

@@ -210,6 +210,10 @@ MTPS_API enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer,
  * counter leaves the event out, as it does with such a row of the log. The text is valid until the
  * scorer's events are replaced. */
 MTPS_API const char *mtps_scorer_events_warning(const struct mtps_scorer *scorer);
+/* NULL, or a line for people if the bundle's counters were too old for their half-lives or windows.
+ * It judges the rows that the scorer has read since the previous call, by their times, or by the
+ * host's clock if they have none. The text is valid until the next call. */
+MTPS_API const char *mtps_scorer_counters_warning(struct mtps_scorer *scorer);
 
 /* ---- named scores ---- */
 

@@ -103,5 +103,6 @@ void mtps_scorer_warm_up(struct mtps_scorer *scorer)
     if (missing) (void)mtps_rank(scorer, &q, 0, 0, NULL, NULL, NULL);
     scorer->parser.width = width;
     mem_free(missing);
+    counter_ages_clear(&scorer->parser.history.ages);
     ranker_touch_cache(scorer);
 }

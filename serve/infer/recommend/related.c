@@ -239,6 +239,7 @@ static enum status imagine_user(const struct reading *g,
     bool has_history = r->n_lists && g->n_trained && !g->n_described;
     take_context(g, request);
     for (size_t i = 0; has_history && i < r->n_lists; i++) fill_history(g, &r->lists[i]);
+    r->imagined.is_imagined = true;
     TRY(user_read(&r->imagined, g->s, r->row, g->s->model->inputs.n_wide, g->err));
     if (has_history && r->imagined.is_known) return ST_OK;
     r->imagined.is_known = g->n_trained + g->n_described > 0 && point_along_items(g);

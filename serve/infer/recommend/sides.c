@@ -54,7 +54,9 @@ enum status sides_part(const struct mtps_model *m, enum model_side side,
         memset(c.features, 1, m->schema->n_features);
         memset(c.columns, 1, m->schema->plan->n_columns);
     }
-    return make_part(m, c, arena, part, err);
+    TRY(make_part(m, c, arena, part, err));
+    part->is_timeless = side == SIDE_ITEM;
+    return ST_OK;
 }
 
 static bool is_of_item(const struct mtps_model *m, const struct feature_plan *p)
@@ -78,7 +80,9 @@ enum status sides_whole_item(const struct mtps_model *m, struct arena *arena,
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (is_of_item(m, &m->schema->plan->features[i]))
             roles_choose_feature(m, i, c.features, c.columns);
-    return make_part(m, c, arena, part, err);
+    TRY(make_part(m, c, arena, part, err));
+    part->is_timeless = true;
+    return ST_OK;
 }
 
 enum status sides_find_places(const struct mtps_model *m, enum model_side side,

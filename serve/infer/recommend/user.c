@@ -76,6 +76,7 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
     if (!u->row) TRY(open_user(u, m, err));
     memset(u->row, 0, m->inputs.n_wide * sizeof *u->row);
     if (values) memcpy(u->row, values, n_values * sizeof *values);
+    u->part.is_timeless = u->is_imagined;
     enum status st = row_parser_add(&s->parser, u->row, &u->part, &s->chunk, err);
     if (st != ST_OK) return error_wrap(err, st, "user");
     u->is_known = !m->settings->retrieve || is_known(u, m, &s->chunk);

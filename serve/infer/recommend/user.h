@@ -15,6 +15,7 @@ struct asking_user {
     bool is_known;
     /* Private. */
     struct row_part part;
+    bool is_imagined;                /* for related items; set by the owner */
     struct mtps_value *id_row;       /* [n_wide] only an item's id is ever set */
     float *stored_row, *initial_row; /* room for an embedding row */
     char *unquoted;

@@ -49,6 +49,7 @@ import numbers
 import operator
 import os
 import threading
+import time
 import warnings
 import types
 import weakref
@@ -261,6 +262,7 @@ def _load():
         ("mtps_log_column", ctypes.c_char_p, pointer, size),
         ("mtps_scorer_set_events", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, error),
         ("mtps_scorer_events_warning", ctypes.c_char_p, pointer),
+        ("mtps_scorer_counters_warning", ctypes.c_char_p, pointer),
         ("mtps_choose_user_input", ctypes.c_int, pointer, ctypes.POINTER(size), error),
         ("mtps_show_features", ctypes.c_int, pointer, ctypes.POINTER(_Value), ctypes.POINTER(_Shown), error),
         ("mtps_n_tasks", size, pointer),
@@ -425,6 +427,7 @@ class Model:
         if precision not in ("f32", "bf16"):
             raise ValueError(f"mtps_infer.Model: precision {precision!r} is neither 'f32' nor 'bf16'")
         flags = (0 if check_all else _SKIP_BIG_CHECKS) | (_BF16 if precision == "bf16" else 0) | (_MMAP if mmap else 0)
+        self._quiet_until = 0.0
         _check(lib.mtps_open(path, flags, ctypes.byref(self._model), ctypes.byref(error)), error)
         n = range(lib.mtps_n_inputs(self._model))
         entries = [lib.mtps_input(self._model, i).contents for i in n]
@@ -523,6 +526,7 @@ class Model:
         named = (ctypes.c_float * max(n_rows * m, 1))()
         if m:
             _check(self._lib.mtps_combine(scorer.pointer, values, scores, n_rows, numbers, named, ctypes.byref(error)), error)
+        self._warn_of_stale_counters(scorer)
         return [dict(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
 
     def rank(
@@ -548,6 +552,7 @@ class Model:
         k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer(wide, events)
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
+        self._warn_of_stale_counters(scorer)
         return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
 
     def recommend(
@@ -611,6 +616,7 @@ class Model:
             status = self._lib.mtps_similar(scorer.pointer, related, query, options, found, ctypes.byref(error))
         error.row = _NO_ROW
         _check(status, error)
+        self._warn_of_stale_counters(scorer)
         return self._last_list(scorer, found, options)
 
     def _last_list(self, scorer: _Scorer, found: _Recommendations, options: _PageOptions) -> Recommendations:
@@ -638,6 +644,7 @@ class Model:
         status = self._lib.mtps_user_vector(scorer.pointer, own, vector, ctypes.byref(error))
         error.row = _NO_ROW
         _check(status, error)
+        self._warn_of_stale_counters(scorer)
         return list(vector)
 
     def _read_asking_user(self, user: Any, context: Any) -> tuple[Any, bool, Any]:
@@ -808,6 +815,13 @@ class Model:
         if not self.event_inputs:  # the library says why it takes none
             return (_Value * 1)(), len(table[0][1]) if table else len(rows), None
         return _read_rows(self._events, len(self.event_inputs), table, rows)
+
+    def _warn_of_stale_counters(self, scorer: _Scorer) -> None:
+        """The text changes with the age, so Python's own filter would let every call warn."""
+        warning = self._lib.mtps_scorer_counters_warning(scorer.pointer)
+        if warning and time.monotonic() >= self._quiet_until:
+            self._quiet_until = time.monotonic() + 3600
+            warnings.warn(warning.decode("utf-8", "replace"), stacklevel=3)
 
     def _scorer(self, wide, events):
         """This thread's scorer, which has nothing left of its last call."""

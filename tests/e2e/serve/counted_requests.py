@@ -22,7 +22,7 @@ AUTHOR = {f"v{v}": f"a{v % 5}" for v in range(30)}
 COUNTERS = [
     {"name": "shown", "of": ["user"]},
     {"name": "shown_now", "of": ["user"], "gap": 200},
-    {"name": "known_for", "of": "user", "gives": "age"},
+    {"name": "known_for", "of": ["user"], "gives": "age"},
     {"name": "since", "of": ["user", "tab"], "gives": "seconds"},
     {"name": "of_author", "of": ["user", "author"], "window": 2400},
     {"name": "played", "of": ["user"], "sum": "play", "half_life": 600},
@@ -156,6 +156,8 @@ def value(counter, asked, sent):
     if "gap" in counter:
         times = [known for known, _ in events] + [time]
         events = events[max((i for i in range(1, len(times)) if times[i] - times[i - 1] > counter["gap"]), default=0) :]
+    if counter.get("gives") == "age":
+        return time - events[0][0] if events else 0
     if "gives" in counter:
         return time - events[-1][0] if events else None
     if "last" in counter:

@@ -19,7 +19,7 @@ expect_exit 0 "the same model without states" "$MTPS" export run -o bare
 ask_server "all forms of requests get the values of the definitions" bundle counted_requests.py check bundle
 
 expect_exit 0 "a file needs only ids and times" "$MTPS" predict bundle -i later.csv -o scores.csv
-check "and gets no warning about counters" test "$(grep -c counter "$err")" = 0
+check "and gets no warning about counters but their age" test "$(grep -v 'is stale' "$err" | grep -c counter)" = 0
 expect_exit 0 "its rows are scored as requests" ask counted_requests.py file scores.csv
 expect_exit 0 "counters are kept" "$MTPS" predict bundle -i later.csv -o kept.csv --keep shown,since,video_rate,video_trend,clicked
 expect_exit 0 "with the values that the model got" ask counted_requests.py kept kept.csv

@@ -315,4 +315,5 @@ def check_bare():
 
 STEPS = {"data": make_data, "filters": check_filters, "limits": check_limits, "work": check_work}
 STEPS |= {"health": check_health, "watching": check_watching, "bare": check_bare}
-STEPS[sys.argv[1]](*sys.argv[2:])
+if __name__ == "__main__":
+    STEPS[sys.argv[1]](*sys.argv[2:])

@@ -124,7 +124,7 @@ static void test_an_expired_state_is_like_none(UNUSED void **unused)
                               (struct history){.events = &later, .n = n});
         buffer_close(&state);
     }
-    assert_int_equal(n_expiring, 7);
+    assert_int_equal(n_expiring, 8);
 }
 
 static void test_a_cut_or_longer_state_is_refused(UNUSED void **unused)

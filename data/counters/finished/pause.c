@@ -1,0 +1,86 @@
+#include "data/counters/finished/pause.h"
+
+#include "common/base/log.h"
+#include "common/base/text/duration.h"
+#include "data/counters/arithmetic/freshness.h"
+
+struct counter_pause counter_pause_empty(void)
+{
+    const double none = -(double)INFINITY;
+    return (struct counter_pause){{none, none}, {none, none}};
+}
+
+static void keep_highest(double two[2], double x)
+{
+    if (x > two[0]) {
+        two[1] = two[0];
+        two[0] = x;
+    } else if (x < two[0] && x > two[1]) {
+        two[1] = x;
+    }
+}
+
+void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated)
+{
+    if (is_evaluated)
+        keep_highest(p->starts, -time);
+    else
+        keep_highest(p->ends, time);
+}
+
+static void add_member(void *own, void *all)
+{
+    const struct counter_pause *from = own;
+    struct counter_pause *to = all;
+    for (size_t i = 0; i < 2; i++) {
+        keep_highest(to->ends, from->ends[i]);
+        keep_highest(to->starts, from->starts[i]);
+    }
+}
+
+/* A single time that lies beyond the other side's is left out. */
+static double length_of(const struct counter_pause *p)
+{
+    double end = p->ends[0] > -p->starts[1] ? p->ends[1] : p->ends[0];
+    double start = -p->starts[0] < p->ends[1] ? -p->starts[1] : -p->starts[0];
+    /* In a log of dates, the step to the next day is no pause. */
+    double step = fmin(p->ends[0] - p->ends[1], p->starts[0] - p->starts[1]);
+    return isfinite(start - end) && start - end > step ? start - end : 0;
+}
+
+static void warn(const char *what, const struct counter_cfg *cfg, double seconds)
+{
+    char pause[DURATION_SIZE], period[DURATION_SIZE];
+    log_line(
+        LOG_WARN, "data",
+        "%s: counter %s is stale for the first rows: they come %s after the rows that it "
+        "continues from, but its %s is %s; add the files of the time between, and select "
+        "the rows to score with `where`",
+        what, cfg->name, duration_text_long(seconds, pause),
+        cfg->window > 0 ? "window" : "half-life",
+        duration_text_long(fmax(cfg->window, cfg->half_life), period));
+}
+
+enum status counter_pause_warn(struct counter_pause *pauses,
+                               const struct counter_plan *plan, const struct team *team,
+                               const char *what, struct error *err)
+{
+    const struct counter_cfg *stalest = NULL;
+    double seconds = 0;
+    for (size_t k = 0; k < plan->n_families; k++) {
+        const struct planned_family *f = &plan->families[k];
+        struct counter_pause all = counter_pause_empty();
+        TRY(team_fold(team, &all, sizeof all, add_member, &pauses[k], err));
+        if (f->snapshots.n)
+            keep_highest(all.ends, f->snapshots.v[f->snapshots.n - 1].times.latest);
+        for (size_t i = 0; i < f->family.n; i++) {
+            double max_age = counter_max_age(f->family.counters[i]);
+            if (length_of(&all) <= max_age) continue;
+            if (stalest && counter_max_age(stalest) <= max_age) continue;
+            stalest = f->family.counters[i];
+            seconds = length_of(&all);
+        }
+    }
+    if (stalest && !team_self(team)) warn(what, stalest, seconds);
+    return ST_OK;
+}

@@ -1,0 +1,24 @@
+/* Warns if evaluated rows begin so long after the rows that their counters continue from, that the
+ * counters are stale (data/counters/arithmetic/freshness.h). */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_PAUSE_H
+#define MTPS_DATA_COUNTERS_FINISHED_PAUSE_H
+
+#include "common/base/team.h"
+#include "data/counters/finished/plan.h"
+
+/* Each side keeps two distinct times, because the outermost one may be wrong. */
+struct counter_pause {
+    double ends[2];   /* of the earlier rows, the latest first */
+    double starts[2]; /* of the evaluated rows, the earliest first; negated */
+};
+
+struct counter_pause counter_pause_empty(void);
+void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
+
+/* Collective. pauses[plan->n_families] have this member's rows. The leader logs at most one line,
+ * which begins with `what`. */
+enum status counter_pause_warn(struct counter_pause *pauses,
+                               const struct counter_plan *plan, const struct team *team,
+                               const char *what, struct error *err) MUST_USE;
+
+#endif

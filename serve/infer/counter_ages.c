@@ -1,0 +1,188 @@
+/* Single wrong times are common, both in requests and in the log that the bundle has counted. So
+ * every verdict here rests on a share or a median. */
+#include "serve/infer/counter_ages.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log_clock.h"
+#include "common/base/smaller.h"
+#include "common/base/text/duration.h"
+#include "data/counters/arithmetic/freshness.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/prior.h"
+#include "serve/infer/loaded.h"
+
+enum {
+    KEPT_AGES = 31,
+    STALE_ONE_IN = 10, /* rows; a smaller share is not reported */
+    VOTES = 15,
+    LEAST_VOTES = 3,
+    SAMPLED_GROUPS = 512,
+    HOUR_S = 3600,
+    DAY_S = 86400,
+    FIRST_DATE_S = 100000000 /* smaller times count from some other origin than 1970 */
+};
+
+struct age_tally {
+    double max_age;
+    double usual_end; /* find_usual_end(), or NaN until it is needed */
+    uint64_t n_rows, n_stale;
+    double ages[KEPT_AGES]; /* a ring of those of the latest stale rows */
+    bool is_by_clock;       /* the last of these rows had no time */
+};
+
+void counter_ages_init(struct counter_ages *a, const struct mtps_model *m,
+                       struct arena *arena)
+{
+    *a = (struct counter_ages){.model = m};
+    if (m->history.n_counters) ARENA_ARRAY(arena, a->tallies, m->history.n_counters);
+    for (size_t i = 0; a->tallies && i < m->history.n_counters; i++)
+        a->tallies[i] = (struct age_tally){
+            .max_age = counter_max_age(m->history.counters[i].cfg), .usual_end = NAN};
+}
+
+void counter_ages_clear(struct counter_ages *a)
+{
+    for (size_t i = 0; i < a->model->history.n_counters; i++)
+        a->tallies[i].n_rows = a->tallies[i].n_stale = 0;
+}
+
+/* ---- rows ---- */
+
+/* The time at which the counted log ends, apart from a few groups whose rows lie far ahead. Keys
+ * are hashes, so the first ones of a layer are a fair sample. */
+static double find_usual_end(const struct loaded_counter *c, double until)
+{
+    double times[SAMPLED_GROUPS];
+    size_t n = 0;
+    for (const struct counter_states *layer = c->states; layer; layer = layer->base) {
+        size_t n_keys = smaller(layer->keys.n, SAMPLED_GROUPS - n);
+        for (const uint64_t *key = layer->keys.keys; key < layer->keys.keys + n_keys;
+             key++) {
+            if (counter_learns_prior(c->cfg) && *key == counter_prior_key(c->cfg))
+                continue;
+            times[n] = counter_state_latest(counter_states_find(c->states, *key));
+            if (isfinite(times[n])) n++;
+        }
+    }
+    if (!n) return until;
+    times_sort(times, n);
+    double end = times_span(times, n, DAY_S).last;
+    return until - end > DAY_S ? end : until;
+}
+
+/* The bundle's latest time is doubted only if the row comes well before it. */
+static double end_for_row(struct age_tally *t, const struct loaded_counter *c,
+                          double until, double row_time)
+{
+    if (row_time > until - HOUR_S) return until;
+    if (isnan(t->usual_end)) t->usual_end = find_usual_end(c, until);
+    return t->usual_end;
+}
+
+void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c,
+                       const double *times)
+{
+    const struct mtps_model *m = a->model;
+    struct age_tally *t = &a->tallies[c - m->history.counters];
+    if (isinf(t->max_age) || isinf(m->counters.until)) return;
+    assert(c->clock < m->history.n_clocks);
+    bool is_by_clock = isinf(times[c->clock]);
+    if (is_by_clock && m->counters.until < FIRST_DATE_S) return;
+    t->n_rows++;
+    if (a->gets_events && c->takes_events && m->history.user != SIZE_MAX) return;
+    double now = is_by_clock ? clock_unix_seconds() : times[c->clock];
+    double age = now - end_for_row(t, c, m->counters.until, now);
+    if (age <= t->max_age) return;
+    t->ages[t->n_stale++ % KEPT_AGES] = age;
+    t->is_by_clock = is_by_clock;
+}
+
+void counter_ages_add(struct counter_ages *a, const struct counter_ages *other)
+{
+    assert(a->model == other->model && a != other);
+    for (size_t i = 0; i < a->model->history.n_counters; i++) {
+        struct age_tally *to = &a->tallies[i];
+        const struct age_tally *from = &other->tallies[i];
+        for (size_t k = 0; k < smaller(from->n_stale, KEPT_AGES); k++)
+            to->ages[(to->n_stale + k) % KEPT_AGES] = from->ages[k];
+        to->n_rows += from->n_rows;
+        to->n_stale += from->n_stale;
+        if (from->n_stale) to->is_by_clock = from->is_by_clock;
+    }
+}
+
+/* ---- verdicts ---- */
+
+static bool is_stale(const struct age_tally *t)
+{
+    if (t->n_stale < 2) return t->n_stale == 1 && t->n_rows == 1;
+    return t->n_stale * STALE_ONE_IN >= t->n_rows;
+}
+
+/* The stale counter with the shortest life, or SIZE_MAX. */
+static size_t find_stalest(const struct counter_ages *a)
+{
+    size_t found = SIZE_MAX;
+    for (size_t i = 0; i < a->model->history.n_counters; i++) {
+        if (!is_stale(&a->tallies[i])) continue;
+        if (found == SIZE_MAX || a->tallies[i].max_age < a->tallies[found].max_age)
+            found = i;
+    }
+    return found;
+}
+
+static double median_age(const struct age_tally *t)
+{
+    double ages[KEPT_AGES];
+    size_t n = smaller(t->n_stale, KEPT_AGES);
+    assert(n > 0);
+    memcpy(ages, t->ages, n * sizeof *ages);
+    times_sort(ages, n);
+    return ages[(n - 1) / 2];
+}
+
+const char *counter_ages_warning(struct counter_ages *a)
+{
+    size_t i = find_stalest(a);
+    if (i == SIZE_MAX) return NULL;
+    const struct counter_cfg *cfg = a->model->history.counters[i].cfg;
+    const struct age_tally *t = &a->tallies[i];
+    char age[DURATION_SIZE], period[DURATION_SIZE], limit[DURATION_SIZE];
+    snprintf(a->warning, sizeof a->warning,
+             "the bundle's counter %.150s is stale: it is %s old %s, but its %s is %s, "
+             "so the scores may be much worse than in training; "
+             "keep the counters less than %s old, with `mtps train --follow --publish` "
+             "or by exporting a run that has the newer rows",
+             cfg->name, duration_text_long(median_age(t), age),
+             t->is_by_clock ? "by this host's clock (the rows have no time)"
+                            : "at the time of the rows",
+             cfg->window > 0 ? "window" : "half-life",
+             duration_text_long(fmax(cfg->window, cfg->half_life), period),
+             duration_text_long(t->max_age, limit));
+    return a->warning;
+}
+
+void counter_ages_vote(const struct counter_ages *a, struct age_votes *votes)
+{
+    uint64_t n_rows = 0;
+    for (size_t i = 0; i < a->model->history.n_counters; i++)
+        n_rows += a->tallies[i].n_rows;
+    if (!n_rows) return;
+    unsigned vote = find_stalest(a) != SIZE_MAX;
+    votes->stale_bits = votes->stale_bits << 1 | vote;
+    votes->n_stale += vote;
+    if (votes->n < VOTES)
+        votes->n++;
+    else
+        votes->n_stale -= votes->stale_bits >> VOTES & 1;
+    assert(votes->n_stale <= votes->n);
+}
+
+bool counter_ages_are_stale(const struct age_votes *votes)
+{
+    return votes->n_stale >= LEAST_VOTES && 2 * votes->n_stale > votes->n;
+}

@@ -1,0 +1,46 @@
+/* Notices that the counters of a bundle are too old for the rows that read them
+ * (data/counters/arithmetic/freshness.h). Nothing here changes a score.
+ *
+ * A counter's *age* for a row is the time from the bundle's latest row to that row. For a row
+ * without a time, it is the time until now, by the host's clock. Not thread-safe. */
+#ifndef MTPS_SERVE_INFER_COUNTER_AGES_H
+#define MTPS_SERVE_INFER_COUNTER_AGES_H
+
+#include "common/base/mem.h"
+#include "serve/infer/loaded_history.h"
+
+/* The ages that one scorer has met since counter_ages_clear(). */
+struct counter_ages {
+    const struct mtps_model *model;
+    struct age_tally *tallies; /* [history.n_counters] */
+    bool
+        gets_events; /* the caller keeps the user's counters fresh, and need not each time */
+    char warning[640];
+};
+
+/* The caller checks the arena's status. */
+void counter_ages_init(struct counter_ages *a, const struct mtps_model *m,
+                       struct arena *arena);
+void counter_ages_clear(struct counter_ages *a);
+
+/* Notes that a row has read a counter. times[n_clocks] are as in struct row_history. */
+void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c,
+                       const double *times);
+/* Adds what another scorer of the model has noted. */
+void counter_ages_add(struct counter_ages *a, const struct counter_ages *other);
+
+/* NULL, or a line about the counter with the shortest life among those that were stale for more
+ * than a few rows. It is valid until the next call. */
+const char *counter_ages_warning(struct counter_ages *a);
+
+/* Which of a server's latest requests have met stale counters. A zeroed struct is ready. */
+struct age_votes {
+    unsigned stale_bits; /* the latest request has the lowest bit */
+    unsigned n, n_stale;
+};
+/* Adds the request that `a` has noted, unless it has read no counter that can be stale. */
+void counter_ages_vote(const struct counter_ages *a, struct age_votes *votes);
+/* Whether most of these requests have, and at least three. */
+bool counter_ages_are_stale(const struct age_votes *votes);
+
+#endif

@@ -1,0 +1,9 @@
+#!/usr/bin/env bash
+# Commands, the server and Python say when counters are too old for the rows that read them.
+. "${TOP:?}/tests/e2e/lib.sh"
+# shellcheck source=tests/e2e/serve/asking.sh
+. "$TOP/tests/e2e/serve/asking.sh"
+for step in files server python lists wrong_log; do
+    expect_exit 0 "stale counters: $step" ask stale_counters.py "$step"
+done
+finish
