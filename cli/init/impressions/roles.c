@@ -137,6 +137,7 @@ static void take_lists(struct impression_reading *r, struct guess_impressions *m
             guess_leave_out(list->column, "the id of a list, which does not come again");
         return;
     }
+    assert(list == &r->moments && l->time.c);
     const char *visitor = r->visitor ? text_of(g, r->visitor->column) : NULL;
     g->group = m->list_text =
         guess_print(g, "concat(%s)",

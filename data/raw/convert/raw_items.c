@@ -110,6 +110,15 @@ static bool is_replaced(const struct items_writer *w, const char *name)
     return replaced;
 }
 
+/* Rows to score have no labels. An indicator that has its list's name is then absent like any other
+ * label, and a reader that needs it reports that name. */
+static bool is_absent(const struct items_writer *w, size_t indicator)
+{
+    const char *list = w->items->in.value[indicator];
+    return !strcmp(list, w->items->in.key[indicator]) &&
+           raw_names_find(&w->columns, raw_text_of(list)) == SIZE_MAX;
+}
+
 static enum status list_columns(struct items_writer *w, const char *file,
                                 struct error *err)
 {
@@ -121,10 +130,12 @@ static enum status list_columns(struct items_writer *w, const char *file,
     if (!w->names || !w->in)
         return mem_error(err, "items", w->columns.n * sizeof *w->names);
     for (size_t i = 0; i < w->n_lists; i++) {
-        w->names[w->n++] = i ? w->items->in.value[i - 1] : w->items->of;
-        if (raw_names_find(&w->columns, raw_text_of(w->names[i])) == SIZE_MAX)
-            return no_list(w, file, w->names[i], err);
+        if (i && is_absent(w, i - 1)) continue;
+        const char *name = w->names[w->n++] = i ? w->items->in.value[i - 1] : w->items->of;
+        if (raw_names_find(&w->columns, raw_text_of(name)) == SIZE_MAX)
+            return no_list(w, file, name, err);
     }
+    w->n_lists = w->n;
     for (size_t i = 0; i < w->columns.n; i++)
         if (!is_replaced(w, w->columns.v[i])) w->names[w->n++] = w->columns.v[i];
     return ST_OK;
@@ -152,6 +163,7 @@ static void put_header(struct items_writer *w)
 {
     put_cell(&w->out, raw_text_of(w->items->name));
     for (size_t i = 0; i < w->items->in.n; i++) {
+        if (is_absent(w, i)) continue;
         buffer_puts(&w->out, ",");
         put_cell(&w->out, raw_text_of(w->items->in.key[i]));
     }

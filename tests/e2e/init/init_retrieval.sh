@@ -102,7 +102,7 @@ expect_error 64 'name it with --item' "nor are two after --user" "$MTPS" init --
 expect_error 64 "no column 'song'" "a column that is not there" "$MTPS" init --data pairs.csv --item song
 expect_error 64 "the log has no column 'genre'" "a column of a side table" "$MTPS" init --data pairs.csv --join songs.csv:song_id --item genre
 expect_error 64 'two columns' "one column in both roles" "$MTPS" init --data pairs.csv --user song_id --item song_id
-expect_error 64 'cannot be used with labels' "a label as well" "$MTPS" init --data rated.csv --user c --label rating
+expect_error 64 'cannot be used with labels' "a label as well" "$MTPS" init --data rated.csv --session c --label rating
 grep -E '^(user_id|u7),' pairs.csv >one.csv
 expect_error 65 "'user_id' cannot identify the user" "a single user" "$MTPS" init --data one.csv
 

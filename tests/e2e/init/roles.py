@@ -41,7 +41,7 @@ def main(form, *columns):
     names = [column.split("=")[-1] for column in columns]
     rows = [[one[column.split("=")[0]] for column in columns] for one in lists()]
     if form == "json":
-        print("\n".join(json.dumps(dict(zip(names, row))) for row in rows))
+        print("\n".join(json.dumps(dict(zip(names, row, strict=True))) for row in rows))
         return
     if form in ("rows", "shuffled"):
         rows = [[x[k] if isinstance(x, list) else x for x in row] for row in rows for k in range(5)]

@@ -67,6 +67,9 @@ for form in json brackets '|' ' '; do
     expect_exit 0 "  it trains" train
     same "  as on one row for each item" "$wanted" "$(logloss)"
 done
+cut -d, -f1-4 log.txt | sed -n '1p;$p' >unlabelled.csv
+expect_exit 0 "a list without labels is scored" "$MTPS" predict run -i unlabelled.csv
+same_count "  item by item" 5 "$(grep -c '^[0-9]' "$out")"
 drafts "without --label" "$usual" request_id
 same_count "  each list of chosen items is a task" 2 "$(grep -c '{label: ' draft.yaml)"
 awk 'BEGIN { print "sku,genre"; for (i = 0; i < 60; i++) print 100 + i ",g" i % 7 }' >items.csv
