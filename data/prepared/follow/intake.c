@@ -21,7 +21,7 @@
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/follow/pass_maker.h"
 
-enum { MOST_UNFIT_FILES = 10, WRITE_RETRY_S = 1 };
+enum { MOST_UNFIT_FILES = 10, WRITE_RETRY_S = 1, MANY_UNSELECTED_ROWS = 1000 };
 
 struct intake {
     struct intake_spec spec;
@@ -38,6 +38,7 @@ struct intake {
     bool continues; /* the delivery has more rows */
     bool is_old;    /* it may be a backfill */
     uint64_t next_pass, part;
+    uint64_t unselected_pass; /* the last that has waited with a warning about `where` */
     struct journal_record **renames; /* that wait for the open pass */
     size_t n_renames, max_renames;
     /* Files that have not fitted the configuration, while none has. */
@@ -317,6 +318,20 @@ static bool has_enough_labels(struct intake *in)
     return true;
 }
 
+/* A filter that splits a finished log by time drops every new row, and the job would only seem idle. */
+static void warn_unselected(struct intake *in)
+{
+    const char *where = in->spec.settings->data.train.where.text;
+    struct open_pass open = pass_maker_open_pass(in->maker);
+    if (!where || open.selected || open.accepted < MANY_UNSELECTED_ROWS) return;
+    if (in->unselected_pass == in->next_pass) return;
+    in->unselected_pass = in->next_pass;
+    log_line(LOG_WARN, "follow",
+             "data.train.where: '%s' selects none of the last %" PRIu64 " rows; "
+             "if it only holds out test rows, start a new run without it",
+             where, open.accepted);
+}
+
 static bool is_pass_over(struct intake *in)
 {
     const struct follow_cfg *cfg = &in->spec.settings->follow;
@@ -415,6 +430,7 @@ static enum status follow_folder(struct intake *in, struct error *err)
             return hand_over(in, INTAKE_END, NULL, err);
         if (in->file.path) TRY(read_file(in, err));
         if (!in->continues) TRY(pass_maker_end_delivery(in->maker, err));
+        warn_unselected(in);
         if (is_pass_over(in)) TRY(finish_pass(in, err));
     }
     return ST_OK;

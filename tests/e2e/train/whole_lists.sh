@@ -49,6 +49,8 @@ expect_exit 0 "rows that wait for their labels" "${train[@]}" --follow --run-dir
 same "  too" "$(digest follow)" "$(digest late)"
 expect_exit 0 "a followed job ignores evict.each_epoch" "${train[@]}" --follow --run-dir kept --set tables.item.evict.each_epoch=true
 same "  and keeps the embeddings" "$(digest follow)" "$(digest kept)"
+expect_exit 0 "a filter that ends in the past" "${train[@]}" --follow --run-dir past --set 'data.train.where=list < 100'
+same "  gives one warning" 1 "$(grep -c "'list < 100' selects none of the last" "$err")"
 
 n=0
 while IFS=: read -r group finding; do
