@@ -24,3 +24,4 @@ mtps_e2e(follow_forget forget EXTENDED "the default set has a shorter test of it
 mtps_e2e(follow_recommending recommending ROOMS serve worker)
 mtps_e2e(follow_heartbeats heartbeats COST 2 ROOMS data/prepared data/raw)
 mtps_e2e(follow_damage damage COST 5 ROOMS common/store serve worker)
+mtps_e2e(follow_impressions impressions COST 4 ROOMS cli/init worker/guard serve)
