@@ -66,6 +66,7 @@ class Setup:
     checkpoint_passes: int
     retrieves: bool = False
     retrieves_twice: bool = False
+    learns_lists: bool = False
     births: int = 0  # items that are born in each tick, while as many die
     relaunch: int | None = None  # the tick in which all items are replaced at once
 
@@ -132,6 +133,7 @@ def draw(rng):
         s.births = rng.choice([3, 6])
         s.relaunch = rng.randrange(3, n_ticks) if chance(0.3) else None
     s.retrieves_twice = s.retrieves and chance(0.5)
+    s.learns_lists = s.parts == 1 and chance(0.3)  # several files would scatter the lists
     return s
 
 
@@ -171,6 +173,10 @@ def configuration(s, folders, complete):
         tasks["next"] = {"label": "click", "retrieve": {"item": "what", "user_side": {"of": "who"}, "negatives": 8}}
     if s.retrieves_twice:
         tasks["later"] = {"label": "click and item % 2 == 0", "retrieve": {}}
+    if s.learns_lists:  # In a list of two rows, both losses move the trace in the same direction.
+        data["group"] = "floor(row / 2)"
+        for name in tasks.keys() & {"click", "like"}:
+            tasks[name]["list_weight"] = 0.5
     if s.unseen:
         tables["user"] = {"evict": {"unseen": s.unseen}}
     if s.unseen and s.retrieves:

@@ -127,7 +127,8 @@ VALUES = {
     "data.user": ["user"],
     "data.slot.separator": [";"],
     "data.slot.fixed": [["id", "click"]],
-    "data.group": ["user", "concat(user, '/', 1)"],
+    "data.group": ["user", "concat(user, '/', 1)", "floor(ts / 30)"],
+    "tasks.list_weight": [0.5, 5],
     "data.time": ["ts"],
     "data.negatives.keep": [0.5],
     "data.negatives.sampled": [0.25],
@@ -487,6 +488,10 @@ def repair_needs(c, _):
             drop(c, "calibration")
     if "group" not in data:
         drop(c, "metrics")
+    for task in c["tasks"].values():
+        has_log_odds = "retrieve" not in task and task.get("loss", "bce") in ("bce", "completion", "weighted_logistic")
+        if "group" not in data or not has_log_odds:
+            drop(task, "list_weight")
     for join in data.get("joins", []):
         if join["files"] != ["items.txt"]:
             drop(join, "as_of")
