@@ -35,7 +35,7 @@ set(may_serve_score "common/base;common/config;common/math;data;serve/infer;comm
 set(may_serve_export "common/base;common/config;common/math;common/store;data;model;serve/versions;serve/infer;serve/score;common/remote")
 set(may_serve_publish "common/base;common/config;common/store;data;serve/versions;serve/export;serve/infer;serve/score;common/remote")
 set(may_serve_http "common/base;common/config;common/math;data/feature;serve/versions;serve/infer;common/remote")
-set(may_cli_init "common/base;common/config;common/math;common/store;data/feature;data/raw;common/remote")
+set(may_cli_init "common/base;common/config;common/math;common/store;data/counters/arithmetic;data/feature;data/raw;common/remote")
 set(may_cli_launch "common/base;common/store;common/remote")
 set(may_cli_report "common/base;common/config;common/store;worker")
 set(may_cli_compare "cli/report;common/base;common/config;common/math;common/store;model/assemble;worker")

@@ -17,6 +17,7 @@ Needs the modules lightgbm, numpy, pandas and pyarrow.
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import subprocess
 import tempfile
@@ -81,7 +82,7 @@ def order_metrics(test: pd.DataFrame, label: str, scores: np.ndarray) -> np.ndar
     return np.array(results)
 
 
-def report(method: str, test: pd.DataFrame, runs: list[pd.DataFrame], *, calibrated: bool) -> None:
+def report(method: str, test: pd.DataFrame, runs: list[pd.DataFrame], *, probabilities: bool) -> None:
     """Prints a row for each label, with the means over the runs."""
     for label in runs[0]:
         scores, y = np.array([run[label] for run in runs]), test[label].to_numpy()
@@ -89,7 +90,7 @@ def report(method: str, test: pd.DataFrame, runs: list[pd.DataFrame], *, calibra
         auc, ndcg = metrics.mean((0, 1))
         error = metrics[:, :, 0].mean(0).std() / np.sqrt(metrics.shape[1])
         cells = [method, label, f"{auc:.4f} ± {error:.4f}", f"{ndcg:.4f}", "", ""]
-        if calibrated:
+        if probabilities:
             loss = -np.log(np.where(y == 1, scores, 1 - scores)).mean()
             cells[4:] = f"{loss:.4f}", f"{scores.mean() / y.mean():.3f}"
         print("|", " | ".join(cells), "|", flush=True)
@@ -137,14 +138,14 @@ def run_rivals(train: pd.DataFrame, test: pd.DataFrame) -> None:
     past, future = x[: len(train)], x[len(train) :]
     for what in "rate", "clicks":
         scores = pd.DataFrame(dict.fromkeys(LABELS, future[f"{what}_1"]))
-        report(f"the item's {what} in the last hour", test, [scores], calibrated=False)
+        report(f"the item's {what} in the last hour", test, [scores], probabilities=False)
     lengths = train.groupby(LIST, sort=False).size().to_numpy()
     scores = pd.DataFrame()
     for label in LABELS:
         settings = {"objective": "lambdarank", "num_threads": 1, "verbosity": -1}
         trees = lightgbm.train(settings, lightgbm.Dataset(past, train[label], group=lengths))
         scores[label] = trees.predict(future, num_threads=1)
-    report("lambdarank", test, [scores], calibrated=False)
+    report("lambdarank", test, [scores], probabilities=False)
 
 
 # ---- mtps ----
@@ -159,18 +160,24 @@ class Draft:
         files = ["--data", f"train.{form}", "--eval", f"test.{form}"]
         self.call("init", *files, "--label", *labels, "--force", "-o", self.config)
 
-    def call(self, command: str, *options: str) -> None:
+    def call(self, command: str, *options: str) -> bytes:
         start = sum(os.times()[2:4])
-        subprocess.run([self.mtps, command, "-q", *options], cwd=self.work, check=True, stdout=subprocess.DEVNULL)
+        output = subprocess.check_output([self.mtps, command, "-q", *options], cwd=self.work)
         self.seconds[command] = round(sum(os.times()[2:4]) - start)
+        return output
 
     def scores(self, *settings: str) -> pd.DataFrame:
         """Trains the draft, and scores the test rows."""
-        run = tempfile.mkdtemp(prefix="run-", dir=self.work)
+        run = self.run = tempfile.mkdtemp(prefix="run-", dir=self.work)
         options = [f"--set={setting}" for setting in ("cluster.threads=1", *settings)]
         self.call("train", "-c", self.config, "--run-dir", run, *options)
         self.call("predict", "--ckpt", run, options[0], "-o", f"{run}/scores.csv")
         return pd.read_csv(f"{run}/scores.csv")
+
+    def uncalibrated_loss(self) -> float:
+        """The log loss of `click` in the latest run, before its calibration."""
+        output = self.call("eval", self.run, "--uncalibrated", "--json", "--set=cluster.threads=1")
+        return float(json.loads(output)["eval"]["click"]["logloss"])
 
 
 def run_drafts(args: argparse.Namespace, work: Path, test: pd.DataFrame) -> None:
@@ -178,16 +185,17 @@ def run_drafts(args: argparse.Namespace, work: Path, test: pd.DataFrame) -> None
     if "lists" in args.parts:
         draft = Draft(args.mtps, work, "parquet", ["article_ids_clicked"])
         runs = [draft.scores(seed).set_axis(["click"], axis=1) for seed in seeds]
-        report("the draft for the lists", test, runs, calibrated=True)
+        report("the draft for the lists", test, runs, probabilities=True)
     if not {"draft", "weights"} & set(args.parts):
         return
     draft = Draft(args.mtps, work, "csv", LABELS)
     if "draft" in args.parts:
-        report("the draft", test, [draft.scores(seed) for seed in seeds], calibrated=True)
+        report("the draft", test, [draft.scores(seed) for seed in seeds], probabilities=True)
     if "weights" in args.parts:
-        for weight in 0, 1, 3, 10, 30:
+        for weight in 0, 3, 10, 50:
             scores = draft.scores(*(f"tasks.{label}.list_weight={weight}" for label in LABELS))
-            report(f"list_weight {weight}", test, [scores[["click"]]], calibrated=True)
+            report(f"list_weight {weight}", test, [scores[["click"]]], probabilities=True)
+            print(f"| the same, uncalibrated | click | | | {draft.uncalibrated_loss():.4f} | |")
     print("\nProcessor seconds for the CSV:", draft.seconds)
 
 
