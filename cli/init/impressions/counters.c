@@ -242,6 +242,9 @@ unsigned drafted_counters_allowed(const struct guess *g)
     if (!has_lists && !g->survey->is_short_lived) return 0;
     unsigned sets = DRAFTED_ITEM;
     if (g->survey->repeats >= 0.02) sets |= DRAFTED_PAIR;
+    /* The user's counters would include the earlier rows of the same list, and so reveal a row's
+     * position, or that it has the time of its click. */
+    if (g->impressions->spans_times || g->impressions->may_be_torn) return sets;
     /* If a list is all rows of a user, the user's rate reveals the earlier labels of that list. */
     const struct guess_column *user = g->impressions->user;
     if (has_lists && user && user != g->impressions->list && main_task(g)) sets |= DRAFTED_USER;

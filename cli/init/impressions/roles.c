@@ -2,6 +2,7 @@
 #include "cli/init/impressions/roles.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles_find.h"
@@ -99,7 +100,7 @@ static void take_time(struct log_reading *l, struct guess_impressions *m)
         if (!l->q->time && !m->has_lists) return;
         c->time = TIME_OTHER;
         for (enum guess_time form = TIME_SECONDS; form < TIME_OTHER; form++)
-            if (2 * p->times[form] > p->values) c->time = form;
+            if (l->time.c->is_clock && 2 * p->times[form] > p->values) c->time = form;
     }
     if (before && before != c)
         guess_leave_out(
@@ -138,6 +139,8 @@ static void take_lists(struct impression_reading *r, struct guess_impressions *m
         return;
     }
     assert(list == &r->moments && l->time.c);
+    for (size_t k = 0; k < list->keys.n && !g->data.train.items.given; k++)
+        m->may_be_torn |= list->values[k].rows == 1;
     const char *visitor = r->visitor ? text_of(g, r->visitor->column) : NULL;
     g->group = m->list_text =
         guess_print(g, "concat(%s)",
@@ -239,6 +242,29 @@ static void add_role(struct buffer *b, const char *role, const struct guess_colu
         buffer_printf(b, "no %s", role);
 }
 
+/* Says what the user can do about a time that counters cannot use. */
+static void tell_unused_time(const struct guess *g)
+{
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        bool is_when = g->when && !strcmp(g->when, c->name);
+        if (c->time == TIME_NONE || (g->when && !is_when)) continue;
+        const char *why = NULL;
+        if (c->join)
+            why =
+                is_when
+                    ? "is in a side table; put the time and the user into the log itself"
+                    : NULL;
+        else if (c->time == TIME_OTHER)
+            why = "has an unknown unit; convert it to seconds since 1970";
+        else if (c->profile->present - c->profile->tokens < c->profile->rows)
+            why = "is missing in some rows; name it with --time to use it anyway";
+        if (!why) continue;
+        log_line(LOG_WARN, "init", "the draft has no counters, because the time '%s' %s",
+                 c->name, why);
+        return;
+    }
+}
+
 void impressions_tell_roles(const struct guess *g)
 {
     const struct guess_impressions *m = g->impressions;
@@ -267,6 +293,11 @@ void impressions_tell_roles(const struct guess *g)
         log_line(
             LOG_INFO, "init",
             "no column tells which rows were shown together; if one does, name it with --group COLUMN");
+    if (m->has_lists && !m->contiguous)
+        log_line(
+            LOG_INFO, "init",
+            "the draft has no loss within the list; sort the rows by the list to get one");
+    if (m->has_lists && m->item && !m->time) tell_unused_time(g);
     if (m->position)
         log_line(
             LOG_INFO, "init",

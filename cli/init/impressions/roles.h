@@ -12,8 +12,9 @@ struct guess_impressions {
     const struct guess_column *position; /* of the item in its list */
     /* g->group tells the lists apart: it is `list`, or else an expression of the user and the time. */
     bool has_lists;
-    bool contiguous;    /* the rows of a list are neighbours in the files */
-    bool spans_times;   /* the rows of some list differ in their time */
+    bool contiguous;  /* the rows of a list are neighbours in the files */
+    bool spans_times; /* the rows of some list differ in their time */
+    bool may_be_torn; /* lists have no id, and rows that stand alone may belong to one */
     double mean_length; /* in rows; 0 without lists */
     const char
         *list_text;  /* with lists: an expression with a text for each, never missing */

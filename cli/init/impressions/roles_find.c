@@ -248,6 +248,29 @@ static void find_user(struct impression_reading *r)
     }
 }
 
+/* ---- a time that does not count from 1970 ---- */
+
+/* It repeats in each row of a list, so guess_kinds() has taken it for an id. */
+static bool is_relative_time(struct impression_reading *r, const struct event_column *c)
+{
+    const struct guess_column *column = c->column;
+    size_t n_lists = r->list.c->keys.n;
+    if (!is_free(r, c) || column->said == SAID_TOKEN || !guess_is_number(column->profile))
+        return false;
+    if (!(guess_hints(column->name) & HINT_TIME) || 4 * c->keys.n <= n_lists)
+        return false;
+    /* A duration would fall from one list to the next as often as it rises. */
+    return 4 * column->profile->falls < n_lists &&
+           impression_reading_decides(r, r->list.c, c);
+}
+
+static void find_relative_time(struct impression_reading *r)
+{
+    LOG_COLUMNS (c, &r->log)
+        if (!r->log.time.c && is_relative_time(r, c))
+            r->log.time = (struct log_role){c, "it grows from one list to the next"};
+}
+
 /* ---- the whole ---- */
 
 enum status impression_reading_find(struct impression_reading *r, struct error *err)
@@ -263,6 +286,7 @@ enum status impression_reading_find(struct impression_reading *r, struct error *
     r->position = find_position(r, r->list.c);
     if (!l->q->item) find_item(r);
     if (!l->user.c && has_clock(l)) find_user(r);
+    if (!l->g->when) find_relative_time(r);
     return ST_OK;
 }
 

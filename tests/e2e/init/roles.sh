@@ -19,8 +19,8 @@ dropped() { check "  $1 is no feature" grep -q "^  #   $1 " draft.yaml; }
 whole_lists() {
     expect_exit 0 "  it trains" train
     check "  the evaluation rows are whole lists" python3 -c '
-import json
-lines = [json.loads(line) for line in open("run/metrics.jsonl")]
+import json, pathlib
+lines = [json.loads(line) for path in pathlib.Path("run").rglob("metrics.jsonl") for line in open(path)]
 rows = [task["rows"] for line in lines if line["kind"] in ("eval", "valid") for task in line["tasks"].values()]
 assert rows and all(n and n % 5 == 0 for n in rows), rows'
 }
@@ -55,10 +55,36 @@ whole_lists
 log rows user_id item_id seen_at=time click
 drafts "single impressions have no list" "$usual" user_id
 
+timed() { # STATEMENT: an awk statement that changes the time t of a row with the label `click`
+    log rows request_id user_id item_id click
+    awk -F, 'NR == 1 { print $0 ",timestamp"; next }
+        { list = int((NR - 2) / 5); t = 1700000007 + 601 * list; click = $4 + 0; '"$1"'; print $0 "," t }' \
+        < <(tr -d '\r' <log.txt) >timed.txt
+    mv timed.txt log.txt
+}
+timed 't += 9 * click'
+drafts "clicked rows have the time of the click" "user_id item_id timestamp" request_id
+expect_exit 0 "  it trains" train
+check "  no counter reveals the label" grep -qE '"list_auc": *0\.[0-8]' <(grep -oE '"list_auc": *[0-9.]+' "$out" | head -n 1)
+same "  the user's activity is not counted" 0 "$(grep -cE 'user_(pause|shown|rate)' draft.yaml)"
+timed 'if (list % 20 == 0) t += 9 * click'
+sed -i 's/^[^,]*,//' log.txt
+drafts "  also without the list's id" "user_id item_id timestamp" "concat(user_id, /, timestamp)"
+same "  nor is it counted then" 0 "$(grep -cE 'user_(pause|shown|rate)' draft.yaml)"
+timed 't = 2000003 * list'
+drafts "a time that counts from the log's start" "user_id item_id" request_id
+check "  splits the rows" grep -q 'timestamp >= ' draft.yaml
+check "  is said to allow no counters" grep -q 'unknown unit' said.txt
+drafts "  also with --time" "user_id item_id" request_id --label click --time timestamp
+same "  no row is skipped" 0 "$(grep -c 'skips' said.txt)"
+timed 'if (list % 50 == 7) t = ""'
+drafts "some lists lack the time" "user_id item_id" request_id
+check "  --time is advised" grep -q 'no counters.*--time' said.txt
+
 log rows item_id click=clicked request_id user_id time
 expect_exit 0 "one row for each item" init
 expect_exit 0 "  it trains" train
-logloss() { grep '"eval"' run/metrics.jsonl | grep -o '"logloss": *[0-9.]*' | head -n 1; }
+logloss() { grep -rh --include=metrics.jsonl '"eval"' run | grep -o '"logloss": *[0-9.]*' | head -n 1; }
 wanted=$(logloss)
 for form in json brackets '|' ' '; do
     log "$form" request_id user_id time item_id=shown clicked bought read_time
