@@ -145,7 +145,7 @@ struct guess_plan {
     enum guess_amounts amounts;
     enum guess_ids ids;
     unsigned counters;  /* enum drafted_counters */
-    double list_weight; /* of the binary tasks; 0: not written */
+    double list_weight; /* the most that a task gets; 0: not written */
     bool calibrated;    /* on the validation rows */
     struct list_cfg unread; /* features that are prepared, but are no inputs; only in trials */
     bool screened;  /* weak numbers are left out */

@@ -24,10 +24,13 @@ struct periods {
 /* The nearest period that reads well. */
 static double rounded(double seconds)
 {
-    static const int usual[] = {20 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR,
-        DAY, 2 * DAY, 4 * DAY, 7 * DAY, 14 * DAY, 30 * DAY, 90 * DAY};
+    static const int usual[] = {20 * MINUTE, 30 * MINUTE, HOUR,     2 * HOUR, 3 * HOUR,
+                                6 * HOUR,    12 * HOUR,   DAY,      2 * DAY,  4 * DAY,
+                                7 * DAY,     14 * DAY,    30 * DAY, 90 * DAY};
     size_t i = 0;
-    while (i + 1 < sizeof usual / sizeof *usual && seconds * seconds > (double)usual[i] * usual[i + 1]) i++;
+    while (i + 1 < sizeof usual / sizeof *usual &&
+           seconds * seconds > (double)usual[i] * usual[i + 1])
+        i++;
     return usual[i];
 }
 
@@ -37,9 +40,9 @@ static struct periods periods_of(const struct guess *g)
     double life = fmin(g->survey->lifetime, fmax(g->survey->span, 2 * DAY));
     /* With dates alone, the latest known rows are a day old. Otherwise a server's are some minutes old. */
     double least = g->impressions->time->time == TIME_DATE ? DAY : 20 * MINUTE;
-    return (struct periods){        .brief = rounded(fmax(life / 6, least)),
-        .longer = rounded(fmax(life, 6 * least)),
-        .memory = rounded(fmax(30 * life, 7 * DAY))};
+    return (struct periods){.brief = rounded(fmax(life / 6, least)),
+                            .longer = rounded(fmax(life, 6 * least)),
+                            .memory = rounded(fmax(30 * life, 7 * DAY))};
 }
 
 static const char *duration(struct guess *g, double seconds)
@@ -73,11 +76,14 @@ static const char *scalar(struct guess *g, const char *text)
 }
 
 /* The next counters group the rows by one column or two. */
-static void group_by(struct counter_draft *d, const struct guess_column *first, const struct guess_column *second)
+static void group_by(struct counter_draft *d, const struct guess_column *first,
+                     const struct guess_column *second)
 {
     struct guess *g = d->g;
     d->of = scalar(g, guess_quoted(g, first->name));
-    if (second) d->of = guess_print(g, "[%s, %s]", d->of, scalar(g, guess_quoted(g, second->name)));
+    if (second)
+        d->of =
+            guess_print(g, "[%s, %s]", d->of, scalar(g, guess_quoted(g, second->name)));
 }
 
 static bool has_name(const struct counter_draft *d, const char *name)
@@ -88,12 +94,14 @@ static bool has_name(const struct counter_draft *d, const char *name)
 }
 
 /* The feature is the counter's name between `before` and `after`. */
-static void add(struct counter_draft *d, const char *name, const char *keys, const char *before, const char *after)
+static void add(struct counter_draft *d, const char *name, const char *keys,
+                const char *before, const char *after)
 {
     struct guess *g = d->g;
     assert(d->n < MOST_COUNTERS);
     while (*name && has_name(d, name)) name = guess_print(g, "%s_", name);
-    d->v[d->n++] = (struct drafted_counter){d->comment, name, d->of, keys,
+    d->v[d->n++] = (struct drafted_counter){
+        d->comment, name, d->of, keys,
         guess_print(g, "%s%s%s", before, guess_quoted(g, name), after)};
     d->comment = NULL;
 }
@@ -114,14 +122,18 @@ static double rate_of(const struct guess_task *t)
 }
 
 /* The keys of a `sum` or `mean` of the task's label. */
-static const char *of_label(struct guess *g, const char *kind, const struct guess_task *t, const char *period)
+static const char *of_label(struct guess *g, const char *kind, const struct guess_task *t,
+                            const char *period)
 {
-    const char *where = t->present ? guess_print(g, ", where: %s", scalar(g, t->present)) : "";
-    return guess_print(g, "%s: %s%s, %s, delay: 5 min", kind, scalar(g, t->label), where, period);
+    const char *where =
+        t->present ? guess_print(g, ", where: %s", scalar(g, t->present)) : "";
+    return guess_print(g, "%s: %s%s, %s, delay: 5 min", kind, scalar(g, t->label), where,
+                       period);
 }
 
 /* Large counts are divided by a typical one, so that a busy log has the inputs of a quiet one. */
-static void add_count(struct counter_draft *d, const char *name, const char *keys, double typical)
+static void add_count(struct counter_draft *d, const char *name, const char *keys,
+                      double typical)
 {
     if (typical < 2)
         add(d, name, keys, "log1p(", ")");
@@ -130,11 +142,14 @@ static void add_count(struct counter_draft *d, const char *name, const char *key
 }
 
 /* The prior weighs as much as the rows that have one positive. */
-static void add_rate(struct counter_draft *d, const char *name, const struct guess_task *t, const char *period)
+static void add_rate(struct counter_draft *d, const char *name,
+                     const struct guess_task *t, const char *period)
 {
     struct guess *g = d->g;
     double rate = rate_of(t);
-    const char *keys = guess_print(g, "%s,\n       prior: %.2g, smooth: %.0f", of_label(g, "mean", t, period), rate, fmax(10, 1 / rate));
+    const char *keys =
+        guess_print(g, "%s,\n       prior: %.2g, smooth: %.0f",
+                    of_label(g, "mean", t, period), rate, fmax(10, 1 / rate));
     add(d, name, keys, "log(", guess_print(g, " / %.2g)", rate));
 }
 
@@ -142,7 +157,8 @@ static void add_rate(struct counter_draft *d, const char *name, const struct gue
 static void add_seconds(struct counter_draft *d, const char *name, const char *gives)
 {
     struct guess *g = d->g;
-    add(d, name, guess_print(g, "gives: %s, %s", gives, lasting(d)), "log((10 + coalesce(",
+    add(d, name, guess_print(g, "gives: %s, %s", gives, lasting(d)),
+        "log((10 + coalesce(",
         guess_print(g, ", %.0f)) / %.0f) / 2", d->periods.memory, d->periods.brief));
 }
 
@@ -183,7 +199,8 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     group_by(d, d->g->impressions->item, NULL);
     if (task) add_item_rates(d, task);
     add_count(d, "item_shown", fading(d, p->longer), typical);
-    add_count(d, "item_shown_lately", fading(d, p->brief), typical * p->brief / p->longer);
+    add_count(d, "item_shown_lately", fading(d, p->brief),
+              typical * p->brief / p->longer);
     add_seconds(d, "item_pause", "seconds");
     /* For a lasting item, these two would only tell the age of the log. */
     if (!isfinite(d->g->survey->lifetime)) return;
@@ -208,16 +225,19 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
     assert(task);
     d->comment = "How active this user is, and how often the user chooses an item.";
     group_by(d, g->impressions->user, NULL);
-    add_count(d, "user_shown_lately", fading(d, d->periods.brief), g->impressions->mean_length);
+    add_count(d, "user_shown_lately", fading(d, d->periods.brief),
+              g->impressions->mean_length);
     add_seconds(d, "user_pause", "seconds");
     add_rate(d, "user_rate", task, lasting(d));
     d->comment = "That rate among items like this one.";
     size_t n_categories = 0;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
-        if (!g->survey->columns[i].is_category || n_categories++ >= MOST_CATEGORIES) continue;
+        if (!g->survey->columns[i].is_category || n_categories++ >= MOST_CATEGORIES)
+            continue;
         group_by(d, g->impressions->user, c);
-        add_rate(d, guess_print(g, "user_rate_%s", guess_feature_name(g, c)), task, lasting(d));
+        add_rate(d, guess_print(g, "user_rate_%s", guess_feature_name(g, c)), task,
+                 lasting(d));
     }
 }
 
@@ -247,7 +267,8 @@ unsigned drafted_counters_allowed(const struct guess *g)
     if (g->impressions->spans_times || g->impressions->may_be_torn) return sets;
     /* If a list is all rows of a user, the user's rate reveals the earlier labels of that list. */
     const struct guess_column *user = g->impressions->user;
-    if (has_lists && user && user != g->impressions->list && main_task(g)) sets |= DRAFTED_USER;
+    if (has_lists && user && user != g->impressions->list && main_task(g))
+        sets |= DRAFTED_USER;
     return sets;
 }
 
@@ -269,7 +290,9 @@ const char *drafted_counters_memory(struct guess *g)
 static const char *freshness(struct guess *g)
 {
     const struct counter_cfg fastest = {.half_life = periods_of(g).brief};
-    return guess_print(g, "should be renewed about every %s, and are stale after %s; "
+    return guess_print(
+        g,
+        "should be renewed about every %s, and are stale after %s; "
         "mtps train --follow --publish DIR renews them (docs/counters.md#keep-counters-fresh)",
         duration(g, fastest.half_life / 6), duration(g, counter_max_age(&fastest)));
 }
@@ -278,8 +301,11 @@ void drafted_counters_write(struct guess *g, struct buffer *b)
 {
     const struct counter_draft d = draft_of(g);
     if (!d.n) return;
-    text_comment(b, 2, "Counters are computed from the earlier rows (docs/counters.md). They %s. "
-        "Set each `delay` to the time that a label needs to arrive.", freshness(g));
+    text_comment(
+        b, 2,
+        "Counters are computed from the earlier rows (docs/counters.md). They %s. "
+        "Set each `delay` to the time that a label needs to arrive.",
+        freshness(g));
     buffer_puts(b, "  eval_counters: continued\n  counters:\n");
     for (const struct drafted_counter *c = d.v; c < d.v + d.n; c++) {
         if (c->comment) text_comment(b, 4, "%s", c->comment);
@@ -303,11 +329,14 @@ static void write_flags(struct guess *g, size_t column, struct buffer *b)
     if (s->is_another_item) {
         text_comment(b, 2, "Whether %s is the shown item.", c->name);
         write_number(guess_free_name(g, guess_print(g, "%s_is_shown", name)),
-            guess_print(g, "%s == %s", value, guess_quoted(g, g->impressions->item->name)), b);
+                     guess_print(g, "%s == %s", value,
+                                 guess_quoted(g, g->impressions->item->name)),
+                     b);
     }
     if (s->is_passing && c->has_missing && !c->unsure) {
         text_comment(b, 2, "Whether the row lacks %s.", c->name);
-        write_number(guess_free_name(g, guess_print(g, "%s_missing", name)), guess_print(g, "is_missing(%s)", value), b);
+        write_number(guess_free_name(g, guess_print(g, "%s_missing", name)),
+                     guess_print(g, "is_missing(%s)", value), b);
     }
 }
 
@@ -316,7 +345,10 @@ void drafted_counters_write_features(struct guess *g, struct buffer *b)
     if (!drafted_counters_allowed(g)) return;
     for (size_t i = 0; i < g->n_columns; i++) write_flags(g, i, b);
     const struct counter_draft d = draft_of(g);
-    if (d.n) text_comment(b, 2, "The counters, as logarithms with a fixed scale, which also suits a followed log.");
+    if (d.n)
+        text_comment(
+            b, 2,
+            "The counters, as logarithms with a fixed scale, which also suits a followed log.");
     for (size_t i = 0; i < d.n; i++) write_number(d.v[i].name, d.v[i].feature, b);
 }
 
@@ -324,8 +356,12 @@ void drafted_counters_write_publish(struct guess *g, struct buffer *b)
 {
     if (!g->plan.counters) return;
     buffer_puts(b, "\n");
-    text_comment(b, 0, "Bundles hold the counters, so a request needs only ids, context and the time.%s",
-        g->plan.counters == DRAFTED_ITEM ? "" : " The users' counters are personal data (docs/erasing.md).");
+    text_comment(
+        b, 0,
+        "Bundles hold the counters, so a request needs only ids, context and the time.%s",
+        g->plan.counters == DRAFTED_ITEM
+            ? ""
+            : " The users' counters are personal data (docs/erasing.md).");
     buffer_puts(b, "publish: {with_counters: always}\n");
 }
 
@@ -333,7 +369,9 @@ void drafted_counters_tell(struct guess *g)
 {
     if (!g->plan.counters) return;
     if (g->survey->is_short_lived)
-        log_line(LOG_INFO, "init", "items are short-lived: the item of a typical row is about %s old",
+        log_line(LOG_INFO, "init",
+                 "items are short-lived: the item of a typical row is about %s old",
                  duration(g, fmax(g->survey->lifetime, MINUTE)));
-    log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", draft_of(g).n, freshness(g));
+    log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", draft_of(g).n,
+             freshness(g));
 }

@@ -12,7 +12,8 @@
 enum drafted_counters {
     DRAFTED_ITEM = 1, /* the item's rates, demand and age */
     DRAFTED_PAIR = 2, /* how often this user was shown this item, and chose it */
-    DRAFTED_USER = 4  /* the user's activity, and rate overall and in the item's categories */
+    DRAFTED_USER =
+        4 /* the user's activity, and rate overall and in the item's categories */
 };
 
 /* The sets that the log allows. It needs survey_log(). */

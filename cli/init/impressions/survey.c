@@ -29,11 +29,13 @@ static bool is_another_item(const struct event_table *t, const struct event_colu
 {
     size_t n_items = 0;
     for (size_t k = 0; k < c->keys.n; k++)
-        if (key_set_find(&t->items, c->keys.keys[k]) != SET_NONE) n_items += c->values[k].rows;
+        if (key_set_find(&t->items, c->keys.keys[k]) != SET_NONE)
+            n_items += c->values[k].rows;
     return 2 * n_items > c->present && name_says(c->column->name, ROLE_ITEM);
 }
 
-static struct surveyed_column survey_column(struct log_reading *l, const struct guess_column *column)
+static struct surveyed_column survey_column(struct log_reading *l,
+                                            const struct guess_column *column)
 {
     enum { ITEMS_IN_A_CATEGORY = 3 };
     struct event_table *t = &l->table;
@@ -41,7 +43,8 @@ static struct surveyed_column survey_column(struct log_reading *l, const struct 
     struct surveyed_column s = {.is_passing = c && is_passing(t, c)};
     if (c == l->item.c || c == l->user.c) return s;
     bool is_of_item = c && pattern_dependence(t, l->item.c, c) > 0.95;
-    if (column->join) is_of_item = !strcmp(column->join->key.text, l->item.c->column->name);
+    if (column->join)
+        is_of_item = !strcmp(column->join->key.text, l->item.c->column->name);
     s.is_category = is_of_item && ITEMS_IN_A_CATEGORY * column->distinct <= t->items.n;
     s.is_another_item = c && !is_of_item && is_another_item(t, c);
     return s;
@@ -79,7 +82,8 @@ static double share_of_repeats(struct log_reading *l)
 /* ---- the log ---- */
 
 /* NULL for a column of a side table, which the table does not read. */
-static struct event_column *add_column(struct log_reading *l, const struct guess_column *c)
+static struct event_column *add_column(struct log_reading *l,
+                                       const struct guess_column *c)
 {
     if (!c || c->join) return NULL;
     event_table_add(&l->table, &l->g->columns[c - l->g->columns]);
@@ -88,7 +92,9 @@ static struct event_column *add_column(struct log_reading *l, const struct guess
 
 static enum status read_log(struct log_reading *l, struct error *err)
 {
-    enum { HEAD_ROWS = 10000 }; /* they tell whether there are users enough for a sample */
+    enum {
+        HEAD_ROWS = 10000
+    }; /* they tell whether there are users enough for a sample */
     const struct guess *g = l->g;
     for (size_t i = 0; i < g->n_own; i++)
         if (g->columns[i].kind == GUESS_ID) add_column(l, &g->columns[i]);
@@ -113,11 +119,12 @@ static enum status measure(struct log_reading *l, struct error *err)
     struct surveyed_column *columns = arena_take(g->arena, g->n_columns, sizeof *columns);
     if (!s || !columns) return guess_no_memory(err);
     *s = (struct log_survey){.lifetime = measured.log.lifetime,
-        .is_short_lived = guess_is_short_lived(&measured.log),
-        .span = span,
-        .item_rows = typical_rows(l->item.c) * (double)t->all_rows / (double)t->n_rows,
-        .repeats = l->user.c == l->time.c ? 0 : share_of_repeats(l),
-        .columns = columns};
+                             .is_short_lived = guess_is_short_lived(&measured.log),
+                             .span = span,
+                             .item_rows = typical_rows(l->item.c) * (double)t->all_rows /
+                                          (double)t->n_rows,
+                             .repeats = l->user.c == l->time.c ? 0 : share_of_repeats(l),
+                             .columns = columns};
     for (size_t i = 0; i < g->n_columns; i++)
         if (g->columns[i].kind == GUESS_ID) columns[i] = survey_column(l, &g->columns[i]);
     g->survey = s;

@@ -1,6 +1,7 @@
 /* A greedy search: each step changes one aspect of the best recipe so far, and keeps the
  * change if the held-out score improves. */
 #include "cli/init/impressions/counters.h"
+#include "cli/init/impressions/list_weights.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/survey.h"
 #include "cli/init/tune/guess_search.h"
@@ -22,8 +23,6 @@ static const double budget = 4e11;
 enum { LEAST_TRIALS = 7 };
 /* Counters bring further choices, and so further trials. */
 enum { LEAST_TRIALS_WITH_COUNTERS = 11 };
-/* Weights of the loss within lists. The strong one needs calibration. */
-static const double strong_list_weight = 50, weak_list_weight = 3;
 
 /* ---- recipes ---- */
 
@@ -81,7 +80,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
         p->batch_size *= 2;
-    double epochs = fmax(1, floor(r->length * fmin(25, 2800 / sqrt(rows))));
+    /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
+    double most_epochs = r->counters & DRAFTED_ITEM ? 5 : 25;
+    double epochs = fmax(1, floor(r->length * fmin(most_epochs, 2800 / sqrt(rows))));
     if (g->data.one_pass) epochs = 1;
     double rate = rows < 5e5 ? 0.01 : 0.003;
     double decay = fmin((double)p->batch_size / (rate * rows), 3) / r->memory;
@@ -267,10 +268,10 @@ static enum status try_without(struct search *t, unsigned counters, const char *
 static enum status try_impressions(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
-    r.list_weight = weak_list_weight;
+    r.list_weight = LIST_WEIGHT_WEAK;
     if (t->best.list_weight > r.list_weight) TRY(attempt(t, &r, "a weaker loss within the list", err));
     r.list_weight = 0;
-    if (t->best.list_weight == weak_list_weight) TRY(attempt(t, &r, "without the loss within the list", err));
+    if (t->best.list_weight == LIST_WEIGHT_WEAK) TRY(attempt(t, &r, "without the loss within the list", err));
     TRY(try_ids(t, err));
     TRY(try_without(t, DRAFTED_USER, "without the user's counters", err));
     TRY(try_without(t, DRAFTED_PAIR, "without the counters of user and item", err));
@@ -445,29 +446,11 @@ static void plan_one_pass(struct guess *g)
 
 /* ---- a log of impressions ---- */
 
-/* The estimated rows of the smaller class, in the binary task that has the fewest. INFINITY without such a task. */
-static double fewest_of_a_class(const struct guess *g)
-{
-    double fewest = (double)INFINITY;
-    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
-        if (t->loss == LOSS_BCE) fewest = fmin(fewest, fmin(t->sum, (double)t->labelled - t->sum));
-    return fewest * g->rows / (double)g->rows_seen;
-}
-
-/* The share of the lists on which to calibrate, or 0 if even a tenth of them is too noisy. */
-static double calibration_share(const struct guess *g)
-{
-    enum { LEAST = 100, ENOUGH = 400 }; /* rows of each class */
-    double rows = fewest_of_a_class(g);
-    return 0.1 * rows < LEAST ? 0 : fmin(0.1, ceil(100 * ENOUGH / rows) / 100);
-}
-
 /* What such a log gets by rule. Data that are read once get no counters, which would need two
  * more passes. */
 static enum status plan_impressions(struct guess *g, struct recipe *r, struct error *err)
 {
-    if (has_lists(g) && g->impressions->contiguous && isfinite(fewest_of_a_class(g)))
-        r->list_weight = calibration_share(g) > 0 ? strong_list_weight : weak_list_weight;
+    r->list_weight = list_weights_by_rule(g);
     if (!g->data.one_pass) TRY(survey_log(g, err));
     r->counters = drafted_counters_allowed(g);
     if (!r->counters) return ST_OK;
@@ -482,10 +465,11 @@ static enum status plan_impressions(struct guess *g, struct recipe *r, struct er
 
 static void finish_impressions(struct guess *g)
 {
-    g->plan.calibrated = g->plan.list_weight > 0 && calibration_share(g) > 0;
-    if (g->plan.calibrated) {
+    double share = list_weights_calibration_share(g);
+    if (share > 0) {
         g->valid_where = NULL;
-        g->valid_fraction = calibration_share(g);
+        g->valid_fraction = share;
+        g->plan.calibrated = true;
     }
     if (!g->plan.counters) return;
     guess_learn_all_rows(g);

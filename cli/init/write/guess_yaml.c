@@ -4,6 +4,7 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
+#include "cli/init/impressions/list_weights.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/shown_lists.h"
 #include "cli/init/retrieval/feed.h"
@@ -261,7 +262,8 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     if (t->present) text_entry(b, ", present: ", t->present, "");
     if (t->loss != LOSS_BCE) buffer_printf(b, ", loss: %s", losses[t->loss]);
     if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
-    if (t->loss == LOSS_BCE && g->plan.list_weight > 0) buffer_printf(b, ", list_weight: %g", g->plan.list_weight);
+    double list_weight = list_weights_of_task(g, t);
+    if (list_weight > 0) buffer_printf(b, ", list_weight: %g", list_weight);
     if (t->options) buffer_printf(b, ", %s", t->options);
     buffer_puts(b, "}");
     double mean = t->labelled ? t->sum / (double)t->labelled : 0;
@@ -400,10 +402,7 @@ static void write_list_keys(const struct guess *g, struct buffer *b)
 {
     if (!g->impressions || !g->impressions->has_lists) return;
     buffer_puts(b, "\nmetrics: {top_k: [5, 10]}\n");
-    if (!g->plan.calibrated) return;
-    buffer_puts(b, "\n");
-    text_comment(b, 0, "list_weight makes the probabilities too extreme. This corrects them, and keeps the order.");
-    buffer_puts(b, "calibration: {}\n");
+    list_weights_write_calibration(g, b);
 }
 
 static void write_unsupported(const struct guess *g, struct buffer *b)

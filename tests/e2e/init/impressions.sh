@@ -20,7 +20,7 @@ with open(f"{name}.csv", "w") as train, open(f"{name}-test.csv", "w") as test:
         for item in random.sample(range(first, first + 12), 6):
             click = random.random() < appeal[item] + 0.4 * (item % 3 == user % 3)
             print(f"r{n},{1700000000 + 864000 * n // n_lists},u{user},i{item},g{item % 3}",
-                  int(click), int(click and random.random() < 0.5), sep=",", file=train if n < 0.8 * n_lists else test)
+                  int(click), int(click and random.random() < 0.1), sep=",", file=train if n < 0.8 * n_lists else test)
 EOF
 }
 draft() { # NAME [OPTION...]
@@ -30,14 +30,10 @@ draft() { # NAME [OPTION...]
 has() { grep -qE -- "$1" keys.txt; }
 lacks() { ! has "$1"; }
 holds() { awk "BEGIN { exit !($1) }"; }
-train() { "$MTPS" train --json --set cluster.threads=1 --set train.epochs=4 "$@"; }
+train() { "$MTPS" train --json --set cluster.threads=1 --set train.epochs=2 "$@"; }
 metric() { python3 -c 'import json, sys; print(json.load(sys.stdin)["eval"][sys.argv[1]][sys.argv[2]])' "$@" <"$out"; }
-columns() { # FROM TO FIELDS
-    cut -d, -f "$3" "$1.csv" >"$2.csv"
-    cut -d, -f "$3" "$1-test.csv" >"$2-test.csv"
-}
 
-log news 2000 100
+log news 4300 100
 draft news --eval news-test.csv --quick
 check "  it says how fresh the counters must be" grep -q 'are stale after [0-9]* h.*--follow' "$err"
 check "  the item has an age" has 'of: item_id, gives: age'
@@ -50,9 +46,13 @@ expect_exit 0 "  it trains" train news.yaml
 check "  and beats the item's rate" holds "$(metric click list_auc) > $(metric click item_rate.list_auc) + 0.04"
 check "  with true probabilities" holds "($(metric click pcoc) - 1) ^ 2 < 0.01"
 expect_exit 0 "  a hot start adds a task" train news.yaml --run-dir more --set tasks.like.label=like --set hot_start.from=runs/news
-check "  and learns it" holds "$(metric like list_auc) > 0.65"
+check "  and learns it" holds "$(metric like list_auc) > 0.6"
 
-columns news unlisted 2,4,6
+draft news --quick --label like
+check "  a rare task gets a weak list loss" has 'like, list_weight: 3}'
+check "  and no calibration" has '^calibration: .tasks: \[click\]'
+
+cut -d, -f 2,4,6 news.csv >unlisted.csv
 awk -F, -v OFS=, 'NR > 1 { $1 += NR % 6 * 60 } 1' unlisted.csv >bare.csv
 draft bare --quick
 check "  short-lived items get counters without lists or users" has 'name: item_rate, of: item_id'

@@ -1,0 +1,72 @@
+#include "cli/init/impressions/list_weights.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "cli/init/impressions/roles.h"
+#include "cli/init/write/guess_text.h"
+#include "common/base/mem.h"
+
+static const double MOST_HELD_OUT = 0.1;
+
+/* The share of the rows that would calibrate the task well. Half of it will do. */
+static double wanted_share(const struct guess *g, const struct guess_task *t)
+{
+    enum { ROWS = 4000, ROWS_OF_A_CLASS = 400 };
+    double labelled = (double)t->labelled, rarer = fmin(t->sum, labelled - t->sum);
+    if (rarer <= 0) return (double)INFINITY;
+    return fmax(ROWS / labelled, ROWS_OF_A_CLASS / rarer) * (double)g->rows_seen /
+           g->rows;
+}
+
+static double most_weight(const struct guess *g, const struct guess_task *t)
+{
+    const struct guess_impressions *m = g->impressions;
+    if (!m || !m->has_lists || !m->contiguous || t->loss != LOSS_BCE) return 0;
+    return wanted_share(g, t) / 2 <= MOST_HELD_OUT ? LIST_WEIGHT_STRONG
+                                                   : LIST_WEIGHT_WEAK;
+}
+
+double list_weights_by_rule(const struct guess *g)
+{
+    double weight = 0;
+    for (size_t k = 0; k < g->n_tasks; k++)
+        weight = fmax(weight, most_weight(g, &g->tasks[k]));
+    return weight;
+}
+
+double list_weights_of_task(const struct guess *g, const struct guess_task *t)
+{
+    return fmin(g->plan.list_weight, most_weight(g, t));
+}
+
+static bool needs_calibration(const struct guess *g, const struct guess_task *t)
+{
+    return list_weights_of_task(g, t) > LIST_WEIGHT_WEAK;
+}
+
+double list_weights_calibration_share(const struct guess *g)
+{
+    double share = 0;
+    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
+        if (needs_calibration(g, t)) share = fmax(share, wanted_share(g, t));
+    return fmin(MOST_HELD_OUT, ceil(100 * share) / 100);
+}
+
+void list_weights_write_calibration(const struct guess *g, struct buffer *b)
+{
+    if (!g->plan.calibrated) return;
+    struct list_cfg names = {.v = arena_take(g->arena, g->n_tasks, sizeof *names.v)};
+    if (!names.v) return;
+    for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
+        if (needs_calibration(g, t)) names.v[names.n++] = t->name;
+    assert(names.n > 0);
+    buffer_puts(b, "\n");
+    text_comment(
+        b, 0,
+        "A large list_weight makes the probabilities too extreme. This corrects them, and keeps the order.");
+    if (names.n == g->n_tasks)
+        buffer_puts(b, "calibration: {}\n");
+    else
+        text_list(b, "calibration: {tasks: ", &names, 4, "}\n");
+}

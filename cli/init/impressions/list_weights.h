@@ -1,0 +1,20 @@
+/* The weights of the loss within lists in a draft. A strong weight orders best, but makes the
+ * probabilities too extreme. So only a task with rows enough for a calibration gets it. */
+#ifndef MTPS_CLI_INIT_IMPRESSIONS_LIST_WEIGHTS_H
+#define MTPS_CLI_INIT_IMPRESSIONS_LIST_WEIGHTS_H
+
+#include "cli/init/guess.h"
+
+enum { LIST_WEIGHT_WEAK = 3, LIST_WEIGHT_STRONG = 50 };
+
+/* The largest weight that any task may have, for guess_plan.list_weight. 0: the log allows none. */
+double list_weights_by_rule(const struct guess *g);
+/* The task's weight under g->plan. */
+double list_weights_of_task(const struct guess *g, const struct guess_task *t);
+
+/* The share of the lists that g->plan needs for calibration, which may be 0. */
+double list_weights_calibration_share(const struct guess *g);
+/* Appends `calibration:`, if g->plan has one. */
+void list_weights_write_calibration(const struct guess *g, struct buffer *b);
+
+#endif
