@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
@@ -264,6 +265,27 @@ static enum status find_earlier_rows(const struct export *e, const struct data_c
     return arena_status(e->settings->arena, "counters", err);
 }
 
+/* Such rows may be real, so only the user can leave them out. */
+static void warn_of_rows_ahead(const struct export *e, double usual_end)
+{
+    bool fades = false;
+    for (size_t i = 0; i < e->counters.n; i++) {
+        const struct counter_cfg *c = e->counters.v[i];
+        fades |= c->half_life > 0 || c->window > 0;
+    }
+    if (!fades || isnan(usual_end)) return;
+    const time_t end = (time_t)usual_end;
+    struct tm parts;
+    char text[64];
+    if (!gmtime_r(&end, &parts)) return;
+    if (!strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts)) return;
+    warn(e,
+         "a few rows lie far ahead of the rest of the log, so the counters of their "
+         "groups have faded; if their times are wrong, export with --with-counters "
+         "--counters-before ",
+         text, "");
+}
+
 /* Evaluation files that go on from the training files are the newest part of the same log. */
 enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
                                    struct state_lists *out, struct error *err)
@@ -276,7 +298,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     if (continues && data->eval.files.n && !e->spec->without_eval)
         sources[n++] = &data->eval;
     struct text_cfg where = {0};
-    double before = e->counters.before;
+    double before = e->counters.before, usual_end = NAN;
     TRY(find_earlier_rows(e, data, &before, &where, err));
     size_t timed[MOST_COUNTERS], n_timed = 0;
     for (size_t i = 0; i < e->counters.n; i++)
@@ -288,6 +310,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
                                                 .sources = sources,
                                                 .n_sources = n,
                                                 .before = &before,
+                                                .usual_end = &usual_end,
                                                 .where = where.text ? &where : NULL,
                                                 .take = list_final_state,
                                                 .arg = &listing};
@@ -297,6 +320,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     enum status st = finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < n_timed; i++) out->until = fmax(out->until, times[i].latest);
+    warn_of_rows_ahead(e, usual_end);
     return ST_OK;
 }
 

@@ -169,11 +169,15 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
         return refuse_holdout(s->spec.settings, use, dataset_report(*out)->summary.rows,
                               err);
     /* Metrics of nothing would look like a success. */
-    return error_set(
+    error_set(
         err, ST_DATA,
         "%s: no row is left to %s after filtering and splitting (the files have %llu rows)",
         use_name(s, use), use == USE_TRAIN ? "train on" : "evaluate on",
         (unsigned long long)dataset_report(*out)->summary.rows);
+    if (use != USE_VALID) return ST_DATA;
+    return error_hint(err, ST_DATA,
+                      "give it more rows, or set data.valid=null, and also "
+                      "calibration=null and train.early_stop=null if they are set");
 }
 
 /* ---- the schema ---- */

@@ -416,11 +416,12 @@ static enum status scan_sources(struct counting *g, struct error *err)
                                       .whole_files = team_size(spec->team) == 1,
                                       .before = spec->before,
                                       .where = spec->where};
-    g->records.timeline = spec->most_pending ? &timeline : NULL;
+    g->records.timeline = spec->most_pending || spec->usual_end ? &timeline : NULL;
     enum status st = scan_history(g, &history, err);
     if (st == ST_OK && spec->most_pending)
         st = counter_timeline_horizon(&timeline, g->plan, spec->team, spec->most_pending,
                                       &g->horizon, err);
+    if (spec->usual_end) *spec->usual_end = counter_timeline_usual_end(&timeline);
     g->records.timeline = NULL;
     counter_timeline_close(&timeline);
     return st;

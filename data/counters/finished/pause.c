@@ -7,7 +7,7 @@
 struct counter_pause counter_pause_empty(void)
 {
     const double none = -(double)INFINITY;
-    return (struct counter_pause){{none, none}, {none, none}};
+    return (struct counter_pause){{none, none}, {none, none}, {none, none}, 0};
 }
 
 static void keep_highest(double two[2], double x)
@@ -22,10 +22,15 @@ static void keep_highest(double two[2], double x)
 
 void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated)
 {
-    if (is_evaluated)
-        keep_highest(p->starts, -time);
-    else
-        keep_highest(p->ends, time);
+    if (is_evaluated) keep_highest(p->starts, -time);
+    keep_highest(is_evaluated ? p->lasts : p->ends, time);
+}
+
+void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows,
+                         size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!isnan(rows[i].event.known)) p->renewed |= UINT64_C(1) << i % 64;
 }
 
 static void add_member(void *own, void *all)
@@ -35,7 +40,9 @@ static void add_member(void *own, void *all)
     for (size_t i = 0; i < 2; i++) {
         keep_highest(to->ends, from->ends[i]);
         keep_highest(to->starts, from->starts[i]);
+        keep_highest(to->lasts, from->lasts[i]);
     }
+    to->renewed |= from->renewed;
 }
 
 /* A single time that lies beyond the other side's is left out. */
@@ -46,6 +53,28 @@ static double length_of(const struct counter_pause *p)
     /* In a log of dates, the step to the next day is no pause. */
     double step = fmin(p->ends[0] - p->ends[1], p->starts[0] - p->starts[1]);
     return isfinite(start - end) && start - end > step ? start - end : 0;
+}
+
+/* The age of the family's counter i at the last rows, or 0 if they renew it. A counter with a
+ * condition may rightly have no event. */
+static double age_at_end(const struct counter_pause *p, const struct counter_cfg *cfg,
+                         size_t i)
+{
+    if (cfg->where.text || p->renewed >> i % 64 & 1) return 0;
+    double age = p->lasts[1] - p->ends[p->ends[0] > p->lasts[1]];
+    return isfinite(age) ? age : 0;
+}
+
+static void warn_of_no_labels(const char *what, const struct counter_cfg *cfg,
+                              double seconds)
+{
+    char age[DURATION_SIZE], limit[DURATION_SIZE];
+    log_line(LOG_WARN, "data",
+             "%s: counter %s is stale for the last rows: no row has the value that it "
+             "counts, so it is %s old by then, and should be less than %s old; include "
+             "the labels that are known, or score a shorter period",
+             what, cfg->name, duration_text_long(seconds, age),
+             duration_text_long(counter_max_age(cfg), limit));
 }
 
 static void warn(const char *what, const struct counter_cfg *cfg, double seconds)
@@ -65,8 +94,8 @@ enum status counter_pause_warn(struct counter_pause *pauses,
                                const struct counter_plan *plan, const struct team *team,
                                const char *what, struct error *err)
 {
-    const struct counter_cfg *stalest = NULL;
-    double seconds = 0;
+    const struct counter_cfg *stalest = NULL, *unlabelled = NULL;
+    double seconds = 0, last_age = 0;
     for (size_t k = 0; k < plan->n_families; k++) {
         const struct planned_family *f = &plan->families[k];
         struct counter_pause all = counter_pause_empty();
@@ -75,12 +104,21 @@ enum status counter_pause_warn(struct counter_pause *pauses,
             keep_highest(all.ends, f->snapshots.v[f->snapshots.n - 1].times.latest);
         for (size_t i = 0; i < f->family.n; i++) {
             double max_age = counter_max_age(f->family.counters[i]);
+            double age = age_at_end(&all, f->family.counters[i], i);
+            if (age > max_age && (!unlabelled || max_age < counter_max_age(unlabelled))) {
+                unlabelled = f->family.counters[i];
+                last_age = age;
+            }
             if (length_of(&all) <= max_age) continue;
             if (stalest && counter_max_age(stalest) <= max_age) continue;
             stalest = f->family.counters[i];
             seconds = length_of(&all);
         }
     }
-    if (stalest && !team_self(team)) warn(what, stalest, seconds);
+    if (team_self(team)) return ST_OK;
+    if (stalest)
+        warn(what, stalest, seconds);
+    else if (unlabelled)
+        warn_of_no_labels(what, unlabelled, last_age);
     return ST_OK;
 }

@@ -1,5 +1,6 @@
 /* Warns if evaluated rows begin so long after the rows that their counters continue from, that the
- * counters are stale (data/counters/arithmetic/freshness.h). */
+ * counters are stale (data/counters/arithmetic/freshness.h). Rows without labels do not renew the
+ * counters of labels, so for those the end of the rows matters too. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_PAUSE_H
 #define MTPS_DATA_COUNTERS_FINISHED_PAUSE_H
 
@@ -10,10 +11,15 @@
 struct counter_pause {
     double ends[2];   /* of the earlier rows, the latest first */
     double starts[2]; /* of the evaluated rows, the earliest first; negated */
+    double lasts[2];  /* of the evaluated rows, the latest first */
+    uint64_t renewed; /* bit i % 64: such a row has an event for the family's counter i */
 };
 
 struct counter_pause counter_pause_empty(void);
 void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
+/* Notes which of the family's n counters get an event from an evaluated row. */
+void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows,
+                         size_t n);
 
 /* Collective. pauses[plan->n_families] have this member's rows. The leader logs at most one line,
  * which begins with `what`. */

@@ -154,6 +154,7 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
             widen(&records->spans[k], &records->first_rows[k],
                   (struct extent){{time, time}, rows->fingerprint});
         counter_pause_add(&records->pauses[k], time, s->spec->lines != NULL);
+        if (s->spec->lines) counter_pause_renew(&records->pauses[k], rows, f->family.n);
         size_t n_events = choose_events(s, f, tag, is_repeated);
         if (!n_events && (tag == COUNTER_NO_TAG || tag == COUNTER_WITHHELD)) continue;
         if (records->timeline) counter_timeline_add(records->timeline, time, n_events);

@@ -8,7 +8,11 @@
 #include "common/base/containers/array.h"
 #include "data/counters/arithmetic/prior.h"
 
-enum { PERIOD_S = 600 };
+enum {
+    PERIOD_S = 600,
+    FAR_AHEAD_S = 86400,
+    FEW_ONE_IN = 100 /* events; more than that are a log that goes on after a pause */
+};
 
 /* The rows may repeat the events of the snapshots, so a period counts as the larger number. */
 struct timeline_period {
@@ -73,6 +77,27 @@ static double find_horizon(struct counter_timeline *t, uint64_t most)
         if (n > most) return p->begin + PERIOD_S;
     }
     return -(double)INFINITY;
+}
+
+double counter_timeline_usual_end(struct counter_timeline *t)
+{
+    if (t->failed || !t->keys.n) return NAN;
+    qsort(t->periods, t->keys.n, sizeof *t->periods, latest_first);
+    const struct timeline_period *p = t->periods;
+    uint64_t total = 0, n_earlier = 0;
+    for (size_t i = 0; i < t->keys.n; i++) total += p[i].n_read;
+    /* Pauses such as weekends are usual in some logs. The oldest times may be wrong too. */
+    double far = FAR_AHEAD_S;
+    for (size_t i = t->keys.n - 1; i > 0; i--) {
+        double pause = p[i - 1].begin - p[i].begin;
+        n_earlier += p[i].n_read;
+        if (n_earlier <= total / FEW_ONE_IN) continue;
+        if (total - n_earlier > total / FEW_ONE_IN)
+            far = fmax(far, 2 * pause);
+        else if (pause > far)
+            return p[i].begin + PERIOD_S;
+    }
+    return NAN;
 }
 
 enum status counter_timeline_horizon(const struct counter_timeline *t,

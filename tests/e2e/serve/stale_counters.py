@@ -129,5 +129,30 @@ def check_wrong_log():
         says("predict", model, after(3 * DAY), "counter rate", "3.0 d")
 
 
+def check_no_labels():
+    says("predict", "run", range(END + 60, END + 5 * HOUR, 60))
+    for header, cell in (("", ""), (",click", ",")):
+        for hours in (2, 5):
+            times = [*range(END + 60, END + hours * HOUR + 1, 60), END + 900 * DAY]
+            Path("in.csv").write_text(f"user,item,t{header}\n" + "".join(f"u1,i1,{t}{cell}\n" for t in times))
+            lines = mtps("predict", "run", "-i", "in.csv", "-o", "out.csv")
+            assert len(lines) == (hours == 5), lines
+            assert all("counter rate is stale for the last rows" in line and "5.0 h" in line for line in lines), lines
+
+
+def check_rows_ahead():
+    def advice(run, bundle, *more):
+        command = [os.environ["MTPS"], "export", run, "-o", bundle, "--with-counters", *more]
+        done = subprocess.run(command, capture_output=True, text=True, check=True)
+        return done.stderr.split()[-2:] if "far ahead" in done.stderr else None, done.stdout
+
+    options, _ = advice("wrong", "uncut")
+    assert options == ["--counters-before", "2023-11-14T22:20:00Z"], options
+    options, summary = advice("wrong", "cut", *options)
+    assert not options and "up to 2023-11-14 22:13:20" in summary, summary
+    train("weekends", RANKER, "paused", further=[*after(3 * DAY), END + 6 * DAY])
+    assert not advice("weekends", "usual")[0]
+
+
 if __name__ == "__main__":
     globals()[f"check_{sys.argv[1]}"]()
