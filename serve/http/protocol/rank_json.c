@@ -67,8 +67,7 @@ static enum ask_status read_by(struct ask *a, struct members *m, struct error *e
 
 /* ---- the user ---- */
 
-static enum ask_status read_user(struct ask *a, struct members *m, const uint64_t **named,
-                                 struct error *err)
+static enum ask_status read_user(struct ask *a, struct members *m, struct error *err)
 {
     struct mtps_value *user = ask_extra_row(a);
     if (!user) return ask_no_memory(err);
@@ -80,8 +79,7 @@ static enum ask_status read_user(struct ask *a, struct members *m, const uint64_
             err,
             "%s: an object is expected, which names the input, as in {\"user_id\": 7}",
             m->name[USER]);
-    return members_blame(rows_json_named_row(a, &m->at[USER], user, named, err),
-                         m->name[USER], err);
+    return members_blame(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
 }
 
 /* ---- the candidates ---- */
@@ -105,26 +103,22 @@ static enum ask_status read_item(struct ask *a, struct jsonin *r, size_t *input,
     return ASK_BAD;
 }
 
-/* Finds the input of bare ids; SIZE_MAX if it is unknown and the candidates need none. `named` has
- * the inputs that the user names, and is NULL without a user. */
-static enum ask_status find_item(struct ask *a, struct members *m, const uint64_t *named,
-                                 size_t *input, struct error *err)
+/* Finds the input of bare ids; SIZE_MAX if it is unknown and the candidates need none. */
+static enum ask_status find_item(struct ask *a, struct members *m, size_t *input,
+                                 struct error *err)
 {
     char left[256] = "";
-    size_t n_left = 0, n_unnamed = 0;
+    size_t n_left = 0;
     if (m->name[ITEM])
         return members_blame(read_item(a, &m->at[ITEM], input, err), "item", err);
     for (size_t i = 0; i < a->names->n_inputs; i++) {
         if (a->rank->request.user[i].kind != MTPS_MISSING) continue;
         if (mtps_is_time_input(a->names->model, i)) continue;
         list_name(left, sizeof left, mtps_input(a->names->model, i)->name);
-        /* A null is a value that this user lacks, so an unnamed input is preferred. */
-        bool is_null = named && named[i / 64] >> i % 64 & 1;
-        if (!is_null || !n_unnamed) *input = i;
-        n_unnamed += !is_null;
+        *input = i;
         n_left++;
     }
-    if (n_left == 1 || n_unnamed == 1) return ASK_OK;
+    if (n_left == 1) return ASK_OK;
     *input = SIZE_MAX;
     if (!begins_with_bare_id(m->at[CANDIDATES])) return ASK_OK;
     if (n_left == 0)
@@ -171,10 +165,10 @@ static enum ask_status count_lists(struct ask *a, struct error *err)
 }
 
 static enum ask_status read_candidates(struct ask *a, struct members *m,
-                                       const uint64_t *named, struct error *err)
+                                       struct error *err)
 {
     size_t item = SIZE_MAX;
-    ASK_TRY(find_item(a, m, named, &item, err));
+    ASK_TRY(find_item(a, m, &item, err));
     ASK_TRY(members_blame(rows_json_rows(a, &m->at[CANDIDATES], item, err),
                           m->name[CANDIDATES], err));
     ASK_TRY(count_lists(a, err));
@@ -197,10 +191,9 @@ enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
     ASK_TRY(members_read_flag(&m, FEATURES, &a->with_features, err));
     if (m.name[LOG]) ASK_TRY(log_json_read(a, &m.at[LOG], err));
-    const uint64_t *named = NULL;
-    ASK_TRY(read_user(a, &m, &named, err));
+    ASK_TRY(read_user(a, &m, err));
     if (m.name[EVENTS]) ASK_TRY(rows_json_events(a, &m.at[EVENTS], err));
-    ASK_TRY(read_candidates(a, &m, named, err));
+    ASK_TRY(read_candidates(a, &m, err));
     a->rank->top_k = smaller(a->rank->top_k, a->n_rows);
     a->rank->order = pad_take(a->pad, a->rank->top_k + 1, sizeof *a->rank->order);
     return a->rank->order ? ASK_OK : ask_no_memory(err);

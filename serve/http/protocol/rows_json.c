@@ -159,31 +159,24 @@ static enum ask_status read_members(struct ask *a, struct jsonin *r, struct row 
 }
 
 static enum ask_status read_row(struct ask *a, struct jsonin *r, struct mtps_value *extra, size_t index,
-                                const uint64_t **named, struct error *err)
+                                struct error *err)
 {
     size_t words = a->names->n_wide / 64 + 1;
     struct row row = {extra, index, pad_take(a->pad, words, sizeof *row.seen), SIZE_MAX};
     if (!row.seen) return ask_no_memory(err);
     memset(row.seen, 0, words * sizeof *row.seen);
-    if (named) *named = row.seen;
     return read_members(a, r, &row, (struct text){NULL, 0}, err);
 }
 
 enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err)
 {
-    return read_row(a, r, values, 0, NULL, err);
-}
-
-enum ask_status rows_json_named_row(struct ask *a, struct jsonin *r, struct mtps_value *values,
-                                    const uint64_t **named, struct error *err)
-{
-    return read_row(a, r, values, 0, named, err);
+    return read_row(a, r, values, 0, err);
 }
 
 static enum ask_status read_instance(struct ask *a, struct jsonin *r, size_t bare, size_t row, struct error *err)
 {
     bool is_bare = bare != SIZE_MAX && (jsonin_peek(r) != JSONIN_OBJECT || ask_is_coded(r));
-    return is_bare ? read_value(a, bare, r, ask_value(a, row, bare), err) : read_row(a, r, NULL, row, NULL, err);
+    return is_bare ? read_value(a, bare, r, ask_value(a, row, bare), err) : read_row(a, r, NULL, row, err);
 }
 
 static enum ask_status read_instances(struct ask *a, struct jsonin *r, size_t bare, struct error *err)

@@ -24,9 +24,6 @@ void rows_json_write(const struct ask *a, struct jsonout *out);
 
 /* One row, an object, as it stands in "instances"; fills a row of ask_extra_row(). */
 enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err) MUST_USE;
-/* The same. *named gets a bit for each input that the object names, even as null. */
-enum ask_status rows_json_named_row(struct ask *a, struct jsonin *r, struct mtps_value *values,
-                                    const uint64_t **named, struct error *err) MUST_USE;
 /* An array of rows, or an object of columns; fills a->values. In the array, a value that is no
  * object is that of the input `bare`, unless this is SIZE_MAX. */
 enum ask_status rows_json_rows(struct ask *a, struct jsonin *r, size_t bare, struct error *err) MUST_USE;

@@ -546,9 +546,6 @@ class Model:
             raise ValueError(f"top_k: expected a whole number that is not negative, not {top_k}")
         place, numbers = self._score_place(by), self._param_values(params)
         own, _keep_user = self._read_user({} if user is None else user)
-        if item is None and user is not None:  # None is a value that this user lacks, and so is not the item
-            unnamed = [name for name, v in zip(self.inputs, own) if not v.kind and name not in user and name not in self._times]
-            item = unnamed[0] if len(unnamed) == 1 else None
         inputs, values, n, _keep = self._read_candidates(candidates, own, item)
         request = _Request(own, (ctypes.c_size_t * len(inputs))(*inputs), len(inputs), values, n, numbers)
         wide = any(i >= len(self.inputs) for i in inputs) or any(v.kind for v in own[len(self.inputs) :])

@@ -36,8 +36,8 @@ same "and learns all rows, also those after the drafted ones" $((1100 * 24)) "$(
 "$MTPS" serve --port 0 --json --threads 1 --bundle m=versions >serve.out 2>serve.err </dev/null &
 children+=("$!")
 until_true grep -q '"url"' serve.out
-best=$(curl -sf -m 60 "$(json url <serve.out)/v1/models/m:rank" -d '{"top_k": 2,
-    "user": {"user_id": "new", "region": null, "timestamp": '$((1700006400 + 60 * 1100))'},
+best=$(curl -sf -m 60 "$(json url <serve.out)/v1/models/m:rank" -d '{"top_k": 2, "item": "item_id",
+    "user": {"user_id": "new", "timestamp": '$((1700006400 + 60 * 1100))'},
     "candidates": ["i112", "i113", "i114", "i115", "i116", "i117", "i118"]}' | grep -oE '"index":[0-9]+' | cut -d: -f2 | sort | xargs)
 same "the best of the items that were born after the draft come first" "2 5" "$best"
 

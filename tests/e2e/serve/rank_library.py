@@ -54,7 +54,6 @@ def check_forms(model):
     assert indexes(model.rank(USER, iter(IDS), top_k=5)) == want[:5]
     assert indexes(model.rank(USER, [{"item": IDS[0]}, *IDS[1:]], top_k=10**30)) == want
     assert indexes(model.rank(USER | {"item": None}, IDS)) == want
-    assert indexes(model.rank(USER | {"day": None}, IDS)) == indexes(model.rank(USER | {"day": None}, IDS, item="item"))
     assert indexes(model.rank(USER, {"item": IDS})) == want
     assert model.rank(None, {"item": IDS[1:3], "day": (1, 2)}) == model.rank({}, [{"item": IDS[i], "day": i} for i in (1, 2)])
     assert model.rank(USER, []) == model.rank(USER, IDS, top_k=0) == []
