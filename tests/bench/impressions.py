@@ -41,7 +41,7 @@ def shown_items(lists: pd.DataFrame) -> pd.DataFrame:
     """A row for each shown item. Two more labels follow from the page that a click opened."""
     names = {ITEM: "page_article_id", "article_ids_inview": ITEM}
     rows = lists.rename(columns=names).explode(ITEM, ignore_index=True)
-    rows["click"] = [i in c for i, c in zip(rows[ITEM], rows["article_ids_clicked"])]
+    rows["click"] = [i in c for i, c in zip(rows[ITEM], rows["article_ids_clicked"], strict=True)]
     rows["long_read"] = rows["click"] & (rows["next_read_time"] >= 30)
     rows["read_to_end"] = rows["click"] & (rows["next_scroll_percentage"] >= 100)
     rows = rows.astype(dict.fromkeys([ITEM, *LABELS], int))
@@ -71,7 +71,7 @@ def order_metrics(test: pd.DataFrame, label: str, scores: np.ndarray) -> np.ndar
     labels = test[label].to_numpy() == 1
     gain_of_top = np.append(0, np.cumsum(1 / np.log2(2 + np.arange(5))))
     results = []
-    for y, s in zip(np.split(labels, starts), np.split(scores, starts)):
+    for y, s in zip(np.split(labels, starts), np.split(scores, starts), strict=True):
         if y.all() or not y.any():
             continue
         lead = np.sign(s[y, None] - s)

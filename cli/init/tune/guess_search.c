@@ -378,12 +378,23 @@ static enum status prepare_trials(struct search *t, struct error *err)
     return ST_OK;
 }
 
+/* Whether the trials replace the draft's own validation rows by the newest fifth. */
+static bool needs_newest_rows(const struct guess *g)
+{
+    /* Lists are far fewer than rows, so a tenth would be too noisy. */
+    if (has_lists(g)) return true;
+    if (g->valid_where) return false;
+    if (!g->survey || g->survey->is_short_lived) return true;
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (g->survey->columns[i].is_passing) return true;
+    /* Memorising does pay where all ids last, and random rows cover more than a few days. */
+    return false;
+}
+
 /* The steps are ordered by their usual gain, because the budget may end before the last. */
 static enum status run_trials(struct search *t, struct error *err)
 {
-    /* Lists are far fewer than rows, so they need more than the draft's own validation rows. */
-    if (!t->g->valid_where || has_lists(t->g))
-        TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
+    if (needs_newest_rows(t->g)) TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
     TRY(prepare_trials(t, err));
     log_line(LOG_INFO, "init",
              "tuning the model with trial runs on %.0f rows; --quick skips them",
