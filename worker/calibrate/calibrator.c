@@ -54,7 +54,7 @@ static void warn_of_little_evidence(const struct settings *s, const struct evide
     else if (rows < (double)s->calibration.min_rows)
         log_line(LOG_WARN, "calibration",
                  "task %s has only %.0f labelled rows in %s, fewer than "
-                 "calibration.min_rows (%zu), so its calibration is unreliable",
+                 "calibration.min_rows (%zu), so it is calibrated only in part",
                  s->tasks[task].name, rows, what, s->calibration.min_rows);
 }
 
@@ -64,7 +64,9 @@ static enum status fit_maps(const struct schema *schema, const struct evidence *
     const struct settings *s = schema->settings;
     for (size_t k = 0; k < s->n_tasks; k++)
         if (calibration_covers(s, k)) warn_of_little_evidence(s, e, k, what);
-    return maps_fit(schema, e, out, err);
+    TRY(maps_fit(schema, e, out, err));
+    maps_shrink(*out, e);
+    return ST_OK;
 }
 
 enum status calibrator_fit(const struct scorer_spec *scorer, const char *what,

@@ -148,3 +148,32 @@ enum status maps_fit(const struct schema *schema, const struct evidence *e,
         if ((*out)->maps[k] && maps_can_fit(e, k)) fit_task(*out, e, k);
     return ST_OK;
 }
+
+/* By how much the map lowers the summed log loss of the rows. */
+static double gain_of(const struct histogram *h, const struct calibration_map *map)
+{
+    double gain = 0;
+    for (const struct map_point *q = h->points; q < h->points + h->n; q++) {
+        double value = calibration_map_value(map, q->logit);
+        gain += q->weight * (fmath_softplus(q->logit) - fmath_softplus(value)) -
+                q->positive * (q->logit - value);
+    }
+    return gain;
+}
+
+void maps_shrink(struct calibration *c, const struct evidence *e)
+{
+    /* Independent rows gain about 1 by chance, but those of one list or user are alike. */
+    const double chance = 10;
+    const double enough = (double)c->schema->settings->calibration.min_rows;
+    struct histogram h;
+    for (size_t at = 0; next_histogram(e, &at, &h) && !h.place.in_segment;) {
+        struct calibration_map *maps = c->maps[h.place.task];
+        if (!maps || h.rows >= enough) continue;
+        double proven = 1 - chance / fmax(gain_of(&h, maps), chance);
+        float share = (float)fmax(h.rows / enough, proven);
+        assert(share >= 0 && share <= 1); /* so the map still rises */
+        for (size_t i = 0; i <= c->n_segments; i++)
+            for (size_t j = 0; j < CALIBRATION_KNOTS; j++) maps[i].shift[j] *= share;
+    }
+}

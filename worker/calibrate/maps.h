@@ -12,6 +12,10 @@
 enum status maps_fit(const struct schema *schema, const struct evidence *e,
                      struct calibration **out, struct error *err) MUST_USE;
 
+/* Weakens the fitted maps of each task with fewer than calibration.min_rows rows. They keep that
+ * share of their shifts, or more if they fit the rows far better than chance explains. */
+void maps_shrink(struct calibration *c, const struct evidence *e);
+
 /* Whether the evidence has positives and negatives of the task. */
 bool maps_can_fit(const struct evidence *e, size_t task);
 

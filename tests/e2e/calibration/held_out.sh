@@ -122,6 +122,13 @@ wrong "only one of the funnel's steps" "a part of a funnel" --set 'calibration.t
 head -n 31 valid.csv >few.csv
 expect_exit 0 "a few rows" "$MTPS" calibrate raw few.csv -o few
 check "get a warning" grep -q 'task click has only 30 labelled rows' "$err"
+drifted_rows 4 130 0 | awk -F, -v OFS=, 'NR % 4 == 0 { $6 = 1 } 1' >lucky.csv
+awk -F, -v OFS=, 'NR > 1 { $6 = NR % 20 == 0 } 1' lucky.csv >fallen.csv
+for name in lucky fallen; do expect_exit 0 "130 $name rows" "$MTPS" calibrate raw $name.csv -o $name; done
+level() { scored --ckpt "$1" lucky.csv | mean "$2"; }
+holds "a few lucky clicks barely move the scores" \
+    "$(level raw 'y - p') > 0.05 && abs($(level lucky p) - $(level raw p)) < 0.025"
+holds "but a gross error is corrected" "$(level raw p) > 0.3 && $(level fallen p) < 0.12"
 awk -F, 'NR == 1 || !$7' valid.csv >unsold.csv
 expect_exit 0 "rows without a positive label" "$MTPS" calibrate raw unsold.csv -o unsold
 check "get a warning" grep -q 'task buy is left as it is' "$err"
