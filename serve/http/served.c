@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <math.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -361,6 +362,34 @@ static void watch_list(struct served *v, struct mtps_scorer *scorer, const struc
     skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
 }
 
+static bool is_left_out(const struct served *v, const struct mtps_request *q, size_t input)
+{
+    return q->user[input].kind == MTPS_MISSING && input != q->inputs[0] && !mtps_is_time_input(v->model, input);
+}
+
+/* A client that sends bare ids may expect the bundle to know the items' columns. The log gets one
+ * line for each version. */
+static void watch_bare_ids(struct served *v, const struct mtps_request *q)
+{
+    if (q->n_inputs != 1 || q->inputs[0] >= v->names.n_inputs) return;
+    size_t i = 0;
+    while (i < v->names.n_inputs && !is_left_out(v, q, i)) i++;
+    if (i == v->names.n_inputs) return;
+    pthread_mutex_lock(&v->lock);
+    bool is_news = !v->has_warned_of_bare_ids;
+    v->has_warned_of_bare_ids = true;
+    pthread_mutex_unlock(&v->lock);
+    if (!is_news) return;
+    char names[512] = "";
+    for (size_t n = 0; i < v->names.n_inputs && n < sizeof names; i++)
+        if (is_left_out(v, q, i))
+            n += (size_t)snprintf(names + n, sizeof names - n, "%s%s", n ? ", " : "", v->names.forms[i].name);
+    log_line(LOG_WARN, "serve",
+             "%s: candidates that have only %s were ranked without %s; if such a column describes the item, "
+             "send it with each candidate, or put it into a side table of the bundle (docs/joins.md)",
+             v->info.path, v->names.forms[q->inputs[0]].name, names);
+}
+
 /* Shows an answered request to the model's watch. */
 static void watch(struct served *v, struct mtps_scorer *scorer, const struct ask *a)
 {
@@ -369,6 +398,7 @@ static void watch(struct served *v, struct mtps_scorer *scorer, const struct ask
     if (a->rank) {
         r.rank = &a->rank->request;
         r.scores = scorer->rank.unranked;
+        watch_bare_ids(v, r.rank);
     }
     if (!a->recommend)
         skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());

@@ -62,7 +62,7 @@ struct served {
     size_t n_idle, n_scorers;
     size_t n_waiting; /* threads, for a scorer */
     struct age_votes age_votes;
-    bool has_warned_of_age;
+    bool has_warned_of_age, has_warned_of_bare_ids;
 };
 
 /* version 0: the one that the bundle names. Every scorer scores the rows of the warm-up

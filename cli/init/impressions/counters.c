@@ -352,16 +352,52 @@ void drafted_counters_write_features(struct guess *g, struct buffer *b)
     for (size_t i = 0; i < d.n; i++) write_number(d.v[i].name, d.v[i].feature, b);
 }
 
+/* An id that the plan leaves out of the features may still be a part of a counter's key. */
+static bool is_input(struct guess *g, const struct guess_column *c)
+{
+    if (c->unsure || guess_is_embedded(g, c)) return true;
+    const struct counter_draft d = draft_of(g);
+    const char *last_part = guess_print(g, ", %s]", scalar(g, guess_quoted(g, c->name)));
+    for (size_t i = 0; i < d.n; i++)
+        if (strstr(d.v[i].of, last_part)) return true;
+    return false;
+}
+
+/* What a request must say about an item beside its id, or NULL. The survey reads only ids, so it
+ * cannot tell what a number or a list describes. */
+static const char *candidate_needs(struct guess *g)
+{
+    const char *known = NULL, *possible = NULL;
+    for (size_t i = 0; i < g->n_own; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (c == g->impressions->position) continue;
+        if (c->kind == GUESS_ID && g->survey->columns[i].is_of_item && is_input(g, c))
+            known = guess_append(g, known, ", ", c->name);
+        else if (c->kind == GUESS_NUMBER || c->kind == GUESS_LIST)
+            possible = guess_append(g, possible, ", ", c->name);
+    }
+    if (possible)
+        known = guess_append(
+            g, known, ", and ",
+            guess_print(g, "whatever describes the item among %s", possible));
+    if (!known) return NULL;
+    return guess_print(
+        g,
+        "must bring its id and %s; for bare ids, move the item's columns to a side table (--join)",
+        known);
+}
+
 void drafted_counters_write_publish(struct guess *g, struct buffer *b)
 {
     if (!g->plan.counters) return;
     buffer_puts(b, "\n");
     text_comment(
-        b, 0,
-        "Bundles hold the counters, so a request needs only ids, context and the time.%s",
+        b, 0, "Bundles hold the counters, so a request brings the time and no counts.%s",
         g->plan.counters == DRAFTED_ITEM
             ? ""
             : " The users' counters are personal data (docs/erasing.md).");
+    const char *needs = candidate_needs(g);
+    if (needs) text_comment(b, 0, "Each candidate of a request %s.", needs);
     buffer_puts(b, "publish: {with_counters: always}\n");
 }
 
@@ -374,4 +410,6 @@ void drafted_counters_tell(struct guess *g)
                  duration(g, fmax(g->survey->lifetime, MINUTE)));
     log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", draft_of(g).n,
              freshness(g));
+    const char *needs = candidate_needs(g);
+    if (needs) log_line(LOG_INFO, "init", "each candidate of a request %s", needs);
 }

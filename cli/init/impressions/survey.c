@@ -45,6 +45,7 @@ static struct surveyed_column survey_column(struct log_reading *l,
     bool is_of_item = c && pattern_dependence(t, l->item.c, c) > 0.95;
     if (column->join)
         is_of_item = !strcmp(column->join->key.text, l->item.c->column->name);
+    s.is_of_item = is_of_item;
     s.is_category = is_of_item && ITEMS_IN_A_CATEGORY * column->distinct <= t->items.n;
     s.is_another_item = c && !is_of_item && is_another_item(t, c);
     return s;

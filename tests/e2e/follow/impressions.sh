@@ -36,6 +36,11 @@ same "and learns all rows, also those after the drafted ones" $((1100 * 24)) "$(
 "$MTPS" serve --port 0 --json --threads 1 --bundle m=versions >serve.out 2>serve.err </dev/null &
 children+=("$!")
 until_true grep -q '"url"' serve.out
+rank_for() { curl -sf -m 60 "$(json url <serve.out)/v1/models/m:rank" -d '{"item": "item_id", "candidates": ["i112"], "user": '"$1}"; }
+expect_exit 0 "a request with all inputs" rank_for '{"user_id": "u0", "region": "g0"}'
+same "  gets no warning" 0 "$(grep -c 'ranked without' serve.err)"
+for user in u1 u2; do expect_exit 0 "a request that leaves one out" rank_for '{"user_id": "'$user'"}'; done
+same "  gets one warning" 1 "$(grep -c 'only item_id were ranked without region;' serve.err)"
 best=$(curl -sf -m 60 "$(json url <serve.out)/v1/models/m:rank" -d '{"top_k": 2, "item": "item_id",
     "user": {"user_id": "new", "timestamp": '$((1700006400 + 60 * 1100))'},
     "candidates": ["i112", "i113", "i114", "i115", "i116", "i117", "i118"]}' | grep -oE '"index":[0-9]+' | cut -d: -f2 | sort | xargs)

@@ -36,6 +36,8 @@ metric() { python3 -c 'import json, sys; print(json.load(sys.stdin)["eval"][sys.
 log news 4300 100
 draft news --eval news-test.csv --quick
 check "  it says how fresh the counters must be" grep -q 'are stale after [0-9]* h.*--follow' "$err"
+check "  and what a candidate must bring" grep -q 'must bring its id and genre;' "$err"
+check "  as the draft does" grep -q 'must bring its id and genre;' news.yaml
 check "  the item has an age" has 'of: item_id, gives: age'
 check "  the user has a rate in each genre" has 'of: \[user_id, genre\], mean: click'
 check "  the item's id is no feature" lacks 'names: .*item_id'
