@@ -30,6 +30,7 @@
 #include "worker/report/report.h"
 #include "worker/run.h"
 #include "worker/session/signals.h"
+#include "worker/session/holdout_refusal.h"
 
 enum { LOCK_WAIT_S = 3 };
 
@@ -43,6 +44,7 @@ struct args {
     uint64_t pause_fd; /* 0: none */
     bool is_earlier; /* a training before the run's own: it neither prints nor publishes */
     const char *resumed_run; /* in a first training of data.holdout: the run's directory, if the run resumes */
+    bool *is_skipped; /* in such a training: it sets this if no rows are left for it */
 };
 
 /* A replay usually has the file of a served job, so only the command line makes it publish or gives
@@ -442,6 +444,13 @@ static enum status take_held_out(const struct settings *s, struct place *p, stru
     return report_settings(p->report, err); /* for the lanes */
 }
 
+static enum status skip_holdout(struct job *j, struct place *p, struct error *err)
+{
+    TRY(job_agree(j, ST_OK, "data.holdout", err)); /* all ranks have closed their logs in its folder */
+    report_state(p->report, "preparing", 0, NULL);
+    return job_agree(j, j->leader ? holdout_skip(j->settings, err) : ST_OK, "data.holdout", err);
+}
+
 /* Gives the leader p->held_out. Lanes shape the bits, so both trainings have those of the one that
  * began first, whatever ranks they resume on. */
 static enum status hold_out(const struct args *a, struct job *j, struct place *p, bool resumes,
@@ -456,10 +465,13 @@ static enum status hold_out(const struct args *a, struct job *j, struct place *p
     bool has_figures = !trains;
     mem_free(trains);
     if (st != ST_OK || has_figures) return st;
+    bool is_skipped = false;
     struct args first = *a;
+    first.is_skipped = &is_skipped;
     if (resumes) first.resumed_run = s->run_dir;
     st = train_earlier(&first, j, s->holdout, err);
     if (st != ST_OK) return st == ST_STOPPED ? error_wrap(err, st, "the first training") : st;
+    if (is_skipped) return skip_holdout(j, p, err);
     st = settings_set_lanes(s, s->holdout->train.lanes, err);
     if (st == ST_OK && j->leader && !a->dry_run) st = take_held_out(s, p, err);
     return job_agree(j, st, "data.holdout", err);
@@ -590,6 +602,12 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     struct carried *carried = NULL;
     if (st == ST_OK) st = job_agree(j, open_origin(j, p, resume, &ckpt, &carried, err), "opening the checkpoint", err);
     if (st == ST_OK) st = open_data(j, resume, ckpt, carried, err);
+    if (a->is_skipped && s->split_by && !resume && holdout_left_no_rows(st, err)) {
+        *a->is_skipped = true;
+        report_close(p->report); /* there is nothing for a page */
+        p->report = NULL;
+        return ST_OK;
+    }
     if (st == ST_OK && s->split_by && !resume) st = avoid_learnt_holdout(j, p, err);
     if (st == ST_OK && a->dry_run) st = dry_run(j, err);
     else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);

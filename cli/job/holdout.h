@@ -37,6 +37,9 @@ enum status holdout_drop_if_stale(const struct settings *s, const struct hot_sta
 enum status holdout_start_like_run(const char *run_dir, struct hot_start *hot,
                                    struct error *err) MUST_USE;
 
+/* Warns that no rows were left for the first training, and removes its folder. */
+enum status holdout_skip(const struct settings *s, struct error *err) MUST_USE;
+
 /* Deletes the checkpoints that a finished first training need not keep. Trouble is a warning. */
 void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
 /* Deletes all of them, for an erasure. */

@@ -17,6 +17,7 @@
 #include "worker/session/data_warnings.h"
 #include "worker/session/session.h"
 #include "worker/session/signals.h"
+#include "worker/session/holdout_refusal.h"
 
 /* From this much training text on, a single epoch is better off with data.one_pass. */
 #define ONE_PASS_ADVICE_BYTES 1e9
@@ -122,8 +123,7 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
 {
     const char *outcome = "chooses no row";
     if (use != USE_EVAL)
-        outcome = use == USE_TRAIN ? "leaves no row to train on"
-                                   : "leaves no row for data.valid";
+        outcome = use == USE_TRAIN ? HOLDOUT_LEAVES_NO_TRAIN : HOLDOUT_LEAVES_NO_VALID;
     error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)",
               s->split_by->text, outcome, (unsigned long long)n_rows);
     return error_hint(
@@ -240,7 +240,7 @@ static enum status build_schema(struct session *s, struct error *err)
             err, ST_USAGE,
             "data.eval is not set, and the model has learnt the rows of data.holdout");
         return error_hint(err, ST_USAGE,
-                          "the held-out metrics are in the run's result.json; "
+                          "any held-out metrics are in the run's result.json; "
                           "for new rows, name their files or set data.eval");
     }
     if (!source->files.n)

@@ -129,9 +129,16 @@ same "  without them" 0 "$(grep -c 'histories\|states' "$out")"
 
 expect_error 65 "data.holdout: 'day > 99' chooses no row" "no rows" \
     "${train[@]}" --run-dir wrong --set 'data.holdout=day > 99'
-expect_error 65 "data.holdout: 'day > 0' leaves no row to train on" "all rows, on several ranks" \
-    ranks 3 "${train[@]}" --run-dir wrong --set 'data.holdout=day > 0'
+for start in first second; do
+    expect_exit 0 "all rows are held out, on several ranks: the $start start" \
+        ranks 3 "${train[@]}" --run-dir wrong --set 'data.holdout=day > 0' --set train.lanes=1 --servers 2
+    same "  warns once" 1 "$(grep -c 'has no held-out metrics' "$err")"
+    same "  and learns them all" "$(digest plain-all)" "$(digest wrong)"
+done
 expect_exit 0 "the corrected key works in that folder" "${held[@]}" --run-dir wrong
+same "  and gives the metrics" "$(metrics plain-split)" "$(metrics wrong)"
+expect_exit 0 "a hot start with validation rows, on files that are all held out" "${train[@]}" --run-dir newer \
+    --set 'data.holdout=day > 0' --set data.train=new.csv --set data.valid.fraction=0.2 --set hot_start.from=plain
 expect_error 64 'dya' "config check finds an unknown column" "$MTPS" config check -c all.yaml --set 'data.holdout=dya > 8'
 expect_error 64 'data.holdout cannot be combined with data.eval' "data.eval" \
     "${held[@]}" --run-dir both --set data.eval=new.csv
