@@ -46,7 +46,7 @@ for file in compare.json compare.csv compare.svg compare.html; do
     check "$file is there" test -s runs/small-compare/$file
 done
 check "the CSV has counts of rows as digits" grep -qE ',rows,[0-9]+$' runs/small-compare/compare.csv
-same "the CSV has a line per run, task and number" $((1 + 8 * 3 * 5)) "$(wc -l <runs/small-compare/compare.csv | tr -d ' ')"
+same "the CSV has a line per run, task and number" $((1 + 8 * 3 * 7)) "$(wc -l <runs/small-compare/compare.csv | tr -d ' ')"
 cell=$(find runs/small-compare/cells -maxdepth 1 -name 'type=mmoe_layers=_4__4_-*')
 expect_exit 0 "the same configuration trained alone" "$MTPS" train -c small.yaml --seed 8 --run-dir runs/alone \
     --set model.type=mmoe --set 'model.towers.layers=[4, 4]' --json
