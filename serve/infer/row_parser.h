@@ -61,7 +61,8 @@ struct row_part {
     const bool *features; /* [n_features] the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
     bool keeps_times; /* the row has the times of the one before, and needs no clock */
-    bool is_timeless; /* the row is not a request's own, and tells nothing about the age of counters */
+    bool
+        is_timeless; /* the row is not a request's own, and tells nothing about the age of counters */
 };
 /* row_parser_read() for the columns of a part, which lists them. */
 enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values,

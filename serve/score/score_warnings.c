@@ -76,25 +76,25 @@ void score_warnings_log(const struct score_warnings *w, const char *what)
                          what, w->model->inputs.v[i].name, (unsigned long long)w->rows);
     for (size_t i = 0; i < schema->n_ids; i++)
         if (is_almost_none(w->known[i], w->ids[i]))
-            log_line(LOG_WARN, "data",
-                     "%s: feature %s: only %llu of %llu values have an embedding row in the "
-                     "bundle; if the ids are new, train on newer rows; otherwise "
-                     "check that they are formatted as in the training files",
-                     what, schema->features[schema->plan->ids[i]].name,
-                     (unsigned long long)w->known[i], (unsigned long long)w->ids[i]);
+            log_line(
+                LOG_WARN, "data",
+                "%s: feature %s: only %llu of %llu values have an embedding row in the "
+                "bundle; if the ids are new, train on newer rows; otherwise "
+                "check that they are formatted as in the training files",
+                what, schema->features[schema->plan->ids[i]].name,
+                (unsigned long long)w->known[i], (unsigned long long)w->ids[i]);
 }
 
 void score_warnings_log_join(const struct score_warnings *w, size_t join,
                              const char *what)
 {
     if (!has_join(w->model, join) || !is_almost_none(w->matched[join], w->rows)) return;
-    log_line(
-        LOG_WARN, "data",
-        "%s: only %llu of %llu rows have a matching %s in the bundle's side table; "
-        "if the keys are new, export with a newer table; otherwise check "
-        "that the key is formatted the same way in both",
-        what, (unsigned long long)w->matched[join], (unsigned long long)w->rows,
-        w->model->settings->data.joins[join].key.text);
+    log_line(LOG_WARN, "data",
+             "%s: only %llu of %llu rows have a matching %s in the bundle's side table; "
+             "if the keys are new, export with a newer table; otherwise check "
+             "that the key is formatted the same way in both",
+             what, (unsigned long long)w->matched[join], (unsigned long long)w->rows,
+             w->model->settings->data.joins[join].key.text);
 }
 
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what)

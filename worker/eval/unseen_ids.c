@@ -123,8 +123,8 @@ void unseen_warn(const struct unseen *u, const char *what)
             LOG_WARN, "data",
             "%s: feature %s: only %llu of %llu values were seen in training; "
             "if the ids are new, as short-lived items are, describe them by attributes or "
-            "counters; otherwise "
-            "check with `mtps data head` that they are formatted as in the training files",
+            "counters; otherwise check with `mtps data head` that they are formatted as in "
+            "the training files",
             what, schema->features[i].name, (unsigned long long)c->known,
             (unsigned long long)c->total);
     }

@@ -28,9 +28,9 @@ WORD_LIST(times, "time", "timestamp", "ts", "datetime", "date", "day", "dt", "at
 WORD_LIST(positions, "position", "pos", "order", "step", "seq", "sequence");
 WORD_LIST(events, "event", "action", "behavior", "behaviour", "interaction", "activity",
           "feedback");
-WORD_LIST(requests, "impression", "impr", "imp", "request", "req", "query", "qid", "search",
-          "srch", "serp", "list", "slate", "ranking", "recommendation", "rec", "pageview",
-          "pvid", "exposure", "auction", "displayid", "traceid");
+WORD_LIST(requests, "impression", "impr", "imp", "request", "req", "query", "qid",
+          "search", "srch", "serp", "list", "slate", "ranking", "recommendation", "rec",
+          "pageview", "pvid", "exposure", "auction", "displayid", "traceid");
 
 static const struct role_words {
     const char *const *nouns, *const *endings;
@@ -91,11 +91,11 @@ bool name_tells_future(const char *name)
 
 bool name_tells_reaction(const char *name)
 {
-    WORD_LIST(earlier, "last", "prev", "previous", "prior", "past", "recent", "history", "hist",
-              "avg", "mean", "user", "before", "since");
-    WORD_LIST(reactions, "next", "scroll", "scrolled", "dwell", "read", "reading", "readtime",
-              "spent", "timeonpage", "exit", "bounce", "bounced", "converted", "clicked",
-              "nclicks", "numclicks", "clickcount", "clickposition");
+    WORD_LIST(earlier, "last", "prev", "previous", "prior", "past", "recent", "history",
+              "hist", "avg", "mean", "user", "before", "since");
+    WORD_LIST(reactions, "next", "scroll", "scrolled", "dwell", "read", "reading",
+              "readtime", "spent", "timeonpage", "exit", "bounce", "bounced", "converted",
+              "clicked", "nclicks", "numclicks", "clickcount", "clickposition");
     return has_word(name, reactions) && !has_word(name, earlier);
 }
 
@@ -155,15 +155,16 @@ enum interest interest_of(const char *kind)
 
 bool name_tells_shown(const char *name)
 {
-    WORD_LIST(shown, "shown", "inview", "impression", "impressions", "displayed", "exposed",
-              "served", "slate", "candidates", "results", "recommended", "recommendations", "recs",
-              "offered");
+    WORD_LIST(shown, "shown", "inview", "impression", "impressions", "displayed",
+              "exposed", "served", "slate", "candidates", "results", "recommended",
+              "recommendations", "recs", "offered");
     return has_word(name, shown);
 }
 
 bool name_tells_chosen(const char *name)
 {
-    WORD_LIST(chosen, "chosen", "choice", "selected", "positive", "positives", "relevant");
+    WORD_LIST(chosen, "chosen", "choice", "selected", "positive", "positives",
+              "relevant");
     WORD_LIST(earlier, "last", "prev", "previous", "past", "recent", "history", "hist");
     enum interest interest = interest_of(name);
     bool is_choice = interest >= INTEREST_CLICK && interest != INTEREST_UNKNOWN;

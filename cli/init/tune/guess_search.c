@@ -150,7 +150,8 @@ static double score_of(const struct guess *g, struct trial_result r)
 static double least_gain(const struct search *t, const struct recipe *r)
 {
     if (t->best.counters & ~r->counters || r->list_weight < t->best.list_weight) return 0;
-    if (has_lists(t->g)) return fmax(0.0005, 0.2 / sqrt(t->g->rows / t->g->impressions->mean_length));
+    if (has_lists(t->g))
+        return fmax(0.0005, 0.2 / sqrt(t->g->rows / t->g->impressions->mean_length));
     return fmax(0.0005, 2 / t->sampled);
 }
 
@@ -167,8 +168,10 @@ static void share_features(struct guess *g)
     struct guess wanted = *g;
     g->plan.counters = drafted_counters_allowed(g);
     g->plan.ids = g->survey->is_short_lived ? IDS_LASTING : IDS_ALL;
-    const struct list_cfg all = drafted_counters_names(g), kept = drafted_counters_names(&wanted);
-    struct list_cfg unread = {.v = arena_take(g->arena, all.n + g->n_columns, sizeof *unread.v)};
+    const struct list_cfg all = drafted_counters_names(g),
+                          kept = drafted_counters_names(&wanted);
+    struct list_cfg unread = {
+        .v = arena_take(g->arena, all.n + g->n_columns, sizeof *unread.v)};
     if (!unread.v) return;
     for (size_t i = 0; i < all.n; i++)
         if (!guess_contains(kept.v, kept.n, all.v[i])) unread.v[unread.n++] = all.v[i];
@@ -180,7 +183,8 @@ static void share_features(struct guess *g)
 
 static bool shares_cache(const struct recipe *a, const struct recipe *b)
 {
-    return a->screened == b->screened && a->trend == b->trend && a->pieces == b->pieces && a->amounts == b->amounts;
+    return a->screened == b->screened && a->trend == b->trend && a->pieces == b->pieces &&
+           a->amounts == b->amounts;
 }
 
 /* Trains the recipe if the budget allows it, and keeps it if it is the best so far. */
@@ -243,7 +247,8 @@ static size_t count_embedded(const struct guess *g, enum guess_ids ids)
     struct guess with = *g;
     size_t n = 0;
     with.plan.ids = ids;
-    for (size_t i = 0; i < g->n_columns; i++) n += guess_is_embedded(&with, &g->columns[i]);
+    for (size_t i = 0; i < g->n_columns; i++)
+        n += guess_is_embedded(&with, &g->columns[i]);
     return n;
 }
 
@@ -252,11 +257,14 @@ static enum status try_ids(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
     r.ids = r.ids == IDS_COMMON ? IDS_LASTING : IDS_COMMON;
-    if (!r.counters || count_embedded(t->g, r.ids) == count_embedded(t->g, t->best.ids)) return ST_OK;
-    return attempt(t, &r, r.ids == IDS_COMMON ? "without the rare ids" : "with the rare ids", err);
+    if (!r.counters || count_embedded(t->g, r.ids) == count_embedded(t->g, t->best.ids))
+        return ST_OK;
+    return attempt(
+        t, &r, r.ids == IDS_COMMON ? "without the rare ids" : "with the rare ids", err);
 }
 
-static enum status try_without(struct search *t, unsigned counters, const char *what, struct error *err)
+static enum status try_without(struct search *t, unsigned counters, const char *what,
+                               struct error *err)
 {
     struct recipe r = t->best;
     r.counters &= ~counters;
@@ -269,9 +277,11 @@ static enum status try_impressions(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
     r.list_weight = LIST_WEIGHT_WEAK;
-    if (t->best.list_weight > r.list_weight) TRY(attempt(t, &r, "a weaker loss within the list", err));
+    if (t->best.list_weight > r.list_weight)
+        TRY(attempt(t, &r, "a weaker loss within the list", err));
     r.list_weight = 0;
-    if (t->best.list_weight == LIST_WEIGHT_WEAK) TRY(attempt(t, &r, "without the loss within the list", err));
+    if (t->best.list_weight == LIST_WEIGHT_WEAK)
+        TRY(attempt(t, &r, "without the loss within the list", err));
     TRY(try_ids(t, err));
     TRY(try_without(t, DRAFTED_USER, "without the user's counters", err));
     TRY(try_without(t, DRAFTED_PAIR, "without the counters of user and item", err));
@@ -289,7 +299,8 @@ static enum status try_features(struct search *t, struct error *err)
     r = t->best;
     r.trend = true;
     /* The period is the same throughout a list, and counters follow a trend by themselves. */
-    if (t->g->when && !r.counters && !has_lists(t->g)) TRY(attempt(t, &r, "with the period of the row", err));
+    if (t->g->when && !r.counters && !has_lists(t->g))
+        TRY(attempt(t, &r, "with the period of the row", err));
     r = t->best;
     r.amounts = AMOUNTS_AS_BOTH;
     if (f.amounts) TRY(attempt(t, &r, "with all integer columns as ids too", err));
@@ -354,7 +365,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
     if (parts < SAMPLE_PARTS) {
         const char *sample = guess_print(g, "%s %% %d < %zu", hash, SAMPLE_PARTS, parts);
         /* A mean over lists is noisy, so all held-out lists are scored. */
-        if (has_lists(g) && g->valid_where) sample = guess_print(g, "%s or (%s)", sample, g->valid_where);
+        if (has_lists(g) && g->valid_where)
+            sample = guess_print(g, "%s or (%s)", sample, g->valid_where);
         where = both(g, where, sample);
     }
     bool folds = hash && !g->valid_where && g->rows < ROWS_FOR_VALID &&
@@ -394,7 +406,8 @@ static bool needs_newest_rows(const struct guess *g)
 /* The steps are ordered by their usual gain, because the budget may end before the last. */
 static enum status run_trials(struct search *t, struct error *err)
 {
-    if (needs_newest_rows(t->g)) TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
+    if (needs_newest_rows(t->g))
+        TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
     TRY(prepare_trials(t, err));
     log_line(LOG_INFO, "init",
              "tuning the model with trial runs on %.0f rows; --quick skips them",
@@ -494,7 +507,9 @@ static bool can_try(struct guess *g, const struct recipe *r)
     if (g->data.one_pass || g->rows < LEAST_ROWS || !guess_is_small(g)) return false;
     apply(g, r, g->rows);
     if (work_of_counters(g) <= budget) return true;
-    log_line(LOG_INFO, "init", "the log is too long to compute its counters for trial runs, so rules choose the settings");
+    log_line(
+        LOG_INFO, "init",
+        "the log is too long to compute its counters for trial runs, so rules choose the settings");
     return false;
 }
 
@@ -510,8 +525,7 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     TRY(guess_bin_edges(g, &g->shapes, err));
     plan_one_pass(g);
     TRY(plan_impressions(g, &recipe, err));
-    if (search && can_try(g, &recipe))
-        TRY(search_recipe(g, &recipe, err));
+    if (search && can_try(g, &recipe)) TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
     if (g->trial_note) {
@@ -521,7 +535,8 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     /* Early stopping guards a length that no trial has checked. Otherwise all rows train,
      * unless the validation rows are the only source of metrics. The log loss cannot guard a
      * model that gives some of it up for the order, and one with counters needs its newest rows. */
-    bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
+    bool guard =
+        !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0))
         g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {

@@ -376,9 +376,10 @@ static const struct option task_rows[] = {
          "The Huber loss is quadratic for errors up to this size and linear above it."},
     {"list_weight", OPTION_REAL, .def = "0", .min = 0, .max = 1000,
      AT(task_cfg, list_weight), .shapes = SHAPES_MODEL, .since = "0.6.0", .unhashed = "0",
-     .help = "Weight of a softmax loss within each list, which is added to the task's "
-             "own loss. A list is a run of neighbouring rows with one data.group. A larger "
-             "weight favours the order within a list over the log loss (docs/ranking.md)."},
+     .help =
+         "Weight of a softmax loss within each list, which is added to the task's "
+         "own loss. A list is a run of neighbouring rows with one data.group. A larger "
+         "weight favours the order within a list over the log loss (docs/ranking.md)."},
     {"output", OPTION_STRINGS, AT(task_cfg, output), .models = BLOCKS,
      .flags = OPTION_INHERITS | OPTION_NOT_EMPTY, .def_text = "model.output",
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = "",

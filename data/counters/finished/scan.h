@@ -32,7 +32,7 @@ struct counter_records {
      * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
     struct counter_pause *pauses; /* [plan->n_families] of this member's rows */
-    uint64_t *first_rows; /* [plan->n_families] as in struct snapshot_times */
+    uint64_t *first_rows;         /* [plan->n_families] as in struct snapshot_times */
     struct counter_timeline
         *timeline; /* gets the events of those rows, unless it is NULL */
     /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */

@@ -131,7 +131,8 @@ static enum status list_columns(struct items_writer *w, const char *file,
         return mem_error(err, "items", w->columns.n * sizeof *w->names);
     for (size_t i = 0; i < w->n_lists; i++) {
         if (i && is_absent(w, i - 1)) continue;
-        const char *name = w->names[w->n++] = i ? w->items->in.value[i - 1] : w->items->of;
+        const char *name = w->names[w->n++] =
+            i ? w->items->in.value[i - 1] : w->items->of;
         if (raw_names_find(&w->columns, raw_text_of(name)) == SIZE_MAX)
             return no_list(w, file, name, err);
     }

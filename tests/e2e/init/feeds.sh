@@ -6,8 +6,9 @@ need python3
 
 log() { python3 -B "$TOP/tests/e2e/init/feeds.py" "$1"; }
 # These logs are too small for a good recall, so only the warnings of evaluation are allowed.
+# They are also years old, which the counters of a news feed rightly report.
 calmly() { # command...: it succeeds without a warning
-    "$@" 2>messages.txt && ! grep -E '^warning:| W w[0-9]+ ' messages.txt | grep -v ' eval  *data.holdout: ' >&2 && return
+    "$@" 2>messages.txt && ! grep -E '^warning:| W w[0-9]+ ' messages.txt | grep -Ev ' eval +data.holdout: |is stale' >&2 && return
     tail -n 3 messages.txt >&2
     return 1
 }
