@@ -99,7 +99,7 @@ static json_int_t result_step(const struct compare_run *r)
 /* metrics.jsonl sorts its keys; tables show tasks and metrics in the order of `mtps eval`. */
 static json_t *in_order(const struct compare_cell *cell, const json_t *tasks)
 {
-    json_t *all = json_object(), *order = report_metric_json(&(struct metric_result){0});
+    json_t *all = json_object(), *order = report_metric_json(&(struct metric_result){.lists.n = 1});
     for (size_t k = 0; k < cell->n_scores; k++) {
         json_t *from = json_object_get(tasks, cell->scores[k]), *to = json_object(), *zero;
         const char *name;
