@@ -190,6 +190,7 @@ struct counter_cfg {
     double gap;           /* without an event, after which a group starts anew */
     enum counter_gives gives;
     struct text_cfg where, sum, mean, value;
+    struct text_cfg once_per; /* repeats of this value count once */
     size_t last;          /* length of a list */
     size_t others;        /* of a list without times: the values that a training row gets */
     double smooth, prior; /* of a mean */
@@ -412,6 +413,8 @@ struct retrieve_cfg {
     bool normalize, bias;
     const char *bias_feature; /* filled in: the added feature whose rows are the biases, or NULL */
     struct text_cfg seen;     /* name of a list counter */
+    bool keep_seen;           /* lists may repeat seen items, unless a request drops them */
+    struct list_cfg candidates; /* names of counters whose items are ranked too */
     struct origin at;
 };
 

@@ -2,6 +2,7 @@
 #include "common/config/table/option_rows.h"
 
 #define NEW .since = "0.4.0", .unhashed = UNHASHED_ALWAYS
+#define SERVING .since = "0.6.0", .unhashed = UNHASHED_ALWAYS, .shapes = SHAPES_METRICS
 
 static const struct option user_rows[] = {
     {"of", OPTION_STRINGS, AT(mlp_cfg, of), .flags = OPTION_NOT_EMPTY, NEW,
@@ -79,5 +80,15 @@ static const struct option rows[] = {
          "The list counter with the items that evaluation and recommendations leave out "
          "for a user, or `none`. By default mtps adds the list seen_items, which does "
          "not depend on the rows that training selects (docs/retrieval.md)."},
+    {"keep_seen", OPTION_BOOL, .def = "false", AT(retrieve_cfg, keep_seen), SERVING,
+     .help =
+         "Lets lists repeat the items that the user has seen. A request can still ask "
+         "for new items alone, with drop_seen."},
+    {"candidates", OPTION_STRINGS, AT(retrieve_cfg, candidates), SERVING,
+     .def_text = "only those that the model finds",
+     .help =
+         "Counters that add to the candidates which a named score ranks. A list of the "
+         "user's items adds its latest items, and a counter of the item adds the items "
+         "with the largest values (docs/recommend.md)."},
 };
 const struct option_group option_retrieve = {ROWS(rows)};
