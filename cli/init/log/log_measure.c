@@ -1,5 +1,6 @@
-/* Measures the size of a log, and how long its items live. */
+/* Measures the size of a log, how long its items live, and whether users return to them. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
@@ -75,6 +76,65 @@ static enum status measure_lifetime(struct log_reading *l, struct guess_log *log
     return ST_OK;
 }
 
+/* How many of a user's n rows are not among the newest. Without a time that cuts the whole log
+ * (NaN), the newest are the user's own last tenth. Rows of one time stay together. */
+static size_t count_earlier(const struct log_reading *l, const uint32_t *rows, size_t n,
+                            double cut)
+{
+    size_t own = n * 9 / 10;
+    if (!l->time.c || !n) return own;
+    if (isnan(cut)) cut = event_number(l->time.c, rows[own]);
+    while (n > 0 && event_number(l->time.c, rows[n - 1]) >= cut) n--;
+    return n;
+}
+
+/* The share of the distinct items in a user's newest rows that the earlier rows have too. It is
+ * NaN if either part is empty. The table's marks must not hold `mark` yet. */
+static double share_had_before(struct log_reading *l, const uint32_t *rows, size_t n,
+                               double cut, uint32_t mark)
+{
+    uint32_t *had = l->table.marks, *counted = had + l->table.n_rows;
+    size_t earlier = count_earlier(l, rows, n, cut), items = 0, again = 0;
+    for (size_t i = 0; i < n; i++) {
+        uint32_t item = l->item.c->codes[rows[i]];
+        if (item == NO_VALUE) continue;
+        if (i < earlier) {
+            had[item] = mark;
+        } else if (counted[item] != mark) {
+            counted[item] = mark;
+            items++;
+            again += had[item] == mark;
+        }
+    }
+    return earlier && items ? (double)again / (double)items : (double)NAN;
+}
+
+/* NaN if no user has rows on both sides of the cut. */
+static double mean_had_before(struct log_reading *l, double cut)
+{
+    const struct event_groups *users = event_table_group(&l->table, l->user.c);
+    double sum = 0, n = 0;
+    memset(l->table.marks, 0, 2 * l->table.n_rows * sizeof *l->table.marks);
+    for (uint32_t k = 0; k < users->n; k++) {
+        double share = share_had_before(l, users->rows + users->start[k],
+                                        users->start[k + 1] - users->start[k], cut, k + 1);
+        if (isnan(share)) continue;
+        sum += share;
+        n++;
+    }
+    return n > 0 ? sum / n : (double)NAN;
+}
+
+/* Hardly any session has rows on both sides of one moment, so each is cut by itself. */
+static double measure_returns(struct log_reading *l, const struct guess_retrieval *r)
+{
+    double share = (double)NAN;
+    if (r->log.is_interleaved && l->n_times && !r->user_is_session)
+        share = mean_had_before(l, l->times[l->n_times * 9 / 10]);
+    if (isnan(share)) share = mean_had_before(l, (double)NAN);
+    return isnan(share) ? 0 : share;
+}
+
 static enum status collect_times(struct log_reading *l, struct error *err)
 {
     const struct event_table *t = &l->table;
@@ -99,7 +159,7 @@ enum status log_measure(struct log_reading *l, struct guess_retrieval *r,
     log->sessions = l->session.c ? (double)l->session.c->keys.n * scale : 0;
     log->events_per_user = (double)l->user.c->present / (double)l->user.c->keys.n;
     log->lifetime = (double)INFINITY;
-    if (!l->time.c) return ST_OK;
-    TRY(collect_times(l, err));
+    if (l->time.c) TRY(collect_times(l, err));
+    log->return_share = measure_returns(l, r);
     return r->is_real_time && l->n_times ? measure_lifetime(l, log, err) : ST_OK;
 }

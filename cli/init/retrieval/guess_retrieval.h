@@ -54,6 +54,10 @@ struct guess_log {
     bool is_interleaved;
     /* The share of rows whose user had the same item in an earlier row of any kind. */
     double repeat_share;
+    /* The share of a user's distinct items in the newest tenth of the rows that the user had
+     * before, as a mean over the users with earlier rows. Without a common clock, and for
+     * sessions, it is the newest tenth of each user's own rows. */
+    double return_share;
     /* The median age in seconds of an item over the newer rows, counted from the time by which it
      * had a tenth of its earlier rows. It is INFINITY without a real time, and if the items of the
      * newer rows are mostly those of the log's beginning. */
