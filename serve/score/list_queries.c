@@ -1,0 +1,142 @@
+#include "serve/score/list_queries.h"
+
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/parallel.h"
+#include "common/base/smaller.h"
+#include "serve/infer/loaded.h"
+
+#define WHAT "the queries of the evaluation"
+
+enum { MOST_EVENTS = 1000, QUERIES_OF_ROUND = 1024 };
+
+struct asking_thread {
+    struct mtps_scorer *scorer;
+    struct mtps_value *events; /* [MOST_EVENTS, mtps_n_event_inputs] */
+};
+
+/* ---- finding the queries ---- */
+
+static bool is_same_query(const struct logged_row *a, const struct logged_row *b)
+{
+    return a->request && a->user == b->user && a->time == b->time &&
+           a->request_hash == b->request_hash;
+}
+
+static enum status find_queries(struct list_queries *q, struct error *err)
+{
+    const struct logged_row *rows = q->rows.v;
+    size_t first_of_user = 0, first_of_time = 0;
+    for (size_t i = 0; i < q->rows.n; i++) {
+        bool is_new_user = !i || rows[i].user != rows[i - 1].user;
+        if (is_new_user) first_of_user = i;
+        if (is_new_user || rows[i].time != rows[i - 1].time) first_of_time = i;
+        if (!rows[i].request) continue;
+        bool is_new = !i || !is_same_query(&rows[i - 1], &rows[i]);
+        if (is_new) {
+            size_t n_events = smaller(first_of_time - first_of_user, MOST_EVENTS);
+            TRY(ARRAY_NEED(q->v, q->capacity, q->n + 1, WHAT, err));
+            q->v[q->n++] = (struct list_query){.user = rows[i].user,
+                                               .request = rows[i].request,
+                                               .first = i,
+                                               .first_event = first_of_time - n_events,
+                                               .end_event = first_of_time};
+        }
+        q->v[q->n - 1].end = i + 1;
+        q->v[q->n - 1].n_targets += is_new || rows[i].item != rows[i - 1].item;
+    }
+    return ST_OK;
+}
+
+static enum status open_threads(struct list_queries *q, struct error *err)
+{
+    size_t n = parallel_threads(q->spec->n_threads, QUERIES_OF_ROUND);
+    ARENA_ARRAY(&q->arena, q->threads, n);
+    TRY(arena_status(&q->arena, WHAT, err));
+    for (; q->n_threads < n; q->n_threads++) {
+        struct asking_thread *t = &q->threads[q->n_threads];
+        struct mtps_error why;
+        ARENA_ARRAY(&q->arena, t->events,
+                    MOST_EVENTS * mtps_n_event_inputs(q->spec->model));
+        if (mtps_scorer_create(q->spec->model, &t->scorer, &why) != MTPS_OK)
+            return error_set(err, ST_NOMEM, "%s", why.text);
+        mtps_scorer_set_wide_rows(t->scorer, true);
+    }
+    return arena_status(&q->arena, WHAT, err);
+}
+
+enum status list_queries_open(const struct list_recall_spec *spec,
+                              struct list_queries *out, struct error *err)
+{
+    *out = (struct list_queries){.spec = spec};
+    TRY(loaded_catalogue_check(spec->model, err));
+    TRY(list_requests_read(spec, &out->rows, err));
+    TRY(find_queries(out, err));
+    return open_threads(out, err);
+}
+
+void list_queries_close(struct list_queries *q)
+{
+    for (size_t i = 0; i < q->n_threads; i++) mtps_scorer_destroy(q->threads[i].scorer);
+    list_requests_close(&q->rows);
+    mem_free(q->v);
+    arena_close(&q->arena);
+    *q = (struct list_queries){0};
+}
+
+bool list_queries_is_target(const struct list_queries *q, const struct list_query *query,
+                            const struct mtps_value *id)
+{
+    uint64_t item = list_item_key(q->spec->model, (struct text){id->u.text, id->n});
+    const struct logged_row *low = q->rows.v + query->first;
+    for (size_t left = query->end - query->first; left > 1; left -= left / 2)
+        if (low[left / 2].item <= item) low += left / 2;
+    return low->item == item;
+}
+
+/* ---- asking ---- */
+
+struct round {
+    const struct list_queries *queries;
+    size_t first;
+    list_asker *ask;
+    void *arg;
+};
+
+static enum status send_events(const struct list_queries *q,
+                               const struct asking_thread *t,
+                               const struct list_query *query, struct error *err)
+{
+    size_t n_inputs = mtps_n_event_inputs(q->spec->model);
+    size_t n = query->end_event - query->first_event;
+    struct mtps_error why;
+    if (!n_inputs) return ST_OK;
+    for (size_t i = 0; i < n; i++)
+        memcpy(t->events + i * n_inputs, q->rows.v[query->first_event + i].event,
+               n_inputs * sizeof *t->events);
+    enum mtps_status st = mtps_scorer_set_events(t->scorer, t->events, n, &why);
+    /* After a refusal the scorer has no events, like a client that asks again without them. */
+    return st == MTPS_NOMEM ? error_set(err, ST_NOMEM, "%s", why.text) : ST_OK;
+}
+
+static enum status take_turn(void *round, size_t thread, size_t i, struct error *err)
+{
+    const struct round *r = round;
+    const struct asking_thread *t = &r->queries->threads[thread];
+    const struct list_turn turn = {&r->queries->v[r->first + i], r->first + i, thread,
+                                   t->scorer};
+    TRY(send_events(r->queries, t, turn.query, err));
+    return r->ask(r->arg, &turn, err);
+}
+
+enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void *arg,
+                             struct error *err)
+{
+    for (struct round r = {q, 0, ask, arg}; r.first < q->n; r.first += QUERIES_OF_ROUND) {
+        size_t n = smaller(q->n - r.first, QUERIES_OF_ROUND);
+        TRY(parallel_for(q->n_threads, n, take_turn, &r, err));
+        TRY(q->spec->goes_on(q->spec->arg, err));
+    }
+    return ST_OK;
+}

@@ -1,0 +1,50 @@
+/* The rows of raw files as *queries*, and threads that put them to a bundle. Inside serve/score.
+ *
+ * The positive rows of one user with the same time and the same request are one query, and their
+ * distinct items are its *targets*. Its events are the user's earlier rows of the files. */
+#ifndef MTPS_SERVE_SCORE_LIST_QUERIES_H
+#define MTPS_SERVE_SCORE_LIST_QUERIES_H
+
+#include "serve/score/list_requests.h"
+
+struct list_query {
+    uint64_t user;                    /* a hash */
+    const struct mtps_value *request; /* [n_wide] the `user` of a struct mtps_query */
+    size_t n_targets;
+    size_t first, end;             /* its rows, in the order of their items */
+    size_t first_event, end_event; /* the rows that are its events */
+};
+
+struct list_queries {
+    const struct list_recall_spec *spec;
+    struct list_requests rows;
+    struct list_query *v; /* [n] by user and time */
+    size_t n, capacity;
+    struct asking_thread *threads; /* [n_threads] private */
+    size_t n_threads;
+    struct arena arena;
+};
+
+/* Reads the files. The spec is borrowed. Close the result also after a failure. */
+enum status list_queries_open(const struct list_recall_spec *spec,
+                              struct list_queries *out, struct error *err) MUST_USE;
+void list_queries_close(struct list_queries *q);
+
+/* Whether the item with this id, as a list gives it, is a target of the query. */
+bool list_queries_is_target(const struct list_queries *q, const struct list_query *query,
+                            const struct mtps_value *id);
+
+/* One query, ready to be asked. */
+struct list_turn {
+    const struct list_query *query;
+    size_t index, thread;       /* below n and n_threads */
+    struct mtps_scorer *scorer; /* takes wide rows, and has the query's events */
+};
+typedef enum status list_asker(void *arg, const struct list_turn *turn,
+                               struct error *err);
+
+/* Calls `ask` once for each query, on several threads and in any order. It may be repeated. */
+enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void *arg,
+                             struct error *err) MUST_USE;
+
+#endif
