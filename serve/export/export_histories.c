@@ -4,6 +4,12 @@
 #include "data/prepared/retrieval/histories.h"
 #include "serve/export/export_impl.h"
 
+static bool has_changed(const struct counter_histories *c, size_t i, uint64_t since)
+{
+    return c->v[i].turn >= since ||
+           key_set_find(&c->forgotten, c->groups.keys[i]) != SET_NONE;
+}
+
 static enum status list_groups(const struct export *e, const struct counter_histories *c,
                                uint64_t since, size_t counter, struct state_lists *out,
                                struct error *err)
@@ -11,7 +17,7 @@ static enum status list_groups(const struct export *e, const struct counter_hist
     struct buffer state = {0};
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < c->groups.n; i++) {
-        if (c->v[i].turn < since) continue;
+        if (!has_changed(c, i, since)) continue;
         buffer_clear(&state);
         double tested = e->spec->without_eval ? c->v[i].tested : (double)INFINITY;
         histories_state(c, i, fmin(tested, e->counters.before), &state);

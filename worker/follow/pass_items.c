@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/notice.h"
+#include "common/config/config.h"
 #include "data/prepared/items/collect.h"
 #include "worker/retrieval/session_retrieval.h"
 #include "worker/retrieval/session_trends.h"
@@ -105,6 +106,41 @@ static enum status remove_old_items(struct follow_run *f, struct error *err)
     return team_agree(s->team, st, err);
 }
 
+/* The seconds after which an idle group leaves the histories, or 0 if it never does. What a user has
+ * seen must stay for as long as an embedding row or a list with times may describe that user. */
+static double history_period(const struct settings *s)
+{
+    double period = 0;
+    for (size_t i = 0; i < s->n_tables; i++) {
+        if (s->tables[i].evict.unseen == 0) return 0;
+        period = fmax(period, s->tables[i].evict.unseen);
+    }
+    for (size_t i = 0; i < s->data.n_counters; i++) {
+        const struct counter_cfg *c = &s->data.counters[i];
+        if (c->kind != COUNTER_LIST || counter_is_untimed(c)) continue;
+        if (c->gap == 0) return 0;
+        period = fmax(period, c->gap);
+    }
+    return period;
+}
+
+static enum status expire_histories(struct follow_run *f, struct error *err)
+{
+    const double period = history_period(f->settings), lag = period / 10;
+    struct session *s = f->spec->session;
+    struct histories_expiry steps = {.now = current_step(f)};
+    if (period == 0) return ST_OK;
+    if (leads(&f->run)) {
+        steps.expired = log_state_expired(&f->stage->log, period);
+        steps.overdue = log_state_expired(&f->stage->log, period + lag);
+    }
+    TRY(crew_tell(f->spec->crew, &steps, sizeof steps, "the histories", err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < s->histories.n; i++)
+        st = histories_expire(&s->histories.v[i], steps, err);
+    return team_agree(s->team, st, err);
+}
+
 static enum status limit_histories(struct follow_run *f, struct error *err)
 {
     struct histories *h = &f->spec->session->histories;
@@ -127,6 +163,7 @@ enum status pass_items_after(struct follow_run *f, const struct follow_pass *p,
     const struct collection into = {.histories = &s->histories};
     if (s->histories.n) {
         TRY(collect_pass(p->data, &into, err));
+        TRY(expire_histories(f, err));
         TRY(team_agree(s->team, limit_histories(f, err), err));
     }
     return s->catalogue ? remove_old_items(f, err) : ST_OK;

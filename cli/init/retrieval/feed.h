@@ -55,5 +55,9 @@ const char *feed_name(struct guess *g, const char *name);
 const char *feed_goal_list(struct guess *g);
 /* A duration for the configuration, rounded to whole minutes or hours. */
 const char *feed_duration(struct guess *g, double seconds);
+/* The duration without a row after which a followed job may forget a user or an item. It exceeds the
+ * span of the inspected log. NULL if the rows are ordered by something other than a time. A log
+ * without any order has it too, but only for `evict`. */
+const char *feed_memory(struct guess *g);
 
 #endif

@@ -1,4 +1,6 @@
 /* Writes the counters of a feed's draft, and the features that read them. */
+#include <string.h>
+
 #include "cli/init/guess_impl.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
@@ -50,6 +52,12 @@ static void begin_counter(struct guess *g, const char *name, struct buffer *b)
     if (r->file_order) text_entry(b, ", time: ", r->order, "");
 }
 
+/* The key that lets a user who has left be forgotten, with its comma. */
+static const char *idle_gap(struct guess *g)
+{
+    return g->retrieval->is_real_time ? guess_print(g, ", gap: %s", feed_memory(g)) : "";
+}
+
 struct user_list {
     const char *name;
     const char *size;                 /* keys such as "last: 50" */
@@ -63,7 +71,7 @@ static void write_list(struct guess *g, struct user_list list, struct buffer *b)
         list.value ? list.value : g->retrieval->item.column;
     begin_counter(g, list.name, b);
     text_entry(b, ", value: ", guess_quoted(g, value->name), "");
-    buffer_printf(b, ", %s", list.size);
+    buffer_printf(b, ", %s%s", list.size, strstr(list.size, "gap:") ? "" : idle_gap(g));
     if (list.where) text_entry(b, ", where: ", list.where, "");
     buffer_puts(b, "}\n");
 }
@@ -131,12 +139,14 @@ void feed_write_data(struct guess *g, struct buffer *b)
     text_entry(b, "  user: ", r->user.column->name, "\n");
     if (r->order) write_time(g, b);
     if (g->feed->is_short_lived) buffer_puts(b, "  shuffle_window: 1M\n");
+    if (r->is_real_time)
+        text_comment(b, 2, "A user who stays away for longer than `gap` starts anew.");
     buffer_puts(b, "  counters:\n");
     write_histories(g, b);
     if (g->feed->has_pause) {
         text_comment(b, 4, "The seconds since the user's last event.");
         begin_counter(g, feed_name(g, "idle"), b);
-        buffer_puts(b, ", gives: seconds}\n");
+        buffer_printf(b, ", gives: seconds%s}\n", idle_gap(g));
     }
     if (g->feed->is_short_lived) write_short_lived_counters(g, b);
 }

@@ -16,13 +16,27 @@ static const char *item_feature(struct guess *g)
 
 /* ---- tables ---- */
 
+/* Begins the entry of all tables, which the caller ends. */
+static void begin_default_table(struct guess *g, struct buffer *b)
+{
+    text_comment(
+        b, 2,
+        "With --follow, users and items leave after this long without a row, so the model does not grow for ever.");
+    buffer_printf(b, "  default: {evict: {unseen: %s}", feed_memory(g));
+}
+
 /* Other tables have the defaults of retrieval. */
 static void write_lasting_tables(struct guess *g, struct buffer *b)
 {
     const struct feed_plan *f = g->feed;
-    if (!f->is_trial && !f->has_pause) return;
+    if (!f->is_trial && !feed_memory(g)) return;
     buffer_puts(b, "tables:\n");
-    if (f->is_trial) buffer_puts(b, "  default: {dim: 64}\n");
+    if (f->is_trial) {
+        buffer_puts(b, "  default: {dim: 64}\n");
+    } else {
+        begin_default_table(g, b);
+        buffer_puts(b, "}\n");
+    }
     if (f->has_pause) {
         text_comment(b, 2, "The pause begins without any effect, and learns slowly.");
         text_entry(b, "  ", feed_name(g, "pause"),
@@ -35,7 +49,9 @@ static void write_short_lived_tables(struct guess *g, struct buffer *b)
 {
     const char *period =
         feed_duration(g, LIVES_UNTIL_EVICTED * g->retrieval->log.lifetime);
-    buffer_puts(b, "tables:\n  default: {dim: 64, init: {normal: 0.05},\n"
+    buffer_puts(b, "tables:\n");
+    begin_default_table(g, b);
+    buffer_puts(b, ", dim: 64, init: {normal: 0.05},\n"
                    "    optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-4}}}\n");
     text_comment(
         b, 2,

@@ -35,6 +35,20 @@ const char *feed_duration(struct guess *g, double seconds)
 
 /* ---- rules ---- */
 
+/* A short sample does not show who comes back, so a year is the least, which covers the seasons. A
+ * quarter is enough where the items or the users last only hours. */
+const char *feed_memory(struct guess *g)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    const double most_days = 36500, margin = 1.25; /* for the held-out rows */
+    if (r->order && !r->is_real_time) return NULL;
+    double unit = g->feed->is_short_lived || r->user_is_session ? 90 : 365;
+    /* A few wrong times must not decide. */
+    double span = guess_time_before(&r->log, 0.999) - guess_time_before(&r->log, 0.001);
+    double units = fmax(1, ceil(margin * span / 86400 / unit));
+    return guess_print(g, "%.0f d", fmin(units * unit, most_days));
+}
+
 static void choose_tasks(const struct guess_retrieval *r, struct feed_plan *f)
 {
     if (!r->goal || r->goal->rows < FEED_TASK_ROWS) return;

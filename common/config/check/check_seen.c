@@ -7,6 +7,10 @@
 
 #define ADDED_NAME "seen_items"
 
+/* Evaluation's own search does not restart the list of retrieve.seen, so a `gap` there may only let go
+ * of users who have left. */
+static const double LEAST_GAP_S = 30 * 86400;
+
 const struct counter_cfg *seen_items(const struct data_cfg *data)
 {
     if (!data->n_counters) return NULL;
@@ -110,9 +114,11 @@ static enum status check_named(struct settings *s, const struct retrieve_cfg *r,
                                struct error *err)
 {
     const struct counter_cfg *c = counter_named(&s->data, r->seen.text);
-    if (c && c->kind == COUNTER_LIST && c->gap == 0) return warn_of_meaning(s, r, c, err);
+    if (c && c->kind == COUNTER_LIST && (c->gap == 0 || c->gap >= LEAST_GAP_S))
+        return warn_of_meaning(s, r, c, err);
     config_fail(err, r->seen.at, "retrieve.seen: '%s' %s", r->seen.text,
-                c ? "must be a list without 'gap'" : "is not in data.counters");
+                c ? "must be a list without 'gap', or with one of at least 30 d"
+                  : "is not in data.counters");
     return error_hint(err, ST_USAGE,
                       "name a counter with 'last' and value: %s, or write seen: none",
                       r->item_column);

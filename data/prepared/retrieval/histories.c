@@ -15,7 +15,7 @@
 
 #define WHAT "the histories of a list counter"
 
-enum { RELEASED_FORMAT = 1, FORMAT = 2 };
+enum { RELEASED_FORMAT = 1, FORMAT = 2, FORMAT_WITH_STEPS = 3 };
 enum { LEAST_CAPACITY = 16, GROUP_BYTES = 128, INDEXED_LENGTH = 256 };
 
 enum status histories_open(const struct settings *s, struct histories *out,
@@ -43,6 +43,7 @@ static void close_counter(struct counter_histories *c)
     key_set_close(&c->groups);
     key_set_close(&c->forgotten);
     mem_free(c->keys);
+    mem_free(c->id_steps);
     mem_free(c->v);
     mem_free(c->parts);
 }
@@ -94,8 +95,10 @@ static enum status add_id(struct counter_histories *c, struct text id, uint32_t 
 {
     size_t n = c->ids.n;
     TRY(ARRAY_NEED(c->keys, c->max_keys, n + 1, WHAT, err));
+    TRY(ARRAY_NEED(c->id_steps, c->max_id_steps, n + 1, WHAT, err));
     *code = text_set_add(&c->ids, id);
     if (*code == SET_NONE) return mem_error(err, WHAT, c->ids.n_bytes);
+    c->id_steps[*code] = 0;
     if (*code < n) return ST_OK;
     struct id_keys *keys = &c->keys[n];
     keys->hash = hash_id(id.s, id.n);
@@ -251,20 +254,41 @@ void histories_end_holding(struct histories *h)
         }
 }
 
+static enum status note_loss(struct counter_histories *c, size_t i, struct error *err)
+{
+    if (c->changed_since && key_set_add(&c->forgotten, c->groups.keys[i]) == SET_NONE)
+        return mem_error(err, WHAT, c->forgotten.n * sizeof(uint64_t));
+    return ST_OK;
+}
+
+/* Copies the j-th id of the i-th group. */
+static enum status copy_id(struct counter_histories *to,
+                           const struct counter_histories *from, size_t i, size_t j,
+                           struct error *err)
+{
+    const struct group_history *g = &from->v[i];
+    struct group_history *copy;
+    uint32_t code;
+    TRY(add_id(to, text_set_get(&from->ids, g->codes[j]), &code, err));
+    TRY(add_group(to, from->groups.keys[i], from->parts + i * from->cfg->of.n, &copy,
+                  err));
+    to->id_steps[code] = from->id_steps[g->codes[j]];
+    copy->turn = g->turn;
+    copy->step = g->step;
+    copy->tested = g->tested;
+    return add_code(to, copy, code, moment_of(g, j), err);
+}
+
 static enum status copy_group(struct counter_histories *to,
-                              const struct counter_histories *from, size_t i,
+                              struct counter_histories *from, size_t i,
                               const struct histories_removal *what, struct error *err)
 {
     const struct group_history *g = &from->v[i];
+    if (what->group_leaves && what->group_leaves(what->arg, from, i))
+        return note_loss(from, i, err);
     for (size_t j = 0; j < g->n; j++) {
-        if (what->id_leaves && what->id_leaves(what->arg, from, g->codes[j])) continue;
-        const struct counter_row row = {.key = from->groups.keys[i],
-                                        .parts = from->parts + i * from->cfg->of.n,
-                                        .event.id =
-                                            text_set_get(&from->ids, g->codes[j])};
-        TRY(histories_add_seen(to, &row, moment_of(g, j), false, err));
-        to->v[to->groups.n - 1].turn = g->turn;
-        to->v[to->groups.n - 1].tested = g->tested;
+        bool leaves = what->id_leaves && what->id_leaves(what->arg, from, g->codes[j]);
+        TRY(leaves ? note_loss(from, i, err) : copy_id(to, from, i, j, err));
     }
     return ST_OK;
 }
@@ -274,13 +298,8 @@ enum status histories_remove(struct counter_histories *c,
 {
     struct counter_histories kept = {.cfg = c->cfg, .changed_since = c->changed_since};
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < c->groups.n; i++) {
-        if (!what->group_leaves || !what->group_leaves(what->arg, c, i))
-            st = copy_group(&kept, c, i, what, err);
-        else if (c->changed_since &&
-                 key_set_add(&c->forgotten, c->groups.keys[i]) == SET_NONE)
-            st = mem_error(err, WHAT, c->forgotten.n * sizeof(uint64_t));
-    }
+    for (size_t i = 0; st == ST_OK && i < c->groups.n; i++)
+        st = copy_group(&kept, c, i, what, err);
     if (st != ST_OK) {
         close_counter(&kept);
         return st;
@@ -332,6 +351,45 @@ enum status histories_limit(struct counter_histories *c, uint64_t bytes,
     return st;
 }
 
+/* A hot start that counts its steps anew inherits steps of the future. */
+static void stamp(uint64_t *step, uint64_t now, uint64_t *oldest)
+{
+    if (*step == 0 || *step > now) *step = now;
+    if (*step < *oldest) *oldest = *step;
+}
+
+static bool group_is_idle(void *expired, const struct counter_histories *c, size_t group)
+{
+    return c->v[group].step < *(const uint64_t *)expired;
+}
+
+static bool id_is_idle(void *expired, const struct counter_histories *c, size_t code)
+{
+    return c->id_steps[code] < *(const uint64_t *)expired;
+}
+
+enum status histories_expire(struct counter_histories *c, struct histories_expiry steps,
+                             struct error *err)
+{
+    assert(steps.overdue <= steps.expired);
+    struct histories_removal idle = {.group_leaves = group_is_idle,
+                                     .arg = &steps.expired};
+    uint64_t oldest = steps.now;
+    bool has_new_rows = false;
+    for (size_t i = 0; i < c->groups.n; i++) {
+        has_new_rows |= c->v[i].step == 0;
+        stamp(&c->v[i].step, steps.now, &oldest);
+    }
+    /* Any other list loses its old ids through `last`. */
+    if (counter_is_seen_items(c->cfg)) {
+        idle.id_leaves = id_is_idle;
+        for (size_t i = 0; i < c->ids.n; i++) stamp(&c->id_steps[i], steps.now, &oldest);
+    }
+    /* The newest group must stay, or histories_next_turn() would go back. */
+    if (!has_new_rows || oldest >= steps.overdue) return ST_OK;
+    return histories_remove(c, &idle, err);
+}
+
 uint64_t histories_next_turn(const struct histories *h)
 {
     uint64_t newest = 0;
@@ -356,14 +414,14 @@ void histories_restart_changes(struct histories *h)
  * each id, and each group as a struct packed_group, the parts of its key and its codes. The ids
  * are numbered in the order in which the groups have them. Except in RELEASED_FORMAT, a group then
  * has its number of moments, which is 0 or that of its codes, and if there are any, `tested` and
- * those moments. */
+ * those moments. In FORMAT_WITH_STEPS, each id and each group ends with its step. */
 
 struct packed_group {
     uint64_t key, turn, n;
 };
 
 /* numbers[c->ids.n] are 0, and become the packed code + 1 of each id that is in use. */
-static void pack_ids(const struct counter_histories *c, uint32_t *numbers,
+static void pack_ids(const struct counter_histories *c, bool has_steps, uint32_t *numbers,
                      struct buffer *out)
 {
     size_t count_at = out->n;
@@ -375,6 +433,7 @@ static void pack_ids(const struct counter_histories *c, uint32_t *numbers,
             numbers[g->codes[j]] = (uint32_t)++n;
             const struct text id = text_set_get(&c->ids, g->codes[j]);
             pack_text(out, id.s, id.n);
+            if (has_steps) pack_u64(out, c->id_steps[g->codes[j]]);
         }
     if (!out->failed) memcpy(out->text + count_at, &n, sizeof n);
 }
@@ -391,12 +450,13 @@ static void pack_moments(const struct group_history *g, struct buffer *out)
     for (size_t j = 0; moments && j < g->n; j++) moments[j] = moment_of(g, j);
 }
 
-static void pack_counter(const struct counter_histories *c, struct buffer *out)
+static void pack_counter(const struct counter_histories *c, bool has_steps,
+                         struct buffer *out)
 {
     uint32_t *numbers = mem_zeroed(c->ids.n, sizeof *numbers);
     size_t n_parts = c->cfg->of.n;
     out->failed |= !numbers;
-    if (numbers) pack_ids(c, numbers, out);
+    if (numbers) pack_ids(c, has_steps, numbers, out);
     for (size_t i = 0; numbers && i < c->groups.n; i++) {
         const struct group_history *g = &c->v[i];
         const struct packed_group head = {c->groups.keys[i], g->turn, g->n};
@@ -405,18 +465,28 @@ static void pack_counter(const struct counter_histories *c, struct buffer *out)
         uint32_t *codes = pack_space(out, g->n * sizeof *codes);
         for (size_t j = 0; codes && j < g->n; j++) codes[j] = numbers[g->codes[j]] - 1;
         pack_moments(g, out);
+        if (has_steps) pack_u64(out, g->step);
     }
     mem_free(numbers);
 }
 
+static bool has_any_step(const struct histories *h)
+{
+    for (const struct counter_histories *c = h->v; c < h->v + h->n; c++)
+        for (size_t i = 0; i < c->groups.n; i++)
+            if (c->v[i].step) return true;
+    return false;
+}
+
 void histories_pack(const struct histories *h, struct buffer *out)
 {
-    pack_u64(out, FORMAT);
+    const bool has_steps = has_any_step(h);
+    pack_u64(out, has_steps ? FORMAT_WITH_STEPS : FORMAT);
     for (const struct counter_histories *c = h->v; c < h->v + h->n; c++) {
         pack_u64(out, counter_definition(c->cfg));
         pack_u64(out, 0);
         size_t start = out->n;
-        pack_counter(c, out);
+        pack_counter(c, has_steps, out);
         uint64_t bytes = out->n - start;
         if (!out->failed) memcpy(out->text + start - sizeof bytes, &bytes, sizeof bytes);
     }
@@ -432,7 +502,7 @@ struct merging {
     struct counter_histories *to;
     struct unpacker bytes;
     uint64_t turn, n_ids;
-    bool is_released;
+    bool is_released, has_steps;
     uint32_t *codes; /* [n_ids] in `to` */
 };
 
@@ -445,6 +515,12 @@ static const double *unpack_moments(struct merging *m, uint64_t n)
     m->bytes.bad |= !v;
     for (size_t j = 0; v && j <= n; j++) m->bytes.bad |= isnan(v[j]);
     return v;
+}
+
+static uint64_t unpack_step(struct merging *m)
+{
+    uint64_t step = m->has_steps ? unpack_u64(&m->bytes) : 0;
+    return m->turn == HISTORIES_OWN_TURNS ? step : 0;
 }
 
 /* Computes a group's key for this counter. A key includes its counter's name, and the stored key may
@@ -464,11 +540,13 @@ static enum status merge_history(struct merging *m, struct error *err)
     const uint32_t *codes = head ? unpack(&m->bytes, head->n, sizeof *codes) : NULL;
     if (!codes || !head->key || !head->n || head->n > cfg->last) return damaged(err);
     const double *moments = unpack_moments(m, head->n);
+    const uint64_t step = unpack_step(m);
     if (m->bytes.bad) return damaged(err);
     struct group_history *g;
     TRY(add_group(m->to, m->is_released ? key_for_counter(cfg, parts) : head->key, parts,
                   &g, err));
     g->turn = m->turn == HISTORIES_OWN_TURNS ? head->turn : m->turn;
+    g->step = step;
     if (moments) g->tested = fmin(g->tested, moments[0]);
     for (size_t j = 0; j < head->n; j++) {
         if (codes[j] >= m->n_ids) return damaged(err);
@@ -487,7 +565,9 @@ static enum status merge_counter(struct merging *m, struct error *err)
     for (size_t i = 0; i < m->n_ids; i++) {
         const struct text id = unpack_text(&m->bytes);
         TRY(id.n ? add_id(m->to, id, &m->codes[i], err) : damaged(err));
+        m->to->id_steps[m->codes[i]] = unpack_step(m);
     }
+    if (m->bytes.bad) return damaged(err);
     while (m->bytes.left) TRY(merge_history(m, err));
     return ST_OK;
 }
@@ -510,8 +590,9 @@ enum status histories_merge(struct histories *h, struct text bytes, uint64_t tur
                             struct error *err)
 {
     struct unpacker u = {bytes.s, bytes.n, false};
-    bool is_released = histories_are_released(bytes);
-    if (unpack_u64(&u) != FORMAT && !is_released) return damaged(err);
+    const uint64_t format = unpack_u64(&u);
+    const bool is_released = format == RELEASED_FORMAT;
+    if (format < RELEASED_FORMAT || format > FORMAT_WITH_STEPS) return damaged(err);
     while (u.left) {
         uint64_t definition = unpack_u64(&u);
         const struct text packed = unpack_text(&u);
@@ -520,8 +601,11 @@ enum status histories_merge(struct histories *h, struct text bytes, uint64_t tur
             if (c->is_restarted) continue;
             bool continues = c->earlier_definition && c->earlier_definition == definition;
             if (!continues && !takes(h, c->cfg, definition, is_released)) continue;
-            struct merging m = {
-                c, {packed.s, packed.n, false}, .turn = turn, .is_released = is_released};
+            struct merging m = {c,
+                                {packed.s, packed.n, false},
+                                .turn = turn,
+                                .is_released = is_released,
+                                .has_steps = format == FORMAT_WITH_STEPS};
             enum status st = merge_counter(&m, err);
             mem_free(m.codes);
             TRY(st);

@@ -37,6 +37,7 @@ struct group_history {
     double tested; /* the earliest moment of the group's rows in data.eval, or INFINITY */
     uint32_t n, capacity;
     uint64_t turn; /* of the histories_merge() that has last changed it */
+    uint64_t step; /* see histories_expire(); 0 if it has had a row since that call */
 };
 
 /* Those of one counter. */
@@ -51,16 +52,18 @@ struct counter_histories {
     struct id_keys {
         uint64_t hash, number;
     } * keys;
+    uint64_t *id_steps; /* [ids.n] like the step of a group */
     struct key_set groups;
     struct group_history *v; /* [groups.n] */
     uint64_t *parts;         /* [groups.n, cfg->of.n] of their keys (counters/key.h) */
-    size_t max_keys, max_groups, max_parts;
+    size_t max_keys, max_id_steps, max_groups, max_parts;
     /* Of the long lists of seen items: each pair of a group and a code, and its place in the list. */
     struct key_set pairs;
     uint32_t *pair_places;
     size_t max_pair_places;
     /* Since histories_restart_changes(), the groups with at least this turn have changed, and
-     * these have been removed. Before the first call the turn is 0, and none is listed. */
+     * these have been removed or have lost ids. Before the first call the turn is 0, and none
+     * is listed. */
     uint64_t changed_since;
     struct key_set forgotten;
 };
@@ -120,6 +123,15 @@ enum status histories_remove(struct counter_histories *c,
  * until a quarter of that memory is free. */
 enum status histories_limit(struct counter_histories *c, uint64_t bytes,
                             struct error *err) MUST_USE;
+/* Steps of a followed job, with overdue <= expired <= now. */
+struct histories_expiry {
+    uint64_t now, expired, overdue;
+};
+/* Follows each pass, whose groups and ids get the step `now`. It removes the groups whose step is
+ * before `expired`, and such ids from everybody's seen items. That copies all the others, so it waits
+ * until some step is before `overdue`. */
+enum status histories_expire(struct counter_histories *c, struct histories_expiry steps,
+                             struct error *err) MUST_USE;
 /* The turn for the next rows, which is above those of all groups. */
 uint64_t histories_next_turn(const struct histories *h);
 /* For whoever has copied all changes so far. */
@@ -131,7 +143,7 @@ void histories_restart_changes(struct histories *h);
 void histories_pack(const struct histories *h, struct buffer *out);
 /* Whether release 0.4.0 has packed them. Its seen items are only those of the longest list. */
 bool histories_are_released(struct text bytes);
-/* As the turn of histories_merge(): the groups keep the packed ones. */
+/* As the turn of histories_merge(): the groups keep the packed turns and steps. */
 #define HISTORIES_OWN_TURNS UINT64_MAX
 /* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
  * changed are ignored. ST_DATA if the bytes are damaged. */
