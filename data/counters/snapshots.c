@@ -407,17 +407,22 @@ static bool is_erased(const struct erasing *g, uint64_t key, struct text state)
 static enum status erase_from(const struct erasing *g, const struct counter_snapshot *s,
                               struct buffer *out, struct error *err)
 {
-    struct buffer kept = {0};
-    for (size_t i = 0; i < s->n; i++) {
-        const struct text state = counter_snapshot_state(s, i);
-        if (!is_erased(g, s->keys[i], state))
-            counter_groups_add(&kept, s->keys[i], state);
+    struct buffer kept = {0}, rest = {0};
+    for (size_t i = 0; i < s->n && !rest.failed; i++) {
+        struct text state = counter_snapshot_state(s, i);
+        if (is_erased(g, s->keys[i], state)) continue;
+        buffer_clear(&rest);
+        if (counter_state_erase(g->cfg, state, g->erased, &rest))
+            state = (struct text){rest.text, rest.n};
+        if (state.n) counter_groups_add(&kept, s->keys[i], state);
     }
     enum status st =
-        kept.failed ? mem_error(err, "states of counters", kept.n)
-                    : counter_past_add(g->cfg, s->times, (struct text){kept.text, kept.n},
-                                       s->marks, out, err);
+        kept.failed || rest.failed
+            ? mem_error(err, "states of counters", kept.n)
+            : counter_past_add(g->cfg, s->times, (struct text){kept.text, kept.n},
+                               s->marks, out, err);
     buffer_close(&kept);
+    buffer_close(&rest);
     return st;
 }
 

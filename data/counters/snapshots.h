@@ -138,14 +138,8 @@ enum status counter_past_add(const struct counter_cfg *cfg, struct snapshot_time
                              struct text groups, struct counter_marks marks,
                              struct buffer *past, struct error *err) MUST_USE;
 
-/* Values of one column, by their counter_part(). */
-struct erased_parts {
-    const char *column;
-    const uint64_t *sorted;
-    size_t n;
-};
 /* Appends the snapshots of the counters of `data`, without the groups in which an `of` that is just
- * this column has one of the values. */
+ * this column has one of the values. The other groups pass through counter_state_erase(). */
 enum status counter_past_erase(const struct data_cfg *data, struct text past,
                                struct erased_parts erased, struct buffer *out,
                                struct error *err) MUST_USE;

@@ -48,6 +48,7 @@ static bool same_counter(const struct counter_cfg *a, const struct counter_cfg *
            schema_same_expression(a->sum.text, b->sum.text) &&
            schema_same_expression(a->mean.text, b->mean.text) &&
            schema_same_expression(a->value.text, b->value.text) && a->last == b->last &&
+           schema_same_expression(a->once_per.text, b->once_per.text) &&
            a->smooth == b->smooth && a->prior == b->prior &&
            a->prior_from_log == b->prior_from_log && a->window == b->window &&
            a->half_life == b->half_life && a->delay == b->delay;

@@ -31,6 +31,10 @@ static void put_meaning(struct buffer *b, const struct counter_cfg *c)
         buffer_puts(b, " where ");
         export_put_code(b, c->where.text);
     }
+    if (c->once_per.text) {
+        buffer_puts(b, ", once per ");
+        export_put_code(b, c->once_per.text);
+    }
     if (c->window > 0) buffer_printf(b, ", in a window of %.15g s", c->window);
     if (c->half_life > 0) buffer_printf(b, ", with a half-life of %.15g s", c->half_life);
     if (c->delay > 0) buffer_printf(b, ", delayed by %.15g s", c->delay);

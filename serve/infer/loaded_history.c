@@ -152,7 +152,8 @@ static const char *owner_of_histories(const struct loaded_history *h)
     const char *name = NULL;
     for (size_t i = 0; i < h->n_counters; i++) {
         const struct counter_cfg *cfg = h->counters[i].cfg;
-        if (!cfg->of.n || (cfg->kind != COUNTER_LIST && cfg->gap == 0)) continue;
+        bool is_session = cfg->gap > 0 && cfg->half_life == 0;
+        if (!cfg->of.n || (cfg->kind != COUNTER_LIST && !is_session)) continue;
         if (name && strcmp(name, cfg->of.v[0]) != 0) return NULL;
         name = cfg->of.v[0];
     }

@@ -4,7 +4,7 @@
 
 #include "common/config/settings.h"
 
-enum { N_COUNTER_KINDS = 10 };
+enum { N_COUNTER_KINDS = 12 };
 
 static inline struct counter_cfg counter_of_kind(size_t i)
 {
@@ -19,7 +19,9 @@ static inline struct counter_cfg counter_of_kind(size_t i)
         {.kind = COUNTER_MEAN, .half_life = 30, .smooth = 2, .prior_from_log = true},
         {.kind = COUNTER_LIST, .last = 4, .delay = 2},
         {.kind = COUNTER_LIST, .last = 3, .gap = 10},
-        {.gives = COUNTER_AGE, .gap = 12}};
+        {.gives = COUNTER_AGE, .gap = 12},
+        {.half_life = 9, .gap = 15},
+        {.half_life = 20, .gap = 25, .once_per.text = "x"}};
     struct counter_cfg cfg = kinds[i];
     cfg.name = "counter";
     cfg.time.text = "t";

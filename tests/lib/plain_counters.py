@@ -5,6 +5,7 @@ counter is the dictionary that the configuration has, with durations in seconds.
 must mean the same in DataFrame.eval(), as column names and simple comparisons do.
 """
 
+import ctypes
 import math
 
 import numpy as np
@@ -13,6 +14,29 @@ import pandas as pd
 WINDOW_STEPS = 24
 PRIOR_ROWS = 1000
 HALF_LIVES_KEPT = 64
+RECENT_VALUES = 8
+XXH3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+XXH3.restype, XXH3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
+
+
+def code_of(value):
+    """The number that stands for a value of `once_per`, and orders the rows of one time."""
+    if pd.isna(value):
+        return 0
+    text = (value if isinstance(value, str) else str(int(value))).encode()
+    return XXH3(text, len(text)) >> 11
+
+
+def is_replaced(values, i):
+    """Whether the value comes again while its group remembers it."""
+    between = set()
+    for value in values[i + 1 :]:
+        if value == values[i]:
+            return True
+        between.add(value)
+        if len(between) == RECENT_VALUES:
+            break
+    return False
 
 
 def events_of(log, counter, time, known):
@@ -23,6 +47,8 @@ def events_of(log, counter, time, known):
         known_=log[known or time] + counter.get("delay", 0),
         value_=1 if not given else log[given[0]] if given[0] in log else log.eval(given[0]),
     )
+    if "once_per" in counter:
+        events["value_"] = log[counter["once_per"]].map(code_of)
     if "where" in counter:
         events = events[log.eval(counter["where"]).fillna(0).astype(bool)]
     return events.dropna()
@@ -71,6 +97,8 @@ def value_at(counter, known, values, now, prior):
     if counter.get("gives") == "age":
         return now - known[0] if len(known) else 0
     weights = 0.5 ** ((now - known) / counter.get("half_life", math.inf))
+    if "once_per" in counter:
+        return sum(weight for i, weight in enumerate(weights) if not is_replaced(values, i))
     total = (weights * values.astype(float)).sum()
     if "mean" not in counter:
         return total

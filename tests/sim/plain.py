@@ -71,6 +71,9 @@ def weight(kind, row, at, liked):
 
 def counter_range(kind, at, sure, doubtful, liked):
     """The least and the greatest value at a time, if each doubtful row adds anything up to a whole row."""
+    if kind == "once":
+        latest = {row.click: row for row in sorted(sure, key=lambda r: r.time) if row.time < at}
+        kind, sure = "decay", latest.values()
     total = sum(weight(kind, row, at, liked) for row in sure)
     if kind != "rate":
         return total, total + len(doubtful)

@@ -23,6 +23,7 @@ COUNTERS = {
     "clicks": ({"sum": "click", "delay": DELAY}, 1),
     "window": ({"where": "click", "window": WINDOW}, 1),
     "decay": ({"half_life": HALF_LIFE}, 1000),
+    "once": ({"half_life": HALF_LIFE, "once_per": "click"}, 1000),
     "rate": ({"mean": "click", "smooth": 2, "prior": 0.25}, 1000),
     "likes": ({"where": "liked"}, 1),
 }
@@ -134,6 +135,8 @@ def draw(rng):
         s.relaunch = rng.randrange(3, n_ticks) if chance(0.3) else None
     s.retrieves_twice = s.retrieves and chance(0.5)
     s.learns_lists = s.parts == 1 and chance(0.3)  # several files would scatter the lists
+    if s.counter == "decay" and s.n_ticks % 2:
+        s.counter = "once"
     return s
 
 

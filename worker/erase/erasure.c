@@ -71,8 +71,9 @@ static bool is_keyed_by(const struct schema *s, size_t feature, const char *colu
     return has_ids && is_column && reads_column(s, feature, column);
 }
 
-static bool is_grouped_by(const struct counter_cfg *counter, const char *column)
+static bool keeps_ids_of(const struct counter_cfg *counter, const char *column)
 {
+    if (counter->once_per.text && !strcmp(counter->once_per.text, column)) return true;
     for (size_t i = 0; i < counter->of.n; i++)
         if (!strcmp(counter->of.v[i], column)) return true;
     return false;
@@ -118,7 +119,7 @@ enum status erasure_check(const struct erasure_model *m, const char *column,
     const struct data_cfg *data = &m->settings->data;
     bool keeps_any = erasure_has_table(m, column);
     for (size_t i = 0; i < data->n_counters; i++)
-        keeps_any |= is_grouped_by(&data->counters[i], column);
+        keeps_any |= keeps_ids_of(&data->counters[i], column);
     if (keeps_any) {
         warn_of_remains(m, column);
         return ST_OK;

@@ -45,12 +45,15 @@ static enum status choose_kind(struct counter_cfg *c, struct error *err)
 static enum status check_periods(const struct counter_cfg *c, struct error *err)
 {
     double period = fmax(c->window, c->half_life);
-    if ((c->gap > 0) + (c->window > 0) + (c->half_life > 0) > 1)
-        return refuse(c, "expected only one of 'gap', 'window' and 'half_life'",
+    if (c->window > 0 && (c->gap > 0 || c->half_life > 0))
+        return refuse(c, "'window' cannot be combined with 'gap' or 'half_life'",
                       "write one counter for each of them", err);
     if (period > 0 && (c->kind == COUNTER_LIST || c->gives != COUNTER_ROWS))
         return refuse(c, "'window' and 'half_life' apply only to counts, sums and means",
                       "use 'gap' to start anew after a pause", err);
+    if (c->once_per.text && (c->kind != COUNTER_COUNT || c->half_life == 0))
+        return refuse(c, "'once_per' applies only to a count with a 'half_life'",
+                      "for example of: item, once_per: user, half_life: 1 d", err);
     if (c->gives == COUNTER_SESSION && c->gap == 0)
         return refuse(c, "'gives: session' needs the pause that ends a session",
                       "for example gap: 30 min", err);

@@ -10,7 +10,7 @@ static void link_task(struct task_cfg *t, const struct values_cfg *values)
 
 static void link_counter(struct counter_cfg *c, const struct values_cfg *values)
 {
-    c->time.values = c->where.values = values;
+    c->time.values = c->where.values = c->once_per.values = values;
     c->sum.values = c->mean.values = c->value.values = values;
 }
 

@@ -291,6 +291,11 @@ static const struct option counter_rows[] = {
      AT(counter_cfg, half_life), SINCE_0_4,
      .help = "In a count, sum or mean, the weight of a row halves in this time, such as "
              "1 d. 0: all rows weigh the same."},
+    {"once_per", OPTION_TEXT, .def_text = "every row counts", AT(counter_cfg, once_per),
+     .unhashed = UNHASHED_ALWAYS, .since = "0.6.0",
+     .help = "In a count with a `half_life`, a row replaces the earlier row that has the "
+             "same value of this column or expression, such as the user. A group "
+             "remembers its latest 8 distinct values."},
     {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, delay), SINCE_0_4,
      .help = "A row begins to count only when this much time has passed since its "

@@ -31,6 +31,7 @@ static const char *other_shape(const struct counter_cfg *a, const struct counter
     if (a->kind != b->kind) return a->mean.text || b->mean.text ? "mean" : "sum";
     if (a->gives != b->gives) return "gives";
     if (counter_is_untimed(a) != counter_is_untimed(b)) return "others";
+    if (!a->once_per.text != !b->once_per.text) return "once_per";
     if (a->gap != b->gap) return "gap";
     if (a->window != b->window) return "window";
     if (a->half_life != b->half_life) return "half_life";
@@ -46,6 +47,7 @@ static const char *other_expression(const struct counter_cfg *a,
 {
     if (!same(a->time, b->time)) return "time";
     if (!same(a->where, b->where)) return "where";
+    if (!same(a->once_per, b->once_per)) return "once_per";
     if (!same(a->sum, b->sum)) return "sum";
     if (!same(a->mean, b->mean)) return "mean";
     return same(a->value, b->value) ? NULL : "value";
@@ -121,8 +123,8 @@ static const char *other_inputs(const struct comparison *c, struct text_cfg text
 
 static const char *other_source(const struct comparison *c, const struct counter_cfg *cfg)
 {
-    const struct text_cfg texts[] = {cfg->time, cfg->where, cfg->sum, cfg->mean,
-                                     cfg->value};
+    const struct text_cfg texts[] = {cfg->time, cfg->where, cfg->sum,
+                                     cfg->mean, cfg->value, cfg->once_per};
     const char *key = NULL;
     for (size_t k = 0; !key && k < sizeof texts / sizeof *texts; k++)
         key = other_inputs(c, texts[k]);

@@ -29,6 +29,7 @@ uint64_t counter_definition(const struct counter_cfg *cfg)
                               cfg->prior_from_log, cfg->window, cfg->half_life,
                               cfg->delay};
     for (size_t k = 0; k < sizeof texts / sizeof *texts; k++) h = hash_text(texts[k], h);
+    if (cfg->once_per.text) h = hash_text(cfg->once_per.text, h);
     return hash_bytes(numbers, sizeof numbers, h);
 }
 

@@ -4,6 +4,7 @@
  *   struct counter_head
  *   uint64_t[of.n]                      the parts of the key, if `of` has several expressions
  *   struct counter_bucket[n_folded]     with a window
+ *   struct counter_recent[n_folded]     with once_per
  *   struct counter_pending[n_pending]   in the order of folding
  *   n_folded + n_pending ids            of a list, the oldest first
  *   zeros up to a multiple of 8 bytes
@@ -50,6 +51,7 @@ struct counter_layout {
     const struct counter_head *head;
     const uint64_t *parts;
     const struct counter_bucket *buckets;
+    const struct counter_recent *recent;
     const struct counter_pending *pending;
     struct text ids; /* with the zeros after them */
 };
@@ -74,6 +76,8 @@ static inline bool counter_remembers_value(const struct counter_cfg *cfg)
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;
 }
 
+/* walk.c: the factor by which a half-life shrinks weights in so many seconds. */
+double counter_decay(const struct counter_cfg *cfg, double seconds);
 /* walk.c: folds the events that are known before a time. */
 void counter_walk_fold(struct counter_walk *w, double before);
 /* walk.c: takes the next event that is not folded. False if none is known before the time. */

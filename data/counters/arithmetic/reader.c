@@ -129,6 +129,7 @@ const char *const *counter_reader_columns(const struct counter_reader *r, size_t
 
 static const struct text_cfg *value_text(const struct counter_cfg *cfg)
 {
+    if (cfg->once_per.text) return &cfg->once_per;
     return cfg->kind == COUNTER_SUM    ? &cfg->sum
            : cfg->kind == COUNTER_MEAN ? &cfg->mean
                                        : &cfg->value;
@@ -180,8 +181,10 @@ static enum status add_terms(struct counter_reader *r,
     if (c->lacks_events) return ST_OK;
     TRY(add_term(r, known, TERM_CONDITION, &cfg->where, &c->where, err));
     if (cfg->beside.n) TRY(add_beside(r, spec, c, err));
-    return add_term(r, known, cfg->kind == COUNTER_LIST ? TERM_ID : TERM_NUMBER,
-                    value_text(cfg), &c->value, err);
+    enum term_type type = cfg->once_per.text          ? TERM_PART
+                          : cfg->kind == COUNTER_LIST ? TERM_ID
+                                                      : TERM_NUMBER;
+    return add_term(r, known, type, value_text(cfg), &c->value, err);
 }
 
 static int owner_of(const struct raw_columns *known, const char *name)
@@ -570,6 +573,23 @@ static enum status read_aligned(struct counter_reading *x, const struct read_cou
     return ST_OK;
 }
 
+/* All missing values have one code. A state would remember the code of an erased id, so its old rows
+ * give no event. */
+static enum status read_once(struct counter_reading *x, const struct read_counter *c,
+                             struct counter_event *event, struct error *err)
+{
+    const struct counter_past *past = x->reader->data->counter_past;
+    const struct term_result *value = &x->results[c->value];
+    TRY(evaluate(x, c, c->value, err));
+    uint64_t part = value->is_present ? value->part : 0;
+    if (past && past->skips &&
+        past->skips(past->arg, c->cfg->once_per.text, part, event->time))
+        return ST_OK;
+    event->number = counter_code(part);
+    event->known = known_at(x, c, event->time);
+    return ST_OK;
+}
+
 /* Values are spelt as ids, so that a copy of the row in another format has the same fingerprint. */
 static uint64_t fingerprint_of_row(struct counter_reading *x)
 {
@@ -600,6 +620,7 @@ enum status counter_read_event(struct counter_reading *x, size_t i,
         if (!x->results[c->where].is_present) return ST_OK;
     }
     if (c->beside) return read_aligned(x, c, &row->event, err);
+    if (c->cfg->once_per.text) return read_once(x, c, &row->event, err);
     row->event.number = 1;
     if (c->value != NO_TERM) {
         const struct term_result *value = &x->results[c->value];

@@ -1,5 +1,6 @@
 /* Reads, checks and writes the bytes of a state (layout.h). */
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"
@@ -25,11 +26,17 @@ static size_t n_buckets(const struct counter_cfg *cfg, const struct counter_head
     return cfg->window > 0 ? head->n_folded : 0;
 }
 
+static size_t n_recent(const struct counter_cfg *cfg, const struct counter_head *head)
+{
+    return cfg->once_per.text ? head->n_folded : 0;
+}
+
 static uint64_t bytes_before_ids(const struct counter_cfg *cfg,
                                  const struct counter_head *head)
 {
     return sizeof *head + counter_n_parts(cfg) * sizeof(uint64_t) +
            n_buckets(cfg, head) * sizeof(struct counter_bucket) +
+           n_recent(cfg, head) * sizeof(struct counter_recent) +
            (uint64_t)head->n_pending * sizeof(struct counter_pending);
 }
 
@@ -40,7 +47,8 @@ struct counter_layout counter_layout_of(const struct counter_cfg *cfg, struct te
     assert(!l.head->is_prior);
     l.parts = (const void *)(l.head + 1);
     l.buckets = (const void *)(l.parts + counter_n_parts(cfg));
-    l.pending = (const void *)(l.buckets + n_buckets(cfg, l.head));
+    l.recent = (const void *)(l.buckets + n_buckets(cfg, l.head));
+    l.pending = (const void *)(l.recent + n_recent(cfg, l.head));
     l.ids.s = (const char *)(l.pending + l.head->n_pending);
     l.ids.n = state.n - (size_t)(l.ids.s - state.s);
     return l;
@@ -101,6 +109,7 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
     buffer_add(out, &head, sizeof head);
     add_parts(cfg, add->parts ? add->parts : counter_layout_of(cfg, state).parts, out);
     buffer_add(out, w->buckets, n_buckets(cfg, &head) * sizeof *w->buckets);
+    buffer_add(out, w->recent, n_recent(cfg, &head) * sizeof *w->recent);
     add_pending(w, out);
     add_ids(w, out);
     return out->failed || w->ids.failed ? mem_error(err, "a counter's state", out->n)
@@ -185,16 +194,75 @@ void counter_state_move(const struct counter_cfg *cfg, void *state, double secon
     if (head->is_prior) return;
     uint64_t *parts = (void *)(head + 1);
     struct counter_bucket *buckets = (void *)(parts + counter_n_parts(cfg));
-    struct counter_pending *pending = (void *)(buckets + n_buckets(cfg, head));
+    struct counter_recent *recent = (void *)(buckets + n_buckets(cfg, head));
+    struct counter_pending *pending = (void *)(recent + n_recent(cfg, head));
     head->latest += seconds;
     head->last += seconds;
     if (cfg->gives == COUNTER_AGE) head->sum += seconds;
     for (size_t i = 0; i < n_buckets(cfg, head); i++)
         buckets[i].step += floor(seconds / counter_step_length(cfg));
+    for (size_t i = 0; i < n_recent(cfg, head); i++) recent[i].known += seconds;
     for (size_t i = 0; i < head->n_pending; i++) pending[i].known += seconds;
 }
 
+/* ---- erasing values of once_per ---- */
+
+static int compare_with_part(const void *code, const void *part)
+{
+    double a = *(const double *)code, b = counter_code(*(const uint64_t *)part);
+    return (a > b) - (a < b);
+}
+
+static bool is_erased(struct erased_parts erased, double code)
+{
+    return erased.n && bsearch(&code, erased.sorted, erased.n, sizeof *erased.sorted,
+                               compare_with_part);
+}
+
+static struct counter_head head_without(const struct counter_cfg *cfg,
+                                        const struct counter_layout *l,
+                                        struct erased_parts erased)
+{
+    struct counter_head head = *l->head;
+    for (size_t i = 0; i < l->head->n_folded; i++) {
+        if (!is_erased(erased, l->recent[i].code)) continue;
+        head.n = fmax(0, head.n - counter_decay(cfg, head.last - l->recent[i].known));
+        head.n_folded--;
+    }
+    for (size_t i = 0; i < l->head->n_pending; i++)
+        head.n_pending -= is_erased(erased, l->pending[i].number);
+    return head;
+}
+
+bool counter_state_erase(const struct counter_cfg *cfg, struct text state,
+                         struct erased_parts erased, struct buffer *out)
+{
+    if (!state.n || !cfg->once_per.text) return false;
+    if (strcmp(cfg->once_per.text, erased.column) != 0) return false;
+    const struct counter_layout l = counter_layout_of(cfg, state);
+    const struct counter_head head = head_without(cfg, &l, erased);
+    if (head.n_folded == l.head->n_folded && head.n_pending == l.head->n_pending)
+        return false;
+    if (isinf(head.last) && !head.n_pending) return true;
+    buffer_add(out, &head, sizeof head);
+    add_parts(cfg, l.parts, out);
+    for (size_t i = 0; i < l.head->n_folded; i++)
+        if (!is_erased(erased, l.recent[i].code))
+            buffer_add(out, &l.recent[i], sizeof *l.recent);
+    for (size_t i = 0; i < l.head->n_pending; i++)
+        if (!is_erased(erased, l.pending[i].number))
+            buffer_add(out, &l.pending[i], sizeof *l.pending);
+    return true;
+}
+
 /* ---- checking states ---- */
+
+static bool are_recent_valid(const struct counter_recent *r, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!isfinite(r[i].known) || !isfinite(r[i].code)) return false;
+    return true;
+}
 
 static bool are_buckets_valid(const struct counter_bucket *b, size_t n)
 {
@@ -231,7 +299,9 @@ static bool are_ids_valid(struct text ids, uint64_t n)
 
 static bool is_head_valid(const struct counter_cfg *cfg, const struct counter_head *head)
 {
-    size_t most_folded = cfg->window > 0 ? COUNTER_WINDOW_STEPS + 1 : cfg->last;
+    size_t most_folded = cfg->window > 0      ? COUNTER_WINDOW_STEPS + 1
+                         : cfg->once_per.text ? COUNTER_RECENT_VALUES
+                                              : cfg->last;
     bool is_sum_valid =
         isfinite(head->sum) || (cfg->gives == COUNTER_SECONDS && isnan(head->sum));
     return head->n_folded <= most_folded && isfinite(head->latest) &&
@@ -251,10 +321,11 @@ bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
     if (head->is_prior || !is_head_valid(cfg, head)) return false;
     if (bytes_before_ids(cfg, head) > state.n) return false;
     const struct counter_layout l = counter_layout_of(cfg, state);
-    assert(l.buckets && l.pending);
+    assert(l.buckets && l.recent && l.pending);
     uint64_t n_ids =
         cfg->kind == COUNTER_LIST ? (uint64_t)head->n_folded + head->n_pending : 0;
     return are_buckets_valid(l.buckets, n_buckets(cfg, head)) &&
+           are_recent_valid(l.recent, n_recent(cfg, head)) &&
            are_pending_valid(l.pending, head->n_pending) && are_ids_valid(l.ids, n_ids);
 }
 
@@ -309,8 +380,8 @@ double counter_state_expiry(const struct counter_cfg *cfg, struct text state)
     /* Two steps and one half-life more than the rules need leave room for rounding. */
     double memory = cfg->window > 0      ? cfg->window + 2 * counter_step_length(cfg)
                     : cfg->half_life > 0 ? cfg->half_life * (HALF_LIVES_KEPT + 1)
-                    : cfg->gap > 0       ? cfg->gap
                                          : (double)INFINITY;
+    if (cfg->gap > 0) memory = fmin(memory, cfg->gap);
     const struct counter_layout l = counter_layout_of(cfg, state);
     size_t n = l.head->n_pending;
     double newest = n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;

@@ -34,10 +34,17 @@ struct counter_event {
     double known; /* at least `time` */
     /* Finite, and not -0. It is 1 for a count. For a list it is 1 plus the event's *rank*, which is
      * below 2^32 and orders events that are known at the same time. Lists that stand side by side
-     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. */
+     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. With `once_per`,
+     * it is the counter_code() of that value. */
     double number;
     struct text id; /* of a list, and not empty; borrowed */
 };
+
+/* The *code* of a value of `once_per` is as much of its counter_part() as a double holds. */
+static inline double counter_code(uint64_t part)
+{
+    return (double)(part >> 11);
+}
 
 /* The time of every row for a list without times. Its state lies before this time, and its value
  * is taken after it. */
@@ -70,6 +77,15 @@ struct counter_bucket {
     double n, sum;
 };
 
+/* With `once_per`, a group remembers so many distinct values. A value counts twice only if so many
+ * others come between, so it can add no more than an eighth to what they count. */
+enum { COUNTER_RECENT_VALUES = 8 };
+
+/* The latest folded event with one such value. */
+struct counter_recent {
+    double known, code;
+};
+
 /* Goes through one group in the order of time. A zeroed struct is ready, and keeps its memory from
  * group to group. Only lists allocate. The members are private. */
 struct counter_walk {
@@ -77,7 +93,8 @@ struct counter_walk {
     double last, n, sum; /* as in struct counter_head */
     double decayed_seconds, decay;
     struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
-    size_t n_folded;   /* buckets, or items */
+    struct counter_recent recent[COUNTER_RECENT_VALUES]; /* the oldest first */
+    size_t n_folded;   /* buckets, recent values, or items */
     struct buffer ids; /* the items are those from first_id on */
     size_t first_id;
     uint64_t n_dropped; /* bytes that were before `ids` */
@@ -128,6 +145,17 @@ struct counter_cut {
 enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg,
                               struct text state, struct counter_cut cut,
                               struct buffer *out, struct error *err) MUST_USE;
+
+/* Values of one column, by their counter_part(). */
+struct erased_parts {
+    const char *column;
+    const uint64_t *sorted;
+    size_t n;
+};
+/* If `once_per` is just this column and the state has events with these values, this appends it without
+ * them, and returns true. What is left may be empty. */
+bool counter_state_erase(const struct counter_cfg *cfg, struct text state,
+                         struct erased_parts erased, struct buffer *out);
 
 /* Appends the state of a list without times: this, counter_items_add() for each of its n ids, and
  * counter_list_end(). `out` is empty at first. */

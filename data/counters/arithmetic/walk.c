@@ -21,6 +21,11 @@ int counter_events_compare(const void *a, const void *b)
     return order ? order : (x->id.n > y->id.n) - (x->id.n < y->id.n);
 }
 
+static bool starts_anew(const struct counter_walk *w, double time)
+{
+    return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
+}
+
 /* ---- lists ---- */
 
 struct text counter_items_next(struct text *items)
@@ -113,33 +118,64 @@ static void fold_in_window(struct counter_walk *w, const struct counter_event *e
 
 /* ---- half-lives ---- */
 
-/* The factor by which weights shrink in so many seconds. A row's value and then its event usually
- * need the same one. */
+double counter_decay(const struct counter_cfg *cfg, double seconds)
+{
+    if (seconds <= 0) return 1;
+    double halvings = seconds / cfg->half_life;
+    return halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
+}
+
+/* A row's value and then its event usually need the same factor. */
 static double decay(struct counter_walk *w, double seconds)
 {
     if (seconds <= 0) return 1;
     if (seconds == w->decayed_seconds) return w->decay;
-    double halvings = seconds / w->cfg->half_life;
     w->decayed_seconds = seconds;
-    w->decay = halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
-    return w->decay;
+    return w->decay = counter_decay(w->cfg, seconds);
+}
+
+/* The share of the folded weight that is left at this time. */
+static double kept_at(struct counter_walk *w, double time)
+{
+    return starts_anew(w, time) ? 0 : decay(w, time - w->last);
 }
 
 static void fold_with_half_life(struct counter_walk *w, const struct counter_event *e)
 {
-    double kept = decay(w, e->known - w->last);
+    double kept = kept_at(w, e->known);
     double weight = decay(w, w->last - e->known);
     w->n = w->n * kept + weight;
     w->sum =
         w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
 }
 
-/* ---- counts, seconds, sessions and ages ---- */
-
-static bool starts_anew(const struct counter_walk *w, double time)
+static void drop_recent(struct counter_walk *w, size_t i)
 {
-    return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
+    assert(i < w->n_folded);
+    w->n_folded--;
+    memmove(w->recent + i, w->recent + i + 1, (w->n_folded - i) * sizeof *w->recent);
 }
+
+/* A repeat takes the place of its value's earlier event. If it were ignored instead, an item that the
+ * same few users buy every week would fade to nothing. */
+static void fold_once(struct counter_walk *w, const struct counter_event *e)
+{
+    double kept = kept_at(w, e->known), now = e->known > w->last ? e->known : w->last;
+    w->n *= kept;
+    if (kept == 0) w->n_folded = 0;
+    size_t i = 0;
+    while (i < w->n_folded && w->recent[i].code != e->number) i++;
+    if (i < w->n_folded) {
+        if (w->recent[i].known >= e->known) return;
+        w->n = fmax(0, w->n - decay(w, now - w->recent[i].known));
+        drop_recent(w, i);
+    }
+    if (w->n_folded == COUNTER_RECENT_VALUES) drop_recent(w, 0);
+    w->recent[w->n_folded++] = (struct counter_recent){e->known, e->number};
+    w->n += decay(w, now - e->known);
+}
+
+/* ---- counts, seconds, sessions and ages ---- */
 
 static double seconds_since(double then, double now)
 {
@@ -194,6 +230,8 @@ static void fold(struct counter_walk *w, const struct counter_event *e)
 {
     if (w->cfg->window > 0)
         fold_in_window(w, e);
+    else if (w->cfg->once_per.text)
+        fold_once(w, e);
     else if (w->cfg->half_life > 0)
         fold_with_half_life(w, e);
     else if (counter_remembers_value(w->cfg))
@@ -256,6 +294,8 @@ void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg,
     if (w->ids.n || w->ids.failed) buffer_clear(&w->ids);
     if (cfg->kind == COUNTER_LIST)
         begin_list(w, l.ids);
+    else if (w->n_folded && cfg->once_per.text)
+        memcpy(w->recent, l.recent, w->n_folded * sizeof *w->recent);
     else if (w->n_folded)
         memcpy(w->buckets, l.buckets, w->n_folded * sizeof *w->buckets);
 }

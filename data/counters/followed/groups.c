@@ -204,6 +204,20 @@ static bool is_erased(const struct followed_counts *c, const struct erasure *e,
     return false;
 }
 
+static enum status erase_in_group(struct followed_counts *c, const struct erasure *e,
+                                  const struct group_record *r, struct error *err)
+{
+    const struct erased_parts erased = {e->column, e->sorted_parts, e->n};
+    struct buffer rest = {0};
+    if (!counter_state_erase(cfg_of(c, r), group_record_bytes(r), erased, &rest))
+        return ST_OK;
+    enum status st = rest.failed ? mem_error(err, "counters", r->size)
+                                 : group_log_put(&c->committed.groups, r->key, r->owner,
+                                                 (struct text){rest.text, rest.n}, err);
+    buffer_close(&rest);
+    return st;
+}
+
 enum status followed_counts_erase(struct followed_counts *c, const char *column,
                                   const uint64_t *sorted_parts, size_t n,
                                   uint64_t *n_groups, struct error *err)
@@ -216,7 +230,10 @@ enum status followed_counts_erase(struct followed_counts *c, const char *column,
     enum status st = list_keys(c->data, &e, err);
     uint64_t at = 0;
     for (const struct group_record *r; st == ST_OK && (r = next_group(l, &at));) {
-        if (!is_erased(c, &e, r)) continue;
+        if (!is_erased(c, &e, r)) {
+            st = erase_in_group(c, &e, r, err);
+            continue;
+        }
         *n_groups += followed_role_of(r) == ROLE_OWN;
         st = remove_group(c, r, err);
     }

@@ -70,6 +70,7 @@ static enum status choose_of_counter(struct column_choice *c,
             c, &(struct text_cfg){cfg->of.v[k], cfg->of.at, cfg->time.values}, err));
     TRY(choose_inputs(c, &cfg->time, err));
     TRY(choose_inputs(c, &cfg->where, err));
+    TRY(choose_inputs(c, &cfg->once_per, err));
     return choose_inputs(c, &cfg->value, err);
 }
 

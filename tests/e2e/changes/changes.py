@@ -145,6 +145,8 @@ hot("counter added", RESET, "counter/sold",
     {"data.counters.sold": {"of": "item"}, "features.sold": {"kind": "dense", "expr": "sold / 10000"}}, COUNTERS)
 hot("counter removed", CARRIED, "", {"data.counters.rate": None, "features.rate": None}, COUNTERS)
 hot("counter of other rows", RESET, "counter/shown", {"data.counters.shown.where": "like"}, COUNTERS)
+hot("counter once per value", RESET, "counter/shown", {"data.counters.shown.once_per": "item"},
+    {"data.counters.shown.half_life": 10**10} | COUNTERS)
 hot("counter of other groups", RESET, "counter/shown", {"data.counters.shown.of": "item"}, COUNTERS)
 hot("counter excluded", RESET, "counter/shown", {"hot_start.exclude": ["counter/shown"]}, COUNTERS)
 hot("counter rewritten and declared", CARRIED, "",

@@ -18,7 +18,7 @@ from runs import Broken, Folder, blocks_of, counters_of, require
 
 AUC_TOLERANCE = 0.02
 LEAST_COLD_AUC = 0.7  # The best is about 0.85. A comparison with a model that has learnt nothing could not fail.
-COUNTER_TOLERANCE = 1e-6  # relative; a counter is served as a float
+COUNTER_TOLERANCE = 5e-6  # relative; a counter is served as a float, and may have the longest half-life
 PARTS = ("table/user", "table/item", "input/item", "input/price", "tower/click", "optimiser/sparse", "optimiser/dense")
 _MISMATCH = 78
 _SEEDS_OF_A_LOG = 25

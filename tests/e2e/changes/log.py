@@ -88,12 +88,22 @@ def _draw_labels(rows, label, logits, rng):
         rows[i][label] = int(whole)
 
 
+def _count_once(values):
+    count, recent = 0, []
+    for value in values:
+        count += value not in recent
+        recent = [*(other for other in recent if other != value), value][-8:]
+    return count
+
+
 def counter_values(counter, rows):
     """The value of a counter after these rows, for each group. Its expressions must be plain columns."""
     groups = collections.defaultdict(list)
     for row in rows:
         if "where" not in counter or row[counter["where"]]:
             groups[row[counter["of"]]].append(row)
+    if "once_per" in counter:  # with a half-life that is too long to matter
+        return {group: _count_once(row[counter["once_per"]] for row in own) for group, own in groups.items()}
     if "mean" not in counter:
         return {group: len(own) for group, own in groups.items()}
     smooth, prior = counter["smooth"], counter["prior"]

@@ -120,6 +120,7 @@ VALUES = {
     "data.counters.gap": [60],
     "data.counters.where": ["click", 'page != "c"'],
     "data.counters.prior": [0.25, "auto"],
+    "data.counters.once_per": ["user", "page"],
     "data.counters.window": [240],
     "data.counters.half_life": [100],
     "data.counters.delay": [12],
@@ -522,7 +523,7 @@ def repair_columns(c, _):
 
 
 def repair_counters(c, dice):
-    """A counter has one kind, and one way to forget. A list with `others` has no times."""
+    """A counter has one kind, and a window is its only way to forget. A list with `others` has no times."""
     for counter in c["data"].get("counters", []):
         if "others" in counter:
             drop(counter, "gap", "delay")
@@ -536,8 +537,12 @@ def repair_counters(c, dice):
             drop(counter, "window", "half_life")
         if counter.get("gives") == "session":
             counter["gap"] = 60
-        if ways := sorted(counter.keys() & {"gap", "window", "half_life"}):
-            drop(counter, *set(ways) - {dice.choice(ways)})
+        if "window" in counter and counter.keys() & {"gap", "half_life"}:
+            drop(counter, *dice.choice([["window"], ["gap", "half_life"]]))
+        if counter.keys() & {"sum", "mean", "last", "window"} or counter.get("gives", "rows") != "rows":
+            drop(counter, "once_per")
+        if "once_per" in counter:
+            counter["half_life"] = 100
 
 
 def repair_epochs(c, _):

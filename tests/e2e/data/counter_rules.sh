@@ -31,7 +31,10 @@ refused() { # MESSAGE COUNTER [OPTION...]
 likes=(--set 'data.joins=[{files: likes.csv, key: user, events: {wait: 10, flag: liked}}]')
 refused "only one of 'sum'" "of: user, sum: play, mean: play"
 refused "needs both 'last' and 'value'" "of: user, last: 3"
-refused "only one of 'gap'" "of: user, window: 1 d, half_life: 1 d"
+refused "'once_per' applies only" "of: item, once_per: user"
+refused "'once_per' applies only" "of: item, once_per: user, sum: play, half_life: 1 d"
+refused "no column 'usr'" "of: item, once_per: usr, half_life: 1 d"
+refused "'window' cannot be combined" "of: user, window: 1 d, half_life: 1 d"
 refused "apply only to counts" "of: user, last: 3, value: item, window: 1 d"
 refused "'prior' can only" "of: user, sum: play, prior: 1"
 refused "needs the pause" "of: user, gives: session"

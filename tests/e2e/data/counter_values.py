@@ -34,6 +34,9 @@ EXACT = {
 OTHERS = {
     "session": {"of": "user", "gives": "session", "gap": 200},
     "heat": {"of": "video", "half_life": 600},
+    "demand": {"of": "video", "half_life": 700, "once_per": "user"},
+    "variety": {"of": ["user", "tab"], "half_life": 90, "once_per": "video", "where": "click", "delay": 10, "gap": 500},
+    "had": {"of": ["user", "video"], "half_life": 300, "gap": 600},
     "played": {"of": "user", "sum": "play"},
     "played_now": {"of": "user", "sum": "play * 2", "gap": 240, "delay": 10},
     "played_lately": {"of": "tab", "sum": "play", "window": 250, "delay": 45},

@@ -19,9 +19,9 @@
 enum { ROWS = 360, DAY = ROWS / 3, EPOCH = 1650844800, ALL_PENDING = 1 << 20 };
 
 static struct counter_cfg counters[N_COUNTER_KINDS];
-static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e",
-                                                   "f", "g", "h", "i", "j"};
-static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
+static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e", "f",
+                                                   "g", "h", "i", "j", "k", "l"};
+static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11};
 static struct counter_past past;
 static struct text_cfg where; /* for add_snapshots() */
 static struct text columns;   /* the same; empty: no marks */

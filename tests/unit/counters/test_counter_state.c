@@ -36,6 +36,7 @@ static void draw_events(const struct counter_cfg *cfg, uint64_t seed,
         if (cfg->kind != COUNTER_COUNT && bits / 8 % 4 == 0) out[i].known += 6;
         if (cfg->kind == COUNTER_SUM || cfg->kind == COUNTER_MEAN)
             out[i].number = (double)(bits >> 40) / 1000 - 5000.1;
+        if (cfg->once_per.text) out[i].number = (double)(bits / 32 % 12);
         if (cfg->kind == COUNTER_LIST)
             out[i].id = (struct text){letters + bits / 32 % 7, bits / 256 % 9 ? 1 : 280};
     }
@@ -124,7 +125,7 @@ static void test_an_expired_state_is_like_none(UNUSED void **unused)
                               (struct history){.events = &later, .n = n});
         buffer_close(&state);
     }
-    assert_int_equal(n_expiring, 8);
+    assert_int_equal(n_expiring, 10);
 }
 
 static void test_a_cut_or_longer_state_is_refused(UNUSED void **unused)
