@@ -612,6 +612,7 @@ components:
                 description: For columns of the item, the most items of the list that may have the same value
                 additionalProperties: {type: integer, nullable: true, minimum: 1}
               keep_seen: {type: boolean, nullable: true, description: Also recommend items that the user has seen}
+              drop_seen: {type: boolean, nullable: true, description: Recommend only new items even if the model allows repeats}
               after: {type: string, nullable: true, maxLength: 50006, description: The `next` of the previous page}
               explore:
                 type: object
@@ -652,6 +653,7 @@ components:
               exclude: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/exclude"}
               max_per: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/max_per"}
               keep_seen: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/keep_seen"}
+              drop_seen: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/drop_seen"}
               after: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/after"}
               explore: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/explore"}
               log: {$ref: "#/components/schemas/Log"}

@@ -11,6 +11,7 @@
 #include "cli/recommend/list_file.h"
 #include "common/base/text/raw_text.h"
 #include "common/base/log.h"
+#include "common/config/seen.h"
 #include "common/store/output.h"
 #include "serve/export/export.h"
 #include "serve/infer/recommend/sides.h"
@@ -23,7 +24,7 @@ struct args {
     size_t n_input, n_keep;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
     struct mtps_exploration exploration;
-    bool explores, keeps_seen, mmap;
+    bool explores, keeps_seen, drops_seen, mmap;
     struct list_file_spec file;
 };
 
@@ -116,6 +117,8 @@ static const struct cli_option options[] = {
              "(repeatable)"},
     {"keep-seen", AS_FLAG(keeps_seen),
      .help = "also recommend items that the user has seen"},
+    {"drop-seen", AS_FLAG(drops_seen),
+     .help = "recommend only new items, even if the model allows repeats"},
     {"similar", AS_FLAG(file.is_similar),
      .help = "list related items: each row has an item, and may have a user to rank for"},
     {"explore", AS_FLAG(explores),
@@ -177,7 +180,8 @@ static enum status open_bundle(struct args *a, struct settings **settings,
                          &a->file.model, settings, err));
     TRY(check_retrieves(*settings, a->bundle, err));
     const struct mtps_model *m = a->file.model;
-    bool needs_seen = !a->keeps_seen && !a->file.is_similar;
+    bool allows_seen = a->keeps_seen || m->settings->retrieve->keep_seen;
+    bool needs_seen = !allows_seen && !a->drops_seen && !a->file.is_similar;
     if (needs_seen && m->settings->retrieve->seen.text && !m->history.n_counters)
         log_line(LOG_WARN, "recommend",
                  "the bundle lacks the users' histories, so it does not know which items "
@@ -262,6 +266,21 @@ static void allow_csv(struct source_cfg *users)
     users->columns = (struct list_cfg){0};
 }
 
+static void warn_of_partial_lists(const struct mtps_model *m)
+{
+    if (!m->catalogue.n_lists) return; /* the query is refused */
+    if (!m->history.n_counters)
+        log_line(
+            LOG_WARN, "recommend",
+            "--drop-seen: the bundle lacks the users' histories, so it leaves out only the items "
+            "that the input lists; export it with --with-counters");
+    else if (!seen_items(&m->settings->data))
+        log_line(
+            LOG_WARN, "recommend",
+            "--drop-seen: the model knows only the items in its list counters, so others may be repeated; "
+            "to leave out all, train without retrieve.seen, and allow repeats with retrieve.keep_seen");
+}
+
 static enum status write_lists(struct args *a, const struct settings *s, const char *ckpt,
                                struct error *err)
 {
@@ -278,7 +297,8 @@ static enum status write_lists(struct args *a, const struct settings *s, const c
     a->file.settings = s;
     a->file.users = &users;
     a->file.n_keep = a->n_keep;
-    a->file.query.keeps_seen = a->keeps_seen;
+    a->file.query.keeps_seen = a->drops_seen ? MTPS_DROP_SEEN : a->keeps_seen;
+    if (a->drops_seen) warn_of_partial_lists(m);
     a->file.explore = a->explores ? &a->exploration : NULL;
     enum status st = list_file_write(&a->file, &counts, err);
     a->file.users = NULL;
@@ -297,6 +317,10 @@ int cmd_recommend(int argc, char **argv)
     char *ckpt = NULL;
     a.exploration = mtps_default_exploration();
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
+    if (st == ST_OK && a.keeps_seen && a.drops_seen)
+        st =
+            error_set(&err, ST_USAGE,
+                      "--keep-seen and --drop-seen are opposites; give only one of them");
     if (st == ST_OK) st = open_model(&a, &ckpt, &settings, &err);
     if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);
     mtps_close(a.file.model);

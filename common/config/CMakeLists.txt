@@ -7,7 +7,7 @@ mtps_library(config_core
     check/check_metrics.c check/check_unused.c check/check_values.c check/check_blocks.c check/command.c
     rules/rules.c
     presets/check_keys.c presets/check_sides.c presets/check_wide.c presets/define.c
-    check/check_retrieve.c check/check_sequences.c check/check_seen.c table/option_retrieve.c
+    check/check_retrieve.c check/check_sequences.c check/check_seen.c check/check_candidates.c table/option_retrieve.c
     check/check_counters.c check/check_paths.c check/check_ranking.c table/option_ranking.c
     table/key_search.c table/option_data.c table/option_features.c table/option_guard.c table/option_hot_start.c
     table/option_follow.c table/option_model.c table/option_pretrain.c table/option_table.c table/options.c

@@ -6,6 +6,8 @@
 
 #include "common/config/settings.h"
 
+#define SEEN_ITEMS_NAME "seen_items"
+
 /* The `last` of the seen items. No configuration can have it, and no user reaches it. */
 enum { SEEN_ITEMS_LAST = INT32_MAX };
 
@@ -24,6 +26,15 @@ bool seen_needs_event(const struct data_cfg *data, const struct source_cfg *sour
 /* The time that orders the rows of the log: data.time, or else that of the first counter with
  * times. NULL if there is none. */
 const struct text_cfg *seen_clock(const struct data_cfg *data);
+
+/* ---- retrieve.candidates ---- */
+
+/* It comes after check_seen(). */
+enum status check_candidates(const struct settings *s, struct error *err) MUST_USE;
+/* Whether that key names the counter. */
+bool counter_adds_candidates(const struct settings *s, const char *name);
+/* Whether the counter is a list of the user's items. The settings have a retrieval task. */
+bool counter_lists_own_items(const struct settings *s, const struct counter_cfg *c);
 
 /* ---- models of release 0.4.0 ----
  *

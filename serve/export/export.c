@@ -1,8 +1,10 @@
 /* Describes a model, writes its bundle or ONNX file into a temporary folder, and commits that folder
  * as a version. A running job uses the same description and the same writer (serve/publish). */
+#include "common/config/seen.h"
 #include "serve/export/export_impl.h"
 
 #include <limits.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -220,6 +222,7 @@ bool export_model_reads(const struct export *e, const char *column)
 bool export_scoring_reads(const struct export *e, const char *column)
 {
     const char *seen = export_recommends(e) ? e->settings->retrieve->seen.text : NULL;
+    if (export_recommends(e) && counter_adds_candidates(e->settings, column)) return true;
     return (seen && !strcmp(seen, column)) || export_model_reads(e, column);
 }
 
@@ -513,12 +516,25 @@ static enum status write_folder(struct export *e, struct export_result *out, str
     return buffer_take(&path, &out->path, err);
 }
 
+/* Whether KEY=VALUE changes only how the bundle ranks and makes its lists. */
+static bool is_serving_key(const char *set)
+{
+    static const char *const patterns[] = {"ranking", "ranking.*", "tasks.*.retrieve.keep_seen",
+                                           "tasks.*.retrieve.candidates"};
+    char key[512];
+    snprintf(key, sizeof key, "%.*s", (int)strcspn(set, "="), set);
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+        if (fnmatch(patterns[i], key, 0) == 0) return true;
+    return false;
+}
+
 static enum status check_sets(const struct export_spec *s, struct error *err)
 {
     for (size_t i = 0; i < s->n_sets; i++) {
-        size_t n = strcspn(s->sets[i], ".=");
-        if (n == strlen("ranking") && !strncmp(s->sets[i], "ranking", n)) continue;
-        error_set(err, ST_USAGE, "--set: '%.100s' is not a key under `ranking`, and an export can change no other",
+        if (is_serving_key(s->sets[i])) continue;
+        error_set(err, ST_USAGE,
+                  "--set: '%.100s' is not a key under `ranking`, nor a task's retrieve.candidates or "
+                  "retrieve.keep_seen, and an export can change no other",
                   s->sets[i]);
         return error_hint(err, ST_USAGE, "for example --set ranking.params.a=4");
     }

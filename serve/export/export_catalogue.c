@@ -202,7 +202,13 @@ void export_warn_of_seen(const struct export *e)
 {
     const char *seen = export_recommends(e) ? e->settings->retrieve->seen.text : NULL;
     char text[512];
-    if (!seen || !e->spec->warn) return;
+    if (!export_recommends(e) || !e->spec->warn) return;
+    if (e->settings->retrieve->candidates.n && !e->spec->with_counters)
+        e->spec->warn(
+            NULL,
+            "the bundle lacks the counters' states, so retrieve.candidates adds no "
+            "items to its lists; set publish.with_counters: always, or export with --with-counters");
+    if (!seen || e->settings->retrieve->keep_seen) return;
     if (e->spec->with_counters) {
         warn_of_held_out(e, seen);
         return;

@@ -389,8 +389,11 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     }
     for (size_t t = 0; t < m->named.ranking->n_terms; t++)
         use_expr(m, &m->named.term_exprs[t]);
-    if (m->catalogue.unscored_column != SIZE_MAX)
-        use_seen_items(m, m->catalogue.unscored_column);
+    for (size_t i = 0; i < m->catalogue.n_lists; i++) {
+        struct user_list *list = &m->catalogue.lists[i];
+        if (m->named.is_column[list->column]) list->is_unscored = false;
+        if (list->is_unscored) use_seen_items(m, list->column);
+    }
     share_joints(m);
     TRY(find_typed(m, err));
     for (size_t i = 0; i < m->schema->n_features; i++)

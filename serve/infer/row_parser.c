@@ -390,7 +390,7 @@ enum status row_parser_read(struct row_parser *s, const struct mtps_value *value
 {
     struct row_part part = {.columns = s->chosen};
     for (size_t c = 0; c < s->model->schema->plan->n_columns; c++) {
-        if (columns ? columns[c] : c != s->model->catalogue.unscored_column)
+        if (columns ? columns[c] : !loaded_catalogue_is_unscored(&s->model->catalogue, c))
             s->chosen[part.n_columns++] = c;
         else
             s->fields[c] = (struct raw_field){0};

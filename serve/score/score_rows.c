@@ -162,10 +162,10 @@ static bool takes_states(const struct scoring *s, const char *name)
 static bool is_sent(const struct scoring *s, size_t place)
 {
     const char *name = s->model->inputs.v[place].name;
-    size_t unscored = s->model->catalogue.unscored_column;
+    const struct user_list *lists = s->model->catalogue.lists;
     if (s->spec->vectors && is_own_column(s, name)) return true;
-    if (unscored != SIZE_MAX && s->model->inputs.columns[unscored].sent == place)
-        return false;
+    for (size_t i = 0; i < s->model->catalogue.n_lists; i++)
+        if (lists[i].is_unscored && s->model->inputs.columns[lists[i].column].sent == place) return false;
     if (!score_columns_need(&s->files, place)) return place < s->model->inputs.n && can_be_joined(s, name);
     if (place < s->model->inputs.n) return true;
     if (!loaded_history_counter(&s->model->history, name)) return false;

@@ -57,11 +57,15 @@ static uint64_t hash_pairs(const struct pairs_cfg *pairs, uint64_t hash)
     return hash;
 }
 
-/* Named scores order the lists of a retrieval task. Nothing else that is compared reads them. */
+/* These keys make the lists of a retrieval task. Nothing else that is compared reads them. */
 uint64_t contest_hash_ranking(const struct settings *s)
 {
     if (!s->retrieve) return 0;
-    return hash_pairs(&s->ranking.params, hash_pairs(&s->ranking.scores, 1));
+    const struct list_cfg *counters = &s->retrieve->candidates;
+    uint64_t hash = s->retrieve->keep_seen ? 2 : 1;
+    for (size_t i = 0; i < counters->n; i++)
+        hash = hash_bytes(counters->v[i], strlen(counters->v[i]), hash);
+    return hash_pairs(&s->ranking.params, hash_pairs(&s->ranking.scores, hash));
 }
 
 static enum status hash_current_tables(struct follow_run *f, uint64_t *out,

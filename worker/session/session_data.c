@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/duration.h"
 #include "common/config/config.h"
+#include "common/config/seen.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/convert/raw_command.h"
@@ -286,6 +287,7 @@ bool session_keeps_states(const struct session *s, const struct counter_cfg *cfg
     /* A named score may read any counter. */
     const struct raw_columns columns = schema_columns(s->schema);
     bool is_read = settings->ranking.scores.n || (seen && !strcmp(seen, cfg->name));
+    is_read |= counter_adds_candidates(settings, cfg->name);
     return is_read && carried_is_computed(&columns, cfg);
 }
 

@@ -9,6 +9,7 @@
 #include "common/config/lists.h"
 #include "common/config/rules/rules.h"
 #include "common/base/text/nearest.h"
+#include "common/config/seen.h"
 
 enum { MAX_KNOWN = 256 };
 /* Lanes are doubled until the average worker has this share of the busiest one's, unless they
@@ -334,6 +335,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_features(s, err));
     TRY(check_retrieve(s, err));
     TRY(check_seen(s, err));
+    TRY(check_candidates(s, err));
     TRY(rules_check_settings(s, err));
     check_values(s);
     TRY(check_tables(s, err));

@@ -5,8 +5,6 @@
 #include "common/config/config.h"
 #include "common/config/seen.h"
 
-#define ADDED_NAME "seen_items"
-
 /* Evaluation's own search does not restart the list of retrieve.seen, so a `gap` there may only let go
  * of users who have left. */
 static const double LEAST_GAP_S = 30 * 86400;
@@ -129,7 +127,7 @@ static enum status add_list(struct settings *s, struct retrieve_cfg *r, size_t l
                             struct error *err)
 {
     struct data_cfg *data = &s->data;
-    const char *name = ADDED_NAME;
+    const char *name = SEEN_ITEMS_NAME;
     while (name && counter_named(data, name)) name = arena_printf(s->arena, "%s_", name);
     struct counter_cfg *all = arena_take(s->arena, data->n_counters + 1, sizeof *all);
     if (!name || !all) return config_no_memory(err);
@@ -152,14 +150,15 @@ static enum status add_list(struct settings *s, struct retrieve_cfg *r, size_t l
  * the seen items have, so it keeps a list of its own. */
 static bool reads_released_list(const struct settings *s, const struct retrieve_cfg *r)
 {
-    if (counter_named(&s->data, ADDED_NAME) || longest_list(&s->data, r->item_column))
+    if (counter_named(&s->data, SEEN_ITEMS_NAME) ||
+        longest_list(&s->data, r->item_column))
         return false;
     for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
          f++) {
-        if (f->column && !strcmp(f->column, ADDED_NAME)) return true;
+        if (f->column && !strcmp(f->column, SEEN_ITEMS_NAME)) return true;
         if (!f->column)
             for (size_t i = 0; i < f->names.n; i++)
-                if (!strcmp(f->names.v[i], ADDED_NAME)) return true;
+                if (!strcmp(f->names.v[i], SEEN_ITEMS_NAME)) return true;
     }
     return false;
 }

@@ -2,7 +2,9 @@
 #include "common/config/table/option_rows.h"
 
 #define NEW .since = "0.4.0", .unhashed = UNHASHED_ALWAYS
-#define SERVING .since = "0.6.0", .unhashed = UNHASHED_ALWAYS, .shapes = SHAPES_METRICS
+#define SERVING                                                                          \
+    .since = "0.6.0", .unhashed = UNHASHED_ALWAYS, .shapes = SHAPES_METRICS,             \
+    .flags = OPTION_RESUMABLE
 
 static const struct option user_rows[] = {
     {"of", OPTION_STRINGS, AT(mlp_cfg, of), .flags = OPTION_NOT_EMPTY, NEW,

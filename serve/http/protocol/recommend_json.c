@@ -28,24 +28,33 @@ enum member {
     EXCLUDE,
     MAX_PER,
     KEEP_SEEN,
+    DROP_SEEN,
     AFTER,
     EXPLORE
 };
 
 /* The first is only that of `:similar`. */
-static const struct member_spelling list_members[] = {
-    {"items", ITEMS},     {"user", USER},
-    {"context", CONTEXT}, {"events", EVENTS},
-    {"top_k", TOP_K},     {"candidates", CANDIDATES},
-    {"by", BY},           {"params", PARAMS},
-    {"filter", FILTER},   {"exclude", EXCLUDE},
-    {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},
-    {"after", AFTER},     {"explore", EXPLORE},
-    {"log", LOG},         {0}};
+static const struct member_spelling list_members[] = {{"items", ITEMS},
+                                                      {"user", USER},
+                                                      {"context", CONTEXT},
+                                                      {"events", EVENTS},
+                                                      {"top_k", TOP_K},
+                                                      {"candidates", CANDIDATES},
+                                                      {"by", BY},
+                                                      {"params", PARAMS},
+                                                      {"filter", FILTER},
+                                                      {"exclude", EXCLUDE},
+                                                      {"max_per", MAX_PER},
+                                                      {"keep_seen", KEEP_SEEN},
+                                                      {"after", AFTER},
+                                                      {"explore", EXPLORE},
+                                                      {"log", LOG},
+                                                      {"drop_seen", DROP_SEEN},
+                                                      {0}};
 static const struct request_form list_form = {
     list_members + 1, "a request to recommend",
     "user, context, events, top_k, candidates, by, params, filter, exclude, max_per, "
-    "keep_seen, after, explore and log"};
+    "keep_seen, drop_seen, after, explore and log"};
 static const struct request_form similar_form = {
     list_members, "a request for related items", "items and those of :recommend"};
 
@@ -290,11 +299,23 @@ static enum ask_status read_explore(struct ask *a, struct jsonin *r, struct erro
 
 /* ---- a request ---- */
 
+static enum ask_status read_seen(struct members *m, struct mtps_query *q,
+                                 struct error *err)
+{
+    bool keeps = false, drops = false;
+    ASK_TRY(members_read_flag(m, KEEP_SEEN, &keeps, err));
+    ASK_TRY(members_read_flag(m, DROP_SEEN, &drops, err));
+    q->keeps_seen = drops ? MTPS_DROP_SEEN : keeps;
+    if (!keeps || !drops) return ASK_OK;
+    error_set(err, ST_USAGE,
+              "keep_seen and drop_seen are opposites; send only one of them");
+    return ASK_BAD;
+}
+
 static enum ask_status read_list(struct ask *a, const struct request_form *form,
                                  const struct ask_body *body, struct error *err)
 {
     struct members m = {0};
-    bool keeps_seen = false;
     if (loaded_catalogue_check(a->names->model, err) != ST_OK) return ASK_BAD;
     ASK_TRY(members_find(form, body, &m, err));
     ASK_TRY(read_user(a, &m, err));
@@ -303,7 +324,7 @@ static enum ask_status read_list(struct ask *a, const struct request_form *form,
     ASK_TRY(read_sizes(a, &m, err));
     ASK_TRY(read_text(a, &m, BY, &q->by, err));
     ASK_TRY(read_text(a, &m, FILTER, &q->filter, err));
-    ASK_TRY(members_read_flag(&m, KEEP_SEEN, &keeps_seen, err));
+    ASK_TRY(read_seen(&m, q, err));
     if (m.name[LOG]) ASK_TRY(log_json_read(a, &m.at[LOG], err));
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
     if (m.name[EXCLUDE])
@@ -313,7 +334,6 @@ static enum ask_status read_list(struct ask *a, const struct request_form *form,
     ASK_TRY(read_text(a, &m, AFTER, &a->recommend->options.after, err));
     if (m.name[EXPLORE])
         ASK_TRY(members_blame(read_explore(a, &m.at[EXPLORE], err), "explore", err));
-    q->keeps_seen = keeps_seen;
     q->params = a->params;
     return ASK_OK;
 }

@@ -7,7 +7,8 @@
  *
  * "user" is a row as in rows_json.h, or the value of data.user alone. "context" adds further
  * inputs to that row. "events" is as in rows_json.h, and "params" as in params_json.h.
- * "candidates" is their number, and "keep_seen" allows items that the user has seen.
+ * "candidates" is their number. "keep_seen" allows items that the user has seen, and "drop_seen"
+ * forbids them.
  *
  * An answer has "next", which a request sends as "after" to get the next page. "explore" has the
  * members of struct mtps_exploration. With it, the answer has "seed", and each item "probability".

@@ -358,14 +358,24 @@ struct mtps_limit {
     size_t most;
 };
 
+/* Values of a query's keeps_seen. With 0, the model's retrieve.keep_seen decides. Any value that is
+ * not named here counts as MTPS_KEEP_SEEN. */
+enum {
+    MTPS_KEEP_SEEN = 1, /* the items that the user has seen may be recommended too */
+    /* Since 0.6.0. Leaves out the items of every list that the model has of the user's items. It
+     * gives MTPS_USAGE if there is no such list. */
+    MTPS_DROP_SEEN = -2
+};
+
 /* Members that are zero have their defaults. */
 struct mtps_query {
     /* [mtps_n_inputs] the user and the context, with the item's inputs missing; NULL if all is
      * missing. The scorer's events are this user's too. */
     const struct mtps_value *user;
     size_t top_k;
-    size_t
-        n_candidates; /* that are ranked; 0: MTPS_DEFAULT_CANDIDATES. At least top_k are */
+    /* The items that the model retrieves for ranking, besides those of retrieve.candidates. They are
+     * at least top_k. With 0, the model chooses up to MTPS_DEFAULT_CANDIDATES. */
+    size_t n_candidates;
     const char *by; /* a score; NULL: the first named score, or else the retrieval task */
     const double *params; /* [mtps_n_params] all finite; NULL for those of the bundle */
     const char *filter;   /* must be true of the item's columns and counters */
@@ -374,7 +384,7 @@ struct mtps_query {
     size_t n_excluded;
     const struct mtps_limit *limits; /* [n_limits] */
     size_t n_limits;
-    int keeps_seen; /* the items that the user has seen may be recommended too */
+    int keeps_seen; /* 0, MTPS_KEEP_SEEN or MTPS_DROP_SEEN */
 };
 
 /* What it points to is the scorer's until it is asked for another list. */

@@ -6,6 +6,7 @@
 
 #include "common/base/smaller.h"
 #include "data/feature/list_rules.h"
+#include "serve/infer/recommend/counted.h"
 #include "serve/infer/recommend/item_vectors.h"
 #include "serve/infer/scorer.h"
 
@@ -225,6 +226,7 @@ static enum status create(const struct items_work *work, struct item_index **out
     enum status st = list_items(items, err);
     if (st == ST_OK) st = embed(items, work, err);
     if (st == ST_OK) st = sort_by_popularity(items, err);
+    if (st == ST_OK) st = counted_order_items(items, err);
     if (st == ST_OK && *items->unfit.text)
         error_wrap(&items->unfit, ST_DATA,
                    "%zu of the %zu items have an invalid value and are never recommended",

@@ -124,7 +124,7 @@ static enum status find_tables(struct mtps_model *m, struct error *err)
     return loaded_fault(m, err, "header: joins: the side table of the items is missing");
 }
 
-/* ---- seen items ---- */
+/* ---- the user's items ---- */
 
 void loaded_catalogue_choose_seen(struct mtps_model *m)
 {
@@ -139,18 +139,74 @@ void loaded_catalogue_choose_seen(struct mtps_model *m)
     seen_use_longest_list(m->settings);
 }
 
-static enum status find_seen(struct mtps_model *m, struct error *err)
+static bool is_named_seen(const struct settings *s, const struct counter_cfg *cfg)
+{
+    return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
+}
+
+/* The seen items are in the order in which the user first had them. The longest list adds those that
+ * the user has had again lately. */
+static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg,
+                             bool is_seen)
+{
+    if (counter_adds_candidates(s, cfg->name)) return true;
+    return is_seen && counter_adds_candidates(s, SEEN_ITEMS_NAME);
+}
+
+static enum status add_list(struct mtps_model *m, const struct counter_cfg *cfg,
+                            struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
-    const char *name = m->settings->retrieve->seen.text;
-    const struct counter_cfg *longest = seen_longest_list(&m->settings->data);
-    if (!name) return ST_OK;
-    if (longest) c->longest_column = schema_column_of(m, longest->name);
-    c->seen_column = schema_column_of(m, name);
-    if (c->seen_column != SIZE_MAX || !loaded_history_counter(&m->history, name))
-        return ST_OK;
-    c->seen_column = c->unscored_column = schema_column_add(m->schema, name, NULL, err);
-    return c->seen_column == SIZE_MAX ? ST_NOMEM : ST_OK;
+    const struct settings *s = m->settings;
+    bool has_states = loaded_history_counter(&m->history, cfg->name) != NULL;
+    struct user_list list = {.column = schema_column_of(m, cfg->name)};
+    list.is_seen = is_named_seen(s, cfg) || cfg == seen_longest_list(&s->data);
+    list.adds_candidates = has_states && gives_candidates(s, cfg, list.is_seen);
+    if (list.column == SIZE_MAX) {
+        if (!has_states) return ST_OK;
+        list.is_unscored = true;
+        list.column = schema_column_add(m->schema, cfg->name, NULL, err);
+        if (list.column == SIZE_MAX) return ST_NOMEM;
+    }
+    if (is_named_seen(s, cfg)) c->seen_column = list.column;
+    c->lists[c->n_lists++] = list;
+    return ST_OK;
+}
+
+static enum status find_lists(struct mtps_model *m, struct error *err)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    const struct settings *s = m->settings;
+    c->adds_candidates = s->retrieve->candidates.n && m->history.n_counters;
+    c->lists = arena_take(m->arena, s->data.n_counters + 1, sizeof *c->lists);
+    if (!c->lists) return loaded_no_memory(err);
+    for (size_t i = 0; i < s->data.n_counters; i++) {
+        const struct counter_cfg *cfg = &s->data.counters[i];
+        if (is_named_seen(s, cfg) || counter_lists_own_items(s, cfg))
+            TRY(add_list(m, cfg, err));
+    }
+    return ST_OK;
+}
+
+/* The schema also has columns that only training reads. */
+static void keep_readable_lists(struct mtps_model *m)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    size_t n = 0;
+    for (size_t i = 0; i < c->n_lists; i++) {
+        if (m->inputs.columns[c->lists[i].column].sent != SIZE_MAX)
+            c->lists[n++] = c->lists[i];
+        else if (c->lists[i].column == c->seen_column)
+            c->seen_column = SIZE_MAX;
+    }
+    c->n_lists = n;
+}
+
+bool loaded_catalogue_is_unscored(const struct loaded_catalogue *c, size_t column)
+{
+    for (size_t i = 0; i < c->n_lists; i++)
+        if (c->lists[i].column == column) return c->lists[i].is_unscored;
+    return false;
 }
 
 /* ---- the whole ---- */
@@ -158,7 +214,7 @@ static enum status find_seen(struct mtps_model *m, struct error *err)
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
-    c->seen_column = c->longest_column = c->unscored_column = SIZE_MAX;
+    c->seen_column = SIZE_MAX;
     if (!node_get(m->bundle->header, CATALOGUE_MEMBER)) return ST_OK;
     if (!m->settings->retrieve)
         return loaded_fault(m, err, "header: catalogue: the model has no retrieval task");
@@ -166,7 +222,7 @@ enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
     c->is_there = true;
     TRY(open_cells(m, err));
     TRY(find_tables(m, err));
-    return find_seen(m, err);
+    return find_lists(m, err);
 }
 
 /* A column that no feature reads may still be the key of a side table. */
@@ -188,8 +244,7 @@ enum status loaded_catalogue_link(struct mtps_model *m, struct error *err)
         c->is_item_input[i] = loaded_catalogue_find(c, m->inputs.v[i].name) != SIZE_MAX;
     for (size_t i = 0; i < c->cells.n_cells; i++) c->places[i] = place_of(m, c->names[i]);
     c->id_column = schema_column_of(m, c->names[0]);
-    if (c->seen_column != SIZE_MAX && m->inputs.columns[c->seen_column].sent == SIZE_MAX)
-        c->seen_column = SIZE_MAX;
+    keep_readable_lists(m);
     if (c->id_column != SIZE_MAX && c->places[0] != SIZE_MAX) return ST_OK;
     return loaded_fault(m, err,
                         "header: catalogue: the model does not read the item's id");

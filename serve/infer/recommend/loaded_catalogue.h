@@ -37,6 +37,16 @@ struct item_cell {
     const struct source_cfg *source;
 };
 
+/* A list of the user's items, which a request sends or gets from the bundle. */
+struct user_list {
+    size_t column; /* among the schema's */
+    /* It is that of retrieve.seen, or the longest list beside the seen items, which a request may
+     * send with newer items than the bundle has. */
+    bool is_seen;
+    bool adds_candidates;
+    bool is_unscored; /* only recommending reads it */
+};
+
 struct loaded_catalogue {
     bool is_there;
     struct side_table cells; /* without keys */
@@ -62,10 +72,9 @@ struct loaded_catalogue {
     /* The schema's column with the items that the user has seen; SIZE_MAX if a request can
      * neither send it nor get it from the bundle. */
     size_t seen_column;
-    /* That of the longest list of the user's items, which a request may send with newer ones than
-     * the bundle has; or SIZE_MAX. */
-    size_t longest_column;
-    size_t unscored_column; /* the same if only recommending reads it; else SIZE_MAX */
+    struct user_list *lists; /* [n_lists] */
+    size_t n_lists;
+    bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
 
     /* The first scorer that recommends makes the items (items.h) under this lock. */
     pthread_mutex_t lock;
@@ -85,6 +94,8 @@ void loaded_catalogue_close(struct loaded_catalogue *c);
 /* ST_USAGE says why the model cannot recommend. */
 enum status loaded_catalogue_check(const struct mtps_model *m,
                                    struct error *err) MUST_USE;
+/* Whether only recommending reads this column of the schema. */
+bool loaded_catalogue_is_unscored(const struct loaded_catalogue *c, size_t column);
 /* The item's column of this name, or SIZE_MAX. */
 size_t loaded_catalogue_find(const struct loaded_catalogue *c, const char *name);
 

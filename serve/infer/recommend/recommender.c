@@ -1,5 +1,6 @@
 #include "serve/infer/recommend/recommender.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "common/math/vec.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/counted.h"
 #include "serve/infer/recommend/related.h"
 #include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/sides.h"
@@ -31,6 +33,7 @@ enum {
 struct recommender {
     struct asking_user user;
     struct related_items related;
+    struct counted_items counted;
     struct item_rules rules;
     struct scan_work scan;
     struct sampler sampler;
@@ -61,6 +64,7 @@ void recommender_destroy(struct recommender *r)
     if (!r) return;
     user_close(&r->user);
     related_close(&r->related);
+    counted_close(&r->counted);
     rules_close(&r->rules);
     scan_work_close(&r->scan);
     sampler_close(&r->sampler);
@@ -87,6 +91,7 @@ struct job {
     size_t by, width;     /* among the scores, and their number */
     bool is_popular;      /* the candidates are those that are popular lately */
     bool is_by_retrieval; /* `by` is the task that searches */
+    bool adds_counted;    /* the first round also has the items of retrieve.candidates */
     bool keeps_order;     /* the list has the order in which the candidates come */
     size_t n_listed;      /* items so far */
     size_t n_earlier;     /* candidates of the earlier rounds */
@@ -184,7 +189,7 @@ static enum status retrieve_nearest(struct job *j, size_t wanted)
         if (j->n_walked < j->n_found)
             TRY(walk(j, j->n_found, wanted));
         else if (j->n_found == j->depth)
-            TRY(search(j, wanted));
+            TRY(search(j, wanted - j->n));
         else
             break;
     }
@@ -197,10 +202,25 @@ static enum status check_rules(const struct job *j)
     return j->r->rules.status;
 }
 
+static enum status retrieve_counted(struct job *j)
+{
+    struct recommender *r = j->r;
+    const struct item_numbers *chosen = &r->counted.chosen;
+    assert(j->n_listed == 0 && !j->keeps_order);
+    TRY(counted_choose(&r->counted, &r->user, &r->rules, j->err));
+    TRY(ARRAY_NEED(r->candidates, r->max_candidates, chosen->n + 1, "candidates",
+                   j->err));
+    for (size_t i = 0; i < chosen->n; i++) TRY(offer(j, chosen->v[i]));
+    return ST_OK;
+}
+
+/* The counted items come first, so that the search finds `wanted` others. */
 static enum status retrieve(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
     j->n = 0;
+    if (j->adds_counted && !j->n_earlier) TRY(retrieve_counted(j));
+    wanted += j->n;
     TRY(ARRAY_NEED(r->candidates, r->max_candidates, j->n_listed + wanted, "candidates",
                    j->err));
     TRY(j->is_popular ? retrieve_popular(j, wanted) : retrieve_nearest(j, wanted));
@@ -315,13 +335,19 @@ static enum status take_best(struct job *j)
     return check_rules(j);
 }
 
+static size_t default_candidates(const struct job *j)
+{
+    /* The tasks know nothing of an unknown user, so they only order what is popular lately. */
+    bool is_popular = j->is_popular && j->s->model->catalogue.lately;
+    if (is_popular && !j->is_by_retrieval) return j->query->top_k;
+    if (j->adds_counted) return COUNTED_BY_MODEL;
+    return MTPS_DEFAULT_CANDIDATES;
+}
+
 static size_t candidates_of_round(const struct job *j)
 {
     const struct mtps_query *q = j->query;
-    size_t n = q->n_candidates ? q->n_candidates : MTPS_DEFAULT_CANDIDATES;
-    /* The tasks know nothing of an unknown user, so they only order what is popular lately. */
-    bool is_popular = j->is_popular && j->s->model->catalogue.lately;
-    if (is_popular && !j->is_by_retrieval && !q->n_candidates) n = q->top_k;
+    size_t n = q->n_candidates ? q->n_candidates : default_candidates(j);
     if (n < q->top_k || j->keeps_order) n = q->top_k;
     return smaller(n, j->items->n);
 }
@@ -339,6 +365,17 @@ static enum status fill_list(struct job *j)
     }
     if (j->n_earlier > wanted)
         qsort(j->r->candidates, j->n_listed, sizeof *j->r->candidates, best_first);
+    return ST_OK;
+}
+
+static enum status list_candidates(struct job *j)
+{
+    assert(!j->query->n_limits && !j->explore);
+    TRY(retrieve(j, candidates_of_round(j)));
+    if (!j->n) return ST_OK;
+    TRY(score(j));
+    qsort(round_of(j), j->n, sizeof *round_of(j), best_first);
+    j->n_listed = j->n_earlier = j->n;
     return ST_OK;
 }
 
@@ -530,11 +567,16 @@ static enum status run(struct job *j, const struct list_order *order, size_t n_v
     }
     TRY(user_read(&r->user, j->s, j->query->user, n_values, j->err));
     TRY(check_user(j));
-    if (!j->query->keeps_seen) TRY(user_drop_seen(&r->user, j->s, &r->rules, j->err));
+    TRY(user_read_lists(&r->user, j->s, j->query, &r->rules, j->err));
     TRY(user_drop_ids(&r->user, j->s, j->query, &r->rules, j->err));
     choose_users(j, order->related);
     TRY(choose_score(j));
-    TRY(j->explore ? draw_list(j) : fill_list(j));
+    j->adds_counted =
+        j->s->model->catalogue.adds_candidates && !j->is_by_retrieval && !order->related;
+    if (order->lists_candidates)
+        TRY(list_candidates(j));
+    else
+        TRY(j->explore ? draw_list(j) : fill_list(j));
     return write_list(j, out);
 }
 
@@ -583,6 +625,13 @@ enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *quer
                             struct mtps_recommendations *out, struct error *err)
 {
     return recommender_list(s, &(struct list_order){.query = query}, out, err);
+}
+
+enum status recommender_candidates(struct mtps_scorer *s, const struct mtps_query *query,
+                                   struct mtps_recommendations *out, struct error *err)
+{
+    const struct list_order order = {.query = query, .lists_candidates = true};
+    return recommender_list(s, &order, out, err);
 }
 
 struct mtps_page recommender_last_page(const struct recommender *r)

@@ -8,6 +8,8 @@
  * leave too few. The next round then retrieves among the groups that still have room. It
  * goes on where the last search has stopped, so a request searches only a few times.
  *
+ * Unless the searching task orders the list, the first round also has the items of counted.h.
+ *
  * An explored list draws its items in step 3 (sampler.h), and searches once more for new items.
  * A list of related items is retrieved for an imagined user (related.h). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
@@ -27,6 +29,7 @@ struct list_order {
     const struct mtps_query *query;
     struct mtps_page_options page;
     const struct mtps_related *related; /* or NULL */
+    bool lists_candidates;              /* as recommender_candidates() does */
 };
 enum status recommender_list(struct mtps_scorer *s, const struct list_order *order,
                              struct mtps_recommendations *out,
@@ -34,6 +37,11 @@ enum status recommender_list(struct mtps_scorer *s, const struct list_order *ord
 /* The same for the first page, without exploration. */
 enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
                             struct mtps_recommendations *out, struct error *err) MUST_USE;
+/* Lists all candidates of that request's first round with their scores, best first. The query has no
+ * limits. */
+enum status recommender_candidates(struct mtps_scorer *s, const struct mtps_query *query,
+                                   struct mtps_recommendations *out,
+                                   struct error *err) MUST_USE;
 /* All zeros unless the last request for a list has succeeded. `r` may be NULL. */
 struct mtps_page recommender_last_page(const struct recommender *r);
 /* Describes the user and the items of the list that the scorer has just made, as a request to rank

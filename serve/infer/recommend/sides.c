@@ -46,10 +46,8 @@ enum status sides_part(const struct mtps_model *m, enum model_side side,
 {
     struct side_choice c;
     TRY(choose_side(m, side, arena, &c, err));
-    if (side == SIDE_USER && m->catalogue.seen_column != SIZE_MAX)
-        c.columns[m->catalogue.seen_column] = true;
-    if (side == SIDE_USER && m->catalogue.longest_column != SIZE_MAX)
-        c.columns[m->catalogue.longest_column] = true;
+    for (size_t i = 0; side == SIDE_USER && i < m->catalogue.n_lists; i++)
+        c.columns[m->catalogue.lists[i].column] = true;
     if (!model_vectors(m->model).is_apart) {
         memset(c.features, 1, m->schema->n_features);
         memset(c.columns, 1, m->schema->plan->n_columns);

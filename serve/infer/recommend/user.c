@@ -14,18 +14,21 @@ static enum status open_user(struct asking_user *u, const struct mtps_model *m,
     ARENA_ARRAY(&u->arena, u->row, m->inputs.n_wide);
     ARENA_ARRAY(&u->arena, u->id_row, m->inputs.n_wide);
     ARENA_ARRAY(&u->arena, u->vector, mtps_vector_width(m));
+    ARENA_ARRAY(&u->arena, u->own, m->catalogue.n_lists + 1);
     size_t widest = 1;
     for (size_t t = 0; t < m->kinds->n; t++)
         if (m->kinds->dim[t] > widest) widest = m->kinds->dim[t];
     ARENA_ARRAY(&u->arena, u->stored_row, widest);
     ARENA_ARRAY(&u->arena, u->initial_row, widest);
     enum status st = sides_part(m, SIDE_USER, &u->arena, &u->part, err);
+    if (st == ST_OK) u->n_lists = m->catalogue.n_lists;
     if (st != ST_OK) user_close(u);
     return st;
 }
 
 void user_close(struct asking_user *u)
 {
+    for (size_t i = 0; i < u->n_lists; i++) mem_free(u->own[i].v);
     mem_free(u->unquoted);
     arena_close(&u->arena);
     *u = (struct asking_user){0};
@@ -83,29 +86,25 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
     return sides_run_chunk(s, SIDE_USER, u->vector, err);
 }
 
-/* ---- items to drop ---- */
+/* ---- the user's items ---- */
 
-/* A list that was sent for a feature with `split` is one text. */
-static enum status drop_joined(struct asking_user *u, struct text list, const char *split,
-                               struct item_rules *rules, struct error *err)
+/* Visits the ids of a list, the oldest first, and then those of the request's events that it lacks. */
+static enum status visit_list(struct asking_user *u, const struct mtps_scorer *s,
+                              size_t column, event_id_visitor *visit, void *arg,
+                              struct error *err)
 {
-    TRY(ARRAY_NEED(u->unquoted, u->max_unquoted, list.n + 1, "seen items", err));
-    struct values_items walk = values_items(list, split);
-    for (struct text id; values_next(&walk, u->unquoted, &id);)
-        rules_drop(rules, items_find(rules->items, id));
-    return ST_OK;
-}
-
-static enum status drop_listed(struct asking_user *u, const struct mtps_scorer *s,
-                               size_t column, struct item_rules *rules, struct error *err)
-{
-    if (column == SIZE_MAX) return ST_OK;
-    const struct raw_field *seen = &s->parser.fields[column];
-    const char *split = s->model->inputs.columns[column].joint;
-    if (split && seen->n && !seen->typed)
-        return drop_joined(u, seen->v[0], split, rules, err);
-    for (size_t i = 0; i < seen->n; i++)
-        rules_drop(rules, items_find(rules->items, seen->v[i]));
+    const struct raw_field *list = &s->parser.fields[column];
+    const struct loaded_column *c = &s->model->inputs.columns[column];
+    /* A list that was sent for a feature with `split` is one text. */
+    if (c->joint && list->n && !list->typed) {
+        TRY(ARRAY_NEED(u->unquoted, u->max_unquoted, list->v[0].n + 1, "seen items",
+                       err));
+        struct values_items walk = values_items(list->v[0], c->joint);
+        for (struct text id; values_next(&walk, u->unquoted, &id);) visit(arg, id);
+    } else {
+        for (size_t i = 0; i < list->n; i++) visit(arg, list->v[i]);
+    }
+    if (c->counter) row_history_visit_pending(&s->parser.history, c->counter, visit, arg);
     return ST_OK;
 }
 
@@ -115,16 +114,69 @@ static void drop_id(void *item_rules, struct text id)
     rules_drop(rules, items_find(rules->items, id));
 }
 
-enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
-                           struct item_rules *rules, struct error *err)
+struct gathering {
+    const struct item_index *items;
+    struct item_numbers *own;
+    bool failed;
+};
+
+static void gather_id(void *gathering, struct text id)
 {
-    const struct loaded_catalogue *c = &s->model->catalogue;
-    const struct loaded_counter *seen =
-        c->seen_column == SIZE_MAX ? NULL
-                                   : s->model->inputs.columns[c->seen_column].counter;
-    if (seen) row_history_visit_pending(&s->parser.history, seen, drop_id, rules);
-    TRY(drop_listed(u, s, c->longest_column, rules, err));
-    return drop_listed(u, s, c->seen_column, rules, err);
+    struct gathering *g = gathering;
+    uint32_t item = items_find(g->items, id);
+    if (item == SET_NONE) return;
+    if (ARRAY_RESERVE(g->own->v, g->own->max, g->own->n + 1))
+        g->own->v[g->own->n++] = item;
+    else
+        g->failed = true;
+}
+
+static enum status gather_list(struct asking_user *u, const struct mtps_scorer *s,
+                               size_t list, const struct item_index *items,
+                               struct error *err)
+{
+    struct item_numbers *own = &u->own[list];
+    struct gathering g = {.items = items, .own = own};
+    TRY(visit_list(u, s, s->model->catalogue.lists[list].column, gather_id, &g, err));
+    if (g.failed) return mem_error(err, "the user's items", own->n * sizeof *own->v);
+    for (size_t i = 0; i < own->n / 2; i++) {
+        uint32_t older = own->v[i];
+        own->v[i] = own->v[own->n - 1 - i];
+        own->v[own->n - 1 - i] = older;
+    }
+    return ST_OK;
+}
+
+static enum status refuse_dropping(const struct mtps_model *m, struct error *err)
+{
+    error_set(err, ST_USAGE,
+              "drop_seen: the model has no list of the items that a user has seen");
+    if (m->settings->retrieve->seen.text)
+        return error_hint(err, ST_USAGE,
+                          "export it with --with-counters, or send the ids as `exclude`");
+    return error_hint(err, ST_USAGE, "train it with %s, or send the ids as `exclude`",
+                      m->settings->data.user.text
+                          ? "retrieve.keep_seen: true in place of seen: none"
+                          : "data.user");
+}
+
+enum status user_read_lists(struct asking_user *u, const struct mtps_scorer *s,
+                            const struct mtps_query *query, struct item_rules *rules,
+                            struct error *err)
+{
+    const struct mtps_model *m = s->model;
+    bool drops_all = query->keeps_seen == MTPS_DROP_SEEN;
+    bool drops_seen = !query->keeps_seen && !m->settings->retrieve->keep_seen;
+    if (drops_all && !u->n_lists) return refuse_dropping(m, err);
+    for (size_t i = 0; i < u->n_lists; i++) {
+        const struct user_list *list = &m->catalogue.lists[i];
+        u->own[i].n = 0;
+        if (drops_all || (drops_seen && list->is_seen))
+            TRY(visit_list(u, s, list->column, drop_id, rules, err));
+        else if (list->adds_candidates)
+            TRY(gather_list(u, s, i, rules->items, err));
+    }
+    return ST_OK;
 }
 
 enum status user_find_item(struct mtps_scorer *s, const struct item_index *items,

@@ -13,6 +13,10 @@ struct asking_user {
     float *vector;          /* [mtps_vector_width()] */
     /* As data/feature/list_rules.h defines it. */
     bool is_known;
+    /* [n_lists] the items of catalogue.lists, the latest first, with repeats. A list is empty
+     * unless it adds candidates to this request. */
+    struct item_numbers *own;
+    size_t n_lists;
     /* Private. */
     struct row_part part;
     bool is_imagined;                /* for related items; set by the owner */
@@ -30,9 +34,11 @@ void user_close(struct asking_user *u);
 enum status user_read(struct asking_user *u, struct mtps_scorer *s,
                       const struct mtps_value *values, size_t n_values,
                       struct error *err) MUST_USE;
-/* Drops the seen items. It must come before the parser reads another row. */
-enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
-                           struct item_rules *rules, struct error *err) MUST_USE;
+/* Drops the seen items as the query asks, and fills u->own. It must come before the parser reads
+ * another row. ST_USAGE if the query asks for new items and the model cannot know which they are. */
+enum status user_read_lists(struct asking_user *u, const struct mtps_scorer *s,
+                            const struct mtps_query *query, struct item_rules *rules,
+                            struct error *err) MUST_USE;
 /* Finds the item whose id a wide row has, or gives SET_NONE. */
 enum status user_find_item(struct mtps_scorer *s, const struct item_index *items,
                            const struct mtps_value *row, uint32_t *item,

@@ -178,7 +178,7 @@ class Run:
     def recommend(
         self, users: Data, top_k: int = 20, *, by: Optional[str] = None, filter: Optional[str] = None,
         max_per: Optional[Mapping[str, int]] = None, keep_seen: bool = False, similar: bool = False,
-        progress: bool = False,
+        drop_seen: bool = False, progress: bool = False,
     ) -> pandas.DataFrame:
         """The best items for each row of users (`mtps recommend`), with one row per user and item, best first.
 
@@ -187,13 +187,14 @@ class Run:
         filter: an expression over the item's columns that must be true
         max_per: for columns of the item, the most items of a list that may have the same value
         keep_seen: also recommend items that the user has seen
+        drop_seen: recommend only new items, even if the model allows repeats
         similar: the rows are items, and each gets its related items"""
         files = [absolute(path) for path in paths(users, [])]
         words = ["recommend", f"--ckpt={self._path}", f"--top-k={top_k}", *source("data.eval", files)]
         words += [f"--input={path}" for path in files]
         words += [f"--{name}={value}" for name, value in (("by", by), ("filter", filter)) if value is not None]
         words += [f"--max-per={column}={most}" for column, most in (max_per or {}).items()]
-        words += [flag for flag, is_set in (("--keep-seen", keep_seen), ("--similar", similar)) if is_set]
+        words += [flag for flag, is_set in (("--keep-seen", keep_seen), ("--drop-seen", drop_seen), ("--similar", similar)) if is_set]
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "lists.csv")
             call([*words, "-o", path], progress, self._home)

@@ -223,6 +223,7 @@ class _Shown(ctypes.Structure):
 
 _TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
 _USAGE, _DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 1, 2, 4
+_DROP_SEEN = -2
 _NO_ROW = ctypes.c_size_t(-1).value
 _WORDS = ctypes.sizeof(_Value) // 8  # of a value: its kind, n and u
 _SONAME = "libmtps_infer.so.0"
@@ -558,7 +559,7 @@ class Model:
     def recommend(
         self, user: Any, top_k: int = 20, *, context: Any = None, events: Any = None, by: Any = None, params: Any = None,
         candidates: Any = None, filter: Any = None, exclude: Any = (), max_per: Any = None, keep_seen: bool = False,
-        after: Optional[str] = None, explore: Any = None,
+        drop_seen: bool = False, after: Optional[str] = None, explore: Any = None,
     ) -> Recommendations:
         """Returns the best top_k items of the whole catalogue, each as {"id": a text, "scores": as of score()}.
 
@@ -567,16 +568,18 @@ class Model:
         named score, or else that task. The first call computes the vectors of all items.
         filter is an expression over the item's columns that must be true, and exclude has ids.
         max_per maps columns of the item to the most items that may have the same value in them.
-        Items that the user has seen are left out unless keep_seen is set.
+        Items that the user has seen are left out unless keep_seen is set, here or in the model's configuration.
+        drop_seen leaves them out even if the model allows repeats.
         after is the `next` of the previous page, whose items and those before it are left out.
         explore samples the list, and gives each item a "probability". It is a mapping that may have temperature,
         new_share, new_if and seed; {} takes the defaults and a random seed."""
-        return self._list(None, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, keep_seen, after, explore)
+        seen = _keeps_seen(keep_seen, drop_seen)
+        return self._list(None, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, seen, after, explore)
 
     def similar(
         self, items: Any, top_k: int = 20, *, user: Any = None, context: Any = None, events: Any = None, by: Any = None,
         params: Any = None, candidates: Any = None, filter: Any = None, exclude: Any = (), max_per: Any = None,
-        keep_seen: bool = False, after: Optional[str] = None, explore: Any = None,
+        keep_seen: bool = False, drop_seen: bool = False, after: Optional[str] = None, explore: Any = None,
     ) -> Recommendations:
         """Returns the top_k items that go with the given ones, which are left out themselves.
 
@@ -593,11 +596,12 @@ class Model:
         except Error as e:
             raise Error(e.status, f"items: {e.text.replace('row', 'item', 1) if e.row is not None else e.text}", e.hint) from None
         related = _Related(values, n, user is not None)
-        return self._list(related, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, keep_seen, after, explore)
+        seen = _keeps_seen(keep_seen, drop_seen)
+        return self._list(related, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, seen, after, explore)
 
     def _list(
         self, related: Optional[_Related], user: Any, top_k: int, context: Any, events: Any, by: Any, params: Any,
-        candidates: Any, filter: Any, exclude: Any, max_per: Any, keep_seen: bool, after: Optional[str], explore: Any,
+        candidates: Any, filter: Any, exclude: Any, max_per: Any, keeps_seen: int, after: Optional[str], explore: Any,
     ) -> Recommendations:
         options = _PageOptions(_name("after", after), None if explore is None else ctypes.pointer(_exploration(explore)))
         own, wide, _keep_user = self._read_asking_user(user, context)
@@ -607,7 +611,7 @@ class Model:
         limits = [_Limit(_name("max_per", column), _count("max_per", most)) for column, most in (max_per or {}).items()]
         query = _Query(
             own, _count("top_k", top_k), _count("candidates", candidates or 0), _name("by", by), self._param_values(params),
-            _name("filter", filter), excluded, n_excluded, (_Limit * len(limits))(*limits), len(limits), bool(keep_seen),
+            _name("filter", filter), excluded, n_excluded, (_Limit * len(limits))(*limits), len(limits), keeps_seen,
         )
         scorer, found, error = self._scorer(wide or related is not None, events), _Recommendations(), _Error()
         if related is None:
@@ -855,6 +859,12 @@ def _name(what: str, text: Any) -> Any:
     if text and "\0" in text:
         raise ValueError(f"{what}: the text contains a NUL character")
     return None if text is None else text.encode("utf-8", "surrogateescape")
+
+
+def _keeps_seen(keep_seen: bool, drop_seen: bool) -> int:
+    if keep_seen and drop_seen:
+        raise ValueError("keep_seen and drop_seen are opposites; set only one of them")
+    return _DROP_SEEN if drop_seen else int(bool(keep_seen))
 
 
 def _exploration(members: Any) -> _Exploration:

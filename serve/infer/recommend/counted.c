@@ -1,0 +1,149 @@
+#include "serve/infer/recommend/counted.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/smaller.h"
+#include "common/config/seen.h"
+#include "data/counters/arithmetic/prior.h"
+
+#define WHAT "retrieve.candidates"
+
+enum { QUEUED_ITEM_STEPS = 20 }; /* for the meter */
+
+/* ---- the items in demand ---- */
+
+struct valued_item {
+    double value;
+    uint32_t rank; /* among the popular items, which decides between equal values */
+};
+
+static int largest_first(const void *a, const void *b)
+{
+    const struct valued_item *x = a, *y = b;
+    if (x->value != y->value) return x->value > y->value ? -1 : 1;
+    return (x->rank > y->rank) - (x->rank < y->rank);
+}
+
+/* A scorer's parser is not used, since it holds the time and the events of some request. */
+struct ordering {
+    struct item_index *items;
+    struct counter_reading *reading;
+    struct counter_walk walk;
+    struct raw_field
+        *fields;    /* [n_reader_columns] each has `id`, which is all that is read */
+    struct text id; /* of the current item */
+    struct valued_item *valued; /* [items->n] */
+    size_t n_valued;
+    struct arena arena;
+};
+
+static enum status value_items(struct ordering *o, size_t counter, struct error *err)
+{
+    const struct item_index *items = o->items;
+    const struct loaded_counter *c = &items->model->history.counters[counter];
+    double time = nextafter(items->model->counters.until, INFINITY);
+    uint64_t prior_key = counter_learns_prior(c->cfg) ? counter_prior_key(c->cfg) : 0;
+    double prior = counter_prior(c->cfg, counter_states_find(c->states, prior_key), time);
+    o->n_valued = 0;
+    for (uint32_t rank = 0; rank < items->n - items->n_unfit; rank++) {
+        struct counter_value value;
+        uint64_t key;
+        o->id = items_id(items, items->popular[rank]);
+        counter_reading_begin(o->reading, o->fields, NULL);
+        TRY(counter_read_key(o->reading, counter, &key, err));
+        const struct text state = counter_states_find(c->states, key);
+        if (!state.n || key == prior_key) continue;
+        counter_walk_begin(&o->walk, c->cfg, state, NULL, 0);
+        TRY(counter_walk_value(&o->walk, time, prior, &value, err));
+        if (value.number > 0)
+            o->valued[o->n_valued++] = (struct valued_item){value.number, rank};
+    }
+    return ST_OK;
+}
+
+static enum status add_queue(struct ordering *o, size_t counter, struct error *err)
+{
+    struct item_index *items = o->items;
+    struct item_numbers *queue = &items->demand[items->n_demand++];
+    TRY(value_items(o, counter, err));
+    qsort(o->valued, o->n_valued, sizeof *o->valued, largest_first);
+    queue->n = smaller(o->n_valued, COUNTED_DEPTH);
+    ARENA_ARRAY(&items->arena, queue->v, queue->n + 1);
+    TRY(arena_status(&items->arena, WHAT, err));
+    for (size_t i = 0; i < queue->n; i++) queue->v[i] = items->popular[o->valued[i].rank];
+    return ST_OK;
+}
+
+static enum status add_queues(struct ordering *o, struct error *err)
+{
+    const struct mtps_model *m = o->items->model;
+    const struct loaded_history *h = &m->history;
+    ARENA_ARRAY(&o->items->arena, o->items->demand, h->n_counters);
+    TRY(arena_status(&o->items->arena, WHAT, err));
+    ARENA_ARRAY(&o->arena, o->fields, h->n_reader_columns + 1);
+    ARENA_ARRAY(&o->arena, o->valued, o->items->n + 1);
+    TRY(arena_status(&o->arena, WHAT, err));
+    TRY(counter_reading_create(h->reader, &o->reading, err));
+    for (size_t i = 0; i < h->n_reader_columns; i++)
+        o->fields[i] = (struct raw_field){.v = &o->id, .n = 1};
+    for (size_t i = 0; i < h->n_counters; i++) {
+        const struct counter_cfg *cfg = h->counters[i].cfg;
+        if (cfg->kind != COUNTER_LIST && counter_adds_candidates(m->settings, cfg->name))
+            TRY(add_queue(o, i, err));
+    }
+    return ST_OK;
+}
+
+enum status counted_order_items(struct item_index *items, struct error *err)
+{
+    if (!items->model->catalogue.adds_candidates) return ST_OK;
+    struct ordering o = {.items = items};
+    enum status st = add_queues(&o, err);
+    counter_reading_destroy(o.reading);
+    counter_walk_close(&o.walk);
+    arena_close(&o.arena);
+    return st;
+}
+
+/* ---- a request ---- */
+
+void counted_close(struct counted_items *c)
+{
+    mem_free(c->chosen.v);
+    key_set_close(&c->taken);
+}
+
+/* An item counts for this queue even if another has given it, so their order does not matter. */
+static enum status take_first(struct counted_items *c, const struct item_numbers *queue,
+                              size_t wanted, struct item_rules *rules, struct error *err)
+{
+    struct item_numbers *chosen = &c->chosen;
+    size_t at = 0, end = smaller(queue->n, COUNTED_DEPTH);
+    TRY(ARRAY_NEED(chosen->v, chosen->max, chosen->n + wanted, WHAT, err));
+    key_set_clear(&c->taken);
+    for (; at < end && c->taken.n < wanted; at++) {
+        uint32_t item = queue->v[at];
+        size_t n_before = c->taken.n;
+        assert(item < rules->items->n);
+        if (isnan(rules->items->biases[item]) || !rules_allow(rules, item)) continue;
+        if (key_set_add(&c->taken, rules->items->keys.keys[item]) == SET_NONE)
+            return mem_error(err, WHAT, wanted * sizeof(uint64_t));
+        if (c->taken.n > n_before) chosen->v[chosen->n++] = item;
+    }
+    return meter_add(&rules->parser->meter, METER_SEARCH, at * QUEUED_ITEM_STEPS, err);
+}
+
+enum status counted_choose(struct counted_items *c, const struct asking_user *user,
+                           struct item_rules *rules, struct error *err)
+{
+    const struct item_index *items = rules->items;
+    c->chosen.n = 0;
+    for (size_t i = 0; i < user->n_lists; i++)
+        TRY(take_first(c, &user->own[i], COUNTED_OWN, rules, err));
+    for (size_t i = 0; i < items->n_demand; i++)
+        TRY(take_first(c, &items->demand[i], COUNTED_IN_DEMAND, rules, err));
+    return ST_OK;
+}

@@ -1,0 +1,36 @@
+/* The candidates that retrieve.candidates adds to those of the model.
+ *
+ * Each counter that it names gives a *queue* of items: the user's own, the latest first, or those
+ * with the largest values. A request takes from each queue the first items that its rules allow.
+ * A counter whose states the bundle lacks gives none. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_COUNTED_H
+#define MTPS_SERVE_INFER_RECOMMEND_COUNTED_H
+
+#include "serve/infer/recommend/user.h"
+
+enum {
+    COUNTED_OWN = 200,      /* candidates from each list of the user */
+    COUNTED_IN_DEMAND = 50, /* from each counter of the item */
+    COUNTED_BY_MODEL = 200, /* further ones that the model finds by default */
+    /* The longest queue. It bounds the work of a request whose rules refuse most items. */
+    COUNTED_DEPTH = 2000
+};
+
+/* Fills items->demand, once items->popular is there. The values are those of a request without a
+ * time, and only items with a positive one are queued. */
+enum status counted_order_items(struct item_index *items, struct error *err) MUST_USE;
+
+/* It is a part of a scorer. A zeroed struct is ready. */
+struct counted_items {
+    struct item_numbers
+        chosen; /* an item that several queues give is there several times */
+    /* Private. */
+    struct key_set taken; /* from the current queue */
+};
+void counted_close(struct counted_items *c);
+
+/* Fills c->chosen for a user whose lists have been read. It drops none of them from the rules. */
+enum status counted_choose(struct counted_items *c, const struct asking_user *user,
+                           struct item_rules *rules, struct error *err) MUST_USE;
+
+#endif
