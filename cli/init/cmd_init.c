@@ -146,7 +146,7 @@ static const struct cli_syntax command_line = {
 /* An interaction log is read to its end. */
 static unsigned long long rows_read(const struct guess *g)
 {
-    return g->retrieval ? (unsigned long long)g->retrieval->log.rows : g->rows_seen;
+    return g->retrieval ? (unsigned long long)g->rows : g->rows_seen;
 }
 
 static enum status write_top(struct guess *g, const struct args *a,

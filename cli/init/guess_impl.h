@@ -249,6 +249,8 @@ const char *guess_copy(struct guess *g, const char *text);
 /* The list, the separator and the item; the item alone if the list is NULL or empty. */
 const char *guess_append(struct guess *g, const char *list, const char *separator,
                          const char *item);
+/* The condition "a and b". NULL stands for one that is always true. Neither may have a bare `or`. */
+const char *guess_both(struct guess *g, const char *a, const char *b);
 /* Moves the buffer's text into the guess and empties the buffer. */
 const char *guess_take(struct guess *g, struct buffer *b);
 /* A column name for use in an expression, in backticks if it needs them. */

@@ -72,6 +72,11 @@ const char *guess_append(struct guess *g, const char *list, const char *separato
     return guess_print(g, "%s%s%s", list, separator, item);
 }
 
+const char *guess_both(struct guess *g, const char *a, const char *b)
+{
+    return b ? guess_append(g, a, " and ", b) : a;
+}
+
 const char *guess_take(struct guess *g, struct buffer *b)
 {
     char *text;

@@ -1,5 +1,6 @@
 #include "cli/init/columns/guess_vocabulary.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/init/columns/guess_words.h"
@@ -15,7 +16,8 @@ WORD_LIST(position_endings, "", "no", "nr", "num", "number", "index", "idx");
 
 WORD_LIST(users, "user", "customer", "cust", "visitor", "member", "client", "account",
           "buyer", "shopper", "viewer", "reader", "listener", "player", "subscriber",
-          "reviewer", "consumer", "household", "cookie", "student", "learner");
+          "reviewer", "consumer", "household", "cookie", "student", "learner",
+          "userpseudo", "anonymous", "distinct");
 WORD_LIST(items, "item", "product", "prod", "sku", "article", "video", "movie", "film",
           "song", "track", "book", "news", "story", "post", "doc", "document", "content",
           "goods", "stock", "asin", "isbn", "ean", "upc", "listing", "offer", "game",
@@ -105,22 +107,99 @@ bool name_tells_repeat(const char *name)
     return has_word(name, again);
 }
 
+bool name_tells_context(const char *name)
+{
+    WORD_LIST(shared, "country", "region", "state", "province", "city", "zip", "postal",
+              "postcode", "language", "locale", "currency", "browser", "os", "platform",
+              "agent", "gender", "referrer", "medium", "campaign", "status");
+    static const struct role_words words = {shared, kind_endings, 0};
+    struct words w;
+    words_split(name, &w);
+    /* A device_id may stand for its user. */
+    WORD_LIST(devices, "devicetype", "devicecategory", "devicemodel", "useragent");
+    const char *rest = w.joined;
+    for (size_t i = 0; i < w.n; i++) {
+        if (is_noun_with_ending(rest, &words) || word_is_one_of(rest, devices))
+            return true;
+        rest += strnlen(rest, strlen(w.v[i]));
+    }
+    return false;
+}
+
+/* ---- ids ---- */
+
+static bool consists_of(const char *text, const char *characters)
+{
+    return !text[strspn(text, characters)];
+}
+
+static bool is_ascii(const char *text)
+{
+    while (*text && (unsigned char)*text < 0x80) text++;
+    return !*text;
+}
+
+static bool is_suspect_number(const char *id)
+{
+    char *end;
+    double x = strtod(id, &end);
+    if (*end) return false;
+    if (x == 0 || x == -1 || x == -2 || x == 0x1p31 - 1 || x == 0x1p32 - 1) return true;
+    const char *digits = id + (x < 0);
+    return (x < 0 || x >= 999) && strspn(digits, "9") == strcspn(digits, ".");
+}
+
+enum id_look id_look_of(const char *id, bool is_user)
+{
+    enum { UUID_DIGITS = 32 };
+    WORD_LIST(nothing, "", "notset", "unset", "unknown", "unk", "undefined", "none",
+              "null", "nil", "na", "nan", "missing", "empty", "blank", "notavailable",
+              "notprovided", "unspecified", "placeholder", "objectobject", "deleted",
+              "unknownitem", "unknownproduct", "unknownuser");
+    WORD_LIST(nobody, "guest", "guestuser", "anonymous", "anonymoususer", "anon",
+              "nobody", "nouser", "loggedout", "notloggedin", "unregistered",
+              "unauthenticated", "walkin", "default", "bot", "crawler", "spider",
+              "googlebot", "bingbot");
+    WORD_LIST(staff, "test", "admin", "system", "demo", "monitor", "scraper");
+    struct words w;
+    if (!is_ascii(id)) return ID_PLAIN;
+    words_split(id, &w);
+    if (strlen(w.joined) >= UUID_DIGITS &&
+        (consists_of(w.joined, "0") || consists_of(w.joined, "f")))
+        return ID_PLACEHOLDER;
+    if (word_is_one_of(w.joined, nothing) || !strcmp(id, "(other)"))
+        return ID_PLACEHOLDER;
+    if (is_suspect_number(id)) return ID_SUSPECT_NUMBER;
+    if (!is_user) return ID_PLAIN;
+    if (word_is_one_of(w.joined, nobody)) return ID_PLACEHOLDER;
+    return has_word(id, nobody) || has_word(id, staff) || strstr(w.joined, "bot")
+               ? ID_SUSPECT_WORD
+               : ID_PLAIN;
+}
+
 /* ---- kinds of events ---- */
 
 WORD_LIST(against, "remove", "removed", "removefromcart", "delete", "deleted", "dislike",
           "disliked", "unlike", "unfollow", "unfav", "unfavorite", "unfavourite",
           "unsubscribe", "hate", "hide", "block", "report", "downvote", "thumbsdown",
           "refund", "refunded", "return", "returned", "cancel", "canceled", "cancelled",
-          "cancellation", "dismiss", "notinterested", "negative", "reject", "rejected");
+          "cancellation", "dismiss", "notinterested", "negative", "reject", "rejected",
+          "fail", "failed", "failure", "error", "declined", "denied", "void", "voided",
+          "expired", "chargeback", "fraud", "reversed", "unsuccessful", "returns",
+          "refunds", "thumbdown", "votedown", "downvoted", "swipeleft", "unliked",
+          "unsave", "unsaved", "unfollowed", "unsubscribed", "uninstall", "hidden",
+          "blocked", "reported", "dismissed", "mute", "spam", "complaint", "outofstock",
+          "unavailable", "退款", "退货", "取消", "已取消", "不喜欢");
 WORD_LIST(no_choice, "impression", "impressions", "imp", "exposure", "expose", "exposed",
           "show", "shown", "display", "displayed", "served", "skip", "skipped", "ignore",
           "ignored", "no", "not", "noclick", "曝光");
 WORD_LIST(purchases, "purchase", "purchases", "purchased", "buy", "buys", "bought",
           "order", "orders", "ordered", "transaction", "pay", "paid", "payment", "sale",
           "conversion", "booking", "booked", "subscribe", "install", "apply", "购买");
-WORD_LIST(checkouts, "checkout");
+WORD_LIST(checkouts, "checkout", "addpaymentinfo", "addshippinginfo",
+          "paymentinfoentered", "paymentinfosubmitted");
 WORD_LIST(carts, "cart", "carts", "carted", "addtocart", "addcart", "atc", "basket",
-          "addtobasket", "bag", "加购");
+          "addtobasket", "productadded", "bag", "加购");
 WORD_LIST(likes, "like", "likes", "liked", "love", "fav", "favorite", "favourite",
           "favorited", "favor", "wishlist", "wish", "addtowishlist", "collect", "save",
           "saved", "bookmark", "upvote", "thumbsup", "收藏", "点赞");
@@ -131,6 +210,14 @@ WORD_LIST(clicks, "click", "clicks", "clicked", "clk", "clickout", "tap", "selec
           "open", "play", "played", "watch", "read", "listen", "点击");
 WORD_LIST(views, "view", "views", "viewed", "pv", "ipv", "pageview", "browse", "visit",
           "detail", "浏览");
+
+/* In view_cart the user only looks, and in view_item_list the item is one of many that are shown. */
+static enum interest interest_of_view(const char *kind)
+{
+    WORD_LIST(many, "list", "promotion", "promo", "collection", "category", "results",
+              "recommendation", "recommendations");
+    return has_word(kind, many) && !has_word(kind, likes) ? INTEREST_NONE : INTEREST_VIEW;
+}
 
 enum interest interest_of(const char *kind)
 {
@@ -145,12 +232,47 @@ enum interest interest_of(const char *kind)
                  {views, INTEREST_VIEW}};
     struct words w;
     words_split(kind, &w);
-    /* In view_cart, the user only looks. */
-    if (w.n > 1 && !strcmp(w.v[0], "view")) return INTEREST_VIEW;
+    WORD_LIST(paid, "checkoutcompleted", "checkoutcomplete", "completedcheckout");
+    WORD_LIST(listed, "productlistfiltered", "listview", "promoview", "viewitemlist");
+    if (word_is_one_of(w.joined, paid)) return INTEREST_PURCHASE;
+    if (word_is_one_of(w.joined, listed)) return INTEREST_NONE;
+    bool is_view = w.n > 1 && (!strcmp(w.v[0], "view") || !strcmp(w.v[0], "viewed") ||
+                               !strcmp(w.v[w.n - 1], "viewed"));
+    if (is_view && !has_word(kind, no_choice)) return interest_of_view(kind);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
         if (has_word(kind, lists[i].words) || word_is_one_of(kind, lists[i].words))
             return lists[i].interest;
     return INTEREST_UNKNOWN;
+}
+
+bool text_tells_failure(const char *text)
+{
+    WORD_LIST(weakening, "no", "not", "non", "partial", "partially");
+    WORD_LIST(bad, "down", "bad", "terrible", "notinterested", "notrecommended");
+    struct words w;
+    words_split(text, &w);
+    if (word_is_one_of(w.joined, bad)) return true;
+    return interest_of(text) == INTEREST_AGAINST && !has_word(text, weakening);
+}
+
+enum verdict name_tells_verdict(const char *name)
+{
+    WORD_LIST(summaries, "avg", "average", "mean", "count", "num", "n", "last", "prev",
+              "previous", "seller", "account", "subscription", "stock", "inventory",
+              "age", "content", "id", "not", "helpful");
+    WORD_LIST(ratings, "rating", "ratings", "stars", "star", "reviewscore", "overall",
+              "thumb", "thumbs", "vote", "votedup", "isrecommended", "feedback",
+              "success");
+    WORD_LIST(quantities, "quantity", "qty", "units");
+    WORD_LIST(statuses, "status", "state", "result", "outcome", "reaction", "sentiment");
+    WORD_LIST(failures, "cancelled", "canceled", "returned", "refunded", "failed",
+              "voided", "isreturn", "isrefund", "iscancel", "returnflag", "dislike",
+              "disliked", "hate", "thumbsdown", "bot", "fraud");
+    if (has_word(name, summaries)) return VERDICT_NONE;
+    if (has_word(name, failures)) return VERDICT_FAILED;
+    if (has_word(name, ratings) && !name_says(name, ROLE_TIME)) return VERDICT_RATING;
+    if (has_word(name, quantities)) return VERDICT_QUANTITY;
+    return has_word(name, statuses) ? VERDICT_STATUS : VERDICT_NONE;
 }
 
 bool name_tells_shown(const char *name)

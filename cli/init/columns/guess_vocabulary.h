@@ -30,6 +30,31 @@ bool name_tells_reaction(const char *name);
 /* Whether the name is that of a flag for items that the user had before. */
 bool name_tells_repeat(const char *name);
 
+/* Whether the name is that of something that many users share, such as a country or a browser. */
+bool name_tells_context(const char *name);
+
+/* How a column may tell that an event went badly. */
+enum verdict {
+    VERDICT_NONE,
+    VERDICT_RATING,   /* by a low value or a no: stars, thumbs, success */
+    VERDICT_QUANTITY, /* by a negative number */
+    VERDICT_STATUS,   /* by a word */
+    VERDICT_FAILED    /* by a yes or a time: is_returned, cancelled_at */
+};
+
+enum verdict name_tells_verdict(const char *name);
+/* Whether a status or a rating in words is a failure or a dislike. */
+bool text_tells_failure(const char *text);
+
+enum id_look {
+    ID_PLAIN,
+    ID_SUSPECT_NUMBER, /* 0, -1 and 9999 may be real ids */
+    ID_SUSPECT_WORD,   /* so may guest_7 and talbot */
+    ID_PLACEHOLDER     /* guest, (not set), a UUID of zeros */
+};
+
+enum id_look id_look_of(const char *id, bool is_user);
+
 /* What a kind of event says of the user's interest. Later values matter more. */
 enum interest {
     INTEREST_AGAINST, /* dislike, remove_from_cart, refund */

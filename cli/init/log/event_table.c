@@ -1,5 +1,6 @@
 #include "cli/init/log/event_table.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -60,26 +61,35 @@ static void drop_rows(struct event_table *t)
     t->order = t->marks = NULL;
     t->groups = (struct event_groups){0};
     t->n_rows = 0;
+    t->all_rows = 0;
+    key_set_close(&t->items);
+    mem_free(t->unsampled);
+    t->unsampled = NULL;
 }
 
 void event_table_close(struct event_table *t)
 {
     drop_rows(t);
-    key_set_close(&t->items);
+    key_set_close(&t->skipped_users);
+    key_set_close(&t->skipped_items);
 }
 
 /* ---- cells ---- */
 
-static bool has_value(const struct raw_field *f)
+/* Sets the cell's trimmed text. Words such as NULL are no values, as in training. */
+static bool has_value(const struct event_table *t, const struct raw_field *f,
+                      struct text *text)
 {
-    return f->n > 0;
+    if (!f->n) return false;
+    *text = f->v[0];
+    return values_present(&t->g->data.values, &t->g->data.train.missing, false, text);
 }
 
 /* Spellings of one id, such as 4 and 4.0, have one key, as they have in training. */
-static uint64_t key_of(const struct event_table *t, const struct raw_field *f)
+static uint64_t key_of(const struct event_table *t, struct text text)
 {
     char room[VALUES_ID];
-    struct text id = values_id_by(&t->g->data.values, f->v[0], room);
+    struct text id = values_id_by(&t->g->data.values, text, room);
     return hash_id(id.s, id.n);
 }
 
@@ -100,19 +110,20 @@ static enum status add_cell(struct event_table *t, struct event_column *c,
 {
     TRY(ARRAY_NEED(c->codes, c->codes_capacity, t->n_rows + 1, "rows of the log", err));
     c->codes[t->n_rows] = NO_VALUE;
-    if (!has_value(f)) return ST_OK;
+    struct text text;
+    if (!has_value(t, f, &text)) return ST_OK;
     size_t n_known = c->keys.n;
-    uint32_t code = key_set_add(&c->keys, key_of(t, f));
+    uint32_t code = key_set_add(&c->keys, key_of(t, text));
     if (code == SET_NONE) return mem_error(err, "values of the log", n_known);
     if (code == n_known) {
-        struct text text = f->v[0];
         TRY(ARRAY_NEED(c->values, c->values_capacity, n_known + 1, "values of the log",
                        err));
-        c->values[code] = (struct event_value){number_of(t, c, text), 0};
-        if (code < GUESS_BEHAVIOURS)
-            c->texts[code] = guess_print(t->g, "%.*s", (int)text.n, text.s);
+        c->values[code] = (struct event_value){.number = number_of(t, c, text)};
     }
-    c->values[code].rows++;
+    struct event_value *v = &c->values[code];
+    v->rows++;
+    if (v->rows == (code < EVENT_TEXTS ? 1 : EVENT_TEXT_ROWS))
+        v->text = guess_print(t->g, "%.*s", (int)text.n, text.s);
     c->codes[t->n_rows] = code;
     c->present++;
     return ST_OK;
@@ -170,17 +181,43 @@ struct user_sampler {
     double share; /* of the users that are kept */
 };
 
+static enum status count_unsampled(struct event_table *t, uint64_t key, struct text text,
+                                   struct error *err)
+{
+    if (text.n >= LONGEST_USER) return ST_OK;
+    if (!t->unsampled) t->unsampled = mem_zeroed(UNSAMPLED_USERS, sizeof *t->unsampled);
+    if (!t->unsampled) return guess_no_memory(err);
+    struct unsampled_user *u = &t->unsampled[key % UNSAMPLED_USERS];
+    if (u->key != key && u->lead) {
+        u->lead--;
+        return ST_OK;
+    }
+    if (u->key != key) {
+        *u = (struct unsampled_user){.key = key};
+        memcpy(u->text, text.s, text.n);
+    }
+    u->lead++;
+    u->rows++;
+    return ST_OK;
+}
+
 static enum status sample_row(void *arg, const struct raw_row *row, struct error *err)
 {
     const struct user_sampler *s = arg;
     struct event_table *t = s->t;
-    const struct raw_field *user = &row->fields[s->user - t->columns];
-    const struct raw_field *item = &row->fields[s->item - t->columns];
-    uint64_t key = has_value(user) ? key_of(t, user) : t->all_rows;
+    struct text user = {0}, item = {0};
+    bool has_user = has_value(t, &row->fields[s->user - t->columns], &user);
+    uint64_t key = has_user ? key_of(t, user) : t->all_rows;
+    if (key_set_find(&t->skipped_users, key) != SET_NONE) return ST_OK;
+    if (has_value(t, &row->fields[s->item - t->columns], &item)) {
+        uint64_t item_key = key_of(t, item);
+        if (key_set_find(&t->skipped_items, item_key) != SET_NONE) return ST_OK;
+        if (key_set_add(&t->items, item_key) == SET_NONE)
+            return mem_error(err, "items of the log", t->items.n);
+    }
     t->all_rows++;
-    if (has_value(item) && key_set_add(&t->items, key_of(t, item)) == SET_NONE)
-        return mem_error(err, "items of the log", t->items.n);
-    return (double)hash_mix(key) <= s->share * 0x1p64 ? add_row(t, row, err) : ST_OK;
+    if ((double)hash_mix(key) <= s->share * 0x1p64) return add_row(t, row, err);
+    return has_user ? count_unsampled(t, key, user, err) : ST_OK;
 }
 
 enum status event_table_read_users(struct event_table *t, const struct event_column *user,
@@ -194,6 +231,36 @@ enum status event_table_read_users(struct event_table *t, const struct event_col
         t,
         (struct guess_head){.most_rows = GUESS_ALL_ROWS, .visit = sample_row, .arg = &s},
         err);
+}
+
+enum status event_table_merge(struct event_table *t, struct event_column *c,
+                              const uint32_t *into, struct error *err)
+{
+    struct key_set kept = {0};
+    uint32_t *new_code = t->marks + t->n_rows;
+    for (uint32_t k = 0; k < c->keys.n; k++) {
+        assert(into[k] == NO_VALUE || into[into[k]] == into[k]);
+        if (into[k] != k) continue;
+        new_code[k] = key_set_add(&kept, c->keys.keys[k]);
+        if (new_code[k] == SET_NONE) {
+            key_set_close(&kept);
+            return guess_no_memory(err);
+        }
+        c->values[new_code[k]] = c->values[k];
+        c->values[new_code[k]].rows = 0;
+    }
+    key_set_close(&c->keys);
+    c->keys = kept;
+    c->present = 0;
+    for (uint32_t *code = c->codes; code < c->codes + t->n_rows; code++) {
+        if (*code != NO_VALUE) *code = into[*code];
+        if (*code == NO_VALUE) continue;
+        *code = new_code[*code];
+        c->values[*code].rows++;
+        c->present++;
+    }
+    t->groups.by = NULL;
+    return ST_OK;
 }
 
 /* ---- order and groups ---- */

@@ -9,19 +9,23 @@
 
 enum { EVENT_COLUMNS = 48, NO_VALUE = SET_NONE };
 
+/* A table keeps the texts of a column's first values, and of those with so many rows. */
+enum { EVENT_TEXTS = 64, EVENT_TEXT_ROWS = 10 };
+
 struct event_value {
     double number; /* seconds since 1970 in a clock; NaN for a text */
     size_t rows;
+    const char *text; /* NULL if it is not kept; the guess owns it */
+    bool is_against;  /* it shows that an event is not positive */
 };
 
 struct event_column {
     struct guess_column *column;
     bool is_clock;   /* its values can be read as real times, though they may be ids */
     uint32_t *codes; /* [n_rows] index in `values`, or NO_VALUE */
-    struct event_value *values;          /* [keys.n] */
-    struct key_set keys;                 /* hashes of the values */
-    const char *texts[GUESS_BEHAVIOURS]; /* of the first values; the guess owns them */
-    size_t present;                      /* rows with a value */
+    struct event_value *values; /* [keys.n] */
+    struct key_set keys;        /* hashes of the values */
+    size_t present;             /* rows with a value */
     size_t codes_capacity, values_capacity;
 };
 
@@ -33,6 +37,15 @@ struct event_groups {
     uint32_t *rows;
 };
 
+enum { UNSAMPLED_USERS = 1024, LONGEST_USER = 128 };
+
+/* The user who leads a majority vote among the rows whose users hash to one place. */
+struct unsampled_user {
+    uint64_t key, lead;
+    uint64_t rows; /* since it took the lead */
+    char text[LONGEST_USER];
+};
+
 struct event_table {
     struct guess *g;
     struct event_column columns[EVENT_COLUMNS];
@@ -41,9 +54,13 @@ struct event_table {
         order; /* [n_rows] the rows as in the files, or as event_table_sort() left them */
     uint32_t *marks; /* [2 * n_rows] scratch for any function */
     struct event_groups groups;
-    /* After event_table_read_users(), these cover all rows of the files: */
+    /* event_table_read_users() passes over the rows with these keys. */
+    struct key_set skipped_users, skipped_items;
+    /* After that function, these cover all other rows of the files: */
     uint64_t all_rows;
     struct key_set items;
+    /* [UNSAMPLED_USERS] with the busiest users outside the sample; NULL if it has all. */
+    struct unsampled_user *unsampled;
 };
 
 /* Adds a column to a zeroed table with `g` set, unless it has the column already or is full. */
@@ -62,6 +79,12 @@ enum status event_table_read_users(struct event_table *t, const struct event_col
                                    struct error *err) MUST_USE;
 void event_table_close(struct event_table *t);
 
+/* Gives the rows of each code k the value of into[k], which is NO_VALUE or a code that maps to
+ * itself. The remaining values get new codes in their old order. `into` may be the first half of
+ * the marks. */
+enum status event_table_merge(struct event_table *t, struct event_column *c,
+                              const uint32_t *into, struct error *err) MUST_USE;
+
 /* Orders the rows by this column. Rows without a number come first, and equal ones keep the
  * order of the files. */
 enum status event_table_sort(struct event_table *t, const struct event_column *time,
@@ -74,6 +97,11 @@ const struct event_groups *event_table_group(struct event_table *t,
 static inline double event_number(const struct event_column *c, size_t row)
 {
     return c->codes[row] == NO_VALUE ? (double)NAN : c->values[c->codes[row]].number;
+}
+
+static inline bool event_is_against(const struct event_column *c, size_t row)
+{
+    return c->codes[row] != NO_VALUE && c->values[c->codes[row]].is_against;
 }
 
 #endif

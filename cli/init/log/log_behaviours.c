@@ -63,7 +63,7 @@ static enum status count_sequels(struct log_reading *l, const struct event_colum
         for (size_t i = users->start[user]; i < users->start[user + 1]; i++) {
             uint32_t row = users->rows[i], item = l->item.c->codes[row],
                      kind = event ? event->codes[row] : 0;
-            if (item == NO_VALUE || kind == NO_VALUE) continue;
+            if (item == NO_VALUE || kind == NO_VALUE || log_has_failed(l, row)) continue;
             if (pasts[item].user != user + 1)
                 pasts[item] = (struct item_past){.user = user + 1};
             add_event(s, &pasts[item], kind,
@@ -96,26 +96,12 @@ static bool has_enough_rows(const struct sequels *s, size_t k)
 
 /* ---- the column ---- */
 
-/* The code of a value of the column, or NO_VALUE. Capitals matter only if two values need them. */
+/* The code of a kind in any spelling, or NO_VALUE. */
 static uint32_t find_value(const struct event_column *c, const char *text)
 {
-    uint32_t found = NO_VALUE;
-    for (uint32_t k = 0; k < c->keys.n; k++) {
-        if (!strcmp(c->texts[k], text)) return k;
-        if (!strcasecmp(c->texts[k], text)) found = k;
-    }
-    return found;
-}
-
-static bool has_known_words(const struct event_column *c)
-{
-    size_t n = 0, rows = 0;
-    for (size_t k = 0; k < c->keys.n; k++) {
-        if (interest_of(c->texts[k]) == INTEREST_UNKNOWN) continue;
-        n++;
-        rows += c->values[k].rows;
-    }
-    return n >= 2 && 2 * n >= c->keys.n && 2 * rows > c->present;
+    for (uint32_t k = 0; k < c->keys.n; k++)
+        if (log_is_same_kind(c->values[k].text, text)) return k;
+    return NO_VALUE;
 }
 
 /* A column that is just called `event` and holds 0 and 1 says whether one happened. */
@@ -124,7 +110,8 @@ static bool is_named_event(const struct event_column *c)
     const char *name = c->column->name;
     bool is_flag = true;
     for (size_t k = 0; k < c->keys.n; k++)
-        is_flag &= values_truth((struct text){c->texts[k], strlen(c->texts[k])}) >= 0;
+        is_flag &= values_truth(
+                       (struct text){c->values[k].text, strlen(c->values[k].text)}) >= 0;
     return name_says(name, ROLE_EVENT) && (!is_flag || guess_hints(name) & HINT_KEY);
 }
 
@@ -153,12 +140,15 @@ static enum status merit_of_event(struct log_reading *l, const struct event_colu
 {
     *merit = 0;
     if (log_has_role(l, c) || log_is_position(l, c) || c->is_clock) return ST_OK;
-    if (c->keys.n > GUESS_BEHAVIOURS || 2 * c->present < l->table.n_rows) return ST_OK;
-    bool is_named = is_named_event(c), is_known = has_known_words(c), is_stepwise = false;
+    bool is_known = log_has_words_of_kinds(c);
+    if ((c->keys.n > GUESS_BEHAVIOURS && !is_known) || 2 * c->present < l->table.n_rows)
+        return ST_OK;
+    bool is_named = is_named_event(c), is_stepwise = false;
     if (!is_named && !is_known && !log_is_attribute(l, c))
         TRY(has_steps(l, c, &is_stepwise, err));
     bool has_goal = l->q->goal && find_value(c, l->q->goal) != NO_VALUE;
     *merit = is_named && is_known ? 4 : is_known ? 3 : is_named ? 2 : is_stepwise;
+    if (log_is_status(c) && !has_goal) *merit = 0;
     if (has_goal && (*merit || !log_is_attribute(l, c))) *merit += GOAL_MERIT;
     return ST_OK;
 }
@@ -217,7 +207,7 @@ static void rank_kinds(const struct event_column *event, uint32_t goal,
                        struct ranked_kinds *kinds)
 {
     for (uint32_t k = 0; k < event->keys.n; k++) {
-        kinds->interest[k] = interest_of(event->texts[k]);
+        kinds->interest[k] = log_interest_of(&event->values[k]);
         if (k == goal && !is_positive(kinds->interest[k]))
             kinds->interest[k] = INTEREST_UNKNOWN;
         kinds->n_positive += is_positive(kinds->interest[k]);
@@ -299,6 +289,23 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     return false;
 }
 
+static const char *test_of_values(struct log_reading *l, struct log_spellings values)
+{
+    return guess_print(l->g, values.n == 1 ? "%s == %s" : "%s in [%s]",
+                       guess_quoted(l->g, l->event.c->column->name), values.constants);
+}
+
+/* Events without an item, such as the start of a session, teach a task nothing. */
+static double rows_to_learn(const struct log_reading *l, uint32_t kind)
+{
+    const struct event_table *t = &l->table;
+    size_t n = 0;
+    for (size_t row = 0; row < t->n_rows; row++)
+        n += l->event.c->codes[row] == kind && l->item.c->codes[row] != NO_VALUE &&
+             !log_has_failed(l, row);
+    return (double)n * (double)t->all_rows / (double)t->n_rows;
+}
+
 static void add_behaviour(struct log_reading *l, const struct ranked_kinds *kinds,
                           struct guess_retrieval *r)
 {
@@ -307,13 +314,13 @@ static void add_behaviour(struct log_reading *l, const struct ranked_kinds *kind
     size_t place = r->n_behaviours;
     uint32_t code = kinds->codes[place];
     struct guess_behaviour *b = &r->behaviours[place];
-    b->value = l->event.c->texts[code];
-    b->test = guess_print(g, "%s == %s", guess_quoted(g, r->event.column->name),
-                          guess_constant(g, b->value));
+    b->value = l->event.c->values[code].text;
+    b->label = guess_both(g, test_of_values(l, l->spellings[code]), r->label);
+    b->test = guess_both(g, b->label, r->usable);
     b->name = name_of_task(g, r, b->value);
-    b->rows = (double)l->event.c->values[code].rows * (double)l->table.all_rows /
-              (double)l->table.n_rows;
+    b->rows = rows_to_learn(l, code);
     b->is_positive = place < kinds->n_positive;
+    l->event.c->values[code].is_against = !b->is_positive;
     b->makes_seen = !is_come_back_to(kinds, place);
     for (size_t i = 0; i < s->n_kinds && s->rows[code]; i++)
         b->after[i] = (double)s->after[code][kinds->codes[i]] / (double)s->rows[code];
@@ -324,19 +331,18 @@ static void add_behaviour(struct log_reading *l, const struct ranked_kinds *kind
 static const char *test_of(struct log_reading *l, const struct guess_retrieval *r,
                            const bool *chosen)
 {
-    const char *values = "", *only = NULL;
+    struct log_spellings values = {0};
     size_t n = 0;
     for (size_t i = 0; i < r->n_behaviours; i++) {
         if (!chosen[i]) continue;
-        values = guess_append(l->g, values, ", ",
-                              guess_constant(l->g, r->behaviours[i].value));
-        only = r->behaviours[i].test;
+        const struct log_spellings *kind =
+            &l->spellings[find_value(l->event.c, r->behaviours[i].value)];
+        values.constants = guess_append(l->g, values.constants, ", ", kind->constants);
+        values.n += kind->n;
         n++;
     }
     if (n == r->n_behaviours && l->event.c->present == l->table.n_rows) return NULL;
-    return n <= 1 ? only
-                  : guess_print(l->g, "%s in [%s]",
-                                guess_quoted(l->g, r->event.column->name), values);
+    return n ? test_of_values(l, values) : NULL;
 }
 
 static void sum_up_behaviours(struct log_reading *l, struct guess_retrieval *r)
@@ -348,7 +354,7 @@ static void sum_up_behaviours(struct log_reading *l, struct guess_retrieval *r)
         seen[i] = r->behaviours[i].makes_seen;
         r->repeats &= !seen[i];
     }
-    r->positive = test_of(l, r, positive);
+    r->label = guess_both(l->g, test_of(l, r, positive), r->label);
     r->seen = test_of(l, r, seen);
 }
 
@@ -356,7 +362,7 @@ static const char *list_values(struct guess *g, const struct event_column *c)
 {
     const char *list = "";
     for (size_t k = 0; k < c->keys.n; k++)
-        list = guess_append(g, list, ", ", guess_print(g, "'%.30s'", c->texts[k]));
+        list = guess_append(g, list, ", ", guess_print(g, "'%.30s'", c->values[k].text));
     return list;
 }
 
@@ -407,10 +413,13 @@ enum status log_describe_behaviours(struct log_reading *l, struct guess_retrieva
                                     struct error *err)
 {
     struct sequels s = {0};
+    TRY(log_merge_kinds(l, err));
     TRY(check_event(l, err));
     TRY(count_sequels(l, l->event.c, &s, err));
     r->log.repeat_share = s.all_rows ? (double)s.repeats / (double)s.all_rows : 0;
-    if (l->event.c) return describe_kinds(l, &s, r, err);
     r->repeats = r->log.repeat_share >= OFTEN;
+    if (l->event.c) TRY(describe_kinds(l, &s, r, err));
+    r->positive = guess_both(l->g, r->label, r->usable);
+    if (r->has_false_users) r->seen = guess_both(l->g, r->seen, r->usable);
     return ST_OK;
 }

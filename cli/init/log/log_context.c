@@ -47,7 +47,8 @@ static bool tells_goal(struct log_reading *l, const struct guess_retrieval *r,
         bool has_goal = false;
         for (size_t i = visits->start[k]; i < visits->start[k + 1]; i++) {
             uint32_t kind = l->event.c->codes[visits->rows[i]];
-            has_goal |= kind != NO_VALUE && l->event.c->texts[kind] == r->goal->value;
+            has_goal |=
+                kind != NO_VALUE && l->event.c->values[kind].text == r->goal->value;
         }
         if (flag != NO_VALUE) n[flag][has_goal]++;
     }

@@ -16,7 +16,41 @@ static bool may_hold_ids(const struct log_reading *l, const struct event_column 
     if (is_declared_id(c)) return true;
     bool has_fractions =
         guess_is_number(p) && !guess_few(p->numbers - p->whole, p->numbers);
-    return !log_is_time(c) && !has_fractions;
+    /* Web analytics make a visitor's id of two numbers with a point between them. */
+    bool is_named_id =
+        guess_hints(c->column->name) & HINT_KEY && name_says(c->column->name, ROLE_USER);
+    return !log_is_time(c) && (!has_fractions || is_named_id);
+}
+
+static const char *why_name_unfit(const char *name, enum column_role role)
+{
+    if (name_says(name, role)) return NULL;
+    if (guess_hints(name) & (HINT_NUMBER | HINT_AMOUNT))
+        return "its name is that of an amount";
+    if (name_tells_context(name))
+        return "its name is that of a place, a device or a group";
+    if (role == ROLE_ITEM && name_says(name, ROLE_SESSION))
+        return "its name is that of a session or an order";
+    return NULL;
+}
+
+const char *log_why_unfit(const struct log_reading *l, const struct event_column *c,
+                          enum column_role role)
+{
+    enum { TELLING_ROWS = 200 };
+    const char *name = c->column->name;
+    /* Many events of a site concern no item, and a catalogue may be small. */
+    bool is_named_item = role == ROLE_ITEM && name_says(name, role);
+    if ((is_named_item ? 20 : 2) * c->present < l->table.n_rows)
+        return "most rows have no id in it";
+    if (c->keys.n < 2) return "it has only one value";
+    if (!is_named_item && log_has_words_of_kinds(c))
+        return "its values are kinds of events";
+    if (c->present >= TELLING_ROWS && c->keys.n == c->present)
+        return "each row has another value";
+    if (c->present >= TELLING_ROWS && c->keys.n <= GUESS_BEHAVIOURS && !is_named_item)
+        return guess_print(l->g, "it has only %zu values", c->keys.n);
+    return why_name_unfit(name, role);
 }
 
 static bool decides(struct log_reading *l, const struct event_column *owner,
@@ -51,23 +85,33 @@ enum status log_take_asked(struct log_reading *l, const char *option, const char
 }
 
 /* Of qualified names, the column with the most values wins: click_article_id over top_article. */
-static struct event_column *find_named(struct log_reading *l, enum column_role role)
+static struct event_column *best_named(struct log_reading *l, enum column_role role,
+                                       bool must_fit)
 {
     struct event_column *best = NULL;
     enum name_match best_match = NAME_OTHER;
     unsigned surely = role == ROLE_USER ? HINT_USER : HINT_ITEM;
     LOG_COLUMNS (c, l)
-        if (!log_has_role(l, c) && guess_hints(c->column->name) & surely && c->present)
+        if (!log_has_role(l, c) && guess_hints(c->column->name) & surely && c->present &&
+            !(must_fit && log_why_unfit(l, c, role)))
             return c;
     LOG_COLUMNS (c, l) {
         enum name_match match = name_says(c->column->name, role);
         if (!match || match < best_match || !may_hold_ids(l, c)) continue;
+        if (must_fit && log_why_unfit(l, c, role)) continue;
         if (match == NAME_QUALIFIED && c->keys.n <= GUESS_BEHAVIOURS) continue;
         if (best && match == best_match && c->keys.n <= best->keys.n) continue;
         best = c;
         best_match = match;
     }
     return best;
+}
+
+/* A mostly empty user_id gives way to a visitor's id. Without another choice, the name decides. */
+static struct event_column *find_named(struct log_reading *l, enum column_role role)
+{
+    struct event_column *c = best_named(l, role, true);
+    return c ? c : best_named(l, role, false);
 }
 
 static bool may_be_session(struct log_reading *l, const struct event_column *c)
@@ -235,6 +279,7 @@ static const char *by_popularity(struct log_reading *l, const struct event_colum
 static void take_pair(struct log_reading *l, struct event_column *user,
                       struct event_column *item, const char *why)
 {
+    if (log_why_unfit(l, user, ROLE_USER) || log_why_unfit(l, item, ROLE_ITEM)) return;
     l->user = (struct log_role){user, why};
     l->item = (struct log_role){item, "it is the other column with many ids"};
 }
@@ -255,6 +300,7 @@ static void tell_pair_apart(struct log_reading *l, struct event_column *pair[2])
     if (l->g->n_own != 2) return;
     take_pair(l, &l->table.columns[0], &l->table.columns[1],
               "it is the first of two columns of ids");
+    if (!l->user.c) return;
     log_line(
         LOG_WARN, "init",
         "neither names nor values tell the user from the item; if the first column is not the user, give --user COLUMN");
@@ -291,6 +337,7 @@ static struct event_column *find_user_of(struct log_reading *l,
         if (!is_candidate(l, c) || c->keys.n >= session->keys.n ||
             pattern_variety(c) <= most)
             continue;
+        if (log_why_unfit(l, c, ROLE_USER)) continue;
         if (runs_with_clock(l, c) || !is_session_of(l, session, c)) continue;
         best = c;
         most = pattern_variety(c);
@@ -332,7 +379,8 @@ static void fill_open_roles(struct log_reading *l)
     struct free_ids ids = find_free_ids(l);
     if (!has_user && !l->item.c) {
         if (stand_out(&ids, 2)) tell_pair_apart(l, ids.v);
-    } else if (stand_out(&ids, 1)) {
+    } else if (stand_out(&ids, 1) &&
+               !log_why_unfit(l, ids.v[0], has_user ? ROLE_ITEM : ROLE_USER)) {
         *(has_user ? &l->item : &l->user) =
             (struct log_role){ids.v[0], "it is the only other column with many ids"};
     }

@@ -88,7 +88,12 @@ static size_t count_earlier(const struct log_reading *l, const uint32_t *rows, s
     return n;
 }
 
-/* The share of the distinct items in a user's newest rows that the earlier rows have too. It is
+static bool is_positive(const struct log_reading *l, size_t row)
+{
+    return !log_has_failed(l, row) && !(l->event.c && event_is_against(l->event.c, row));
+}
+
+/* The share of the distinct items in a user's newest positive rows that earlier rows have too. It is
  * NaN if either part is empty. The table's marks must not hold `mark` yet. */
 static double share_had_before(struct log_reading *l, const uint32_t *rows, size_t n,
                                double cut, uint32_t mark)
@@ -100,7 +105,7 @@ static double share_had_before(struct log_reading *l, const uint32_t *rows, size
         if (item == NO_VALUE) continue;
         if (i < earlier) {
             had[item] = mark;
-        } else if (counted[item] != mark) {
+        } else if (counted[item] != mark && is_positive(l, rows[i])) {
             counted[item] = mark;
             items++;
             again += had[item] == mark;
@@ -116,8 +121,9 @@ static double mean_had_before(struct log_reading *l, double cut)
     double sum = 0, n = 0;
     memset(l->table.marks, 0, 2 * l->table.n_rows * sizeof *l->table.marks);
     for (uint32_t k = 0; k < users->n; k++) {
-        double share = share_had_before(l, users->rows + users->start[k],
-                                        users->start[k + 1] - users->start[k], cut, k + 1);
+        double share =
+            share_had_before(l, users->rows + users->start[k],
+                             users->start[k + 1] - users->start[k], cut, k + 1);
         if (isnan(share)) continue;
         sum += share;
         n++;

@@ -4,8 +4,11 @@
  *                         log_ids.c         the user, the item and the session
  *                         log_order.c       the time or position that orders a user's events
  *                         log_behaviours.c  the column with the kind of event
- *   on all rows, or on    log_behaviours.c  the behaviours, the goal, and what is seen
- *   a sample of users     log_context.c     the uses of the other columns
+ *   on all rows, or on    log_false_ids.c   guests, bots and placeholders, whose rows then go
+ *   a sample of users     log_failures.c    low ratings, returns and cancelled orders
+ *                         log_kinds.c       the values that are one kind of event
+ *                         log_behaviours.c  the behaviours, the goal, and what is seen
+ *                         log_context.c     the uses of the other columns
  *                         log_measure.c     counts, and the lifetime of items
  *                         log_holdout.c     the rows to evaluate on
  *
@@ -22,12 +25,22 @@ struct log_role {
     const char *why;        /* completes "because" */
 };
 
+/* The values of one kind of event. */
+struct log_spellings {
+    const char *constants; /* for an expression, with commas between them */
+    size_t n;
+};
+
 struct log_reading {
     struct guess *g;
     const struct guess_request *q;
     struct event_table table;
     struct log_role user, item, session, time, event;
     bool user_is_session;
+    struct log_spellings spellings[GUESS_BEHAVIOURS]; /* by the event's code */
+    /* The columns that mark dislikes and failures, apart from `event`. */
+    const struct event_column *verdicts[EVENT_COLUMNS];
+    size_t n_verdicts;
     /* For each column that is a position, the column whose rows it numbers. */
     struct event_column *numbered[EVENT_COLUMNS];
     /* The times of the sampled rows in ascending order, after log_measure(). */
@@ -77,6 +90,41 @@ void log_find_named_ids(struct log_reading *l);
 /* Fills those that are still open by the values, if these are clear. The table must be sorted by
  * l->time if that is set. */
 void log_find_other_ids(struct log_reading *l);
+/* Why the column cannot be the user or the item, to complete "because"; NULL if it can. */
+const char *log_why_unfit(const struct log_reading *l, const struct event_column *c,
+                          enum column_role role);
+
+/* ---- log_false_ids.c ---- */
+
+/* Empties the column's cells with a placeholder in the first rows, so that it bends no pattern. */
+enum status log_hide_guests(struct log_reading *l, struct event_column *c,
+                            struct error *err) MUST_USE;
+/* Sets r->usable and the table's skipped keys, and warns of each. The table must be sorted. */
+enum status log_find_false_ids(struct log_reading *l, struct guess_retrieval *r,
+                               struct error *err) MUST_USE;
+
+/* ---- log_failures.c ---- */
+
+/* An expression that is true unless the column has one of these values. */
+const char *log_is_none_of(struct guess *g, const struct event_column *c,
+                           const char *constants);
+/* Whether the column holds the status of events, of which some have failed. */
+bool log_is_status(const struct event_column *c);
+/* Fills l->verdicts, and begins r->label with their tests. */
+void log_find_failures(struct log_reading *l, struct guess_retrieval *r);
+/* Whether one of l->verdicts marks the row. */
+bool log_has_failed(const struct log_reading *l, size_t row);
+
+/* ---- log_kinds.c ---- */
+
+/* Whether the texts differ only in capitals and separators: AddToCart and add_to_cart. */
+bool log_is_same_kind(const char *a, const char *b);
+enum interest log_interest_of(const struct event_value *kind);
+/* Whether the column's values are known words for kinds of events. */
+bool log_has_words_of_kinds(const struct event_column *c);
+/* Leaves l->event with one value for each kind, and fills l->spellings. It changes nothing if
+ * more than GUESS_BEHAVIOURS would remain. */
+enum status log_merge_kinds(struct log_reading *l, struct error *err) MUST_USE;
 
 /* ---- log_behaviours.c ---- */
 

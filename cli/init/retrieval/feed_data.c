@@ -90,7 +90,7 @@ static void write_histories(struct guess *g, struct buffer *b)
     if (g->feed->n_tasks)
         write_list(g, (struct user_list){feed_goal_list(g), size, r->goal->test, NULL},
                    b);
-    if (!r->seen) return;
+    if (!r->seen || r->repeats) return;
     text_comment(b, 4, "The items that a user's lists leave out.");
     size = r->order ? "last: 1000" : "last: 1000, others: 1";
     write_list(g, (struct user_list){feed_name(g, "seen"), size, r->seen, NULL}, b);
@@ -106,10 +106,10 @@ static void write_short_lived_counters(struct guess *g, struct buffer *b)
                                   r->positive, NULL},
                b);
     for (size_t i = 0; i < n_context_columns(g); i++)
-        write_list(
-            g,
-            (struct user_list){context_name(g, i), "last: 1", NULL, context_column(g, i)},
-            b);
+        write_list(g,
+                   (struct user_list){context_name(g, i), "last: 1", r->usable,
+                                      context_column(g, i)},
+                   b);
     text_comment(b, 4, "How much an item is in demand right now.");
     text_entry(b, "    - {name: ", feed_name(g, "demand"), "");
     text_entry(b, ", of: ", guess_quoted(g, r->item.column->name), "");
@@ -146,6 +146,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
     if (g->feed->has_pause) {
         text_comment(b, 4, "The seconds since the user's last event.");
         begin_counter(g, feed_name(g, "idle"), b);
+        if (r->usable) text_entry(b, ", where: ", r->usable, "");
         buffer_printf(b, ", gives: seconds%s}\n", idle_gap(g));
     }
     if (g->feed->is_short_lived) write_short_lived_counters(g, b);

@@ -142,7 +142,7 @@ static void write_seen(struct guess *g, struct buffer *b)
     } else if (r->seen) {
         text_comment(
             b, 6,
-            "Lists leave out only the items of this counter. After events that it does not count, users often come back to the item.");
+            "Lists leave out only the items of this counter. It does not count shared ids, nor events after which users often come back to the item.");
         text_entry(b, "      seen: ", feed_name(g, "seen"), "\n");
     } else {
         text_comment(
@@ -158,7 +158,7 @@ static void write_search(struct guess *g, struct buffer *b)
         b, 2,
         "This task finds the candidates in the whole catalogue (docs/retrieval.md).");
     text_entry(b, "  ", g->tasks[0].name, ":\n");
-    if (r->positive) text_entry(b, "    label: ", r->positive, "\n");
+    if (r->label) text_entry(b, "    label: ", r->label, "\n");
     buffer_puts(b, "    retrieve:\n");
     text_comment(b, 6, "This column is the item, because %s.", r->item.why);
     text_entry(b, "      item: ", item_feature(g), "\n");
@@ -185,7 +185,7 @@ static void write_behaviours(struct guess *g, struct buffer *b)
             g->retrieval->goal_why);
     for (size_t k = 0; k < f->n_tasks; k++) {
         text_entry(b, "  ", f->tasks[k]->name, ":\n");
-        text_entry(b, "    label: ", f->tasks[k]->test, "\n");
+        text_entry(b, "    label: ", f->tasks[k]->label, "\n");
         buffer_printf(b, "    weight: %.2g\n",
                       BEHAVIOURS_WEIGHT * f->tasks[k]->rows / rows);
         if (k == 0)

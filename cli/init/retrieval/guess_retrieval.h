@@ -18,14 +18,15 @@ struct guess_columns {
 
 /* ---- kinds of events ---- */
 
-enum { GUESS_BEHAVIOURS = 16 }; /* a column with more values holds no kinds of events */
+enum { GUESS_BEHAVIOURS = 16 }; /* the most kinds of events in a draft */
 
-/* One value of the event column, such as "cart". */
+/* One kind of event, such as "cart". */
 struct guess_behaviour {
-    const char *value; /* as the log writes it */
-    const char *test;  /* an expression that is true for its rows */
+    const char *value; /* as the log mostly writes it */
+    const char *label; /* for a task: true for its rows, unless they have failed */
+    const char *test;  /* for a counter: `label` and guess_retrieval.usable */
     const char *name;  /* valid for a task; no column or other behaviour has it */
-    double rows;       /* among the rows of --data */
+    double rows;       /* of --data that pass `test` and have an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
     /* Whether lists should leave out an item after this event. It is false if users often go
      * on to a behaviour that matters more, or if items repeat. */
@@ -39,7 +40,7 @@ struct guess_behaviour {
 
 enum { GUESS_QUANTILES = 1000 };
 
-/* Facts about the rows of --data. Large logs are measured on an even sample of their users,
+/* Facts about the usable rows of --data. Large logs are measured on an even sample of their users,
  * and the counts are then scaled. Times are values of guess_retrieval.seconds. */
 struct guess_log {
     double rows, users, items;
@@ -90,7 +91,12 @@ struct guess_retrieval {
     size_t n_behaviours;
     const struct guess_behaviour *goal; /* matters most; NULL without `event` */
     const char *goal_why;               /* completes "because" */
-    const char *positive; /* true for rows of positive behaviours; NULL: all rows are */
+    /* False for the rows of guests' ids, bots and placeholder items; NULL: there are none. It is
+ * the `where` of the sources and of every counter, because a label must not read ids. */
+    const char *usable;
+    bool has_false_users; /* `usable` leaves out users, and `seen` includes it */
+    const char *label;    /* for a task: true for positive rows; NULL: all rows are */
+    const char *positive; /* for a counter: `label` and `usable`; NULL if both are */
     bool repeats;         /* users come back to the same items, so nothing is seen */
     /* True for rows that make their item seen. NULL: all rows do, or none if `repeats`. */
     const char *seen;

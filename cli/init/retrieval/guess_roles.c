@@ -5,6 +5,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
 #include "cli/init/retrieval/guess_retrieval.h"
+#include "common/base/log.h"
 
 /* ---- labels ---- */
 
@@ -88,6 +89,7 @@ static bool is_explained(struct log_reading *l, struct guess_column *column)
     if (c == l->event.c) return !says_yes_and_no(column->profile);
     if (log_has_role(l, c) || log_is_position(l, c) || name_tells_repeat(column->name))
         return true;
+    if (log_is_status(c) && !reads_as_label(column)) return true;
     if (reads_as_label(column) ? is_category && l->event.c : is_category || l->event.c)
         return true;
     return log_is_attribute(l, c);
@@ -147,12 +149,26 @@ static enum status choose_columns(struct log_reading *l, struct error *err)
     return ST_OK;
 }
 
+/* Guests are hidden in the columns whose names say "user", or else in all that may hold ids. */
+static enum status hide_guests(struct log_reading *l, struct error *err)
+{
+    if (l->user.c) return log_hide_guests(l, l->user.c, err);
+    bool is_named = has_name_of(l->g, ROLE_USER);
+    LOG_COLUMNS (c, l) {
+        bool may_be_user = is_named ? name_says(c->column->name, ROLE_USER) != NAME_OTHER
+                                    : !has_name_of_role(c->column) && !c->is_clock;
+        if (may_be_user && c->keys.n > EVENT_TEXTS) TRY(log_hide_guests(l, c, err));
+    }
+    return ST_OK;
+}
+
 static enum status find_roles(struct log_reading *l, struct error *err)
 {
     /* Patterns across rows need more rows than a column's profile does. */
     uint64_t rows = l->q->rows ? l->q->rows : 5 * (uint64_t)GUESS_ROWS;
     TRY(choose_columns(l, err));
     TRY(event_table_read_head(&l->table, rows, err));
+    TRY(hide_guests(l, err));
     log_find_named_ids(l);
     log_find_clock(l);
     log_find_positions(l);
@@ -223,6 +239,40 @@ static enum status take_ids(struct log_reading *l, struct guess_retrieval *r,
     return check_id(g, r->item.column, "item", err);
 }
 
+static enum status read_sample(struct log_reading *l, struct error *err)
+{
+    TRY(event_table_read_users(&l->table, l->user.c, l->item.c, err));
+    return l->time.c ? event_table_sort(&l->table, l->time.c, err) : ST_OK;
+}
+
+/* Fills the table with the rows of real users and items. */
+static enum status read_usable_rows(struct log_reading *l, struct guess_retrieval *r,
+                                    struct error *err)
+{
+    TRY(read_sample(l, err));
+    l->g->rows = (double)l->table.all_rows;
+    TRY(log_find_false_ids(l, r, err));
+    if (l->table.skipped_users.n || l->table.skipped_items.n) TRY(read_sample(l, err));
+    if (l->user.c->present && l->item.c->present) return ST_OK;
+    error_set(err, ST_DATA, "%s: no row has real ids in both '%s' and '%s'",
+              l->g->data.train.files.v[0], r->user.column->name, r->item.column->name);
+    return error_hint(err, ST_DATA,
+                      "name other columns with --user COLUMN --item COLUMN");
+}
+
+/* Only an option or a clear name gives a role to a column that does not fit. */
+static void warn_if_unfit(const struct log_reading *l, const struct event_column *c,
+                          enum column_role role)
+{
+    const char *why = log_why_unfit(l, c, role),
+               *what = role == ROLE_USER ? "user" : "item";
+    if (why)
+        log_line(
+            LOG_WARN, "init",
+            "column '%s' is a poor choice for the %s, because %s; name another with --%s COLUMN",
+            c->column->name, what, why, what);
+}
+
 static enum status describe_log(struct log_reading *l, struct error *err)
 {
     struct guess *g = l->g;
@@ -234,10 +284,11 @@ static enum status describe_log(struct log_reading *l, struct error *err)
         .name = "next", .loss = LOSS_SOFTMAX, .labelled = g->rows_seen};
     TRY(take_ids(l, r, err));
 
-    TRY(event_table_read_users(&l->table, l->user.c, l->item.c, err));
-    if (l->time.c) TRY(event_table_sort(&l->table, l->time.c, err));
-    g->rows = (double)l->table.all_rows;
+    TRY(read_usable_rows(l, r, err));
+    warn_if_unfit(l, l->user.c, ROLE_USER);
+    warn_if_unfit(l, l->item.c, ROLE_ITEM);
     log_describe_order(l, r);
+    log_find_failures(l, r);
     TRY(log_describe_behaviours(l, r, err));
     if (r->event.column) r->event.column->read = true;
     TRY(log_describe_columns(l, r, err));

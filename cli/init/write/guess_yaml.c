@@ -83,9 +83,14 @@ static void write_reading(const struct guess *g, struct buffer *b)
     }
 }
 
-static void write_source(const struct guess *g, const char *key,
+static void write_source(struct guess *g, const char *key,
                          const struct source_cfg *s, struct buffer *b)
 {
+    const char *usable = g->retrieval ? g->retrieval->usable : NULL, *where = s->where.text;
+    if (usable) {
+        text_comment(b, 2, "The ids in `where` stand for no single user or item, so the counters leave them out too.");
+        where = where ? guess_print(g, "(%s) and %s", where, usable) : usable;
+    }
     buffer_printf(b, "  %s: {", key);
     if (s->command.n) text_list(b, "command: ", &s->command, 12, "");
     if (!source_is_command(s))
@@ -93,7 +98,7 @@ static void write_source(const struct guess *g, const char *key,
     if (g->names_listed && s->header) buffer_puts(b, ", header: true");
     if (s->skip_lines) buffer_printf(b, ", skip_lines: %zu", s->skip_lines);
     shown_lists_write(&s->items, b);
-    if (s->where.text) text_entry(b, ",\n    where: ", s->where.text, "");
+    if (where) text_entry(b, ",\n    where: ", where, "");
     buffer_puts(b, "}\n");
 }
 

@@ -1,5 +1,6 @@
 mtps_e2e(init init COST 30)
 mtps_e2e(init_roles roles)
+mtps_e2e(init_guests guests)
 mtps_e2e(init_impressions impressions)
 mtps_e2e(init_paddlerec init_paddlerec)
 mtps_e2e(init_from_feed from_feed)
