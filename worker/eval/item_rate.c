@@ -1,4 +1,5 @@
-/* Goes through the rows in the order of time, once for each task and half-life. */
+/* An item's positives and its rows are two counters with a `sum`. They are computed item by item,
+ * once for each task and half-life. */
 #include "worker/eval/item_rate.h"
 
 #include <assert.h>
@@ -9,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/smaller.h"
 #include "common/math/fmath.h"
+#include "data/counters/arithmetic/state.h"
 #include "data/prepared/rows/layout.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/shown_rows.h"
@@ -27,18 +29,20 @@ static const struct half_life {
 } half_lives[] = {
     {900, "15 min"}, {3600, "1 h"}, {21600, "6 h"}, {172800, "2 d"}, {2592000, "30 d"}};
 
-struct tally {
-    double positives, rows, time;
-};
+enum { POSITIVES, ROWS, N_SUMS };
 
 struct baseline {
     const struct settings *settings;
     const char *what;
     struct shown_rows shown;
     double delay;
-    struct tally *tallies; /* [shown.items.n] */
-    float *rates;          /* [shown.n_measured] */
-    size_t *chosen;        /* [n_scores] indices of half_lives */
+    /* The rows of each item are a chain in the order of time, which ends with SET_NONE. */
+    uint32_t *first;                      /* [shown.items.n] */
+    uint32_t *next;                       /* [shown.n] */
+    struct counter_event *events[N_SUMS]; /* with room for the longest chain */
+    double *means;  /* [shown.n_measured] of all labels that each row knows */
+    float *rates;   /* [shown.n_measured] */
+    size_t *chosen; /* [n_scores] indices of half_lives */
 };
 
 /* ---- rates ---- */
@@ -56,46 +60,88 @@ static double label_delay(const struct data_cfg *data)
     return delay;
 }
 
-static struct tally faded(struct tally t, double now, double half_life)
+/* Returns the length of the longest chain. lengths[shown.items.n] are 0 at first. */
+static size_t chain_rows(struct baseline *b, uint32_t *lengths)
 {
-    static const double LN_2 = 0.6931471805599453;
-    if (t.rows == 0) return (struct tally){.time = now};
-    assert(t.time <= now);
-    double left = fmath_exp((t.time - now) * LN_2 / half_life);
-    return (struct tally){t.positives * left, t.rows * left, now};
+    size_t longest = 0;
+    for (size_t i = 0; i < b->shown.items.n; i++) b->first[i] = SET_NONE;
+    for (size_t i = b->shown.n; i-- > 0;) {
+        uint32_t item = b->shown.rows[i].item;
+        if (item == SET_NONE) continue;
+        b->next[i] = b->first[item];
+        b->first[item] = (uint32_t)i;
+        if (++lengths[item] > longest) longest = lengths[item];
+    }
+    return longest;
 }
 
-static void count_row(struct baseline *b, const struct shown_row *row, size_t score,
-                      double half_life, struct tally *all)
+/* What a row adds to one of the sums. */
+static double amount_of(const struct baseline *b, const struct shown_row *row,
+                        size_t score, size_t sum)
 {
     size_t at = row->place * b->settings->n_scores + score;
     double label = (double)b->shown.labels[at], weight = (double)b->shown.weights[at];
-    if (row->item == SET_NONE || isnan(label)) return;
-    struct tally *item = &b->tallies[row->item];
-    *item = faded(*item, row->time, half_life);
-    item->positives += weight * label;
-    item->rows += weight;
-    all->positives += weight * label;
-    all->rows += weight;
+    if (row->item == SET_NONE || isnan(label)) return 0;
+    return sum == POSITIVES ? weight * label : weight;
 }
 
-static void compute_rates(struct baseline *b, size_t score, double half_life)
+/* The mean is also the rate of a row without an item. */
+static void compute_means(struct baseline *b, size_t score)
 {
     const struct shown_row *rows = b->shown.rows, *unknown = rows;
-    struct tally all = {0};
-    memset(b->tallies, 0, b->shown.items.n * sizeof *b->tallies);
+    double sums[N_SUMS] = {0};
     for (const struct shown_row *row = rows; row < rows + b->shown.n; row++) {
         if (row->place >= b->shown.n_measured) continue;
         for (; unknown->time < row->time - b->delay; unknown++)
-            count_row(b, unknown, score, half_life, &all);
+            for (size_t k = 0; k < N_SUMS; k++)
+                sums[k] += amount_of(b, unknown, score, k);
         assert(unknown <= row); /* a row never knows its own label */
-        struct tally item = {0};
-        if (row->item != SET_NONE)
-            item = faded(b->tallies[row->item], row->time, half_life);
-        double mean = all.rows > 0 ? all.positives / all.rows : 0;
-        b->rates[row->place] = (float)((item.positives + SMOOTHING_ROWS * mean) /
-                                       (item.rows + SMOOTHING_ROWS));
+        b->means[row->place] = sums[ROWS] > 0 ? sums[POSITIVES] / sums[ROWS] : 0;
+        b->rates[row->place] = (float)b->means[row->place];
     }
+}
+
+static size_t list_events(struct baseline *b, size_t item, size_t score, size_t sum)
+{
+    size_t n = 0;
+    for (uint32_t i = b->first[item]; i != SET_NONE; i = b->next[i]) {
+        const struct shown_row *row = &b->shown.rows[i];
+        double amount = amount_of(b, row, score, sum);
+        if (amount == 0) continue;
+        b->events[sum][n++] = (struct counter_event){
+            .time = row->time, .known = row->time + b->delay, .number = amount};
+    }
+    return n;
+}
+
+static enum status rate_item(struct baseline *b, size_t item, size_t score,
+                             const struct counter_cfg *counter, struct error *err)
+{
+    struct counter_walk walks[N_SUMS] = {0}; /* a sum allocates nothing */
+    /* A counter ages a label from when it is known, but a rate ages it from its row. */
+    const double aged = fmath_exp(-M_LN2 * b->delay / counter->half_life);
+    for (size_t k = 0; k < N_SUMS; k++)
+        counter_walk_begin(&walks[k], counter, (struct text){"", 0}, b->events[k],
+                           list_events(b, item, score, k));
+    for (uint32_t i = b->first[item]; i != SET_NONE; i = b->next[i]) {
+        const struct shown_row *row = &b->shown.rows[i];
+        struct counter_value positives, rows;
+        if (row->place >= b->shown.n_measured) continue;
+        TRY(counter_walk_value(&walks[POSITIVES], row->time, NAN, &positives, err));
+        TRY(counter_walk_value(&walks[ROWS], row->time, NAN, &rows, err));
+        double smoothed = aged * positives.number + SMOOTHING_ROWS * b->means[row->place];
+        b->rates[row->place] = (float)(smoothed / (aged * rows.number + SMOOTHING_ROWS));
+    }
+    return ST_OK;
+}
+
+static enum status compute_rates(struct baseline *b, size_t score, double half_life,
+                                 struct error *err)
+{
+    const struct counter_cfg counter = {.kind = COUNTER_SUM, .half_life = half_life};
+    for (size_t item = 0; item < b->shown.items.n; item++)
+        TRY(rate_item(b, item, score, &counter, err));
+    return ST_OK;
 }
 
 /* ---- metrics ---- */
@@ -137,14 +183,15 @@ static enum status measure_task(struct baseline *b, size_t score,
 {
     struct metric_result found;
     double best = 0;
+    compute_means(b, score);
     for (size_t i = 0; i < sizeof half_lives / sizeof *half_lives; i++) {
-        compute_rates(b, score, half_lives[i].seconds);
+        TRY(compute_rates(b, score, half_lives[i].seconds, err));
         TRY(measure_rates(b, score, CHOOSING_ROWS, &found, err));
         if (found.lists.n && found.lists.auc < best) continue;
         best = found.lists.auc;
         b->chosen[score] = i;
     }
-    compute_rates(b, score, half_lives[b->chosen[score]].seconds);
+    TRY(compute_rates(b, score, half_lives[b->chosen[score]].seconds, err));
     TRY(measure_rates(b, score, SIZE_MAX, &found, err));
     model->item_rate.lists = found.lists;
     for (size_t i = 0; i < found.n_top; i++) model->item_rate.ndcg[i] = found.top[i].ndcg;
@@ -222,6 +269,22 @@ static void warn_of_first_loser(const struct baseline *b,
     buffer_close(&advice);
 }
 
+static enum status make_room(struct baseline *b, struct error *err)
+{
+    struct arena *arena = &b->shown.arena;
+    uint32_t *lengths;
+    ARENA_ARRAY(arena, lengths, b->shown.items.n);
+    ARENA_ARRAY(arena, b->first, b->shown.items.n);
+    ARENA_ARRAY(arena, b->next, b->shown.n);
+    ARENA_ARRAY(arena, b->means, b->shown.n_measured);
+    ARENA_ARRAY(arena, b->rates, b->shown.n_measured);
+    ARENA_ARRAY(arena, b->chosen, b->settings->n_scores);
+    TRY(arena_status(arena, "the items' rates", err));
+    size_t longest = chain_rows(b, lengths);
+    for (size_t k = 0; k < N_SUMS; k++) ARENA_ARRAY(arena, b->events[k], longest);
+    return arena_status(arena, "the items' rates", err);
+}
+
 static enum status compare(const struct session *s, struct baseline *b,
                            struct metric_result *results, struct error *err)
 {
@@ -234,11 +297,7 @@ static enum status compare(const struct session *s, struct baseline *b,
         return ST_OK;
     }
     TRY(shown_rows_read(s, &b->shown, err));
-    struct arena *arena = &b->shown.arena;
-    ARENA_ARRAY(arena, b->tallies, b->shown.items.n);
-    ARENA_ARRAY(arena, b->rates, b->shown.n_measured);
-    ARENA_ARRAY(arena, b->chosen, b->settings->n_scores);
-    TRY(arena_status(arena, "the items' rates", err));
+    TRY(make_room(b, err));
     for (size_t k = 0; k < b->settings->n_scores; k++)
         if (results[k].lists.n) TRY(measure_task(b, k, &results[k], err));
     warn_of_first_loser(b, results);
