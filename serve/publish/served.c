@@ -16,6 +16,7 @@
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/items.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/score_rows.h"
 
@@ -192,6 +193,10 @@ struct comparing {
     /* With a retrieval task: */
     struct mtps_scorer *recommender; /* of the candidate */
     struct mtps_value *user;         /* [n_wide of the candidate] */
+    /* With `catalogue: table`: */
+    const struct item_index *served_items;
+    struct mtps_value *new_items; /* [n_new_items] the ids that only the candidate has */
+    size_t n_new_items;
     struct arena arena;
 };
 
@@ -231,9 +236,9 @@ static bool is_listed(struct mtps_scorer *scorer, const struct mtps_query *query
  * The two models know of different seen items, and one may have learnt this very row. So an item
  * also counts if it is missing only because it is seen. */
 static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m,
-                       struct mtps_value *row, struct text item, size_t k)
+                       struct mtps_value *row, struct text item, struct mtps_query query)
 {
-    struct mtps_query query = {.user = row, .top_k = k};
+    query.user = row;
     recommender_clear_item(m, row);
     if (is_listed(scorer, &query, item)) return true;
     query.keeps_seen = true;
@@ -251,10 +256,17 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
     item = values_id_by(&s->data.values, item, room);
     for (size_t i = 0; i < c->candidate->inputs.n_wide; i++)
         c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
-    size_t k = s->metrics.top_k.v[0];
-    return (struct paired_row){1, 1,
-                               recommends(c->recommender, c->candidate, c->user, item, k),
-                               recommends(c->scorer, c->served, c->request, item, k)};
+    const struct mtps_query whole = {.top_k = s->metrics.top_k.v[0]};
+    struct mtps_query own = whole;
+    /* Nobody could choose an item before it was offered, so the places that new items take
+     * would count as mistakes. */
+    if (c->n_new_items && items_find(c->served_items, item) != SET_NONE) {
+        own.excluded = c->new_items;
+        own.n_excluded = c->n_new_items;
+    }
+    return (struct paired_row){
+        1, 1, recommends(c->recommender, c->candidate, c->user, item, own),
+        recommends(c->scorer, c->served, c->request, item, whole)};
 }
 
 /* All retrieval tasks are judged by the same lists, so a row asks for them only once. */
@@ -344,6 +356,24 @@ static enum status find_list_log(const struct served_comparison *spec, bool *out
     return st;
 }
 
+/* An item that the candidate has learnt from positive rows is not new, and must earn its places. */
+static enum status find_new_items(struct comparing *c, struct error *err)
+{
+    const struct item_index *own;
+    if (!mtps_can_recommend(c->served) || !mtps_can_recommend(c->candidate)) return ST_OK;
+    TRY(items_get(c->scorer, &c->served_items, err));
+    TRY(items_get(c->recommender, &own, err));
+    ARENA_ARRAY(&c->arena, c->new_items, own->n);
+    TRY(arena_status(&c->arena, "the new items", err));
+    for (size_t i = 0; i < own->n; i++) {
+        const struct text id = items_id(own, i);
+        if (items_count(own, i) || items_find(c->served_items, id) != SET_NONE) continue;
+        c->new_items[c->n_new_items++] =
+            (struct mtps_value){MTPS_TEXT, id.n, .u.text = id.s};
+    }
+    return ST_OK;
+}
+
 /* The served version has chosen the items in a log of lists, so it recalls nearly all of them, however
  * bad it is. Only ranking tasks can be compared on such rows. */
 static enum status prepare_lists(struct comparing *c, struct error *err)
@@ -360,7 +390,8 @@ static enum status prepare_lists(struct comparing *c, struct error *err)
     if (!c->user || mtps_scorer_create(c->candidate, &c->recommender, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);
     mtps_scorer_set_wide_rows(c->recommender, true);
-    return ST_OK;
+    bool is_table = s->retrieve->catalogue == CATALOGUE_TABLE;
+    return is_table && !is_list_log ? find_new_items(c, err) : ST_OK;
 }
 
 static enum status compare(struct comparing *c, const char *dir, const char *candidate,
