@@ -8,6 +8,7 @@
 #include "common/config/seen.h"
 #include "common/config/tree/flow.h"
 #include "data/prepared/retrieval/catalogue.h"
+#include "data/prepared/retrieval/popularity.h"
 #include "serve/export/export_impl.h"
 
 bool export_recommends(const struct export *e)
@@ -116,7 +117,7 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     ARENA_WITH(mem_array, &c->arena, c->lately, c->n);
     ARENA_WITH(mem_array, &c->arena, c->offsets, c->n * c->n_columns + 1);
     TRY(arena_status(&c->arena, "the catalogue", err));
-    TRY(catalogue_lately(from, c->lately, err));
+    TRY(popularity_lately(from, c->lately, err));
     uint64_t *offset = c->offsets;
     *offset++ = 0;
     for (size_t i = 0; i < c->n; i++) {

@@ -120,6 +120,9 @@ enum status erasure_check(const struct erasure_model *m, const char *column,
     bool keeps_any = erasure_has_table(m, column);
     for (size_t i = 0; i < data->n_counters; i++)
         keeps_any |= keeps_ids_of(&data->counters[i], column);
+    /* The catalogue has the users of its latest rows. */
+    if (m->settings->retrieve && data->user.text)
+        keeps_any |= !strcmp(data->user.text, column);
     if (keeps_any) {
         warn_of_remains(m, column);
         return ST_OK;

@@ -13,6 +13,7 @@
 #include "common/math/gemm/gemm.h"
 #include "common/math/optim.h"
 #include "data/feature/list_rules.h"
+#include "data/prepared/retrieval/popularity.h"
 #include "worker/eval/top_items.h"
 
 #define WHAT "the metrics of retrieval"
@@ -96,16 +97,16 @@ static enum status order_items(struct recall *r, const struct catalogue *c,
                                enum ranker ranker, struct error *err)
 {
     size_t n = r->items.n;
-    float *lately;
+    float *weights;
     uint64_t *keys;
     ARENA_ARRAY(&r->arena, r->orders[ranker], n);
-    ARENA_ARRAY(&r->arena, lately, n);
+    ARENA_ARRAY(&r->arena, weights, n);
     ARENA_ARRAY(&r->arena, keys, n);
     TRY(arena_status(&r->arena, WHAT, err));
-    if (ranker == BY_LATELY) TRY(catalogue_lately(c, lately, err));
+    TRY((ranker == BY_LATELY ? popularity_lately : popularity_ever)(c, weights, err));
     for (uint32_t i = 0; i < n; i++) {
         r->orders[ranker][i] = i;
-        keys[i] = list_popularity(lately[i], catalogue_count(c, i));
+        keys[i] = list_popularity(weights[i], catalogue_count(c, i));
     }
     qsort_r(r->orders[ranker], n, sizeof(uint32_t), compare_popularity, keys);
     return ST_OK;

@@ -1,5 +1,5 @@
-/* An erased item leaves the catalogue and every history. An erased user loses the histories, and an
- * erased value of another column, such as an author, leaves the cells of its items. */
+/* An erased item leaves the catalogue and every history. An erased user loses the histories and
+ * leaves the latest rows. An erased value of another column, such as an author, leaves the cells of its items. */
 #include <string.h>
 
 #include "common/base/hash.h"
@@ -20,6 +20,12 @@ static bool has_id(const struct erasure *e, struct text id)
 static bool is_erased_item(void *erasure, const struct catalogue *c, size_t place)
 {
     return has_id(erasure, catalogue_id(c, place));
+}
+
+static bool is_erased_user(void *erasure, uint64_t user)
+{
+    const struct erasure *e = erasure;
+    return erased_has(e->hashes, e->n, user);
 }
 
 static enum status erase_cells(const struct erasure *e, const struct settings *s,
@@ -55,6 +61,8 @@ static enum status rewrite_catalogue(struct erasure e, const struct settings *s,
             st = catalogue_add_erased(c, side_table_erased_mark(e.hashes[i]), err);
     for (enum rest_kind k = 0; st == ST_OK && k < N_RESTS && catalogue_rest(c, k); k++)
         st = erase_entries(&e, s, catalogue_rest(c, k), err);
+    bool are_users = s->data.user.text && !strcmp(s->data.user.text, e.column);
+    if (st == ST_OK && are_users) st = catalogue_forget_users(c, is_erased_user, &e, err);
     catalogue_pack(c, out);
     catalogue_destroy(c);
     return st;

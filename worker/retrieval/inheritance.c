@@ -43,8 +43,6 @@ static enum status prepare_untimed(struct session *s, struct inheritance *h,
     const struct text histories = state_stored_bytes(s->hot, HISTORIES_ARRAY);
     size_t n_shared = 0;
     if (seen_clock(&now->data) && catalogue_latest(h->rows.catalogue)->n) return ST_OK;
-    TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0,
-                       &h->settings, err));
     const struct source_cfg *then = &h->settings->data.train;
     if (then->files.n) TRY(raw_common_files(then, &now->data.train, &n_shared, err));
     if (!n_shared) return ST_OK;
@@ -69,6 +67,21 @@ static bool is_new_column(const struct session *s, const struct catalogue *earli
            schema_owner(s->schema->plan, name) < 0;
 }
 
+static bool is_any_user(UNUSED void *arg, UNUSED uint64_t user)
+{
+    return true;
+}
+
+/* `mtps forget` finds the users by data.user, so those of another column must not stay. */
+static enum status drop_other_users(const struct session *s, struct inheritance *h,
+                                    struct error *err)
+{
+    const char *now = s->spec.settings->data.user.text,
+               *then = h->settings->data.user.text;
+    if (now && then && !strcmp(now, then)) return ST_OK;
+    return catalogue_forget_users(h->rows.catalogue, is_any_user, NULL, err);
+}
+
 /* The earlier items are of no use if another column now names an item. */
 static enum status take_items(struct session *s, struct text bytes, struct inheritance *h,
                               struct error *err)
@@ -84,6 +97,9 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
         return ST_OK;
     }
     h->rows.catalogue = earlier;
+    TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0,
+                       &h->settings, err));
+    TRY(drop_other_users(s, h, err));
     taken->n_items = catalogue_size(earlier);
     for (size_t k = n_columns; k-- > 1;)
         if (is_new_column(s, earlier, columns[k]))

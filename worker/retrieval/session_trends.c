@@ -4,7 +4,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
-#include "data/prepared/retrieval/trends.h"
+#include "data/prepared/retrieval/popularity.h"
 
 /* Rows in their own order already end with the present. A catalogue of release 0.4.0 has no latest rows, so its run resumes as it began. */
 static bool has_trends(const struct session *s)
@@ -20,7 +20,7 @@ static enum status take_trends(struct session *s, struct catalogue *rows,
     const size_t n = catalogue_size(rows);
     float *trends = mem_array(n, sizeof *trends);
     if (!trends) return mem_error(err, "the trends of the items", n * sizeof *trends);
-    enum status st = trends_find(rows, trends, half_life, err);
+    enum status st = popularity_trends(rows, trends, half_life, err);
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         uint32_t place = catalogue_find(s->catalogue, catalogue_id(rows, i));
         if (place != SET_NONE) s->items->pool.trend[place] = trends[i];

@@ -1,4 +1,4 @@
-/* Gives the items of a session their trends (data/prepared/retrieval/trends.h). They describe the
+/* Gives the items of a session their trends (data/prepared/retrieval/popularity.h). They describe the
  * rows that are being learnt, so they are found again after a resume, and nothing stores them. */
 #ifndef MTPS_WORKER_RETRIEVAL_SESSION_TRENDS_H
 #define MTPS_WORKER_RETRIEVAL_SESSION_TRENDS_H

@@ -279,6 +279,15 @@ static enum status read_all(struct collector *c, struct error *err)
     return merge_shares(c, read_prepared(c, err), err);
 }
 
+/* Without times, equal entries of two runs are the same rows only if the runs share a file. */
+static bool are_rows_new(const struct collector *c)
+{
+    const struct earlier_rows *earlier = c->into->earlier;
+    if (!c->d->spec.source) return true; /* a pass */
+    if (!earlier || c->maker.time.expr) return false;
+    return !earlier->seen && !earlier->repeats_all;
+}
+
 /* A hot start or another source may have brought some of these rows already. So the latest rows so
  * far are set aside, and are united with the new ones. */
 static enum status read_once(struct collector *c, struct error *err)
@@ -304,7 +313,7 @@ static enum status collect(const struct dataset *d, const struct eval_rows *eval
 {
     struct collector c = {.d = d, .into = into};
     enum status st = team_agree(d->spec.team, open_collector(&c, eval, err), err);
-    if (st == ST_OK) st = d->spec.source ? read_once(&c, err) : read_all(&c, err);
+    if (st == ST_OK) st = are_rows_new(&c) ? read_all(&c, err) : read_once(&c, err);
     close_collector(&c);
     return st;
 }

@@ -34,12 +34,20 @@ static enum status find_columns(struct share_maker *m, struct error *err)
     return ST_OK;
 }
 
+static size_t find_user_column(const struct layout *l)
+{
+    const char *name = l->schema->settings->data.user.text;
+    size_t kept = name ? layout_kept(l, name) : SIZE_MAX;
+    return kept != SIZE_MAX && l->kept[kept].stays ? l->texts + kept : SIZE_MAX;
+}
+
 enum status share_maker_open(struct share_maker *m, const struct dataset *d,
                              const struct collection *into, double eval_time,
                              struct error *err)
 {
     const struct layout *l = &d->inputs.layout;
     *m = (struct share_maker){.layout = l, .into = into, .eval_time = eval_time};
+    m->user_column = find_user_column(l);
     if (into->catalogue) TRY(find_columns(m, err));
     if (l->schema->settings->retrieve) TRY(row_expr_open_time(l, &m->time, err));
     m->collects_rests = d->spec.source && into->catalogue && m->time.expr;
@@ -148,6 +156,29 @@ static enum status tell_earlier(const struct item_slice *s, uint32_t row, uint32
     return ST_OK;
 }
 
+static struct text user_of(const struct item_slice *s, uint32_t row)
+{
+    if (s->maker->user_column == SIZE_MAX) return (struct text){NULL, 0};
+    const struct column *users = &s->page->columns[s->maker->user_column];
+    return column_text(users, column_code(users, row));
+}
+
+static enum status count_positive(const struct item_slice *s, uint32_t row,
+                                  struct latest_entry entry, struct error *err)
+{
+    const struct data_cfg *data = data_of(s->maker);
+    const struct text user = user_of(s, row);
+    if (is_erased(s->maker, data->user.text, user, s->times[row])) return ST_OK;
+    catalogue_add_count(s->to, entry.place, 1);
+    if (s->maker->into->earlier) TRY(tell_earlier(s, row, entry.place, err));
+    TRY(latest_rows_add(catalogue_latest(s->to), entry, err));
+    if (!user.n) return ST_OK;
+    char room[VALUES_ID];
+    const struct text id = values_id_by(&data->values, user, room);
+    const struct user_entry of_user = {entry.time, hash_id(id.s, id.n), entry.place, 1};
+    return latest_users_add(&catalogue_latest(s->to)->users, of_user, err);
+}
+
 static enum status count_row(struct item_slice *s, uint32_t row, double time,
                              struct error *err)
 {
@@ -163,10 +194,7 @@ static enum status count_row(struct item_slice *s, uint32_t row, double time,
     if (place == SET_NONE) return ST_OK;
     if (catalogue_take_time(s->to, place, time)) s->latest_rows[code] = row;
     if (!(column_number(labels, row) > 0)) return ST_OK;
-    catalogue_add_count(s->to, place, 1);
-    if (s->maker->into->earlier) TRY(tell_earlier(s, row, place, err));
-    return latest_rows_add(catalogue_latest(s->to), (struct latest_entry){time, place, 1},
-                           err);
+    return count_positive(s, row, (struct latest_entry){time, place, 1}, err);
 }
 
 /* Two spellings of one id have two codes, so the rows are taken in their order. */

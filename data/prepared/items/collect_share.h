@@ -30,6 +30,7 @@ struct share_maker {
     double eval_time;              /* of the first row of data.eval, or INFINITY */
     const char **names;            /* [n_columns] of the catalogue, that the rows have */
     size_t *columns, n_columns;    /* of a page */
+    size_t user_column;            /* of a page, or SIZE_MAX */
     struct kept_counter *counters; /* [into->histories->n] */
     struct row_expr time;
     /* The share at work. */

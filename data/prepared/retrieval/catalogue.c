@@ -5,12 +5,13 @@
 #include <math.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
 #include "data/prepared/rows/packed.h"
 
 #define WHAT "the catalogue"
 
-enum { RELEASED_FORMAT = 1, FORMAT = 2 };
+enum { RELEASED_FORMAT = 1, FORMAT_WITHOUT_USERS = 2, FORMAT = 3 };
 static const uint32_t TEXT_MISSING = UINT32_MAX;
 
 struct item {
@@ -144,9 +145,9 @@ double catalogue_split_time(const struct catalogue *c)
     return isfinite(c->eval_time) ? c->eval_time : (double)NAN;
 }
 
-enum status catalogue_lately(const struct catalogue *c, float *weights, struct error *err)
+const struct latest_rows *catalogue_view_latest(const struct catalogue *c)
 {
-    return latest_rows_weigh(&c->latest, catalogue_size(c), weights, err);
+    return &c->latest;
 }
 
 const struct key_set *catalogue_erased(const struct catalogue *c)
@@ -310,6 +311,12 @@ static enum status merge_all(struct merging *m, struct error *err)
         entry.place = m->places[entry.place];
         if (entry.place != SET_NONE) TRY(latest_rows_add(&m->to->latest, entry, err));
     }
+    for (size_t i = 0; i < from->latest.users.n; i++) {
+        struct user_entry entry = from->latest.users.v[i];
+        entry.place = m->places[entry.place];
+        if (entry.place != SET_NONE)
+            TRY(latest_users_add(&m->to->latest.users, entry, err));
+    }
     return ST_OK;
 }
 
@@ -402,6 +409,40 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
     return remove_items(c, leaves, arg, err);
 }
 
+/* ---- erased users ---- */
+
+static void drop_users(struct catalogue *c, const uint32_t *surplus,
+                       catalogue_user_leaves *leaves, void *arg)
+{
+    struct latest_users *users = &c->latest.users;
+    size_t n = 0;
+    for (size_t i = 0; i < users->n; i++) {
+        const struct user_entry e = users->v[i];
+        if (!leaves(arg, e.user)) {
+            users->v[n++] = e;
+            continue;
+        }
+        c->items[e.place].count -= smaller(c->items[e.place].count, surplus[i]);
+        latest_rows_subtract(&c->latest,
+                             (struct latest_entry){e.time, e.place, surplus[i]});
+    }
+    users->n = users->n_sorted = n;
+}
+
+enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves,
+                                   void *arg, struct error *err)
+{
+    if (c->unlisted) TRY(catalogue_forget_users(c->unlisted, leaves, arg, err));
+    for (size_t k = 0; k < N_RESTS && c->rests[k]; k++)
+        TRY(catalogue_forget_users(c->rests[k], leaves, arg, err));
+    uint32_t *surplus = mem_array(c->latest.users.n + 1, sizeof *surplus);
+    if (!surplus) return mem_error(err, WHAT, c->latest.users.n * sizeof *surplus);
+    enum status st = latest_users_surplus(&c->latest.users, surplus, err);
+    if (st == ST_OK) drop_users(c, surplus, leaves, arg);
+    mem_free(surplus);
+    return st;
+}
+
 /* ---- items that may return ---- */
 
 struct unlisting {
@@ -449,6 +490,7 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err)
  * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. The
  * first cell is the id, and RELEASED_FORMAT ends here. FORMAT goes on with the items' times, the
  * number of ids that are spelt in another way and each as its place and its text, the latest rows,
+ * their users (which release 0.5.0 did not write: FORMAT_WITHOUT_USERS),
  * the number of erased items and their marks, the time of data.eval, the number of rests, and those.
  * The catalogue of the unlisted items follows if there are any. */
 
@@ -496,6 +538,8 @@ void catalogue_pack(const struct catalogue *c, struct buffer *out)
     pack(out, c->times, n * sizeof *c->times);
     pack_spellings(c, out);
     pack_text(out, (const char *)c->latest.v, c->latest.n * sizeof *c->latest.v);
+    const struct latest_users *users = &c->latest.users;
+    pack_text(out, (const char *)users->v, users->n * sizeof *users->v);
     pack_u64(out, c->erased.n);
     pack(out, c->erased.keys, c->erased.n * sizeof *c->erased.keys);
     pack(out, &c->eval_time, sizeof c->eval_time);
@@ -593,6 +637,21 @@ static enum status unpack_latest(struct unpacker *u, struct catalogue *c,
     return ST_OK;
 }
 
+static enum status unpack_users(struct unpacker *u, struct catalogue *c,
+                                struct error *err)
+{
+    const struct text bytes = unpack_text(u);
+    const struct user_entry *entries = (const void *)bytes.s;
+    if (u->bad || bytes.n % sizeof *entries) return damaged(err);
+    for (size_t i = 0; i < bytes.n / sizeof *entries; i++) {
+        const struct user_entry e = entries[i];
+        if (e.place >= catalogue_size(c) || !e.rows || isnan(e.time)) return damaged(err);
+        TRY(latest_users_add(&c->latest.users, e, err));
+    }
+    latest_users_sort(&c->latest.users);
+    return ST_OK;
+}
+
 static enum status unpack_erased(struct unpacker *u, struct catalogue *c,
                                  struct error *err)
 {
@@ -609,7 +668,7 @@ static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t
 {
     uint64_t format = unpack_u64(u);
     *n_rests = 0;
-    if (format != FORMAT && format != RELEASED_FORMAT) return damaged(err);
+    if (format < RELEASED_FORMAT || format > FORMAT) return damaged(err);
     TRY(unpack_columns(u, c, err));
     assert(*c);
     TRY(unpack_items(u, *c, err));
@@ -617,6 +676,7 @@ static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t
     TRY(unpack_times(u, *c, err));
     TRY(unpack_spellings(u, *c, err));
     TRY(unpack_latest(u, *c, err));
+    if (format > FORMAT_WITHOUT_USERS) TRY(unpack_users(u, *c, err));
     TRY(unpack_erased(u, *c, err));
     const double *eval_time = unpack(u, 1, sizeof *eval_time);
     if (!eval_time || isnan(*eval_time)) return damaged(err);

@@ -63,9 +63,7 @@ uint64_t catalogue_step(const struct catalogue *c, size_t place);
 double catalogue_last_time(const struct catalogue *c);
 /* The time that divides all learnt rows from those of data.eval, or NaN if there is none. */
 double catalogue_split_time(const struct catalogue *c);
-/* Fills weights[size] as latest_rows_weigh() does. All are 0 for a log without times. */
-enum status catalogue_lately(const struct catalogue *c, float *weights,
-                             struct error *err) MUST_USE;
+const struct latest_rows *catalogue_view_latest(const struct catalogue *c);
 
 /* The side_table_erased_mark() of each item that `mtps forget` has erased, in the order of erasing.
  * A side table does not bring these back. A merge hands them on. */
@@ -123,6 +121,12 @@ enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
 typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place);
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg,
                              struct error *err) MUST_USE;
+
+/* Forgets which rows were those of some users, also in the rests. Their surplus rows (latest_users.h)
+ * leave the counts, since nothing would mark them any more. `user` is hash_id() of an id. */
+typedef bool catalogue_user_leaves(void *arg, uint64_t user);
+enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves,
+                                   void *arg, struct error *err) MUST_USE;
 
 /* Removes the items that a side table no longer lists, but remembers the counts and latest rows of
  * the last CATALOGUE_UNLISTED of them, since an item may only be sold out for a while. A merge hands

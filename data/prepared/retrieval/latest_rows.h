@@ -1,4 +1,4 @@
-/* The latest positive rows of a log, which tell what is *popular lately*.
+/* The latest positive rows of a log, which tell what is *popular lately* (popularity.h).
  *
  * The rows of one item and one time are one entry. About LATEST_ENTRIES are kept, and those of one
  * time stay or leave together. So the result does not depend on the order in which rows are added,
@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "common/base/status.h"
+#include "data/prepared/retrieval/latest_users.h"
 
 enum { LATEST_ENTRIES = 1 << 16 };
 
@@ -25,6 +26,8 @@ struct latest_rows {
     struct latest_entry *v;
     size_t n, capacity;
     size_t n_sorted; /* the first ones, which are distinct and the newest first */
+    /* Rows are added to this apart. It is sorted, united and limited with the entries. */
+    struct latest_users users;
 };
 void latest_rows_close(struct latest_rows *l);
 
@@ -45,11 +48,7 @@ enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *o
                               struct error *err) MUST_USE;
 /* Gives this time to all later entries. -INFINITY removes all. */
 void latest_rows_limit_time(struct latest_rows *l, double time);
-
-/* Fills weights[n_items] with each item's rows, of which newer ones weigh more. The weight halves
- * every so many rows. That half-life is the one that would have forecast the newest rows best, so it
- * is minutes on a news site and months where tastes last. */
-enum status latest_rows_weigh(const struct latest_rows *l, size_t n_items, float *weights,
-                              struct error *err) MUST_USE;
+/* Takes these rows off the entry of their item and time, as far as it has them. The entry stays. */
+void latest_rows_subtract(struct latest_rows *l, struct latest_entry entry);
 
 #endif

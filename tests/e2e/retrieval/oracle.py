@@ -70,7 +70,9 @@ def measure(scores, catalogue, wanted, seen):
 
 def weigh_lately(train, catalogue):
     """As docs/internals/retrieval.md defines it."""
-    rows = sorted((int(row["time"]), catalogue.index(row["item"])) for row in train if row["liked"] == "1")
+    liked = sorted((int(row["time"]), row["user"], row["item"]) for row in train if row["liked"] == "1")
+    latest = {(user, item): time for time, user, item in liked}
+    rows = sorted((time, catalogue.index(item)) for (_, item), time in latest.items())
     times, places = np.array(rows).T
     older, until = np.searchsorted(times, times), np.searchsorted(times, times, side="right")
 
@@ -111,7 +113,9 @@ def expected_metrics(run, train, test, table):
         vector = users[user] + np.mean([items[i] for i in visited[user]], axis=0)
         return vectors @ vector / np.linalg.norm(vector) / 0.1 + bias
 
-    popularity = np.array([counts[i] for i in catalogue])
+    pairs = {(row["user"], row["item"]) for row in train if row["liked"] == "1"}
+    n_users = collections.Counter(item for _, item in pairs)
+    popularity = np.array([n_users[i] * len(train) + counts[i] for i in catalogue])
     own = measure(by_model, catalogue, wanted, seen)
     popular = measure(lambda _: popularity, catalogue, wanted, seen)
     lately = weigh_lately(train, catalogue) if os.environ.get("HAS_TIME") else popularity

@@ -1,5 +1,5 @@
 #include "common/base/hash.h"
-#include "data/prepared/retrieval/latest_rows.h"
+#include "data/prepared/retrieval/popularity.h"
 #include "tests/unit/prepared/checks.h"
 
 enum { N_ITEMS = 5000, N_ROWS = 5 * LATEST_ENTRIES, ROWS_OF_TIME = 1000 };
@@ -62,18 +62,96 @@ static void test_a_row_of_two_readings_counts_once(UNUSED void **state)
     latest_rows_close(&all);
 }
 
+static struct catalogue *all_items(void)
+{
+    struct catalogue *c;
+    assert_int_equal(catalogue_create((const char *[]){"item"}, 1, &c, NULL), ST_OK);
+    for (uint32_t i = 0, place; i < N_ITEMS; i++) {
+        const struct text id = {(const char *)&i, sizeof i};
+        assert_int_equal(catalogue_add(c, id, &place, NULL), ST_OK);
+    }
+    return c;
+}
+
+static void add_user(struct latest_rows *l, struct user_entry entry)
+{
+    assert_int_equal(latest_users_add(&l->users, entry, NULL), ST_OK);
+}
+
+/* The second reading numbers the items backwards, as another share may. */
+static void test_a_crowded_time_keeps_the_same_users_in_any_order(UNUSED void **state)
+{
+    struct latest_rows whole = {0}, merged = {0}, parts[2] = {0};
+    for (size_t i = 0; i < N_ROWS; i++) {
+        struct user_entry e = {7, hash_mix(i % 9001), row_at(i).place, 1};
+        add_user(&whole, e);
+        e.place = N_ITEMS - e.place;
+        add_user(&parts[i % 10 == 0], e);
+    }
+    for (struct latest_rows *part = parts; part < parts + 2; part++) {
+        latest_rows_sort(part);
+        for (size_t i = 0; i < part->users.n; i++) {
+            part->users.v[i].place = N_ITEMS - part->users.v[i].place;
+            add_user(&merged, part->users.v[i]);
+        }
+        latest_rows_close(part);
+    }
+    latest_rows_sort(&whole);
+    latest_rows_sort(&merged);
+    assert_in_range(whole.users.n, LATEST_USER_ENTRIES, LATEST_USER_ENTRIES + 40);
+    assert_int_equal(whole.users.n, merged.users.n);
+    assert_memory_equal(whole.users.v, merged.users.v,
+                        whole.users.n * sizeof *whole.users.v);
+    latest_rows_close(&whole);
+    latest_rows_close(&merged);
+}
+
+static bool is_user(void *user, uint64_t other)
+{
+    return *(uint64_t *)user == other;
+}
+
+static bool stores_user(const struct catalogue *c, uint64_t user)
+{
+    struct buffer bytes = {0};
+    catalogue_pack(c, &bytes);
+    bool is_there = memmem(bytes.text, bytes.n, &user, sizeof user) != NULL;
+    buffer_close(&bytes);
+    return is_there;
+}
+
+static void test_an_erased_user_leaves_neither_a_hash_nor_repeats(UNUSED void **state)
+{
+    static float rows[N_ITEMS];
+    struct catalogue *c = all_items();
+    uint64_t erased = hash_mix(1), other = hash_mix(2);
+    add_user(catalogue_latest(c), (struct user_entry){9, erased, 0, 40});
+    add_user(catalogue_latest(c), (struct user_entry){8, other, 0, 2});
+    catalogue_add_count(c, 0, 42);
+    latest_rows_sort(catalogue_latest(c));
+    assert_int_equal(catalogue_make_rests(c, NULL), ST_OK);
+    const struct catalogue_merging how = {.adds_items = true};
+    assert_int_equal(catalogue_merge(catalogue_rest(c, REST_FROM_EVAL), c, how, NULL),
+                     ST_OK);
+    assert_int_equal(catalogue_forget_users(c, is_user, &erased, NULL), ST_OK);
+    assert_true(stores_user(c, other) && !stores_user(c, erased));
+    assert_int_equal(popularity_ever(c, rows, NULL), ST_OK);
+    assert_true(rows[0] == 2);
+    catalogue_destroy(c);
+}
+
 /* Fills weights[N_ITEMS] for a log in which 20 new items replace the old ones every so many rows. */
 static void weigh_log(uint32_t life, uint32_t rows_of_time, float *weights)
 {
-    struct latest_rows l = {0};
+    struct catalogue *c = all_items();
     for (uint32_t i = 0; i < 60000; i++) {
         uint32_t time = i / rows_of_time,
                  place = i / life * 20 + (uint32_t)(hash_mix(i) % 20);
-        add(&l, (struct latest_entry){time, place, 1});
+        add(catalogue_latest(c), (struct latest_entry){time, place, 1});
     }
-    latest_rows_sort(&l);
-    assert_int_equal(latest_rows_weigh(&l, N_ITEMS, weights, NULL), ST_OK);
-    latest_rows_close(&l);
+    latest_rows_sort(catalogue_latest(c));
+    assert_int_equal(popularity_lately(c, weights, NULL), ST_OK);
+    catalogue_destroy(c);
 }
 
 static void test_live_items_come_before_all_dead_ones(UNUSED void **state)
@@ -103,6 +181,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_whole_times_are_kept_however_the_rows_come),
         cmocka_unit_test(test_a_row_of_two_readings_counts_once),
+        cmocka_unit_test(test_a_crowded_time_keeps_the_same_users_in_any_order),
+        cmocka_unit_test(test_an_erased_user_leaves_neither_a_hash_nor_repeats),
         cmocka_unit_test(test_live_items_come_before_all_dead_ones),
         cmocka_unit_test(test_lasting_items_keep_the_weight_of_most_rows),
     };

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/hash.h"
-#include "data/prepared/retrieval/trends.h"
+#include "data/prepared/retrieval/popularity.h"
 
 enum { N_ITEMS = 200, N_ROWS = 20000, START = 1700000000, GAP = 10 /* seconds */ };
 
@@ -52,7 +52,7 @@ static void find_trends(struct log *l)
         assert_int_equal(latest_rows_add(catalogue_latest(c), row, NULL), ST_OK);
     }
     latest_rows_sort(catalogue_latest(c));
-    assert_int_equal(trends_find(c, l->trends, &l->half_life, NULL), ST_OK);
+    assert_int_equal(popularity_trends(c, l->trends, &l->half_life, NULL), ST_OK);
     catalogue_destroy(c);
 }
 

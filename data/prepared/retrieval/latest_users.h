@@ -1,0 +1,50 @@
+/* The users of the latest positive rows. They tell which rows are *surplus*, and so do not make an
+ * item popular:
+ *
+ *   - A user counts once for an item, with the latest row.
+ *   - A user with far more items than the other busy users, such as a crawler, does not count.
+ *
+ * About LATEST_USER_ENTRIES are kept. If one time has more, as in a log without times, a sample of
+ * its users stays. The result does not depend on the order in which rows are added. */
+#ifndef MTPS_DATA_PREPARED_RETRIEVAL_LATEST_USERS_H
+#define MTPS_DATA_PREPARED_RETRIEVAL_LATEST_USERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+enum { LATEST_USER_ENTRIES = 1 << 17 };
+
+struct user_entry {
+    double time;    /* -INFINITY: the rows have none */
+    uint64_t user;  /* hash_id() of the id */
+    uint32_t place; /* of the item in the catalogue */
+    uint32_t rows;  /* at least 1 */
+};
+
+/* A zeroed struct is empty. It is a part of struct latest_rows, which frees it. */
+struct latest_users {
+    struct user_entry *v;
+    size_t n, capacity;
+    size_t n_sorted; /* the first ones, which are distinct and the newest first */
+};
+
+/* These four work like those of latest_rows.h, but keep the rows without a time. */
+enum status latest_users_add(struct latest_users *l, struct user_entry entry,
+                             struct error *err) MUST_USE;
+void latest_users_sort(struct latest_users *l);
+enum status latest_users_unite(struct latest_users *l, const struct latest_users *other,
+                               struct error *err) MUST_USE;
+void latest_users_limit_time(struct latest_users *l, double time);
+
+/* Fills surplus[l->n] with the surplus rows of each sorted entry. */
+enum status latest_users_surplus(const struct latest_users *l, uint32_t *surplus,
+                                 struct error *err) MUST_USE;
+
+/* Given an amount for each of n users, returns that of a busy but ordinary one: the largest but for
+ * four users, or but for one in a hundred. It is INFINITY if the users are too few to tell. */
+double latest_users_ordinary(const uint32_t *amounts, size_t n);
+
+#endif

@@ -1,0 +1,346 @@
+/* Ages are counted in rows, not in seconds. A quiet night then forgets little, and a few wrong times
+ * take only a few places.
+ *
+ * The weights and the search for a half-life serve both uses, which differ in how a forecast is
+ * judged: a list of popular items needs only the first few, while every item has a trend. */
+#include "data/prepared/retrieval/popularity.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/math/fmath.h"
+
+#define WHAT "the popularity of the items"
+
+enum {
+    SHORTEST_HALF_LIFE = 32, /* rows */
+    MOST_HALVINGS = 20,      /* between one time and the next */
+    FORECAST_ROWS = 16384,   /* the newest ones, by which a list is judged */
+    /* A list does not know the rows just before, which are often those of the same visit. */
+    FORECAST_LAG = 64,
+    FEWEST_JUDGES = 100, /* rows that trends are judged by */
+    FEWEST_TICKS = 4096  /* distinct times of a clock that gives no dates */
+};
+
+/* Each row adds this weight, so that old rows still order the items that have no newer ones. */
+static const double LEAST_WEIGHT = 1e-6;
+static const double EARLIEST_DATE = 1e8; /* seconds since 1970 */
+static const double JUDGED_SHARE = 0.1;  /* of the latest rows */
+static const double SLOWEST_PACE = 0.25; /* of the newest rows, as a share of the mean */
+/* In nats for each row. A smaller gain would only add noise to the biases. */
+static const double LEAST_GAIN = 0.005;
+static const double SMOOTHINGS[] = {0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30};
+
+/* The weights of the rows up to some time. Newer rows get larger weights, so older ones stay. */
+struct fading {
+    const struct latest_rows *rows;
+    size_t n_items;
+    double *weights; /* [n_items] */
+    double half_life;
+    size_t n_left;        /* entries that have not been taken, which are the first ones */
+    double n_taken;       /* rows */
+    double unit;          /* the weight of the last of them */
+    double sum, squares;  /* of the weights */
+    double growth_of_one; /* of the unit, for a time with one row */
+};
+
+/* All of it is without the surplus rows. */
+struct popularity {
+    struct latest_rows latest; /* the arena owns its entries */
+    double n_rows;             /* of those */
+    size_t n_items;
+    double *counts; /* [n_items] all rows, or those that a forecast may know */
+    struct fading fading;
+    struct arena arena;
+};
+
+/* ---- the rows that count ---- */
+
+static double rows_before(const struct latest_rows *l, size_t end)
+{
+    double rows = 0;
+    for (size_t i = 0; i < end; i++) rows += l->v[i].rows;
+    return rows;
+}
+
+/* The first entry after the newest so many rows. The entries of one time stay together. */
+static size_t entry_after(const struct latest_rows *l, double n_rows)
+{
+    size_t i = 0;
+    for (double taken = 0; i < l->n && taken < n_rows; i++) taken += l->v[i].rows;
+    while (i > 0 && i < l->n && l->v[i].time == l->v[i - 1].time) i++;
+    return i;
+}
+
+static void drop_surplus(struct popularity *p, const struct latest_users *users,
+                         const uint32_t *surplus)
+{
+    struct latest_rows *l = &p->latest;
+    for (size_t i = 0; i < users->n; i++) {
+        const struct user_entry *e = &users->v[i];
+        if (!surplus[i]) continue;
+        p->counts[e->place] = fmax(p->counts[e->place] - surplus[i], 0);
+        latest_rows_subtract(l, (struct latest_entry){e->time, e->place, surplus[i]});
+    }
+    size_t n = 0;
+    for (size_t i = 0; i < l->n; i++)
+        if (l->v[i].rows) l->v[n++] = l->v[i];
+    l->n = l->n_sorted = n;
+}
+
+/* The caller closes the arena, also after a failure. */
+static enum status count_rows(const struct catalogue *c, struct popularity *p,
+                              struct error *err)
+{
+    const struct latest_rows *all = catalogue_view_latest(c);
+    const size_t n = catalogue_size(c);
+    uint32_t *surplus;
+    assert(all->n_sorted == all->n);
+    *p = (struct popularity){.latest = {.n = all->n, .n_sorted = all->n},
+                             .n_items = n,
+                             .fading = {.rows = &p->latest, .n_items = n}};
+    ARENA_ARRAY(&p->arena, p->latest.v, all->n);
+    ARENA_ARRAY(&p->arena, p->counts, n);
+    ARENA_ARRAY(&p->arena, p->fading.weights, n);
+    ARENA_ARRAY(&p->arena, surplus, all->users.n);
+    TRY(arena_status(&p->arena, WHAT, err));
+    for (size_t i = 0; i < all->n; i++) p->latest.v[i] = all->v[i];
+    for (size_t i = 0; i < n; i++) p->counts[i] = (double)catalogue_count(c, i);
+    TRY(latest_users_surplus(&all->users, surplus, err));
+    drop_surplus(p, &all->users, surplus);
+    p->n_rows = rows_before(&p->latest, p->latest.n);
+    return ST_OK;
+}
+
+enum status popularity_ever(const struct catalogue *c, float *rows, struct error *err)
+{
+    struct popularity p;
+    enum status st = count_rows(c, &p, err);
+    for (size_t i = 0; st == ST_OK && i < p.n_items; i++) rows[i] = (float)p.counts[i];
+    arena_close(&p.arena);
+    return st;
+}
+
+/* ---- fading weights ---- */
+
+static void restart(struct fading *f, double half_life)
+{
+    *f = (struct fading){.rows = f->rows,
+                         .n_items = f->n_items,
+                         .weights = f->weights,
+                         .half_life = half_life,
+                         .n_left = f->rows->n,
+                         .unit = 1,
+                         .growth_of_one = fmath_exp(M_LN2 / half_life)};
+    for (size_t i = 0; i < f->n_items; i++) f->weights[i] = 0;
+}
+
+/* Gives the number of rows at the time of entry end - 1, and the first entry of that time. */
+static double rows_of_time(const struct latest_rows *l, size_t end, size_t *first)
+{
+    double rows = 0;
+    for (*first = end; *first > 0 && l->v[*first - 1].time == l->v[end - 1].time;)
+        rows += l->v[--*first].rows;
+    return rows;
+}
+
+static void rescale(struct fading *f)
+{
+    for (size_t i = 0; i < f->n_items; i++) f->weights[i] /= f->unit;
+    f->sum /= f->unit;
+    f->squares /= f->unit * f->unit;
+    f->unit = 1;
+}
+
+/* Takes the times that end within the oldest so many rows. The rows of one time weigh the same. */
+static void take_until(struct fading *f, double n_rows)
+{
+    while (f->n_left) {
+        size_t first;
+        double rows = rows_of_time(f->rows, f->n_left, &first);
+        if (f->n_taken + rows > n_rows) return;
+        f->unit *= rows == 1
+                       ? f->growth_of_one
+                       : fmath_exp(M_LN2 * fmin(rows / f->half_life, MOST_HALVINGS));
+        if (f->unit > 0x1p400) rescale(f);
+        for (; f->n_left > first; f->n_left--) {
+            const struct latest_entry *e = &f->rows->v[f->n_left - 1];
+            double more = f->unit * e->rows;
+            assert(e->place < f->n_items);
+            f->squares += more * (2 * f->weights[e->place] + more);
+            f->weights[e->place] += more;
+            f->sum += more;
+        }
+        f->n_taken += rows;
+    }
+}
+
+struct forecast {
+    double score; /* higher is better */
+    double half_life, smoothing;
+};
+/* Takes rows into p->fading, which is empty at first, and judges its forecast of the others. */
+typedef struct forecast judge_fn(struct popularity *p);
+
+/* Tries half-lives from `shortest` to `longest` rows, and leaves the weights of all rows for the best.
+ * Of those with equal scores, the longest is taken. */
+static struct forecast weigh_by_best(struct popularity *p, judge_fn *judge,
+                                     unsigned shortest, double longest)
+{
+    struct forecast best = {.score = -INFINITY, .half_life = shortest};
+    for (uint64_t half_life = shortest; (double)half_life <= longest; half_life *= 2) {
+        restart(&p->fading, (double)half_life);
+        const struct forecast tried = judge(p);
+        if (tried.score >= best.score) best = tried;
+    }
+    restart(&p->fading, best.half_life);
+    take_until(&p->fading, p->n_rows);
+    rescale(&p->fading);
+    return best;
+}
+
+/* ---- popular lately ---- */
+
+/* The quadratic score of the items' shares as forecasts of the newest rows. Unlike
+ * the likelihood, it depends most on the frequent items, which are those of a list. */
+static struct forecast judge_list(struct popularity *p)
+{
+    struct fading *f = &p->fading;
+    const struct latest_rows *l = f->rows;
+    double score = 0, older = 0,
+           unjudged = p->n_rows - fmin(FORECAST_ROWS, p->n_rows / 2);
+    for (size_t end = l->n, first; end > 0; end = first) {
+        double rows = rows_of_time(l, end, &first);
+        if (older + rows > unjudged) take_until(f, older - FORECAST_LAG);
+        if (f->sum > 0)
+            for (size_t i = first; i < end; i++) {
+                double share = f->weights[l->v[i].place] / f->sum;
+                score += l->v[i].rows * (2 * share - f->squares / (f->sum * f->sum));
+            }
+        older += rows;
+    }
+    return (struct forecast){.score = score, .half_life = f->half_life};
+}
+
+static void fill_weights(struct popularity *p, float *weights)
+{
+    const struct latest_rows *l = &p->latest;
+    weigh_by_best(p, judge_list, SHORTEST_HALF_LIFE, 2 * p->n_rows);
+    for (size_t i = 0; i < l->n; i++)
+        p->fading.weights[l->v[i].place] += LEAST_WEIGHT * l->v[i].rows;
+    for (size_t i = 0; i < p->n_items; i++) weights[i] = (float)p->fading.weights[i];
+}
+
+enum status popularity_lately(const struct catalogue *c, float *weights,
+                              struct error *err)
+{
+    if (!catalogue_view_latest(c)->n) return popularity_ever(c, weights, err);
+    struct popularity p;
+    enum status st = count_rows(c, &p, err);
+    if (st == ST_OK) fill_weights(&p, weights);
+    arena_close(&p.arena);
+    return st;
+}
+
+/* ---- trends ---- */
+
+static double all_rows(const struct popularity *p)
+{
+    double rows = 0;
+    for (size_t i = 0; i < p->n_items; i++) rows += p->counts[i];
+    return rows;
+}
+
+/* `total` is all_rows(). */
+static double ratio_of(const struct popularity *p, size_t item, double total,
+                       double smoothing)
+{
+    double expected = p->counts[item] * (p->fading.sum / total);
+    return (p->fading.weights[item] + smoothing) / (expected + smoothing);
+}
+
+/* By how much the trends raise the mean log-likelihood of the rows that have not been taken. The items
+ * that are new in those have no forecast either way. */
+static double gain_of(const struct popularity *p, double smoothing)
+{
+    double total = all_rows(p), forecast = 0, sum = 0, n_rows = 0;
+    if (total <= 0) return 0;
+    for (size_t i = 0; i < p->n_items; i++)
+        forecast += p->counts[i] * ratio_of(p, i, total, smoothing);
+    for (size_t i = 0; i < p->fading.n_left; i++) {
+        const struct latest_entry *e = &p->latest.v[i];
+        if (p->counts[e->place] <= 0) continue;
+        sum += e->rows * fmath_log(ratio_of(p, e->place, total, smoothing));
+        n_rows += e->rows;
+    }
+    return n_rows < FEWEST_JUDGES ? 0 : sum / n_rows - fmath_log(forecast / total);
+}
+
+static struct forecast judge_trends(struct popularity *p)
+{
+    const struct latest_rows *l = &p->latest;
+    const size_t n_judges = entry_after(l, JUDGED_SHARE * p->n_rows);
+    struct forecast best = {.half_life = p->fading.half_life};
+    take_until(&p->fading, p->n_rows - rows_before(l, n_judges));
+    rescale(&p->fading);
+    assert(p->fading.n_left == n_judges);
+    for (size_t i = 0; i < n_judges; i++) p->counts[l->v[i].place] -= l->v[i].rows;
+    for (size_t i = 0; i < sizeof SMOOTHINGS / sizeof *SMOOTHINGS; i++) {
+        double gain = gain_of(p, SMOOTHINGS[i]);
+        if (gain > best.score)
+            best = (struct forecast){gain, best.half_life, SMOOTHINGS[i]};
+    }
+    for (size_t i = 0; i < n_judges; i++) p->counts[l->v[i].place] += l->v[i].rows;
+    return best;
+}
+
+/* The time in which the newest so many rows came. */
+static double time_of_rows(const struct latest_rows *l, double n_rows)
+{
+    size_t end = entry_after(l, n_rows);
+    return l->v[0].time - l->v[end < l->n ? end : l->n - 1].time;
+}
+
+/* A position, such as a user's third event, mostly has few values. If a few users have very many
+ * events, its last values come at a pace that would never have given all the rows. */
+static bool is_clock(const struct catalogue *c)
+{
+    const struct latest_rows *l = catalogue_view_latest(c);
+    size_t n_times = 1;
+    double n_rows = 0;
+    if (!l->n) return false;
+    if (l->v[0].time >= EARLIEST_DATE) return true;
+    for (size_t i = 1; i < l->n; i++) n_times += l->v[i].time != l->v[i - 1].time;
+    if (n_times < FEWEST_TICKS) return false;
+    for (size_t i = 0; i < catalogue_size(c); i++)
+        n_rows += (double)catalogue_count(c, i);
+    const double newest = JUDGED_SHARE * rows_before(l, l->n);
+    const double pace = newest / time_of_rows(l, newest);
+    return pace * l->v[0].time >= SLOWEST_PACE * n_rows;
+}
+
+static double fill_trends(struct popularity *p, float *trends)
+{
+    const struct forecast best =
+        weigh_by_best(p, judge_trends, 2 * SHORTEST_HALF_LIFE, p->n_rows);
+    if (best.score <= LEAST_GAIN) return 0;
+    const double total = all_rows(p);
+    for (size_t i = 0; i < p->n_items; i++)
+        trends[i] = (float)fmath_log(ratio_of(p, i, total, best.smoothing));
+    return time_of_rows(&p->latest, best.half_life);
+}
+
+enum status popularity_trends(const struct catalogue *c, float *trends, double *half_life,
+                              struct error *err)
+{
+    *half_life = 0;
+    memset(trends, 0, catalogue_size(c) * sizeof *trends);
+    if (!is_clock(c)) return ST_OK;
+    struct popularity p;
+    enum status st = count_rows(c, &p, err);
+    if (st == ST_OK) *half_life = fill_trends(&p, trends);
+    arena_close(&p.arena);
+    return st;
+}

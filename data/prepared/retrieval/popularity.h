@@ -1,0 +1,34 @@
+/* How popular the items of a catalogue are: ever, lately, and the one against the other.
+ *
+ * All three count the positive rows without the surplus ones (latest_users.h), so no single user
+ * makes an item popular. A row's weight halves every so many later rows. That half-life is the one
+ * that would have forecast the newest rows best: minutes on a news site, months where tastes last.
+ *
+ * Each function fills an array of catalogue_size() values. */
+#ifndef MTPS_DATA_PREPARED_RETRIEVAL_POPULARITY_H
+#define MTPS_DATA_PREPARED_RETRIEVAL_POPULARITY_H
+
+#include "data/prepared/retrieval/catalogue.h"
+
+/* Gives each item's rows, whatever their age. */
+enum status popularity_ever(const struct catalogue *c, float *rows,
+                            struct error *err) MUST_USE;
+
+/* Gives the weights of each item's latest rows. For a log without times, it is popularity_ever(). */
+enum status popularity_lately(const struct catalogue *c, float *weights,
+                              struct error *err) MUST_USE;
+
+/* An item's *trend* is the logarithm of how much more popular it is at the end of the rows than in
+ * all of them. Training subtracts it from the scores, so that a model learns tastes from all rows
+ * and popularity from the newest (logit adjustment; Menon et al. 2021).
+ *
+ *   trend = log((weight + smoothing) / (expected + smoothing))
+ *
+ * `expected` is the weight that the item would have if its popularity had never changed.
+ *
+ * The half-life has the unit of the rows' times. It and all trends are 0 if popularity does not
+ * change, or if the times only order the rows of each user. */
+enum status popularity_trends(const struct catalogue *c, float *trends, double *half_life,
+                              struct error *err) MUST_USE;
+
+#endif
