@@ -12,6 +12,7 @@
 #include "data/feature/item_columns.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/fit/dependence.h"
+#include "worker/checks/column_drift.h"
 
 #define WHAT "the checks of the columns"
 
@@ -38,6 +39,7 @@ struct column_roles {
     size_t n, capacity;
     size_t item_feature;
     uint64_t *items, *users; /* [COLUMN_ROLES_ROWS]; 0: missing */
+    double *times;           /* [COLUMN_ROLES_ROWS]; -INFINITY: missing */
     size_t n_rows;
     struct arena arena;
 };
@@ -113,6 +115,8 @@ static enum status add_sources(struct column_roles *c, size_t feature, enum role
 static enum status choose_columns(struct column_roles *c, const struct model_tables *t,
                                   struct error *err)
 {
+    for (size_t f = 0; f < c->schema->n_features; f++)
+        if (t->side[SIDE_ITEM][f]) TRY(add_sources(c, f, ROLE_ITEM, err));
     TRY(add_item_columns(c, err));
     for (size_t f = 0; f < c->schema->n_features; f++)
         if (t->side[SIDE_USER][f]) TRY(add_sources(c, f, ROLE_USER_SIDE, err));
@@ -121,6 +125,7 @@ static enum status choose_columns(struct column_roles *c, const struct model_tab
     TRY(add_sources(c, SIZE_MAX, ROLE_RANKING, err));
     ARENA_WITH(mem_array, &c->arena, c->items, COLUMN_ROLES_ROWS);
     ARENA_WITH(mem_array, &c->arena, c->users, COLUMN_ROLES_ROWS);
+    ARENA_WITH(mem_array, &c->arena, c->times, COLUMN_ROLES_ROWS);
     return arena_status(&c->arena, WHAT, err);
 }
 
@@ -207,12 +212,15 @@ void column_roles_expect(struct column_roles *c, uint64_t n_rows)
     if (c->n_rows + n_rows > COLUMN_ROLES_ROWS) c->n_rows = 0;
 }
 
-void column_roles_add(struct column_roles *c, const struct page_slice *s)
+void column_roles_add(struct column_roles *c, const struct page_slice *s,
+                      struct row_expr *time)
 {
     const struct column *users =
         kept_column(s->page, c->schema->settings->data.user.text);
     assert(c->n_rows + s->n <= COLUMN_ROLES_ROWS);
+    row_expr_begin(time, s->page);
     for (size_t i = 0; i < s->n; i++) {
+        c->times[c->n_rows + i] = fmax(row_expr_time(time, s->rows[i]), -INFINITY);
         uint64_t item = feature_value(s->page, c->item_feature, s->rows[i]).hash;
         c->items[c->n_rows + i] = item == feature_missing_key() ? 0 : hash_mix(item + 1);
         c->users[c->n_rows + i] =
@@ -260,6 +268,24 @@ static void warn(const struct checked_column *c, const struct dependence *on_ite
                  c->reader ? c->reader : "", c->name);
 }
 
+static enum status check_drift(const struct column_roles *c, struct checked_column *v,
+                               struct error *err)
+{
+    const struct drift_sample sample = {c->items, c->times, v->values, c->n_rows};
+    bool is_of_item_side = v->role == ROLE_ITEM && v->reader;
+    if (!is_of_item_side) return ST_OK;
+    TRY(column_drift_find(&sample, &v->is_reported, err));
+    if (v->is_reported)
+        log_line(
+            LOG_WARN, "data",
+            "retrieve.item_side: feature %s reads the column %s, which moves with time, as an age or a running total does; "
+            "a row's item has the value of its time and the negatives have their latest, "
+            "so the model learns that difference and the recall falls: "
+            "take the feature out of item_side, or use a fixed value such as the date of release",
+            v->reader, v->name);
+    return ST_OK;
+}
+
 enum status column_roles_warn(struct column_roles *c, struct error *err)
 {
     struct row_pairs of_items = {0}, of_users = {0};
@@ -270,7 +296,10 @@ enum status column_roles_warn(struct column_roles *c, struct error *err)
         const struct dependence on_item = dependence_measure(of_items, v->values);
         const struct dependence on_user = dependence_measure(of_users, v->values);
         v->is_reported = is_contradicted(v->role, &on_item, &on_user);
-        if (v->is_reported) warn(v, &on_item);
+        if (v->is_reported)
+            warn(v, &on_item);
+        else
+            st = check_drift(c, v, err);
     }
     mem_free(of_items.v);
     mem_free(of_users.v);

@@ -2,6 +2,7 @@
  *
  *   the user's side reads it     but the item decides it, so it tells the model its target
  *   the catalogue has it         but it does not belong to the item
+ *   the item's side reads it     but it moves with time, so it tells a row's item from the negatives
  *   only ranking reads it        but it belongs to the item, so recommended candidates lack it
  *
  * The last kind is not added to the catalogue. The rows cannot tell an item's property from a
@@ -9,7 +10,7 @@
 #ifndef MTPS_WORKER_CHECKS_COLUMN_ROLES_H
 #define MTPS_WORKER_CHECKS_COLUMN_ROLES_H
 
-#include "data/prepared/rows/page.h"
+#include "data/prepared/rows/filter.h"
 #include "model/assemble/tables.h"
 
 enum { COLUMN_ROLES_ROWS = 32768 }; /* that a sample holds */
@@ -22,8 +23,9 @@ void column_roles_destroy(struct column_roles *c);
 
 /* Begins a new sample unless this one has room for so many more rows. */
 void column_roles_expect(struct column_roles *c, uint64_t n_rows);
-/* Adds rows in the order of the log. They fit into the sample. */
-void column_roles_add(struct column_roles *c, const struct page_slice *rows);
+/* Adds rows in the order of the log. They fit into the sample. `time` is of row_expr_open_time(). */
+void column_roles_add(struct column_roles *c, const struct page_slice *rows,
+                      struct row_expr *time);
 /* Logs a warning for each column that the sample contradicts, unless it has had one. */
 enum status column_roles_warn(struct column_roles *c, struct error *err) MUST_USE;
 

@@ -4,6 +4,7 @@
 #include "common/base/smaller.h"
 #include "data/prepared/read/cursor.h"
 #include "worker/checks/column_roles.h"
+#include "worker/checks/dominant_ids.h"
 #include "worker/checks/list_lengths.h"
 #include "worker/checks/list_runs.h"
 
@@ -14,6 +15,8 @@ struct row_checks {
     struct column_roles *roles; /* each is NULL if the model has nothing to check */
     struct list_lengths *lengths;
     struct list_runs *runs;
+    struct dominant_ids *ids;
+    struct row_expr time; /* of the rows that are being read */
 };
 
 void row_checks_destroy(struct row_checks *c)
@@ -22,6 +25,7 @@ void row_checks_destroy(struct row_checks *c)
     column_roles_destroy(c->roles);
     list_lengths_destroy(c->lengths);
     list_runs_destroy(c->runs);
+    dominant_ids_destroy(c->ids);
     mem_free(c);
 }
 
@@ -31,6 +35,7 @@ static enum status create(struct session *s, struct error *err)
     if (!c) return mem_error(err, "the checks of the rows", sizeof *c);
     TRY(column_roles_create(s->schema, s->tables, &c->roles, err));
     TRY(list_runs_create(s->spec.settings, &c->runs, err));
+    TRY(dominant_ids_create(s->spec.settings, &c->ids, err));
     return list_lengths_create(s->schema, s->tables->graph, &c->lengths, err);
 }
 
@@ -38,7 +43,7 @@ static enum status add_slice(void *row_checks, const struct page_slice *rows,
                              struct error *err)
 {
     struct row_checks *c = row_checks;
-    if (c->roles) column_roles_add(c->roles, rows);
+    if (c->roles) column_roles_add(c->roles, rows, &c->time);
     if (c->lengths) list_lengths_add(c->lengths, rows);
     return c->runs ? list_runs_add(c->runs, rows, err) : ST_OK;
 }
@@ -48,13 +53,14 @@ static enum status read_sample(struct row_checks *c, const struct dataset *d,
 {
     struct cursor *cursor;
     TRY(cursor_open(d, &cursor, err));
-    enum status st = ST_OK;
+    enum status st = row_expr_open_time(&d->inputs.layout, &c->time, err);
     for (size_t i = 0; st == ST_OK && i < N_STRETCHES; i++) {
         const struct range part = partition_part(dataset_rows(d), i, N_STRETCHES);
         uint64_t end = smaller(part.end, part.first + STRETCH_ROWS);
         if (part.first < end)
             st = cursor_walk(cursor, NULL, part.first, end, add_slice, c, err);
     }
+    row_expr_close(&c->time);
     cursor_close(cursor);
     return st;
 }
@@ -63,6 +69,7 @@ static enum status run(struct session *s, const struct dataset *rows, struct err
 {
     if (!s->row_checks) TRY(create(s, err));
     struct row_checks *c = s->row_checks;
+    if (c->ids) TRY(dominant_ids_check(c->ids, rows, err));
     if (!c->roles && !c->lengths && !c->runs) return ST_OK;
     if (c->roles) column_roles_expect(c->roles, dataset_rows(rows));
     TRY(read_sample(c, rows, err));

@@ -104,6 +104,7 @@ found() { # OPTION...: the columns that get a warning, each with its kind
     "${launcher[@]}" "$MTPS" train -c job.yaml --run-dir "run$((n_runs += 1))_$RANDOM" "$@" >log 2>&1 || echo failed
     sed -n 's/.*reads the column \([a-z_]*\), which depends on the item.*/leak:\1/p
             s/.*the column \([a-z_]*\) does not belong to the item.*/foreign:\1/p
+            s/.*the column \([a-z_]*\), which moves with time.*/drifts:\1/p
             s/.*the column \([a-z_]*\) belongs to the item.*/missed:\1/p' log | LC_ALL=C sort | xargs echo found
 }
 launcher=()
@@ -137,4 +138,16 @@ write "{name: x, column: topic_again}" x "" ""
 same "in a table that is keyed by the row" "found leak:topic_again" "$(found)"
 write "{name: slot}" slot "" ""
 same "and in a named score" "found missed:price" "$(found --set 'ranking.scores.feed=click * price')"
+
+# ---- columns of the item that move with time
+awk -F, 'NR == 1 { print $0 ",age,stock,stage"; next } !($3 in born) { born[$3] = $4 }
+    { age = int(($4 - born[$3]) / 3600); print $0 "," age "," 500 - sold[$3]++ "," (age < 100 ? "fresh" : "old") }' by_time.csv >moving.csv
+{ head -n 1 moving.csv && tail -n +2 moving.csv | tac; } >backwards.csv
+moving='{names: [age, stock], kind: dense}, {name: stage}'
+write "$moving" "" "age, stock, stage" ""
+for log in moving backwards; do
+    same "the item's side cannot read them ($log)" "found drifts:age drifts:stage drifts:stock" "$(found --set data.train=$log.csv)"
+done
+write "$moving" "" "" "age, stock, stage"
+same "but ranking can" found "$(found --set data.train=moving.csv)"
 finish
