@@ -12,6 +12,7 @@
 #include "cli/init/import/paddlerec.h"
 #include "cli/init/lists/step.h"
 #include "cli/init/retrieval/feed.h"
+#include "cli/init/times/times.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
@@ -31,6 +32,7 @@ struct args {
     struct argument_list files, eval, labels, joins, columns, ids;
     const char *output, *paddlerec, *easyrec, *command, *user, *item, *session, *time, *event, *goal, *group;
     uint64_t rows;
+    int dates; /* enum date_order */
     bool force, each_class, quick;
     const char *feed;
     struct argument_list actions;
@@ -48,7 +50,7 @@ static enum status check_step_options(struct cli_parser *p)
         return cli_refuse(p, "the step to a log of lists needs three options: "
                              "--from-feed FILE --data LISTS --actions EVENTS");
     bool names_roles = a->user || a->item || a->session || a->goal || a->labels.n || a->ids.n || a->each_class;
-    if (names_roles || a->group || a->eval.n || a->joins.n || a->command || a->paddlerec || a->easyrec)
+    if (names_roles || a->group || a->dates || a->eval.n || a->joins.n || a->command || a->paddlerec || a->easyrec)
         return cli_refuse(p, "--from-feed takes the tasks, ids and side tables from the feed; "
                              "only --event, --time, --columns and --rows can describe the events");
     return ST_OK;
@@ -96,6 +98,8 @@ static const struct cli_option options[] = {
     {"time", 0, "COL", AS_TEXT(time),
      .help = "the column with the time or position of an event (default: detected); without --label or --group, "
              "it asks for a retrieval task"},
+    {"dates", 0, "open|day_first|month_first", AS_CHOICE(dates),
+     .help = "how to read dates such as 05/03/2026 (default: open, which lets the values decide)"},
     {"event", 0, "COL", AS_TEXT(event),
      .help = "for retrieval, the column with the kind of event, such as view or purchase (default: detected)"},
     {"goal", 0, "VALUE", AS_TEXT(goal),
@@ -255,6 +259,7 @@ static void tell(const struct args *a, const struct guess *g)
     size_t n_left_out = 0, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
     if (g->retrieval) tell_of_log(g->retrieval);
     if (g->impressions) impressions_tell_roles(g);
+    if (!a->paddlerec && !a->easyrec) times_tell(g);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
         log_line(LOG_INFO, "init",
                  "no --label was given: using '%s' as a label because it is %s",
@@ -309,6 +314,7 @@ static enum status run(const struct args *a, struct error *err)
                               .event = a->event,
                               .goal = a->goal,
                               .group = a->group,
+                              .dates = (enum date_order)a->dates,
                               .may_retrieve = !a->paddlerec && !a->easyrec,
                               .rows = a->rows,
                               .each_class = a->each_class};

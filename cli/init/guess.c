@@ -8,6 +8,7 @@
 #include "cli/init/impressions/shown_lists.h"
 #include "cli/init/lists/step.h"
 #include "cli/init/retrieval/feed.h"
+#include "cli/init/times/times.h"
 
 enum status guess_create(struct guess **out, struct error *err)
 {
@@ -120,11 +121,13 @@ static enum status read_retrieval(struct guess *g, const struct guess_request *q
 static enum status read_all(struct guess *g, struct guess_request *q,
                             struct error *err)
 {
+    g->data.values.dates = q->dates;
     TRY(guess_layout(g, q, err));
     TRY(shown_lists_find(g, q, err));
     TRY(guess_profile(g, q->rows, err));
     TRY(step_refuse_bare_lists(g, q, err));
     TRY(mark_ids(g, q, err));
+    if (q->may_retrieve) TRY(times_prepare(g, q, err));
     TRY(guess_roles(g, q, err));
     if (g->retrieval) return read_retrieval(g, q, err);
     TRY(guess_tasks(g, q, err));

@@ -28,6 +28,7 @@ struct guess_request {
      * retrieval, unless there are `labels` or a `group`. */
     const char *user, *item, *session, *time, *event, *goal;
     const char *group;       /* the column with the id of a list of impressions; NULL: not named */
+    enum date_order dates;   /* DATES_OPEN: the values decide */
     bool may_retrieve;       /* roles are looked for, and a log without labels gets a retrieval task */
     uint64_t rows;           /* 0: GUESS_ROWS */
     bool each_class;    /* a label of several texts is a task each */
@@ -89,6 +90,10 @@ struct guess_column {
     const char *table;   /* GUESS_ID, GUESS_LIST: shared with others; NULL: its own */
     const char *attends; /* GUESS_LIST: column that its items are weighed against */
     enum guess_time time;
+    /* Of times (times/times.h). Each text may be NULL. */
+    const char *formula;                   /* the expression that stands for the column */
+    const char *placeholder, *unread_time; /* a value that the formula hides; one that is no time */
+    bool has_parts, is_time_part;          /* the formula reads other columns; this is one of those */
     bool read; /* by the expression of a label */
     const char *doubt; /* why it may be known only after the label; NULL: no such sign */
     bool of_path; /* in the names of folders */

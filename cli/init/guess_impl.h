@@ -5,6 +5,7 @@
  *   guess_layout         sniff/guess_layout.c     file format, column names, side tables
  *   shown_lists_find     impressions/shown_lists.c   lists that become rows
  *   guess_profile        columns/guess_profile.c  statistics of every column
+ *   times_prepare        times/prepare.c          times in parts, or with placeholders
  *   guess_tasks          columns/guess_task.c     labels, from --label or by name
  *   guess_kinds          columns/guess_kind.c     id, list, number, time, or dropped
  *   guess_leaks          columns/guess_leak.c     losses; columns that reveal a label
@@ -174,6 +175,8 @@ bool guess_asks_for_retrieval(const struct guess_request *q);
 enum status guess_layout(struct guess *g, const struct guess_request *q,
                          struct error *err) MUST_USE;
 enum status guess_profile(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
+/* Renews the profiles after a change of how values are read. */
+enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 enum status guess_tasks(struct guess *g, const struct guess_request *q,
                         struct error *err) MUST_USE;
 /* Whether the column has two values, or numbers and the name of an outcome. */

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/times/times.h"
 #include "common/base/log.h"
 #include "data/feature/values/values.h"
 
@@ -86,7 +87,7 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
                               .visit = check_row,
                               .arg = k};
     k->n_bad = 0;
-    TRY(guess_head(&data, &head, err));
+    TRY(times_head(g, &data, &head, err));
     if (head.n_rows)
         g->bad_share = fmax(g->bad_share, (double)(k->n_bad + head.n_bad) /
                                               (double)(head.n_rows + head.n_bad));

@@ -4,6 +4,7 @@
 
 #include "cli/init/columns/guess_vocabulary.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/times/times.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
@@ -32,7 +33,7 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
     if (hints & HINT_ID && !(hints & (HINT_TIME | HINT_DAY))) return TIME_NONE;
     /* Numbers of nine or ten digits may be ids: the name, or that nearly every row
      * has its own, decides. */
-    bool fine = hints & (HINT_TIME | HINT_DAY) ||
+    bool fine = hints & (HINT_TIME | HINT_DAY) || c->formula ||
                 (p->tally.n * 2 > p->values && p->usual_high < 2 * p->usual_low);
     if (fine && all(p->times[TIME_SECONDS], values)) return TIME_SECONDS;
     if (fine && all(p->times[TIME_MILLIS], values)) return TIME_MILLIS;
@@ -41,7 +42,7 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
     if (hints & HINT_TIME && moment && guess_is_number(p) && p->tally.n * 4 > p->values &&
         p->tally.n > 24)
         return TIME_OTHER;
-    return TIME_NONE;
+    return c->placeholder ? TIME_OTHER : TIME_NONE;
 }
 
 /* ---- numbers ---- */
@@ -166,7 +167,7 @@ static enum status decide_text(struct guess *g, struct guess_column *c, unsigned
                   all(p->tally.n + p->tally.n_more, p->values);
     if (unique && 2 * p->dates_unclear > p->values)
         return guess_leave_out(
-            c, "ambiguous dates: set data.dates to day_first or month_first");
+            c, "ambiguous dates: give --dates day_first or --dates month_first");
     if (unique && is_unsure(c, hints) && !numbers_rows(p)) {
         take_number(c);
         return ST_OK;
@@ -257,7 +258,7 @@ static enum status decide(struct guess *g, struct guess_column *c)
                 !guess_contains(fixed->v, fixed->n, c->name);
     c->distinct = p->tally.n;
     c->capped = p->tally.n_more > 0;
-    c->has_missing = p->present < p->rows || p->tokens > 0 || p->markers > 0;
+    c->has_missing = p->present < p->rows || p->tokens > 0 || p->markers > 0 || c->formula;
     if (c->kind == GUESS_LABEL || c->kind == GUESS_OUT) return ST_OK;
     if (!p->present) return guess_leave_out(c, "empty in every inspected row");
     if (!*c->name) return guess_leave_out(c, "it has no name");
@@ -266,6 +267,7 @@ static enum status decide(struct guess *g, struct guess_column *c)
     c->time = texts ? TIME_NONE : time_of(c, hints);
     c->kind = GUESS_TIME;
     if (c->time != TIME_NONE) return c->doubt ? guess_leave_out(c, c->doubt) : ST_OK;
+    if (c->has_parts) return guess_leave_out(c, "a part of a time that cannot be read");
     if (p->tally.n == 1 && !p->tally.n_more && p->present == p->rows &&
         (!slot || p->rows >= ROWS_CONSTANT))
         return guess_leave_out(c,
@@ -331,18 +333,12 @@ static void find_session(struct guess *g)
     }
 }
 
-/* A time that some rows lack is one of something that happened later, if at all. */
-static bool is_of_all_rows(const struct guess_column *c)
-{
-    return all(c->profile->present - c->profile->tokens, c->profile->rows);
-}
-
 /* The time of the row, of several: a moment before a day, a good name before others. */
 static int time_rank(const struct guess_column *c)
 {
-    if (c->kind != GUESS_TIME || !is_of_all_rows(c)) return 0;
+    if (c->kind != GUESS_TIME || !times_cover_rows(c)) return 0;
     unsigned hints = guess_hints(c->name);
-    int rank = hints & HINT_TIME ? 5 : hints & HINT_DAY ? 3 : 1;
+    int rank = hints & HINT_TIME || c->has_parts ? 5 : hints & HINT_DAY ? 3 : 1;
     return c->time == TIME_DATE || c->time == TIME_OTHER ? rank : rank + 1;
 }
 
@@ -357,7 +353,7 @@ static void find_time(struct guess *g)
         struct guess_column *c = &g->columns[i];
         if (c->kind != GUESS_TIME || c == best) continue;
         const char *why = "a timestamp that is missing in some rows";
-        if (is_of_all_rows(c))
+        if (times_cover_rows(c))
             why = guess_print(g, "another timestamp; %s is used as the time of the row",
                               g->when);
         guess_leave_out(c, why);

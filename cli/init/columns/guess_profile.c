@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/times/times.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
@@ -40,7 +41,7 @@ static enum guess_time time_of(const struct profiler *p, struct text t,
     if (v && is_seconds((double)v->i)) return TIME_SECONDS;
     if (v && is_seconds((double)v->i / 1000)) return TIME_MILLIS;
     if (v && t.n != 8) return TIME_NONE;
-    if (t.n < 8 || t.n > 40 || values_time(cfg, t, &seconds) != VALUES_OK ||
+    if (t.n < 8 || t.n > 100 || values_time(cfg, t, &seconds) != VALUES_OK ||
         !is_seconds(seconds))
         return TIME_NONE;
     /* 14102100 has an hour, 20141021 has none. */
@@ -382,7 +383,7 @@ static enum status read_rows(struct profiler *r, uint64_t rows, struct error *er
                               .n_columns = g->n_columns,
                               .visit = add_row,
                               .arg = r};
-    TRY(guess_head(&g->data, &head, err));
+    TRY(times_head(g, &g->data, &head, err));
     g->rows_seen = head.n_rows;
     g->bad_seen = head.n_bad;
     g->whole = head.whole;
@@ -431,6 +432,15 @@ static void take_as_list(const struct guess *g, struct raw_columns *known)
     known->n = n;
 }
 
+enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err)
+{
+    struct profiler r = {.g = g};
+    forget(g);
+    enum status st = read_rows(&r, guess_rows(g, rows), err);
+    mem_free(r.room);
+    return st;
+}
+
 enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
 {
     struct raw_columns known;
@@ -447,14 +457,9 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     enum status st = create_columns(g, &known, err);
     raw_columns_close(&known);
     TRY(st);
-    struct profiler r = {.g = g};
-    st = read_rows(&r, guess_rows(g, rows), err);
-    if (st == ST_OK && guess_locale(g)) {
-        forget(g);
-        st = read_rows(&r, guess_rows(g, rows), err);
-    }
-    mem_free(r.room);
-    return st == ST_OK ? check_rows(g, err) : st;
+    TRY(guess_profile_again(g, rows, err));
+    if (guess_locale(g)) TRY(guess_profile_again(g, rows, err));
+    return check_rows(g, err);
 }
 
 /* ---- questions to a profile ---- */

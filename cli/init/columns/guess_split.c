@@ -6,6 +6,7 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
+#include "cli/init/times/times.h"
 #include "data/raw/convert/raw_convert.h"
 
 enum { SAMPLE = 1 << 16, ENOUGH_ROWS = 10, DAY_SECONDS = 86400 };
@@ -44,10 +45,10 @@ static int by_value(const void *a, const void *b)
 static const char *time_as_number(struct guess *g, const char *function)
 {
     const struct guess_column *c = guess_find(g, g->when);
-    const char *name = guess_quoted(g, c->name);
+    const char *name = times_expression(g, c);
     bool text =
         (c->time == TIME_TEXT || c->time == TIME_DATE) && !guess_is_number(c->profile);
-    return text ? guess_print(g, "%s(concat(%s))", function, name) : name;
+    return text ? guess_print(g, "%s(%s)", function, times_text(g, c)) : name;
 }
 
 const char *guess_time_expression(struct guess *g)
@@ -55,36 +56,30 @@ const char *guess_time_expression(struct guess *g)
     return time_as_number(g, "date");
 }
 
+static enum status add_row_time(void *arg, const struct raw_row *row, struct error *err)
+{
+    struct value v;
+    double x;
+    (void)err;
+    if (row->fields[0].n && text_number(row->fields[0].v[0], &v) && value_number(&v, &x)) add_time(arg, x);
+    return ST_OK;
+}
+
+/* Samples the values of the expression `text`, which stands for the column while it is read. */
 static enum status read_times(struct guess *g, const struct source_cfg *source, const char *text,
                               struct times *t, struct error *err)
 {
+    struct guess_column *c = guess_find(g, g->when);
+    const char *formula = c->formula;
+    struct data_cfg data = g->data;
+    struct guess_head head = {
+        .most_rows = GUESS_ALL_ROWS, .columns = &g->when, .n_columns = 1, .visit = add_row_time, .arg = t};
     t->n = t->seen = 0;
     t->step = 1;
-    struct expr *e = NULL;
-    struct expr_scratch *scratch = NULL;
-    struct raw *raw = NULL;
-    struct bad_rows bad;
-    const struct raw_row *row = NULL;
-    struct data_cfg data = g->data;
-    data.bad_rows_max = 1e18;
-    bad_rows_init(&bad, &data);
-    enum status st =
-        expr_parse(&(struct text_cfg){text, {"guess", 1, 1}, &g->data.values}, &g->when, 1, &e, err);
-    if (st == ST_OK) st = expr_scratch_create(&scratch, err);
-    if (st == ST_OK)
-        st = raw_open(&data, source, &g->when, NULL, 1, &bad, &raw, err);
-    while (st == ST_OK && (st = raw_next(raw, &row, err)) == ST_OK && row) {
-        struct value v;
-        struct error unheeded;
-        double x;
-        if (!row->fields[0].n) continue;
-        bool good = expr_eval(e, row->fields[0].v, scratch, &v, &unheeded) == ST_OK;
-        if (good && v.kind == VALUE_STRING) good = text_number(v.s, &v);
-        if (good && value_number(&v, &x)) add_time(t, x);
-    }
-    raw_close(raw);
-    expr_scratch_destroy(scratch);
-    expr_destroy(e);
+    data.train = *source;
+    c->formula = text;
+    enum status st = times_head(g, &data, &head, err);
+    c->formula = formula;
     qsort(t->v, t->n, sizeof *t->v, by_value);
     return st;
 }
@@ -165,6 +160,7 @@ static void cut_by_time(struct guess *g, const struct times *t, const char *name
                                 100.0 * g->newest_held_out, g->when);
     at = cut_at(t, kept, part, &left);
     double rows = g->rows * (double)(kept - left) / (double)t->n;
+    g->valid_where = NULL;
     if (!isnan(at) && g->rows <= many_rows && is_enough(g, rows))
         g->valid_where = guess_print(g, "%s >= %s", name, guess_number(g, at));
 }
@@ -179,12 +175,14 @@ static enum status split_by(struct guess *g, const char *name, struct error *err
     return st;
 }
 
-/* Whole days read best, but a log of a day or two must be cut within a day. */
+/* Whole days read best, but a log of a few days must be cut within a day. */
 static enum status split_by_time(struct guess *g, struct error *err)
 {
     const char *days = guess_time_expression(g), *seconds = time_as_number(g, "seconds");
     TRY(split_by(g, days, err));
-    return g->data.eval.files.n || !strcmp(days, seconds) ? ST_OK : split_by(g, seconds, err);
+    bool is_near = g->data.eval.files.n && g->newest_held_out <= 2 * part;
+    bool has_hours = guess_find(g, g->when)->time == TIME_TEXT && strcmp(days, seconds) != 0;
+    return is_near || !has_hours ? ST_OK : split_by(g, seconds, err);
 }
 
 static enum status find_newest(struct guess *g, struct times *t, double share, const char **where,
@@ -289,7 +287,7 @@ static enum status check_eval(struct guess *g, struct error *err)
         struct guess_column *c = &g->columns[i];
         bool found = (i < known.n && !strcmp(known.names[i], c->name)) ||
                      guess_contains(known.names, known.n, c->name);
-        if (found || (c->kind == GUESS_OUT && !c->read)) continue;
+        if (found || (c->kind == GUESS_OUT && !c->read && !c->is_time_part)) continue;
         if (c->kind == GUESS_TIME && !g->hours && !g->weekdays) {
             guess_leave_out(c, "a timestamp that only the training files have");
             g->when = NULL;

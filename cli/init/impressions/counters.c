@@ -370,7 +370,10 @@ static const char *candidate_needs(struct guess *g)
     const char *known = NULL, *possible = NULL;
     for (size_t i = 0; i < g->n_own; i++) {
         const struct guess_column *c = &g->columns[i];
-        if (c == g->impressions->position) continue;
+        /* With one row for each list, the other cells are the same for all its items. */
+        if (c == g->impressions->position ||
+            (g->data.train.items.given && c->kind != GUESS_ID))
+            continue;
         if (c->kind == GUESS_ID && g->survey->columns[i].is_of_item && is_input(g, c))
             known = guess_append(g, known, ", ", c->name);
         else if (c->kind == GUESS_NUMBER || c->kind == GUESS_LIST)

@@ -7,6 +7,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles_find.h"
 #include "cli/init/log/log_patterns.h"
+#include "cli/init/times/times.h"
 #include "cli/init/write/guess_text.h"
 #include "common/base/log.h"
 
@@ -94,8 +95,7 @@ static void take_time(struct log_reading *l, struct guess_impressions *m)
     struct guess_column *c = l->time.c->column,
                         *before = g->when ? guess_find(g, g->when) : NULL;
     const struct guess_profile *p = c->profile;
-    bool is_in_all_rows = guess_few(p->rows - p->present + p->tokens, p->rows);
-    if (!l->q->time && (c->doubt || !is_in_all_rows)) return;
+    if (!l->q->time && (c->doubt || !times_cover_rows(c))) return;
     if (c->time == TIME_NONE) {
         if (!l->q->time && !m->has_lists) return;
         c->time = TIME_OTHER;
@@ -114,7 +114,7 @@ static void take_time(struct log_reading *l, struct guess_impressions *m)
 
 static const char *text_of(struct guess *g, const struct guess_column *c)
 {
-    const char *name = guess_quoted(g, c->name);
+    const char *name = times_expression(g, c);
     return c->has_missing ? guess_print(g, "coalesce(concat(%s), \"\")", name) : name;
 }
 
@@ -217,7 +217,7 @@ enum status impressions_find_roles(struct guess *g, const struct guess_request *
 void impressions_write_roles(const struct guess *g, struct buffer *b)
 {
     const struct guess_impressions *m = g->impressions;
-    if (m->time) text_entry(b, "  time: ", m->time->name, "\n");
+    if (m->time) text_entry(b, "  time: ", times_setting(m->time), "\n");
     if (m->user) text_entry(b, "  user: ", m->user->name, "\n");
 }
 
@@ -256,8 +256,6 @@ static void tell_unused_time(const struct guess *g)
                     : NULL;
         else if (c->time == TIME_OTHER)
             why = "has an unknown unit; convert it to seconds since 1970";
-        else if (c->profile->present - c->profile->tokens < c->profile->rows)
-            why = "is missing in some rows; name it with --time to use it anyway";
         if (!why) continue;
         log_line(LOG_WARN, "init", "the draft has no counters, because the time '%s' %s",
                  c->name, why);

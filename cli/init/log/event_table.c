@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/times/times.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "data/feature/values/values.h"
@@ -41,7 +42,8 @@ struct event_column *event_table_find(struct event_table *t, const struct guess_
 
 void event_table_add(struct event_table *t, struct guess_column *c)
 {
-    if (t->n_columns == EVENT_COLUMNS || event_table_find(t, c)) return;
+    if (t->n_columns == EVENT_COLUMNS || c->is_time_part || event_table_find(t, c))
+        return;
     t->columns[t->n_columns++] =
         (struct event_column){.column = c, .is_clock = is_clock(c->profile)};
 }
@@ -150,7 +152,7 @@ static enum status read_rows(struct event_table *t, struct guess_head head,
     head.columns = names;
     head.n_columns = t->n_columns;
     drop_rows(t);
-    TRY(guess_head(&data, &head, err));
+    TRY(times_head(t->g, &data, &head, err));
 
     size_t n = t->n_rows + 2;
     t->order = mem_array(n, sizeof *t->order);

@@ -4,10 +4,19 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
+#include "cli/init/times/times.h"
 
 static bool is_in_most_rows(const struct log_reading *l, const struct event_column *c)
 {
     return 10 * c->present >= 9 * l->table.n_rows;
+}
+
+/* A time with many gaps may be that of a payment or a delivery, unless its name is plain. */
+static bool has_enough_times(const struct log_reading *l, const struct event_column *c)
+{
+    return is_in_most_rows(l, c) ||
+           (name_says(c->column->name, ROLE_TIME) == NAME_PLAIN &&
+            4 * c->present >= 3 * l->table.n_rows);
 }
 
 static bool is_taken(const struct log_reading *l, const struct event_column *c)
@@ -27,7 +36,7 @@ bool log_is_time(const struct event_column *c)
 /* Large numbers may be ids, which they must be if the log would otherwise lack a user or an item. */
 static bool may_be_clock(struct log_reading *l, const struct event_column *c)
 {
-    if (!c->is_clock || is_taken(l, c) || !is_in_most_rows(l, c) || c->keys.n < 2)
+    if (!c->is_clock || is_taken(l, c) || !has_enough_times(l, c) || c->keys.n < 2)
         return false;
     if (log_is_time(c)) return true;
     size_t n_ids = 0;
@@ -203,10 +212,10 @@ static enum guess_time form_of_clock(const struct event_column *c)
 
 static const char *in_seconds(struct guess *g, const struct guess_column *c)
 {
-    const char *name = guess_quoted(g, c->name);
+    const char *name = times_expression(g, c);
     if (c->time == TIME_SECONDS || c->time == TIME_OTHER) return name;
-    return guess_print(g, c->time == TIME_MILLIS ? "%s / 1000" : "seconds(concat(%s))",
-                       name);
+    if (c->time == TIME_MILLIS) return guess_print(g, "%s / 1000", name);
+    return guess_print(g, "seconds(%s)", times_text(g, c));
 }
 
 /* Logs are often written session by session, so that an event's own time jumps back and forth. */
@@ -221,7 +230,7 @@ static const char *find_file_order(struct log_reading *l, bool user_is_session)
             continue;
         if (pattern_falls(&l->table, c) < rarely &&
             pattern_dependence(&l->table, session, c) > 0.99)
-            return guess_quoted(l->g, c->column->name);
+            return times_expression(l->g, c->column);
     }
     return NULL;
 }
@@ -247,8 +256,7 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     c->kind = GUESS_TIME;
     c->time = r->is_real_time ? form_of_clock(l->time.c) : TIME_OTHER;
     /* The sum makes it a plain number, which is not read as a date. */
-    r->order =
-        guess_print(g, r->is_real_time ? "%s" : "%s + 0", guess_quoted(g, c->name));
+    r->order = guess_print(g, r->is_real_time ? "%s" : "%s + 0", times_expression(g, c));
     r->seconds = in_seconds(g, c);
     r->file_order = r->is_real_time ? find_file_order(l, r->user_is_session) : NULL;
     r->log.is_interleaved = r->is_real_time || !starts_again(l);

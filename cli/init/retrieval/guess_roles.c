@@ -101,7 +101,7 @@ static enum status find_label(struct log_reading *l, bool *found, struct error *
     const struct guess_column *unclear = NULL;
     *found = false;
     for (struct guess_column *c = l->g->columns; c < l->g->columns + l->g->n_own; c++) {
-        if (!has_two_values(c) || is_explained(l, c)) continue;
+        if (c->is_time_part || !has_two_values(c) || is_explained(l, c)) continue;
         bool has_ids = l->user.c && l->item.c;
         *found |= reads_as_label(c) || !(has_ids || holds_kinds(c));
         if (has_ids) unclear = c;

@@ -6,6 +6,7 @@
 #include "cli/init/sniff/guess_layout.h"
 #include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 #include "data/raw/format/raw_split.h"
 
 enum { MAX_FIELDS = 65536 };
@@ -297,8 +298,14 @@ static bool needs_no_name(const struct cell_grid *grid, size_t k)
     return true;
 }
 
+static bool is_time(struct text cell)
+{
+    double seconds;
+    return values_time(NULL, cell, &seconds) != VALUES_INVALID && values_truth(cell) < 0;
+}
+
 /* Compares cell k of the first line with the cells below it. Returns 1 if only they are
- * numbers, which suggests a header; -1 if it occurs again among them; 0 otherwise. */
+ * numbers or times, which suggests a header; -1 if it occurs again among them; 0 otherwise. */
 static int header_evidence(const struct cell_grid *grid, size_t k)
 {
     struct text name = name_cell(grid, k);
@@ -308,8 +315,9 @@ static int header_evidence(const struct cell_grid *grid, size_t k)
         struct text cell = raw_text_trim(grid->cells[i * grid->fields + k]);
         if (cell.n == 0 || guess_token(cell) != SIZE_MAX) continue;
         bool is_number = text_number(cell, &number);
-        numbers += is_number;
-        others += !is_number;
+        bool is_typed = is_number || (is_time(cell) && !is_time(name));
+        numbers += is_typed;
+        others += !is_typed;
         if (!is_number && raw_text_equal(cell, name)) return -1;
     }
     bool named = name.n && guess_token(name) == SIZE_MAX && !text_number(name, &number);

@@ -11,6 +11,7 @@
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/survey.h"
 #include "cli/init/retrieval/feed.h"
+#include "cli/init/times/times.h"
 #include "cli/init/write/guess_text.h"
 
 /* A name may have 255 bytes, and those of derived features add a suffix. */
@@ -384,10 +385,9 @@ static void write_time(struct guess *g, struct buffer *b)
     }
     if (!g->hours && !g->weekdays) return;
     const struct guess_column *c = guess_find(g, g->when);
-    const char *name = guess_quoted(g, c->name), *time = name;
+    const char *name = times_expression(g, c), *time = name;
     if (c->time == TIME_MILLIS) time = guess_print(g, "%s / 1000", name);
-    if (c->time == TIME_DATE || c->time == TIME_TEXT)
-        time = guess_print(g, "concat(%s)", name);
+    if (c->time == TIME_DATE || c->time == TIME_TEXT) time = times_text(g, c);
     text_comment(b, 2,
                  c->time == TIME_SECONDS || c->time == TIME_MILLIS
                      ? "Features derived from the timestamp, in UTC. For another time "

@@ -8,6 +8,7 @@
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/shown_lists.h"
 #include "cli/init/retrieval/feed.h"
+#include "cli/init/times/times.h"
 #include "cli/init/write/guess_text.h"
 
 /* ---- top and data ---- */
@@ -173,7 +174,7 @@ static void suggest_counters(const struct guess *g, struct buffer *b)
                  "An item's rate and a user's latest items often help (docs/counters.md). To try them, "
                  "uncomment these lines and add the features {name: item_rate, kind: dense, default: mean} "
                  "and {name: latest_items, pool: mean}. Set `delay` to the time that a label needs to arrive.");
-    if (!g->impressions || !g->impressions->time) text_entry(b, "  # time: ", time->name, "\n");
+    if (!g->impressions || !g->impressions->time) text_entry(b, "  # time: ", times_setting(time), "\n");
     buffer_puts(b, "  # counters:\n");
     text_entry(b, "  #   - {name: item_rate, of: ", item->name, "");
     text_entry(b, ", mean: ", g->tasks[0].label, ", delay: 5 min}\n");

@@ -184,6 +184,7 @@ static enum values_result take_date(const struct values_cfg *cfg, struct time_cu
 static bool take_am_pm(struct time_cursor *r, int64_t *hour)
 {
     skip_spaces(r);
+    (void)take(r, "\u202f"); /* the narrow space of Java and JavaScript */
     bool pm = r->n >= 2 && (r->s[0] | 0x20) == 'p',
          am = r->n >= 2 && (r->s[0] | 0x20) == 'a';
     if ((!pm && !am) || (r->s[1] | 0x20) != 'm') return true;
@@ -217,6 +218,25 @@ static bool take_clock(struct time_cursor *r, struct date_time *m)
     return true;
 }
 
+/* Consumes the rest if it only names the zone whose offset came before: " CET" or " -03" from Go,
+ * perhaps with its monotonic clock, "[Europe/Paris]" from Java, or " (CET)" from JavaScript. */
+static void skip_zone_name(struct time_cursor *r)
+{
+    struct time_cursor rest = *r;
+    int64_t offset;
+    if (take(&rest, "[") || take(&rest, " (")) {
+        if (rest.n > 1 && rest.s[rest.n - 1] == (r->s[0] == '[' ? ']' : ')'))
+            drop(r, r->n);
+        return;
+    }
+    if (!take(&rest, " ")) return;
+    size_t letters = 0;
+    while (take_char(&rest, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) letters++;
+    bool is_name = letters ? letters >= 3 && letters <= 5
+                           : take_char(&rest, "+-") && take_digits(&rest, 2, 4, &offset);
+    if (is_name && (!rest.n || take(&rest, " m="))) drop(r, r->n);
+}
+
 /* Z, UTC, GMT, +08:00, +0800, +08 */
 static bool take_zone(struct time_cursor *r, struct date_time *m)
 {
@@ -224,12 +244,14 @@ static bool take_zone(struct time_cursor *r, struct date_time *m)
     skip_spaces(r);
     bool named = take(r, "Z") || take(r, "z") || take(r, "UTC") || take(r, "GMT");
     char sign = take_char(r, "+-");
+    if (!sign && named && r->n && r->s[0] == '[') skip_zone_name(r);
     if (!sign) return named || r->n == 0;
     if (!take_digits(r, 1, 2, &hours)) return false;
     take_char(r, ":");
     if (r->n && !take_digits(r, 2, 2, &minutes)) return false;
     if (hours > 14 || minutes > 59) return false;
     m->zone = (double)(hours * CALENDAR_HOUR_S + minutes * 60) * (sign == '-' ? -1 : 1);
+    skip_zone_name(r);
     return true;
 }
 
@@ -320,6 +342,7 @@ enum values_result values_time(const struct values_cfg *cfg, struct text t,
     }
     enum values_result result = take_date_time(cfg, t, &m);
     if (result != VALUES_OK) return result;
+    if (!m.year && !m.month && !m.day) return VALUES_NONE; /* MySQL's 0000-00-00 */
     if (!calendar_has(m.year, m.month, m.day)) return VALUES_INVALID;
     *seconds = (double)(calendar_days(m.year, m.month, m.day) * CALENDAR_DAY_S) +
                m.of_day - m.zone;

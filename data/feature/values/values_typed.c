@@ -90,6 +90,19 @@ static bool is_iso_timestamp(struct text t)
            (t.s[10] == ' ' || t.s[10] == 'T') && t.s[13] == ':' && is_digit(t.s[0]);
 }
 
+/* Stored models have timestamps with a zone's name or a narrow space as ids of their own spelling. */
+static bool keeps_spelling(struct text t)
+{
+    bool is_in_offset = false;
+    for (size_t i = strlen("2026-01-05 21:"); i < t.n; i++) {
+        if (t.s[i] == '[' || (unsigned char)t.s[i] >= 0x80 ||
+            (is_in_offset && t.s[i] == ' '))
+            return true;
+        is_in_offset |= t.s[i] == '+' || t.s[i] == '-';
+    }
+    return false;
+}
+
 /* The fraction is kept as text, because a double cannot hold nanoseconds. */
 static struct text fraction_of(struct text t)
 {
@@ -101,7 +114,7 @@ static struct text fraction_of(struct text t)
 
 struct text values_timestamp_id(const struct values_cfg *cfg, struct text t, char *buf)
 {
-    if (!is_iso_timestamp(t)) return t;
+    if (!is_iso_timestamp(t) || keeps_spelling(values_trim(t))) return t;
     struct text fraction = fraction_of(t);
     size_t before = (size_t)(fraction.s - t.s), after = t.n - before - fraction.n;
     char whole[VALUES_ID];

@@ -77,9 +77,9 @@ check "  splits the rows" grep -q 'timestamp >= ' draft.yaml
 check "  is said to allow no counters" grep -q 'unknown unit' said.txt
 drafts "  also with --time" "user_id item_id" request_id --label click --time timestamp
 same "  no row is skipped" 0 "$(grep -c 'skips' said.txt)"
-timed 'if (list % 50 == 7) t = ""'
-drafts "some lists lack the time" "user_id item_id" request_id
-check "  --time is advised" grep -q 'no counters.*--time' said.txt
+timed 'if (list % 5 == 2) t = ""'
+drafts "many lists lack the time" "user_id item_id" request_id
+check "  --time is advised" grep -q 'missing in 20%.*--time' said.txt
 
 log rows item_id click=clicked request_id user_id time
 expect_exit 0 "one row for each item" init

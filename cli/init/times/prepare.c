@@ -1,0 +1,282 @@
+/* Reads the columns that may hold times to the end of the files. A sorted log has its placeholders
+ * and its first day above 12 far from its first rows. */
+#include <math.h>
+#include <string.h>
+
+#include "cli/init/columns/guess_vocabulary.h"
+#include "cli/init/columns/guess_words.h"
+#include "cli/init/times/times.h"
+#include "common/base/log.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/calendar.h"
+#include "data/feature/values/values.h"
+
+/* Seconds since 1970. A clock that was never set shows 1970, and 32 bits end on 2038-01-19. */
+static const double YEAR_1902 = -2145916800.0, YEAR_1971 = 31536000.0,
+                    YEAR_1980 = 315532800.0, END_OF_32_BITS = 2147472000.0,
+                    YEAR_2099 = 4070908800.0;
+
+struct span {
+    double first, last;
+};
+
+struct time_census {
+    struct guess_column *c;
+    /* Each value is one of these. `unlikely` times, such as those of 1975, are no usual placeholders. */
+    uint64_t real, ambiguous, placeholders, unlikely, unreadable;
+    uint64_t day_first, month_first; /* dates that prove this order */
+    struct span by_day, by_month;    /* of the ambiguous dates, with each order */
+    bool has_early, has_small_numbers;
+    double first_late; /* INFINITY if no time is too late */
+    const char *odd_text;
+};
+
+struct time_scan {
+    struct guess *g;
+    struct time_census *v;
+    const char **names;
+    size_t n;
+};
+
+/* ---- the scan ---- */
+
+static bool is_placeholder(double seconds)
+{
+    /* As a Unix time, 9999-12-31 is so large that it is read in the next smaller unit. */
+    const double end_of_9999 = 253402300800.0;
+    if (fabs(1000 * seconds - end_of_9999) <= 366.0 * CALENDAR_DAY_S) return true;
+    return seconds < YEAR_1902 || seconds >= YEAR_2099 ||
+           (seconds >= -CALENDAR_DAY_S && seconds < YEAR_1971) ||
+           (seconds >= END_OF_32_BITS && seconds < END_OF_32_BITS + CALENDAR_DAY_S);
+}
+
+static void widen(struct span *s, double seconds)
+{
+    *s = (struct span){fmin(s->first, seconds), fmax(s->last, seconds)};
+}
+
+static void count_order(struct time_census *k, struct text t, bool is_ambiguous)
+{
+    double by_day, by_month;
+    bool day = values_time(&(struct values_cfg){.dates = DATES_DAY_FIRST}, t, &by_day) ==
+               VALUES_OK;
+    bool month = values_time(&(struct values_cfg){.dates = DATES_MONTH_FIRST}, t,
+                             &by_month) == VALUES_OK;
+    k->day_first += day && !month;
+    k->month_first += month && !day;
+    if (!is_ambiguous || !day || !month || is_placeholder(by_day)) return;
+    widen(&k->by_day, by_day);
+    widen(&k->by_month, by_month);
+}
+
+static void count_odd_time(struct guess *g, struct time_census *k, struct text t,
+                           double seconds)
+{
+    k->placeholders += is_placeholder(seconds);
+    k->unlikely += !is_placeholder(seconds);
+    k->has_early |= seconds < YEAR_1980;
+    if (seconds >= YEAR_1980) k->first_late = fmin(k->first_late, seconds);
+    if (!k->odd_text) k->odd_text = guess_print(g, "%.*s", (int)t.n, t.s);
+}
+
+static void count_value(struct guess *g, struct time_census *k, struct text t)
+{
+    double seconds = 0;
+    enum values_result result = values_time(&g->data.values, t, &seconds);
+    bool may_begin_with_day = t.n > 2 && (strchr("/-", t.s[1]) || strchr("/-", t.s[2]));
+    if (g->data.values.dates == DATES_OPEN &&
+        (may_begin_with_day || result == VALUES_AMBIGUOUS))
+        count_order(k, t, result == VALUES_AMBIGUOUS);
+    if (result == VALUES_OK && seconds >= YEAR_1980 && seconds < END_OF_32_BITS) {
+        k->real++;
+    } else if (result == VALUES_AMBIGUOUS) {
+        k->ambiguous++;
+    } else if (guess_token(t) != SIZE_MAX) {
+        return;
+    } else if (result == VALUES_INVALID ||
+               (result == VALUES_TOO_SMALL && k->c->profile->high < YEAR_1980)) {
+        if (!k->unreadable++) k->c->unread_time = guess_print(g, "%.*s", (int)t.n, t.s);
+    } else {
+        struct value number;
+        if (result == VALUES_TOO_SMALL && text_number(t, &number))
+            k->has_small_numbers |= value_number(&number, &seconds);
+        count_odd_time(g, k, t, seconds);
+    }
+}
+
+static enum status count_row(void *arg, const struct raw_row *row, struct error *err)
+{
+    const struct time_scan *s = arg;
+    (void)err;
+    for (size_t i = 0; i < s->n; i++)
+        if (row->fields[i].n) count_value(s->g, &s->v[i], row->fields[i].v[0]);
+    return ST_OK;
+}
+
+static bool may_hold_times(const struct guess_column *c, const struct guess_request *q)
+{
+    const struct guess_profile *p = c->profile;
+    if (c->is_time_part || (c->said != SAID_NOTHING && c->said != SAID_FLOAT))
+        return false;
+    if (guess_contains(q->labels.v, q->labels.n, c->name)) return false;
+    uint64_t n = p->dates_unclear;
+    for (size_t form = 0; form < TIME_OTHER; form++) n += p->times[form];
+    if (name_says(c->name, ROLE_TIME) || (q->time && !strcmp(q->time, c->name)))
+        return n || p->high >= YEAR_1980;
+    /* Other large numbers may be ids or amounts, unless they grow through the files. */
+    bool may_be_other =
+        guess_is_number(p) &&
+        (guess_hints(c->name) & (HINT_ID | HINT_NUMBER) || 4 * p->falls > p->numbers);
+    return 2 * n > p->values && !may_be_other;
+}
+
+static enum status scan(struct time_scan *s, const struct guess_request *q,
+                        struct error *err)
+{
+    const double never = (double)INFINITY;
+    struct guess *g = s->g;
+    s->n = 0;
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_own; c++) {
+        if (!may_hold_times(c, q)) continue;
+        s->names[s->n] = c->name;
+        s->v[s->n++] = (struct time_census){.c = c,
+                                            .by_day = {never, -never},
+                                            .by_month = {never, -never},
+                                            .first_late = never};
+    }
+    if (!s->n) return ST_OK;
+    struct data_cfg data = g->data;
+    data.n_joins = 0;
+    struct guess_head head = {.most_rows = guess_is_small(g) ? GUESS_ALL_ROWS
+                                                             : guess_rows(g, q->rows),
+                              .columns = s->names,
+                              .n_columns = s->n,
+                              .visit = count_row,
+                              .arg = s};
+    return times_head(g, &data, &head, err);
+}
+
+/* ---- the order of day and month ---- */
+
+/* Even a log without ambiguous dates needs the order, because next month's requests will have some. */
+static enum date_order proven_order(const struct time_scan *s, bool *is_mixed)
+{
+    uint64_t days = 0, months = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        days += s->v[i].day_first;
+        months += s->v[i].month_first;
+    }
+    for (size_t i = s->g->n_own; i < s->g->n_columns && days + months; i++) {
+        days += s->g->columns[i].profile->day_first;
+        months += s->g->columns[i].profile->month_first;
+    }
+    *is_mixed = days && months;
+    if (*is_mixed || days == months) return DATES_OPEN;
+    return days ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
+}
+
+/* A log of neighbouring days is likelier than one with a single day of each month. */
+static enum date_order likely_order(const struct time_census *k)
+{
+    const double twelve_days = 12.0 * CALENDAR_DAY_S;
+    bool by_day = k->by_day.last - k->by_day.first <= twelve_days;
+    bool by_month = k->by_month.last - k->by_month.first <= twelve_days;
+    if (by_day == by_month) return DATES_OPEN;
+    log_line(
+        LOG_WARN, "init",
+        "the dates of '%s', such as '%.40s', do not prove whether the day or the month comes first; the draft "
+        "takes the %s, which gives neighbouring days; if that is wrong, give --dates %s_first",
+        k->c->name, k->c->profile->texts[0], by_day ? "day" : "month",
+        by_day ? "month" : "day");
+    return by_day ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
+}
+
+static enum status settle_dates(struct time_scan *s, const struct guess_request *q,
+                                struct error *err)
+{
+    enum date_order *order = &s->g->data.values.dates;
+    bool is_mixed, has_ambiguous = false;
+    if (*order != DATES_OPEN) return ST_OK;
+    *order = proven_order(s, &is_mixed);
+    for (const struct time_census *k = s->v; k < s->v + s->n; k++) {
+        if (!k->ambiguous) continue;
+        has_ambiguous = true;
+        if (*order == DATES_OPEN && !is_mixed) *order = likely_order(k);
+        if (*order == DATES_OPEN && k->ambiguous > k->real && q->time &&
+            !strcmp(q->time, k->c->name))
+            return error_set(
+                err, ST_USAGE,
+                "--time: the dates of '%s' may begin with the day or the month; "
+                "give --dates day_first or --dates month_first",
+                q->time);
+    }
+    if (*order == DATES_OPEN || !has_ambiguous) return ST_OK;
+    TRY(guess_profile_again(s->g, q->rows, err));
+    return scan(s, q, err);
+}
+
+/* ---- placeholders ---- */
+
+/* Dates of birth and large amounts have many unlikely values, and must stay as they are. */
+static bool has_placeholders(const struct time_census *k)
+{
+    return k->odd_text && k->placeholders < k->real && guess_few(k->unlikely, k->real) &&
+           guess_few(k->unreadable + k->ambiguous, k->real);
+}
+
+static void hide_placeholders(struct guess *g, const struct time_census *k)
+{
+    struct guess_column *c = k->c;
+    const char *time = times_expression(g, c), *is_real = NULL;
+    /* As a text, a small number would make its row a bad row. */
+    const char *date =
+        k->has_small_numbers ? guess_print(g, "%s + 0", time) : times_text(g, c);
+    if (k->has_early) is_real = guess_print(g, "date(%s) >= 19800101", date);
+    if (isfinite(k->first_late)) {
+        long long end =
+            calendar_date((int64_t)fmin(k->first_late, YEAR_2099) / CALENDAR_DAY_S);
+        is_real = guess_append(g, is_real, " and ",
+                               guess_print(g, "date(%s) < %lld", date, end));
+    }
+    c->formula = guess_print(g, "if(%s, %s, missing)", is_real, time);
+    c->placeholder = k->odd_text;
+}
+
+/* ---- the whole ---- */
+
+enum status times_prepare(struct guess *g, struct guess_request *q, struct error *err)
+{
+    struct time_scan s = {.g = g};
+    if (source_is_sparse(g->data.train.format) || g->data.train.format == SOURCE_SLOT)
+        return ST_OK;
+    s.v = arena_take(g->arena, g->n_columns, sizeof *s.v);
+    s.names = arena_take(g->arena, g->n_columns, sizeof *s.names);
+    if (!s.v || !s.names) return guess_no_memory(err);
+    TRY(scan(&s, q, err));
+    TRY(settle_dates(&s, q, err));
+    if (times_join_parts(g, q)) {
+        TRY(guess_profile_again(g, q->rows, err));
+        TRY(scan(&s, q, err));
+    }
+    bool has_changed = false;
+    for (const struct time_census *k = s.v; k < s.v + s.n; k++) {
+        if (!has_placeholders(k)) continue;
+        hide_placeholders(g, k);
+        has_changed = true;
+    }
+    return has_changed ? guess_profile_again(g, q->rows, err) : ST_OK;
+}
+
+/* A time that some rows lack may be that of an outcome, so its name must say that it is not. */
+bool times_cover_rows(const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    uint64_t lacking = p->rows - p->present + p->tokens;
+    WORD_LIST(outcomes, "click", "clicked");
+    struct words w;
+    words_split(c->name, &w);
+    bool is_of_row = c->has_parts || (name_says(c->name, ROLE_TIME) == NAME_PLAIN &&
+                                      !word_is_one_of(w.v[0], outcomes));
+    return guess_few(lacking, p->rows) ||
+           (is_of_row && !c->join && 10 * lacking <= p->rows);
+}

@@ -1,0 +1,40 @@
+/* Makes the times of a log usable before its columns get their roles.
+ *
+ * A time may be spread over several columns, or have placeholders such as 9999-12-31. One column
+ * then gets a `formula`: an expression that gives the whole time, or a missing value. Later stages
+ * read the formula's values in place of that column, and write the formula in place of its name. */
+#ifndef MTPS_CLI_INIT_TIMES_TIMES_H
+#define MTPS_CLI_INIT_TIMES_TIMES_H
+
+#include "cli/init/guess_impl.h"
+
+/* Settles data.dates, sets the formulas, and renews the profiles if that changes them. If q->time
+ * names a part of a time, it becomes the column with the formula. ST_USAGE if it names ambiguous
+ * dates. */
+enum status times_prepare(struct guess *g, struct guess_request *q,
+                          struct error *err) MUST_USE;
+
+/* The step of times_prepare() that joins the parts of a time. Returns the column with the formula,
+ * or NULL. */
+struct guess_column *times_join_parts(struct guess *g, struct guess_request *q);
+/* Whether the column holds texts such as 21:10. */
+bool times_are_of_day(const struct guess_column *c);
+
+/* The same as guess_head(), but a column with a formula has the formula's values. */
+enum status times_head(const struct guess *g, const struct data_cfg *data,
+                       struct guess_head *h, struct error *err) MUST_USE;
+
+/* The column's formula or its name, for use in an expression. */
+const char *times_expression(struct guess *g, const struct guess_column *c);
+/* The same as a text, for functions such as seconds(), which take a bare column for a number. */
+const char *times_text(struct guess *g, const struct guess_column *c);
+/* The same for a key such as data.time, which takes a name without backticks. */
+const char *times_setting(const struct guess_column *c);
+
+/* Whether enough rows have a value for the column to be the time of rows with labels. */
+bool times_cover_rows(const struct guess_column *c);
+
+/* Logs how the finished draft reads its time, or why it cannot use one. */
+void times_tell(const struct guess *g);
+
+#endif
