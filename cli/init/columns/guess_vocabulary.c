@@ -116,7 +116,8 @@ bool name_tells_context(const char *name)
     struct words w;
     words_split(name, &w);
     /* A device_id may stand for its user. */
-    WORD_LIST(devices, "devicetype", "devicecategory", "devicemodel", "useragent");
+    WORD_LIST(devices, "device", "devicetype", "devicecategory", "devicemodel",
+              "useragent");
     const char *rest = w.joined;
     for (size_t i = 0; i < w.n; i++) {
         if (is_noun_with_ending(rest, &words) || word_is_one_of(rest, devices))
@@ -184,12 +185,13 @@ WORD_LIST(against, "remove", "removed", "removefromcart", "delete", "deleted", "
           "unsubscribe", "hate", "hide", "block", "report", "downvote", "thumbsdown",
           "refund", "refunded", "return", "returned", "cancel", "canceled", "cancelled",
           "cancellation", "dismiss", "notinterested", "negative", "reject", "rejected",
-          "fail", "failed", "failure", "error", "declined", "denied", "void", "voided",
-          "expired", "chargeback", "fraud", "reversed", "unsuccessful", "returns",
-          "refunds", "thumbdown", "votedown", "downvoted", "swipeleft", "unliked",
-          "unsave", "unsaved", "unfollowed", "unsubscribed", "uninstall", "hidden",
-          "blocked", "reported", "dismissed", "mute", "spam", "complaint", "outofstock",
-          "unavailable", "退款", "退货", "取消", "已取消", "不喜欢");
+          "void", "voided", "chargeback", "fraud", "reversed", "returns", "refunds",
+          "thumbdown", "votedown", "downvoted", "swipeleft", "unliked", "unsave",
+          "unsaved", "unfollowed", "unsubscribed", "uninstall", "hidden", "blocked",
+          "reported", "dismissed", "mute", "spam", "complaint", "退款", "退货", "取消",
+          "已取消", "不喜欢");
+WORD_LIST(mishaps, "fail", "failed", "failure", "error", "declined", "denied", "expired",
+          "unsuccessful", "outofstock", "unavailable");
 WORD_LIST(no_choice, "impression", "impressions", "imp", "exposure", "expose", "exposed",
           "show", "shown", "display", "displayed", "served", "skip", "skipped", "ignore",
           "ignored", "no", "not", "noclick", "曝光");
@@ -225,11 +227,11 @@ enum interest interest_of(const char *kind)
     static const struct {
         const char *const *words;
         enum interest interest;
-    } lists[] = {{against, INTEREST_AGAINST},     {no_choice, INTEREST_NONE},
-                 {checkouts, INTEREST_CHECKOUT},  {purchases, INTEREST_PURCHASE},
-                 {carts, INTEREST_CART},          {likes, INTEREST_LIKE},
-                 {engagements, INTEREST_ENGAGED}, {clicks, INTEREST_CLICK},
-                 {views, INTEREST_VIEW}};
+    } lists[] = {{against, INTEREST_AGAINST},    {mishaps, INTEREST_NONE},
+                 {no_choice, INTEREST_NONE},     {checkouts, INTEREST_CHECKOUT},
+                 {purchases, INTEREST_PURCHASE}, {carts, INTEREST_CART},
+                 {likes, INTEREST_LIKE},         {engagements, INTEREST_ENGAGED},
+                 {clicks, INTEREST_CLICK},       {views, INTEREST_VIEW}};
     struct words w;
     words_split(kind, &w);
     WORD_LIST(paid, "checkoutcompleted", "checkoutcomplete", "completedcheckout");
@@ -252,7 +254,8 @@ bool text_tells_failure(const char *text)
     struct words w;
     words_split(text, &w);
     if (word_is_one_of(w.joined, bad)) return true;
-    return interest_of(text) == INTEREST_AGAINST && !has_word(text, weakening);
+    if (has_word(text, weakening)) return false;
+    return interest_of(text) == INTEREST_AGAINST || has_word(text, mishaps);
 }
 
 enum verdict name_tells_verdict(const char *name)

@@ -58,7 +58,7 @@ enum id_look id_look_of(const char *id, bool is_user);
 /* What a kind of event says of the user's interest. Later values matter more. */
 enum interest {
     INTEREST_AGAINST, /* dislike, remove_from_cart, refund */
-    INTEREST_NONE,    /* impression, skip */
+    INTEREST_NONE,    /* impression, skip, payment_failed */
     INTEREST_VIEW,
     INTEREST_CLICK,
     INTEREST_UNKNOWN, /* the word is not known */

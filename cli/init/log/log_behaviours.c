@@ -289,6 +289,17 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     return false;
 }
 
+/* Where users come back after every positive event, an impression or a failed payment must not
+ * hide an item either. A dislike still does. */
+static bool makes_seen(const struct ranked_kinds *kinds, size_t place)
+{
+    if (is_come_back_to(kinds, place)) return false;
+    if (kinds->interest[kinds->codes[place]] != INTEREST_NONE) return true;
+    for (size_t i = 0; i < kinds->n_positive; i++)
+        if (!is_come_back_to(kinds, i)) return true;
+    return false;
+}
+
 static const char *test_of_values(struct log_reading *l, struct log_spellings values)
 {
     return guess_print(l->g, values.n == 1 ? "%s == %s" : "%s in [%s]",
@@ -321,7 +332,7 @@ static void add_behaviour(struct log_reading *l, const struct ranked_kinds *kind
     b->rows = rows_to_learn(l, code);
     b->is_positive = place < kinds->n_positive;
     l->event.c->values[code].is_against = !b->is_positive;
-    b->makes_seen = !is_come_back_to(kinds, place);
+    b->makes_seen = makes_seen(kinds, place);
     for (size_t i = 0; i < s->n_kinds && s->rows[code]; i++)
         b->after[i] = (double)s->after[code][kinds->codes[i]] / (double)s->rows[code];
     r->n_behaviours++;

@@ -89,6 +89,8 @@ static bool is_explained(struct log_reading *l, struct guess_column *column)
     if (c == l->event.c) return !says_yes_and_no(column->profile);
     if (log_has_role(l, c) || log_is_position(l, c) || name_tells_repeat(column->name))
         return true;
+    if (name_tells_verdict(column->name) == VERDICT_QUANTITY && column->profile->low < 0)
+        return true;
     if (log_is_status(c) && !reads_as_label(column)) return true;
     if (reads_as_label(column) ? is_category && l->event.c : is_category || l->event.c)
         return true;
@@ -156,8 +158,9 @@ static enum status hide_guests(struct log_reading *l, struct error *err)
     bool is_named = has_name_of(l->g, ROLE_USER);
     LOG_COLUMNS (c, l) {
         bool may_be_user = is_named ? name_says(c->column->name, ROLE_USER) != NAME_OTHER
-                                    : !has_name_of_role(c->column) && !c->is_clock;
-        if (may_be_user && c->keys.n > EVENT_TEXTS) TRY(log_hide_guests(l, c, err));
+                                    : !has_name_of_role(c->column) && !c->is_clock &&
+                                          c->keys.n > EVENT_TEXTS;
+        if (may_be_user) TRY(log_hide_guests(l, c, err));
     }
     return ST_OK;
 }

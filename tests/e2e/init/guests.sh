@@ -24,7 +24,7 @@ check "  and none in the clean log" test "$(grep -c '^warning' clean.said)" = 0
 list_of() { grep "^$1," dirty.lists | cut -d, -f2-; }
 check "a stranger gets a list" test -n "$(list_of stranger)"
 for guest in guest 0; do
-    check "  which the id $guest gets too" test "$(list_of $guest)" = "$(list_of stranger)"
+    same "  which the id $guest gets too" "$(list_of $guest)" "$(list_of stranger)"
 done
 check "all lists are those of the clean log" cmp clean.lists dirty.lists
 

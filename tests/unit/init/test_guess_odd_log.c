@@ -180,7 +180,7 @@ static void dislikes_and_failures_are_not_positive(void **state)
          "event == \"view_item\""},
         {"event", "Product Viewed|Product List Viewed|Order Refunded",
          "event == \"Product Viewed\""},
-        {"feedback", "-1|2", "feedback == \"2\""}};
+        {"feedback_type", "-1|2", "feedback_type == \"2\""}};
     for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
         write_usual(*state, cases[k][0], cases[k][1]);
         assert_string_equal(or_empty(understand(*state)->label), cases[k][2]);
@@ -206,6 +206,26 @@ static void spellings_and_rare_kinds_are_merged(void **state)
         assert_non_null(strstr(r->label, kind));
 }
 
+static void a_failure_hides_no_item_that_a_purchase_would_not(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "user,item,time,event");
+    for (int i = 0; i < ROWS; i++)
+        guess_line(f, "%d,%d,%d,%s", i % USERS, item_in(i % (3 * USERS)), START + i * GAP,
+                   i % 23 ? "buy" : one_of("payment_failed|dislike", i));
+    assert_string_equal(understand(f)->seen, "event == \"dislike\"");
+}
+
+static void sessions_stand_for_users_who_are_mostly_guests(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "user,session,item,time,quantity");
+    for (int i = 0; i < ROWS; i++)
+        guess_line(f, "%d,%d,%d,%d,%s", i % USERS < 40 ? i % USERS : -1, i % USERS,
+                   item_in(i), START + i * GAP, one_of("1|1|1|-1", i));
+    assert_string_equal(understand(f)->user.column->name, "session");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -216,6 +236,8 @@ int main(void)
         GUESS_TEST(unfit_columns_get_no_role),
         GUESS_TEST(dislikes_and_failures_are_not_positive),
         GUESS_TEST(spellings_and_rare_kinds_are_merged),
+        GUESS_TEST(a_failure_hides_no_item_that_a_purchase_would_not),
+        GUESS_TEST(sessions_stand_for_users_who_are_mostly_guests),
     };
     return cmocka_run_group_tests_name("guess_odd_log", tests, NULL, NULL);
 }
