@@ -202,6 +202,8 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
                            !optim_is_finite(n, bias) ||
                            !optim_is_finite(r->queries.n * width, r->users);
+    for (size_t i = 0; r->spec->hidden_items && i < n; i++)
+        if (r->spec->hidden_items[i]) bias[i] = NAN;
     return ST_OK;
 }
 

@@ -39,6 +39,8 @@ struct scorer_spec {
     /* Keeps so many bytes of the embedding rows that other ranks have sent (row_cache.h). The
      * tables must then stay as they are while the scorer is open. */
     size_t cache_bytes;
+    /* By place in the catalogue, the items that recall.h keeps out of the model's lists; or NULL. */
+    const bool *hidden_items;
 };
 
 /* Floats of a row's result: a logit per task, or its vectors. */

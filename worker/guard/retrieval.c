@@ -4,7 +4,9 @@
 #include <assert.h>
 #include <math.h>
 
+#include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "data/prepared/retrieval/catalogue.h"
 
 enum { MOST_ROWS = 4096 }; /* positive ones, on average */
 
@@ -13,6 +15,7 @@ void retrieval_check_close(struct retrieval_check *c)
     mem_free(c->metrics);
     user_recalls_close(&c->before);
     user_recalls_close(&c->after);
+    key_set_close(&c->unused_items);
 }
 
 static enum status measure(const struct scorer_spec *spec, size_t task,
@@ -27,6 +30,38 @@ static enum status measure(const struct scorer_spec *spec, size_t task,
                           err);
 }
 
+static uint64_t hash_item(const struct catalogue *items, size_t place)
+{
+    const struct text id = catalogue_id(items, place);
+    return hash_id(id.s, id.n);
+}
+
+static enum status note_unused_items(struct retrieval_check *c,
+                                     const struct catalogue *items, struct error *err)
+{
+    key_set_clear(&c->unused_items);
+    for (size_t i = 0; items && i < catalogue_size(items); i++) {
+        if (catalogue_has_rows(items, i)) continue;
+        if (key_set_add(&c->unused_items, hash_item(items, i)) == SET_NONE)
+            return mem_error(err, "recalls", c->unused_items.n * sizeof(uint64_t));
+    }
+    return ST_OK;
+}
+
+/* The items that a side table has brought with this pass, and that have no row in it, are nobody's
+ * target. They took no places before the pass, so they must take none after it. */
+static enum status find_new_items(const struct retrieval_check *c,
+                                  const struct catalogue *items, bool **out,
+                                  struct error *err)
+{
+    *out = mem_zeroed(catalogue_size(items) + 1, sizeof **out);
+    if (!*out) return mem_error(err, "recalls", catalogue_size(items));
+    for (size_t i = 0; i < catalogue_size(items); i++)
+        if (!catalogue_has_rows(items, i))
+            (*out)[i] = key_set_find(&c->unused_items, hash_item(items, i)) == SET_NONE;
+    return ST_OK;
+}
+
 enum status retrieval_check_before(struct retrieval_check *c,
                                    const struct scorer_spec *spec, struct error *err)
 {
@@ -36,6 +71,7 @@ enum status retrieval_check_before(struct retrieval_check *c,
     if (!c->metrics) c->metrics = mem_zeroed(n, sizeof *c->metrics);
     enum status st =
         c->metrics ? ST_OK : mem_error(err, "recalls", n * sizeof *c->metrics);
+    if (st == ST_OK) st = note_unused_items(c, spec->session->catalogue, err);
     TRY(team_agree(spec->session->team, st, err));
     for (size_t task = 0; task < n; task++)
         TRY(measure(spec, task, &c->metrics[task], task ? NULL : &c->before, err));
@@ -46,7 +82,16 @@ enum status retrieval_check_after(struct retrieval_check *c,
                                   const struct scorer_spec *spec, struct error *err)
 {
     struct metric_result flattered;
-    return measure(spec, 0, &flattered, &c->after, err);
+    const struct session *s = spec->session;
+    if (!s->catalogue) return ST_OK;
+    bool *is_new;
+    enum status st =
+        team_agree(s->team, find_new_items(c, s->catalogue, &is_new, err), err);
+    struct scorer_spec without_new = *spec;
+    without_new.hidden_items = is_new;
+    if (st == ST_OK) st = measure(&without_new, 0, &flattered, &c->after, err);
+    mem_free(is_new);
+    return st;
 }
 
 struct point retrieval_check_point(const struct retrieval_check *c)

@@ -16,6 +16,7 @@
 struct retrieval_check {
     struct metric_result *metrics; /* [retrieval tasks] before the pass */
     struct user_recalls before, after;
+    struct key_set unused_items; /* hashes of those that had no rows before the pass */
 };
 void retrieval_check_close(struct retrieval_check *c);
 
