@@ -231,4 +231,5 @@ def check_published():
     assert first not in ids(model.recommend(7, events=[{"user": 7, "item": first, "click": 1}]))
 
 
-{"data": make_data, "check": check, "published": check_published}[sys.argv[1]](*sys.argv[2:])
+if __name__ == "__main__":
+    {"data": make_data, "check": check, "published": check_published}[sys.argv[1]](*sys.argv[2:])
