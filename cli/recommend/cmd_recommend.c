@@ -109,7 +109,7 @@ static const struct cli_option options[] = {
              "the first retrieval task)"},
     {"candidates", 0, "N", AS_WHOLE(file.query.n_candidates, 1, MAX_TOP_K),
      .help =
-         "number of items that are retrieved and ranked (default: 200, and at least --top-k)"},
+         "number of items that the model retrieves for ranking (default: up to 200, and at least --top-k)"},
     {"filter", 0, "EXPR", AS_TEXT(file.query.filter),
      .help = "recommend only items for whose columns this expression is true"},
     {"max-per", 0, "COL=N", AS_CUSTOM(read_limit),

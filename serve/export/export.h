@@ -41,7 +41,7 @@ struct export_spec {
     size_t n_item_files;
     const char
         *item_key; /* ... and this column of them; NULL: the retrieval task's item */
-    const char *const *sets; /* [n_sets] KEY=VALUE, for keys under `ranking` */
+    const char *const *sets; /* [n_sets] KEY=VALUE, for `ranking` and the keys that only shape lists */
     size_t n_sets;
     const char *build; /* that exports */
 };

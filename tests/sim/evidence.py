@@ -24,8 +24,9 @@ class Evidence:
         self._add_passes(world.inherited, range(self.first_look, world.hot_start_look))
         self._add_passes(job.passes(), range(max(self.first_look, world.hot_start_look), len(self.looks)))
         self.offers, self.served_lists = {}, None  # all items that a model may recommend, and the default lists
+        self.repeating_lists = {}
         if world.setup.retrieves:
-            self._ask_for_lists(job)
+            self._ask_for_lists(job, world.setup.repeats)
         # A program from before the series of notices is judged by its warnings alone.
         self.has_notices = any(name.startswith("notices_total/") for look in self.looks for name in look.metrics)
         self._passes_of_path = collections.defaultdict(list)
@@ -33,14 +34,18 @@ class Evidence:
             for path in set(p["files"]):
                 self._passes_of_path[path].append(p)
 
-    def _ask_for_lists(self, job):
+    def _ask_for_lists(self, job, repeats):
         """The served version is asked only if it has learnt all that the checkpoint has."""
         users, models = [*range(N_USERS), STRANGER], ["run"]
+        new, short = ["--drop-seen"] if repeats else [], ["--top-k", str(LIST_LENGTH)]
         learnt = [p for p in self.passes if p["outcome"] not in UNLEARNT]
         if learnt and learnt[-1].get("version") == max(self.versions, default=0):
             models.append("served")
-            self.served_lists = observe.lists(job, "served", users, "--top-k", str(LIST_LENGTH))
-        self.offers = {model: observe.lists(job, model, users, "--by", "next", "--top-k", "10000") for model in models}
+            self.served_lists = observe.lists(job, "served", users, *short, *new)
+            if repeats:
+                self.repeating_lists = observe.lists(job, "served", users, *short, "--candidates", "1")
+        everything = ["--by", "next", "--top-k", "10000", *new]
+        self.offers = {model: observe.lists(job, model, users, *everything) for model in models}
 
     def _add_passes(self, passes, looks):
         """Adds those of one run. `pass` counts through all runs, and `look` is the first that reported it."""

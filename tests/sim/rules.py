@@ -36,7 +36,8 @@ MAX_FALSE_ALARMS = 4  # in one seed; more mean that the guard has not recovered
 
 _GUARD_KINDS = ("pass_set_aside", "pass_suspect", "model_held")
 _HELD_KINDS = ("model_held", "version_held", "other_job_served")
-_CANDIDATES = 200  # that a request ranks by default
+_CANDIDATES = 100  # a request ranks at least these by default
+_OWN_CANDIDATES = 200
 _OPEN_PASS = 0  # the rows that wait for follow.min_rows at the end
 _REPEAT_RULES = ("duplicate", "seen_rows")
 
@@ -390,7 +391,7 @@ class _Judge:
     def check_served_lists(self, catalogue, offers, rows):
         """The default score puts the newest items first. A user is known from the first click on."""
         lists = self.e.served_lists
-        if lists is None:
+        if lists is None or self.e.repeating_lists is None:
             self.breach(2, "no lists", "the served version answers no request for its default lists")
             return
         known = {r.user for r in rows if r.click} if len(catalogue) <= _CANDIDATES else set()
@@ -399,6 +400,10 @@ class _Judge:
             choice = unseen if user in known else unseen & set(items)
             if items != sorted(choice, reverse=True)[:LIST_LENGTH] or len(items) < min(LIST_LENGTH, len(unseen)):
                 self.breach(2, "wrong served list", f"user {user} gets {items}")
+        for user, items in self.e.repeating_lists.items():
+            seen = catalogue - set(offers[user])
+            if len(seen) <= _OWN_CANDIDATES and items != sorted(seen | set(items), reverse=True)[:LIST_LENGTH]:
+                self.breach(2, "own item missing", f"user {user} gets {items}")
         # An item that has left the catalogue loses its clicks, and a wrong time is corrected.
         are_times_plain = self.setup.has_time and not self.setup.unseen and all(r.time == r.true_time for r in rows)
         if are_times_plain and not plain.is_popular_lately(lists[STRANGER], rows, catalogue):

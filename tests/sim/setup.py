@@ -67,6 +67,7 @@ class Setup:
     checkpoint_passes: int
     retrieves: bool = False
     retrieves_twice: bool = False
+    repeats: bool = False  # lists may have seen items, which are always candidates
     learns_lists: bool = False
     births: int = 0  # items that are born in each tick, while as many die
     relaunch: int | None = None  # the tick in which all items are replaced at once
@@ -134,6 +135,7 @@ def draw(rng):
         s.births = rng.choice([3, 6])
         s.relaunch = rng.randrange(3, n_ticks) if chance(0.3) else None
     s.retrieves_twice = s.retrieves and chance(0.5)
+    s.repeats = s.retrieves and s.n_ticks % 2 == 0
     s.learns_lists = s.parts == 1 and chance(0.3)  # several files would scatter the lists
     if s.counter == "decay" and s.n_ticks % 2:
         s.counter = "once"
@@ -174,6 +176,8 @@ def configuration(s, folders, complete):
         features += [{"name": "who", "column": "user"}, {"name": "what", "column": "item"}]
         tables |= {name: {"dim": 4, "init": {"normal": 0.1}} for name in ("who", "what")}
         tasks["next"] = {"label": "click", "retrieve": {"item": "what", "user_side": {"of": "who"}, "negatives": 8}}
+    if s.repeats:
+        tasks["next"]["retrieve"] |= {"keep_seen": True, "candidates": ["seen_items"]}
     if s.retrieves_twice:
         tasks["later"] = {"label": "click and item % 2 == 0", "retrieve": {}}
     if s.learns_lists:  # In a list of two rows, both losses move the trace in the same direction.

@@ -113,7 +113,7 @@ enum status counted_order_items(struct item_index *items, struct error *err)
 void counted_close(struct counted_items *c)
 {
     mem_free(c->chosen.v);
-    key_set_close(&c->taken);
+    mem_free(c->taken);
 }
 
 /* An item counts for this queue even if another has given it, so their order does not matter. */
@@ -123,16 +123,18 @@ static enum status take_first(struct counted_items *c, const struct item_numbers
     struct item_numbers *chosen = &c->chosen;
     size_t at = 0, end = smaller(queue->n, COUNTED_DEPTH);
     TRY(ARRAY_NEED(chosen->v, chosen->max, chosen->n + wanted, WHAT, err));
-    key_set_clear(&c->taken);
-    for (; at < end && c->taken.n < wanted; at++) {
+    size_t first = chosen->n;
+    for (; at < end && chosen->n - first < wanted; at++) {
         uint32_t item = queue->v[at];
-        size_t n_before = c->taken.n;
+        uint64_t bit = UINT64_C(1) << item % 64;
         assert(item < rules->items->n);
-        if (isnan(rules->items->biases[item]) || !rules_allow(rules, item)) continue;
-        if (key_set_add(&c->taken, rules->items->keys.keys[item]) == SET_NONE)
-            return mem_error(err, WHAT, wanted * sizeof(uint64_t));
-        if (c->taken.n > n_before) chosen->v[chosen->n++] = item;
+        bool is_unfit = rules->items->n_unfit && isnan(rules->items->biases[item]);
+        if ((c->taken[item / 64] & bit) || is_unfit || !rules_allow(rules, item))
+            continue;
+        c->taken[item / 64] |= bit;
+        chosen->v[chosen->n++] = item;
     }
+    for (size_t i = first; i < chosen->n; i++) c->taken[chosen->v[i] / 64] = 0;
     return meter_add(&rules->parser->meter, METER_SEARCH, at * QUEUED_ITEM_STEPS, err);
 }
 
@@ -140,6 +142,8 @@ enum status counted_choose(struct counted_items *c, const struct asking_user *us
                            struct item_rules *rules, struct error *err)
 {
     const struct item_index *items = rules->items;
+    if (!c->taken) c->taken = mem_zeroed(items->n / 64 + 1, sizeof *c->taken);
+    if (!c->taken) return mem_error(err, WHAT, items->n / 8);
     c->chosen.n = 0;
     for (size_t i = 0; i < user->n_lists; i++)
         TRY(take_first(c, &user->own[i], COUNTED_OWN, rules, err));

@@ -25,7 +25,8 @@ struct counted_items {
     struct item_numbers
         chosen; /* an item that several queues give is there several times */
     /* Private. */
-    struct key_set taken; /* from the current queue */
+    uint64_t
+        *taken; /* a bit for each item that the current queue has given; else all 0 */
 };
 void counted_close(struct counted_items *c);
 

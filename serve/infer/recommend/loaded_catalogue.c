@@ -144,13 +144,11 @@ static bool is_named_seen(const struct settings *s, const struct counter_cfg *cf
     return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
 }
 
-/* The seen items are in the order in which the user first had them. The longest list adds those that
- * the user has had again lately. */
-static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg,
-                             bool is_seen)
+/* A list that has taken the place of the seen items also takes it in retrieve.candidates. */
+static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg)
 {
     if (counter_adds_candidates(s, cfg->name)) return true;
-    return is_seen && counter_adds_candidates(s, SEEN_ITEMS_NAME);
+    return is_named_seen(s, cfg) && counter_adds_candidates(s, SEEN_ITEMS_NAME);
 }
 
 static enum status add_list(struct mtps_model *m, const struct counter_cfg *cfg,
@@ -161,7 +159,7 @@ static enum status add_list(struct mtps_model *m, const struct counter_cfg *cfg,
     bool has_states = loaded_history_counter(&m->history, cfg->name) != NULL;
     struct user_list list = {.column = schema_column_of(m, cfg->name)};
     list.is_seen = is_named_seen(s, cfg) || cfg == seen_longest_list(&s->data);
-    list.adds_candidates = has_states && gives_candidates(s, cfg, list.is_seen);
+    list.adds_candidates = has_states && gives_candidates(s, cfg);
     if (list.column == SIZE_MAX) {
         if (!has_states) return ST_OK;
         list.is_unscored = true;
@@ -211,6 +209,13 @@ bool loaded_catalogue_is_unscored(const struct loaded_catalogue *c, size_t colum
 
 /* ---- the whole ---- */
 
+static bool is_created_by(const struct mtps_model *m, const char *release)
+{
+    const struct node *build = node_get(m->bundle->header, "created_by");
+    return build && build->kind == NODE_SCALAR &&
+           !strncmp(build->text, release, strlen(release));
+}
+
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
@@ -220,6 +225,7 @@ enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
         return loaded_fault(m, err, "header: catalogue: the model has no retrieval task");
     pthread_mutex_init(&c->lock, NULL);
     c->is_there = true;
+    c->has_released_draws = is_created_by(m, "0.4.") || is_created_by(m, "0.5.");
     TRY(open_cells(m, err));
     TRY(find_tables(m, err));
     return find_lists(m, err);

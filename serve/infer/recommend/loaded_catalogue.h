@@ -75,6 +75,9 @@ struct loaded_catalogue {
     struct user_list *lists; /* [n_lists] */
     size_t n_lists;
     bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
+    /* Release 0.5.0 drew an explored list by the user's vector, without the id. Bundles up to it keep those
+     * draws for the users whom they know. */
+    bool has_released_draws;
 
     /* The first scorer that recommends makes the items (items.h) under this lock. */
     pthread_mutex_t lock;

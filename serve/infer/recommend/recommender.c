@@ -20,8 +20,10 @@
 #include "serve/infer/scorer.h"
 
 enum {
-    DEEPER = 8,        /* times as many items as the search before */
-    SORTED_SHARE = 16, /* to find more than this part of the items, all are sorted */
+    DEEPER = 8,         /* times as many items as the search before */
+    SORTED_SHARE = 16,  /* to find more than this part of the items, all are sorted */
+    RELATED_SHARE = 50, /* about this part of the items goes with a given one */
+    FEW_PLACES = 64,    /* up to which insertion is faster than sorting all candidates */
     /* For the meter. */
     SCANNED_PER_STEP = 12, /* numbers of the items' vectors */
     HIT_STEPS = 100,
@@ -88,17 +90,18 @@ struct job {
     const struct item_index *items;
     const float *sought; /* the vector that is searched with */
     const struct asking_user *ranked_for;
-    size_t by, width;     /* among the scores, and their number */
-    bool is_popular;      /* the candidates are those that are popular lately */
-    bool is_by_retrieval; /* `by` is the task that searches */
-    bool adds_counted;    /* the first round also has the items of retrieve.candidates */
-    bool keeps_order;     /* the list has the order in which the candidates come */
-    size_t n_listed;      /* items so far */
-    size_t n_earlier;     /* candidates of the earlier rounds */
-    size_t n;             /* and of this one */
-    size_t depth;         /* the items that the last search has asked for */
-    size_t n_found;       /* and those that it has found */
-    size_t n_walked;      /* of these, or of the popular items */
+    size_t by, width;      /* among the scores, and their number */
+    bool is_popular;       /* the candidates are those that are popular lately */
+    bool is_by_retrieval;  /* `by` is the task that searches */
+    bool adds_counted;     /* the first round also has the items of retrieve.candidates */
+    bool reorders_related; /* related items get an order that ignores the given ones */
+    bool keeps_order;      /* the list has the order in which the candidates come */
+    size_t n_listed;       /* items so far */
+    size_t n_earlier;      /* candidates of the earlier rounds */
+    size_t n;              /* and of this one */
+    size_t depth;          /* the items that the last search has asked for */
+    size_t n_found;        /* and those that it has found */
+    size_t n_walked;       /* of these, or of the popular items */
     struct error *err;
 };
 
@@ -319,11 +322,34 @@ static int best_first(const void *a, const void *b)
     return (x->place > y->place) - (x->place < y->place);
 }
 
+/* Leaves the best k of v[n] at its start, in their order. The others are lost. */
+static void keep_best(struct candidate *v, size_t n, size_t k)
+{
+    assert(k > 0);
+    for (size_t i = 1; i < n; i++) {
+        const struct candidate c = v[i];
+        if (i >= k && best_first(&c, &v[k - 1]) > 0) continue;
+        size_t at = smaller(i, k - 1);
+        for (; at > 0 && best_first(&c, &v[at - 1]) < 0; at--) v[at] = v[at - 1];
+        v[at] = c;
+    }
+}
+
+/* Without limits, the list takes the best candidates and never looks at the others. */
+static void sort_round(const struct job *j)
+{
+    size_t n_places = j->query->top_k - j->n_listed;
+    if (!j->query->n_limits && n_places <= FEW_PLACES)
+        keep_best(round_of(j), j->n, n_places);
+    else
+        qsort(round_of(j), j->n, sizeof *round_of(j), best_first);
+}
+
 static enum status take_best(struct job *j)
 {
     struct recommender *r = j->r;
     struct candidate *round = round_of(j);
-    if (!j->keeps_order) qsort(round, j->n, sizeof *round, best_first);
+    if (!j->keeps_order) sort_round(j);
     for (size_t i = 0; i < j->n && j->n_listed < j->query->top_k; i++) {
         if (!j->keeps_order) {
             if (!rules_have_room(&r->rules, round[i].item)) continue;
@@ -335,11 +361,20 @@ static enum status take_best(struct job *j)
     return check_rules(j);
 }
 
+/* Any candidate may get into such a list, so all must go with the given items. A score that blends
+ * counts would pick the user's own items and the best sellers out of many. */
+static size_t related_candidates(const struct job *j)
+{
+    size_t n = smaller(j->items->n / RELATED_SHARE, MTPS_DEFAULT_CANDIDATES);
+    return j->s->model->catalogue.adds_candidates ? smaller(n, 2 * j->query->top_k) : n;
+}
+
 static size_t default_candidates(const struct job *j)
 {
     /* The tasks know nothing of an unknown user, so they only order what is popular lately. */
     bool is_popular = j->is_popular && j->s->model->catalogue.lately;
     if (is_popular && !j->is_by_retrieval) return j->query->top_k;
+    if (j->reorders_related) return related_candidates(j);
     if (j->adds_counted) return COUNTED_BY_MODEL;
     return MTPS_DEFAULT_CANDIDATES;
 }
@@ -438,13 +473,22 @@ static enum status score_new(struct job *j)
     return ST_OK;
 }
 
+/* Otherwise one seed would give all users their new items at the same places, and all new users the
+ * same list. */
+static uint64_t seed_of_user(const struct job *j)
+{
+    const struct mtps_model *m = j->s->model;
+    bool ignores_id = m->catalogue.has_released_draws && !j->is_popular;
+    uint64_t seed = ignores_id ? hash_mix(j->explore->seed)
+                               : hash_pair(j->explore->seed, j->r->user.identity);
+    return hash_bytes(j->sought, mtps_vector_width(m) * sizeof *j->sought, seed);
+}
+
 static enum status draw_list(struct job *j)
 {
     struct sampler *sampler = &j->r->sampler;
     struct mtps_exploration how = *j->explore;
-    /* Otherwise one seed would give all users their new items at the same places. */
-    how.seed = hash_bytes(j->sought, mtps_vector_width(j->s->model) * sizeof *j->sought,
-                          hash_mix(how.seed));
+    how.seed = seed_of_user(j);
     sampler_begin(sampler, how, &j->r->rules);
     if (how.new_share > 0 && j->query->top_k) TRY(retrieve_new(j));
     while (j->n_listed < j->query->top_k) {
@@ -527,6 +571,8 @@ static enum status choose_score(struct job *j)
                             j->err));
     j->is_by_retrieval = j->by == searching_output(m);
     bool is_same_user = j->is_popular || j->ranked_for->vector == j->sought;
+    bool is_related = j->sought != j->r->user.vector && !j->is_popular;
+    j->reorders_related = is_related && !(j->is_by_retrieval && is_same_user);
     j->keeps_order = j->is_by_retrieval && is_same_user && !j->explore;
     return named_check_params(m, j->query->params, j->err);
 }

@@ -1,8 +1,10 @@
 #include "serve/infer/recommend/user.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "data/feature/list_rules.h"
 #include "model/assemble/tables.h"
 #include "serve/infer/recommend/sides.h"
@@ -72,6 +74,36 @@ static bool is_known(struct asking_user *u, const struct mtps_model *m,
     return !has_personal;
 }
 
+/* The ids 7, 7.0 and "7" are one. */
+static uint64_t hash_of_id(const struct mtps_model *m, const struct mtps_value *id)
+{
+    char number[VALUES_ID], digits[VALUES_ID];
+    struct text t = {0};
+    if (id->kind == MTPS_TEXT || id->kind == MTPS_BYTES)
+        t = (struct text){id->u.text, id->n};
+    else if (id->kind == MTPS_INTEGER)
+        t = value_id_text(&(struct value){.kind = VALUE_INT, .i = id->u.integer}, number);
+    else if (id->kind == MTPS_REAL && isfinite(id->u.real))
+        t = value_id_text(&(struct value){.kind = VALUE_FLOAT, .f = id->u.real}, number);
+    return t.n ? side_table_hash(side_key(&m->settings->data.values, t, digits)) : 0;
+}
+
+/* Without a value of data.user, the ids of the user's side tell users apart. The chunk has them. */
+static uint64_t identity_of(const struct asking_user *u, const struct mtps_scorer *s)
+{
+    const struct mtps_model *m = s->model;
+    ptrdiff_t input = mtps_find_user_input(m);
+    uint64_t hash = input < 0 ? 0 : hash_of_id(m, &u->row[input]);
+    if (hash || !m->settings->retrieve) return hash;
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        const struct schema_feature *f = &m->schema->features[i];
+        if (!m->kinds->side[SIDE_USER][i] || f->kind != FEATURE_ID) continue;
+        const struct chunk_ids *ids = &s->chunk.ids[f->place];
+        for (size_t k = 0; k < ids->n; k++) hash = hash_pair(hash, ids->keys[k]);
+    }
+    return hash;
+}
+
 enum status user_read(struct asking_user *u, struct mtps_scorer *s,
                       const struct mtps_value *values, size_t n_values, struct error *err)
 {
@@ -83,6 +115,7 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
     enum status st = row_parser_add(&s->parser, u->row, &u->part, &s->chunk, err);
     if (st != ST_OK) return error_wrap(err, st, "user");
     u->is_known = !m->settings->retrieve || is_known(u, m, &s->chunk);
+    u->identity = identity_of(u, s);
     return sides_run_chunk(s, SIDE_USER, u->vector, err);
 }
 

@@ -13,6 +13,8 @@ struct asking_user {
     float *vector;          /* [mtps_vector_width()] */
     /* As data/feature/list_rules.h defines it. */
     bool is_known;
+    uint64_t
+        identity; /* a hash that differs between users, even if their vectors are equal */
     /* [n_lists] the items of catalogue.lists, the latest first, with repeats. A list is empty
      * unless it adds candidates to this request. */
     struct item_numbers *own;

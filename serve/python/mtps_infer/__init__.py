@@ -564,7 +564,7 @@ class Model:
         """Returns the best top_k items of the whole catalogue, each as {"id": a text, "scores": as of score()}.
 
         user is a value of data.user, or a row without the item's inputs. context adds further inputs to it.
-        The retrieval task finds `candidates` items (200), which are then ranked by `by`: by default the first
+        The retrieval task finds `candidates` items (up to 200), which are then ranked by `by`: by default the first
         named score, or else that task. The first call computes the vectors of all items.
         filter is an expression over the item's columns that must be true, and exclude has ids.
         max_per maps columns of the item to the most items that may have the same value in them.

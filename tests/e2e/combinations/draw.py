@@ -85,6 +85,7 @@ VALUES = {
     "tasks.retrieve": [],  # only two tasks of ELEMENTS have it
     "tasks.retrieve.columns": [["length"]],
     "tasks.retrieve.seen": ["latest", "visited"],
+    "tasks.retrieve.candidates": [["latest"], ["latest", "visited"]],
     "tasks.retrieve.negatives": [5, 40, "all"],
     "tasks.retrieve.*.layers": [[4], [7, 4]],
     "tasks.retrieve.user_side.of": [["user"], ["user", "latest", "visited"], ["user", "page", "hour"]],
@@ -642,6 +643,8 @@ def repair_retrieval(c, _):
         side["of"] = [name for name in side["of"] if name in features]
     if retrieve.get("seen") not in features:
         drop(retrieve, "seen")
+    if c["data"].get("user") != "user" or not features.issuperset(retrieve.get("candidates", [])):
+        drop(retrieve, "candidates")
     if "shop" not in features or any("as_of" in join for join in c["data"].get("joins", [])):
         drop(retrieve, "catalogue")
     if later := c["tasks"].get("later"):

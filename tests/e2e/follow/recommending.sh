@@ -15,7 +15,7 @@ deliver() { # PERIOD
 table() { # FIRST LAST
     seq "$1" "$2" | awk 'BEGIN { print "video,genre" } { print $1 "," $1 % 4 }' | put videos.csv
 }
-cron() { "$MTPS" train -c "$1" --follow --run-dir job --publish out --set follow.stop_when_idle=0; }
+cron() { "$MTPS" train -c "$@" --follow --run-dir job --publish out --set follow.stop_when_idle=0; }
 list() { "$MTPS" recommend -q out -i users.csv --by next "$@" | tail -n +2 | cut -d, -f2 | sort -n | xargs; }
 watched() { cat "$@" | awk -F, '$1 == 1 { print $2 }' | sort -nu; }
 
@@ -59,6 +59,13 @@ deliver 4
 expect_exit 0 "another pass" cron feed.yaml
 same "the videos of all passes with the task count as seen" \
     "$(seq 5 4 83 | grep -vxFf <(watched log/[234].csv) | xargs)" "$(list --filter 'genre == 1' --top-k 50)"
+
+deliver 5
+expect_exit 0 "the job allows repeats from now on" cron feed.yaml \
+    --set tasks.next.retrieve.keep_seen=true --set 'tasks.next.retrieve.candidates=[seen_items]'
+same "its lists have the seen videos" "$(seq 5 4 83 | xargs)" "$(list)"
+same "unless a request drops them" "$(seq 5 4 83 | grep -vxFf <(watched log/[2-5].csv) | xargs)" \
+    "$(list --filter 'genre == 1' --drop-seen)"
 
 mkdir timed shares
 awk 'NR == 1 { print $0 ",time" } NR > 1 { print $0 "," 1700000000 + NR }' log/1.csv >timed/1.csv

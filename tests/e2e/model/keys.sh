@@ -210,6 +210,9 @@ for side in user_side item_side; do
     key "$retrieve.$side.norm" layer
     key "$retrieve.$side.dropout" 0.3
 done
+for name in candidates keep_seen; do
+    elsewhere "$retrieve.$name" # they shape lists: e2e.candidates
+done
 for name in catalogue columns seen; do
     elsewhere "$retrieve.$name" # they need other data: e2e.routes
 done

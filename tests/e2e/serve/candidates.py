@@ -31,7 +31,8 @@ features: [{name: item}, {name: history, table: item, pool: mean}]
 tables: {default: {dim: 8, init: {normal: 0.1}}}
 tasks:
   next:
-    retrieve: {item: item, columns: [shelf], negatives: 32, keep_seen: true, candidates: [seen_items, demand, sold]}
+    retrieve: {item: item, columns: [shelf], negatives: 32, keep_seen: true,
+               candidates: [history, seen_items, demand, sold]}
 ranking: {scores: {feed: "0.1 * next + log(demand + 0.1) + 3 * coalesce(had, 0)"}}
 train: {batch_size: 256, lanes: 1, epochs: 1}
 """
@@ -157,12 +158,38 @@ def check_routes(shop, log, server):
     raises("opposites", shop.recommend, "u7", keep_seen=True, drop_seen=True)
 
 
+def check_draws(shop):
+    """New users have equal vectors, and so have users with one history."""
+    how = {"temperature": 2, "seed": 7}
+    for ask in (
+        lambda user: shop.recommend(user, explore=how),
+        lambda user: shop.recommend({"user": user, "history": ["i1"]}, explore=how),
+        lambda user: shop.similar("i1", user=user, explore=how),
+    ):
+        assert len({tuple(ids(ask(user))) for user in range(10)}) == 10
+        assert ids(ask(7)) == ids(ask("7")) == ids(ask(7.0))
+
+
+def check_related(shop):
+    """In a small catalogue, the user changes only the order of the related items."""
+    nearest = ids(shop.similar("i300"))
+    for model in (shop, mtps_infer.Model("plain")):
+        for by in ("feed", "next"):
+            got = ids(model.similar("i300", user="heavy", by=by, keep_seen=True))
+            assert got != nearest
+            assert set(got) == set(nearest)
+    assert set(ids(shop.similar("i300", 3, user="heavy"))) <= set(nearest[:6])
+    assert set(ids(shop.similar("i300", user="heavy", candidates=200))) != set(nearest)
+
+
 def check(url):
     shop, log = mtps_infer.Model("shop"), Log()
     check_rules(shop, log)
     check_frequencies(shop, log)
     check_lists_and_events(shop, log)
     check_other_bundles(shop, log)
+    check_draws(shop)
+    check_related(shop)
     check_routes(shop, log, Server(url, "m"))
 
 

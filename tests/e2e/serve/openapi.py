@@ -29,7 +29,7 @@ ACCEPTED = {
     ],
     ":recommend": [
         {"user": 1, "context": {"t": None}, "top_k": 3, "filter": "length < 9", "exclude": [2, "3"], "max_per": {"author": 1}},
-        {"user": {"user": "new"}, "by": "next", "params": {"a": 1}, "candidates": 5, "keep_seen": True, "events": None},
+        {"user": {"user": "new"}, "by": "next", "params": {"a": 1}, "candidates": 5, "keep_seen": True, "drop_seen": False, "events": None},
         {"user": 1, "after": "", "explore": {"temperature": 1, "new_share": 0.5, "new_if": "length > 9", "seed": None}},
         {"user": 1, "log": {"session": "a7", "depth": 2, "page": None}},
     ],
