@@ -63,17 +63,11 @@ static const char *mark_low_ratings(struct guess *g, struct event_column *c)
 
 /* ---- words ---- */
 
-static int truth_of(const char *text)
-{
-    if (!strcasecmp(text, "yes") || !strcasecmp(text, "y")) return 1;
-    if (!strcasecmp(text, "no") || !strcasecmp(text, "n")) return 0;
-    return values_truth((struct text){text, strlen(text)});
-}
-
 static bool is_word_against(enum verdict verdict, const char *text)
 {
-    if (verdict == VERDICT_FAILED && truth_of(text) == 1) return true;
-    if (verdict == VERDICT_RATING && truth_of(text) == 0) return true;
+    int truth = values_truth((struct text){text, strlen(text)});
+    if (verdict == VERDICT_FAILED && truth == 1) return true;
+    if (verdict == VERDICT_RATING && truth == 0) return true;
     return text_tells_failure(text);
 }
 
@@ -122,6 +116,8 @@ static const char *mark_values(struct log_reading *l, struct event_column *c,
     if (verdict == VERDICT_QUANTITY) return has_numbers ? mark_negative(l->g, c) : NULL;
     if (verdict == VERDICT_RATING && has_numbers) return mark_low_ratings(l->g, c);
     if (verdict == VERDICT_FAILED && c->is_clock) return mark_all(l, c);
+    /* A count such as results_returned is no flag. */
+    if (has_numbers && c->column->profile->high > 1) return NULL;
     return mark_words(l->g, c, verdict);
 }
 

@@ -175,6 +175,7 @@ static void dislikes_and_failures_are_not_positive(void **state)
         {"status", "paid|partially_refunded|VOIDED",
          "coalesce(status, \"\") not in [\"VOIDED\"]"},
         {"is_returned", "no|no|yes", "coalesce(is_returned, \"\") not in [\"yes\"]"},
+        {"results_returned", "0|1|5", ""},
         {"cancelled_at", "|||||2024-01-05|2024-01-06", "is_missing(cancelled_at)"},
         {"event", "view_item|view_item_list|view_promotion|payment_failed",
          "event == \"view_item\""},
