@@ -7,9 +7,11 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/key_sort.h"
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
 #include "common/base/order.h"
+#include "common/base/smaller.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 
@@ -27,6 +29,8 @@ struct listed_group {
 };
 
 enum { GROUP_BYTES = 2 * sizeof(uint64_t) }; /* a key and an end */
+
+enum { NEAR_MARKS = 16 };
 
 static int compare_marks(const void *a, const void *b)
 {
@@ -194,29 +198,39 @@ uint64_t counter_mark_identity(struct counter_mark mark)
     return mark.row ? hash_pair(mark.event, mark.row) : mark.event;
 }
 
-static struct counter_kept kept_of_state(const struct counter_cfg *cfg, uint64_t key,
-                                         struct text state, struct counter_marks marks)
+static struct counter_unfolded pending_of(const struct counter_cfg *cfg, uint64_t key,
+                                          struct text state)
 {
     if (counter_learns_prior(cfg) && key == counter_prior_key(cfg)) state.n = 0;
-    return (struct counter_kept){.events = counter_unfolded_begin(cfg, state),
-                                 .key = key,
-                                 .marks = marks,
-                                 .at = SIZE_MAX};
+    return counter_unfolded_begin(cfg, state);
 }
 
 struct counter_kept counter_kept_begin(const struct counter_cfg *cfg,
                                        const struct counter_snapshot *s, uint64_t key,
                                        struct text columns)
 {
-    return kept_of_state(
-        cfg, key, counter_snapshot_find(s, key),
-        counter_snapshot_has_columns(s, columns) ? s->marks : (struct counter_marks){0});
+    struct counter_kept kept = {.events =
+                                    pending_of(cfg, key, counter_snapshot_find(s, key)),
+                                .key = key,
+                                .at = SIZE_MAX};
+    if (counter_snapshot_has_columns(s, columns)) kept.marks = s->marks;
+    return kept;
 }
 
+/* Fingerprints are spread evenly, so the search begins where this one should lie. */
 static size_t first_mark_from(struct counter_marks marks, uint64_t event)
 {
-    size_t low = 0;
-    for (size_t high = marks.n; low < high;) {
+    if (!marks.n) return 0;
+    const double n = (double)marks.n, per_unit = n * 0x1p-64;
+    size_t low = (size_t)fmin((double)event * per_unit, n - 1);
+    double off = ((double)event - (double)marks.v[low].event) * per_unit;
+    size_t high = low = (size_t)fmax(0, fmin((double)low + off, n - 1));
+    for (size_t step = NEAR_MARKS; low && marks.v[low].event >= event; step *= 2)
+        low -= smaller(step, low);
+    for (size_t step = NEAR_MARKS; high < marks.n && marks.v[high].event < event;
+         step *= 2)
+        high += smaller(step, marks.n - high);
+    while (low < high) {
         size_t middle = low + (high - low) / 2;
         if (marks.v[middle].event < event)
             low = middle + 1;
@@ -242,18 +256,43 @@ bool counter_kept_next(struct counter_kept *k, struct counter_event *event,
 
 /* ---- writing ---- */
 
-static struct counter_marks sort_marks(struct buffer *marks, struct text columns)
+typedef void sort_fn(void *v, void *scratch, size_t n);
+
+static enum status sort_with(sort_fn *sort, void *v, size_t n, size_t bytes,
+                             struct error *err)
 {
-    size_t n = marks->n / sizeof(struct counter_mark);
-    if (n) qsort(marks->text, n, sizeof(struct counter_mark), compare_marks);
-    return (struct counter_marks){(const void *)marks->text, n, columns};
+    void *scratch = mem_array(n + 1, bytes);
+    if (!scratch) return mem_error(err, "states of counters", n * bytes);
+    sort(v, scratch, n);
+    mem_free(scratch);
+    return ST_OK;
+}
+
+static uint64_t event_of_mark(const struct counter_mark *mark)
+{
+    return mark->event;
+}
+KEY_SORT_DEFINE(sort_by_event, struct counter_mark, event_of_mark)
+
+static enum status sort_marks(struct buffer *marks, struct text columns,
+                              struct counter_marks *out, struct error *err)
+{
+    struct counter_mark *v = (void *)marks->text;
+    size_t n = marks->n / sizeof *v;
+    *out = (struct counter_marks){v, n, columns};
+    TRY(sort_with(sort_by_event, v, n, sizeof *v, err));
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && v[end].event == v[first].event) end++;
+        if (end - first > 1) qsort(v + first, end - first, sizeof *v, compare_marks);
+    }
+    return ST_OK;
 }
 
 enum status counter_marks_unite(struct buffer *marks, struct text columns,
                                 const struct counter_snapshot *earlier,
                                 struct counter_marks *out, struct error *err)
 {
-    *out = sort_marks(marks, columns);
+    TRY(sort_marks(marks, columns, out, err));
     if (!earlier || !counter_snapshot_has_columns(earlier, columns)) return ST_OK;
     for (size_t i = 0, at = 0; i < earlier->marks.n; i++) {
         const struct counter_mark *own = (const void *)marks->text;
@@ -265,8 +304,7 @@ enum status counter_marks_unite(struct buffer *marks, struct text columns,
             buffer_add(marks, old, sizeof *old);
     }
     if (marks->failed) return mem_error(err, "states of counters", marks->n);
-    *out = sort_marks(marks, columns);
-    return ST_OK;
+    return sort_marks(marks, columns, out, err);
 }
 
 void counter_groups_add(struct buffer *groups, uint64_t key, struct text state)
@@ -277,7 +315,7 @@ void counter_groups_add(struct buffer *groups, uint64_t key, struct text state)
 }
 
 struct sorted_group {
-    uint64_t key; /* first, for order_u64() */
+    uint64_t key;
     struct text state;
 };
 
@@ -285,6 +323,12 @@ struct sorted_groups {
     struct sorted_group *v;
     size_t n, capacity;
 };
+
+static uint64_t key_of_group(const struct sorted_group *group)
+{
+    return group->key;
+}
+KEY_SORT_DEFINE(sort_by_key, struct sorted_group, key_of_group)
 
 static enum status sort_groups(struct text list, struct sorted_groups *out,
                                struct error *err)
@@ -296,25 +340,52 @@ static enum status sort_groups(struct text list, struct sorted_groups *out,
             (struct sorted_group){g->key, {(const char *)(g + 1), g->size}};
         at += sizeof *g + g->size;
     }
-    if (out->n) qsort(out->v, out->n, sizeof *out->v, order_u64);
-    return ST_OK;
+    return sort_with(sort_by_key, out->v, out->n, sizeof *out->v, err);
 }
 
-/* Lists the marks of pending events, and returns the time of the latest that has none. */
-static double choose_marks(const struct counter_cfg *cfg,
-                           const struct sorted_groups *groups, struct counter_marks marks,
+struct listed_event {
+    uint64_t fingerprint;
+    double time;
+};
+
+static uint64_t fingerprint_of(const struct listed_event *event)
+{
+    return event->fingerprint;
+}
+KEY_SORT_DEFINE(sort_by_fingerprint, struct listed_event, fingerprint_of)
+
+/* Lists the pending events of a list of groups, in the order of marks. */
+static enum status list_pending(const struct counter_cfg *cfg, struct text groups,
+                                struct buffer *out, struct error *err)
+{
+    for (size_t at = 0; at < groups.n;) {
+        const struct listed_group *g = (const void *)(groups.s + at);
+        struct counter_unfolded events =
+            pending_of(cfg, g->key, (struct text){(const char *)(g + 1), g->size});
+        for (struct counter_event e; counter_unfolded_next(&events, &e);) {
+            const struct listed_event listed = {counter_event_fingerprint(g->key, &e),
+                                                e.time};
+            buffer_add(out, &listed, sizeof listed);
+        }
+        at += sizeof *g + g->size;
+    }
+    if (out->failed) return mem_error(err, "states of counters", out->n);
+    const size_t bytes = sizeof(struct listed_event);
+    return sort_with(sort_by_fingerprint, out->text, out->n / bytes, bytes, err);
+}
+
+/* Lists the marks of these events, and returns the time of the latest that has none. */
+static double choose_marks(const struct buffer *pending, struct counter_marks marks,
                            struct buffer *out)
 {
+    const struct listed_event *events = (const void *)pending->text;
     double unmarked = -(double)INFINITY;
-    for (size_t i = 0; i < groups->n; i++) {
-        struct counter_kept kept =
-            kept_of_state(cfg, groups->v[i].key, groups->v[i].state, marks);
-        struct counter_mark mark;
-        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
-            if (mark.row)
-                buffer_add(out, &mark, sizeof mark);
-            else
-                unmarked = fmax(unmarked, e.time);
+    for (size_t i = 0, at = 0; i < pending->n / sizeof *events; i++) {
+        while (at < marks.n && marks.v[at].event < events[i].fingerprint) at++;
+        if (at < marks.n && marks.v[at].event == events[i].fingerprint)
+            buffer_add(out, &marks.v[at++], sizeof *marks.v);
+        else
+            unmarked = fmax(unmarked, events[i].time);
     }
     return unmarked;
 }
@@ -348,14 +419,17 @@ enum status counter_past_add(const struct counter_cfg *cfg, struct snapshot_time
                              struct text groups, struct counter_marks marks,
                              struct buffer *past, struct error *err)
 {
-    struct buffer chosen = {0};
+    struct buffer pending = {0}, chosen = {0};
     struct stored_snapshot head = {.definition = counter_definition(cfg), .times = times};
     struct sorted_groups sorted = {0};
     enum status st = sort_groups(groups, &sorted, err);
-    if (st == ST_OK) head.unmarked = choose_marks(cfg, &sorted, marks, &chosen);
+    if (st == ST_OK) st = list_pending(cfg, groups, &pending, err);
+    if (st == ST_OK) head.unmarked = choose_marks(&pending, marks, &chosen);
+    buffer_close(&pending);
+    marks.v = (const void *)chosen.text;
+    marks.n = chosen.n / sizeof *marks.v;
     if (chosen.failed) st = mem_error(err, "states of counters", chosen.n);
-    if (st == ST_OK)
-        put_snapshot(head, &sorted, sort_marks(&chosen, marks.columns), past);
+    if (st == ST_OK) put_snapshot(head, &sorted, marks, past);
     buffer_close(&chosen);
     mem_free(sorted.v);
     TRY(st);

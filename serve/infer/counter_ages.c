@@ -13,6 +13,8 @@
 #include "data/counters/arithmetic/freshness.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
+#include "data/counters/arithmetic/rows.h"
+#include "data/feature/ranking/ranking.h"
 #include "serve/infer/loaded.h"
 
 enum {
@@ -23,16 +25,56 @@ enum {
     SAMPLED_GROUPS = 512,
     HOUR_S = 3600,
     DAY_S = 86400,
+    SLOW_HALF_LIFE_S = 6 * HOUR_S,
+    DAILY_AGE_S = 2 * DAY_S, /* that the bundles of a daily training may reach */
     FIRST_DATE_S = 100000000 /* smaller times count from some other origin than 1970 */
 };
 
 struct age_tally {
     double max_age;
+    bool ignores_clock;
     double usual_end; /* find_usual_end(), or NaN until it is needed */
     uint64_t n_rows, n_stale;
     double ages[KEPT_AGES]; /* a ring of those of the latest stale rows */
     bool is_by_clock;       /* the last of these rows had no time */
 };
+
+static bool is_same_text(struct text_cfg a, struct text_cfg b)
+{
+    return a.text && b.text ? !strcmp(a.text, b.text) : a.text == b.text;
+}
+
+static bool count_the_same(const struct counter_cfg *a, const struct counter_cfg *b)
+{
+    return counters_share_groups(a, b) && is_same_text(a->where, b->where) &&
+           is_same_text(a->sum, b->sum) && is_same_text(a->mean, b->mean);
+}
+
+static bool scores_read_slower(const struct mtps_model *m, const struct counter_cfg *cfg)
+{
+    const struct ranking *r = m->named.ranking;
+    for (size_t i = 0; i < r->n_columns; i++) {
+        const struct loaded_counter *c =
+            loaded_history_counter(&m->history, r->columns[i]);
+        if (c && c->cfg->half_life > cfg->half_life && count_the_same(c->cfg, cfg))
+            return true;
+    }
+    return false;
+}
+
+/* A network fails on inputs that it has never seen. In a named score, all items fade alike, and a
+ * slower count takes over from a faster one. */
+static struct age_tally tally_for(const struct mtps_model *m,
+                                  const struct loaded_counter *c)
+{
+    struct age_tally t = {.max_age = counter_max_age(c->cfg), .usual_end = NAN};
+    if (c->is_feature || c->cfg->half_life == 0) return t;
+    if (scores_read_slower(m, c->cfg)) t.max_age = INFINITY;
+    if (c->cfg->half_life < SLOW_HALF_LIFE_S) return t;
+    t.max_age = fmax(t.max_age, DAILY_AGE_S);
+    t.ignores_clock = true;
+    return t;
+}
 
 void counter_ages_init(struct counter_ages *a, const struct mtps_model *m,
                        struct arena *arena)
@@ -40,8 +82,7 @@ void counter_ages_init(struct counter_ages *a, const struct mtps_model *m,
     *a = (struct counter_ages){.model = m};
     if (m->history.n_counters) ARENA_ARRAY(arena, a->tallies, m->history.n_counters);
     for (size_t i = 0; a->tallies && i < m->history.n_counters; i++)
-        a->tallies[i] = (struct age_tally){
-            .max_age = counter_max_age(m->history.counters[i].cfg), .usual_end = NAN};
+        a->tallies[i] = tally_for(m, &m->history.counters[i]);
 }
 
 void counter_ages_clear(struct counter_ages *a)
@@ -91,7 +132,7 @@ void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c,
     if (isinf(t->max_age) || isinf(m->counters.until)) return;
     assert(c->clock < m->history.n_clocks);
     bool is_by_clock = isinf(times[c->clock]);
-    if (is_by_clock && m->counters.until < FIRST_DATE_S) return;
+    if (is_by_clock && (t->ignores_clock || m->counters.until < FIRST_DATE_S)) return;
     t->n_rows++;
     if (a->gets_events && c->takes_events && m->history.user != SIZE_MAX) return;
     double now = is_by_clock ? clock_unix_seconds() : times[c->clock];

@@ -25,6 +25,7 @@ struct loaded_counter {
     size_t *of, n_of;    /* the columns that `of` reads */
     enum column_use use; /* of its own columns */
     bool takes_events;   /* of a request */
+    bool is_feature;     /* or the input of one */
     bool reads_event_log;
     double wait; /* the shortest of those logs */
     /* Nothing in a request changes its value, as long as the first clock is later than the

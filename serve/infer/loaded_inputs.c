@@ -380,6 +380,8 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     if (!m->inputs.columns || !m->inputs.v) return loaded_no_memory(err);
     for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].input = m->inputs.columns[c].sent = SIZE_MAX;
     for (size_t i = 0; i < m->schema->n_features; i++) use_feature(m, i);
+    for (size_t c = 0; c < p->n_columns; c++)
+        if (m->inputs.columns[c].counter) loaded_history_counter(&m->history, p->columns[c].name)->is_feature = true;
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
         if (m->settings->tasks[k].loss != LOSS_COMPLETION) continue;
         if (!p->tasks[k].duration.expr) return loaded_fault(m, err,

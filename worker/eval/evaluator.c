@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/math/target.h"
 #include "data/feature/feature.h"
+#include "data/prepared/rows/layout.h"
 #include "worker/eval/named_scores.h"
 #include "worker/eval/recall.h"
 
@@ -43,7 +44,7 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b, c
 
 size_t evaluator_n_named(const struct settings *s)
 {
-    return s->data.group.text ? s->ranking.scores.n : 0;
+    return layout_measures_named_scores(s) ? s->ranking.scores.n : 0;
 }
 
 enum status evaluator_metric(const struct settings *s, size_t n, struct metric **out,

@@ -23,7 +23,7 @@ struct term {
     const char *text;
     struct expr *expr;
     bool is_column;
-    size_t *columns; /* of its inputs, among those of the reader */
+    size_t *columns, n_columns; /* of its inputs, among those of the reader */
 };
 
 /* One counter. Its expressions are indices of terms, or NO_TERM. */
@@ -85,6 +85,7 @@ static enum status add_term(struct counter_reader *r, const struct raw_columns *
     *t = (struct term){.type = type, .text = text->text};
     TRY(expr_parse(text, known->names, known->n, &t->expr, err));
     r->n_terms++;
+    t->n_columns = expr_n_columns(t->expr);
     t->is_column = expr_is_column(t->expr);
     ARENA_ARRAY(&r->arena, t->columns, expr_n_columns(t->expr) + 1);
     TRY(arena_status(&r->arena, "counters", err));
@@ -308,12 +309,17 @@ enum status counter_reader_create(const struct counter_reader_spec *spec,
 
 /* ---- evaluating terms ---- */
 
+enum { KEPT_INPUT_BYTES = 40 };
+
 struct term_result {
     uint64_t row;    /* for which it was evaluated */
     bool is_present; /* it is not missing; of a condition: it is true */
     double number;   /* or time */
     uint64_t part;
     struct buffer id;
+    /* The text of its only column, or empty. Neighbouring rows often share their time, user or kind. */
+    char input[KEPT_INPUT_BYTES];
+    size_t n_input;
 };
 
 struct counter_reading {
@@ -462,20 +468,22 @@ static enum status evaluate_anew(struct counter_reading *x, const struct read_co
                                  size_t term, struct error *err)
 {
     const struct term *t = &x->reader->terms[term];
+    struct term_result *out = &x->results[term];
+    struct text input = {0};
     struct value v;
-    if (convert_digits(t, x->fields, &x->results[term])) {
-        x->results[term].row = x->row;
+    if (t->n_columns == 1) input = raw_field_first(&x->fields[t->columns[0]]);
+    if (input.n && input.n == out->n_input && !memcmp(input.s, out->input, input.n))
         return ST_OK;
-    }
-    for (size_t i = 0, n = expr_n_columns(t->expr); i < n; i++) {
-        const struct raw_field *f = &x->fields[t->columns[i]];
-        x->inputs[i] = raw_field_first(f);
-    }
+    out->n_input = 0;
+    if (convert_digits(t, x->fields, out)) return ST_OK;
+    for (size_t i = 0; i < t->n_columns; i++)
+        x->inputs[i] = raw_field_first(&x->fields[t->columns[i]]);
     enum status st = expr_eval(t->expr, x->inputs, x->scratch, &v, err);
-    if (st == ST_OK)
-        st = convert(c->cfg->time.values, t->type, &v, &x->results[term], err);
+    if (st == ST_OK) st = convert(c->cfg->time.values, t->type, &v, out, err);
     if (st != ST_OK) return error_wrap(err, st, "data.counters, %s", c->cfg->name);
-    x->results[term].row = x->row;
+    if (!input.n || input.n > sizeof out->input) return ST_OK;
+    memcpy(out->input, input.s, input.n);
+    out->n_input = input.n;
     return ST_OK;
 }
 
@@ -484,7 +492,10 @@ static inline enum status evaluate(struct counter_reading *x,
                                    const struct read_counter *c, size_t term,
                                    struct error *err)
 {
-    return x->results[term].row == x->row ? ST_OK : evaluate_anew(x, c, term, err);
+    if (x->results[term].row == x->row) return ST_OK;
+    TRY(evaluate_anew(x, c, term, err));
+    x->results[term].row = x->row;
+    return ST_OK;
 }
 
 /* ---- reading rows ---- */

@@ -264,6 +264,12 @@ enum status layout_choose_among(const struct schema *s, const struct source_cfg 
     return choose(c, s, source, keep, 1, out, err);
 }
 
+bool layout_measures_named_scores(const struct settings *s)
+{
+    bool blends_counts = s->retrieve && s->retrieve->candidates.n;
+    return s->data.group.text && s->n_ranking_tasks && !blends_counts;
+}
+
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
                                const struct keep_request *keep, struct buffer *out,
                                struct error *err)
@@ -274,8 +280,9 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
     struct keep_request all[] = {*keep, {.option = "ranking.scores"}};
     TRY(raw_columns_read(data, source, &columns, err));
     enum status st = ST_OK;
-    /* With data.group, named scores have metrics, so their input columns are kept too. */
-    if (data->group.text) st = ranking_create(s->settings, NULL, 0, &ranking, err);
+    /* The metrics of named scores need their input columns. */
+    if (layout_measures_named_scores(s->settings))
+        st = ranking_create(s->settings, NULL, 0, &ranking, err);
     if (ranking) {
         all[1].names = ranking->columns;
         all[1].n = ranking->n_columns;

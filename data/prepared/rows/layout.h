@@ -68,4 +68,8 @@ size_t layout_kept(const struct layout *l, const char *name);
 /* The first column of a feature; for a list, that of its items. */
 size_t layout_column(const struct layout *l, size_t feature);
 
+/* Whether the ranking tasks get metrics under each named score, for which every row keeps the scores'
+ * columns. A feed that blends counts is judged by its lists, and is spared that cost. */
+bool layout_measures_named_scores(const struct settings *s);
+
 #endif

@@ -122,6 +122,23 @@ def check_lists():
         model.recommend({"user": "u1", "t": END + HOUR}, filter="unread >= 0")
 
 
+def check_blend():
+    counters = """\
+    - {name: quick, of: item, half_life: 10 min, once_per: user}
+    - {name: daily, of: item, half_life: 12 h, once_per: user}
+    - {name: slow, of: item, half_life: 7 d, once_per: user}
+    - {name: clicked, of: item, half_life: 7 d, where: click}"""
+    feed = counters + FEED.replace(", {name: rate, kind: dense}", "")
+    for name, score in (("news", "quick + clicked"), ("day", "daily"), ("week", "quick + daily + slow")):
+        train(f"run_{name}", feed + f"ranking: {{scores: {{feed: next + {score}}}}}", name)
+    says("recommend", "news", after(DAY), "counter quick")
+    says("recommend", "news", [""] * 40, "counter quick", "host's clock")
+    for name, fresh, counter in (("day", 2 * DAY, "daily"), ("week", 14 * DAY, "slow")):
+        says("recommend", name, [""] * 40)
+        says("recommend", name, after(fresh - HOUR))
+        says("recommend", name, after(fresh + HOUR), f"counter {counter}")
+
+
 def check_wrong_log():
     train("wrong", RANKER, "ahead", further=[END + 900 * DAY])
     for model in ("ahead", "wrong"):
