@@ -12,6 +12,7 @@
 #include "worker/calibrate/calibrator.h"
 #include "worker/learnt/fitted_files.h"
 #include "worker/learnt/held_out.h"
+#include "worker/report/report_repeats.h"
 #include "worker/session/data_warnings.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
@@ -88,7 +89,10 @@ static const struct cli_syntax command_line = {
 static void print_text(const struct settings *s, const struct metric_result *results,
                        size_t n_members, const struct slice *slices, size_t n)
 {
+    json_t *tasks = report_scores_json(s, results);
     scoring_print_metrics(s, results, "");
+    report_repeats_print(tasks, stdout);
+    json_decref(tasks);
     for (size_t k = 0; n_members && k < s->n_scores; k++) {
         char *line = report_members_line(s, results, n_members, k);
         if (line) printf("%s\n", line);

@@ -28,6 +28,7 @@
 #include "worker/learnt/held_out.h"
 #include "worker/report/model_file.h"
 #include "worker/report/report.h"
+#include "worker/report/report_repeats.h"
 #include "worker/run.h"
 #include "worker/session/signals.h"
 #include "worker/session/holdout_refusal.h"
@@ -285,9 +286,11 @@ static void print_result(const struct args *a, json_t *result)
         const char *name;
         printf("%-12s", task);
         json_object_foreach(metrics, name, value)
-            printf(json_is_integer(value) ? "  %s %.0f" : "  %s %.5f", name, json_number_value(value));
+            if (!report_repeats_has(name))
+                printf(json_is_integer(value) ? "  %s %.0f" : "  %s %.5f", name, json_number_value(value));
         putchar('\n');
     }
+    report_repeats_print(json_object_get(result, "eval"), stdout);
     calibrator_print(json_object_get(result, "calibrated"), stdout);
     held_out_print(result);
     if (held_out) puts("The saved model has learnt those rows too.");

@@ -52,6 +52,17 @@ struct metric_lists {
     double mrr;            /* NaN unless every label is 0 or 1 */
 };
 
+/* The recalls at the first K of a feed and of a simple list, and the standard error of their difference. */
+struct metric_contest {
+    double feed, rival, error;
+};
+
+/* serve/score/list_recall.h describes these. */
+struct metric_repeats {
+    double share; /* of the targets; with 0, nothing was measured */
+    struct metric_contest buy_again, discover;
+};
+
 struct metric_result {
     double auc, logloss, pcoc, gauc, mae, rmse, xauc, gxauc;
     double label_mean, label_variance; /* weighted; they describe a constant predictor */
@@ -77,6 +88,9 @@ struct metric_result {
         struct metric_top lately[MOST_TOP_K];
         struct metric_top served[MOST_TOP_K]; /* NaN until a bundle has given the lists */
         double unreachable, seen, unknown;    /* shares of the targets */
+        /* The standard errors of the task's lead over the two popular lists, in the recall at the first K. */
+        double popular_error, lately_error;
+        struct metric_repeats repeats;
     } retrieval;
     struct metric_named named[MOST_NAMED_SCORES]; /* [n_named] */
     size_t n_named;

@@ -1,15 +1,17 @@
 #include "serve/score/list_queries.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
-#include "serve/infer/loaded.h"
+#include "serve/infer/recommend/items.h"
 
 #define WHAT "the queries of the evaluation"
 
 enum { MOST_EVENTS = 1000, QUERIES_OF_ROUND = 1024 };
+enum { QUERIES_OF_ANY_USER = 200, TIMES_THE_MEDIAN = 10 };
 
 struct asking_thread {
     struct mtps_scorer *scorer;
@@ -17,12 +19,6 @@ struct asking_thread {
 };
 
 /* ---- finding the queries ---- */
-
-static bool is_same_query(const struct logged_row *a, const struct logged_row *b)
-{
-    return a->request && a->user == b->user && a->time == b->time &&
-           a->request_hash == b->request_hash;
-}
 
 static enum status find_queries(struct list_queries *q, struct error *err)
 {
@@ -33,7 +29,7 @@ static enum status find_queries(struct list_queries *q, struct error *err)
         if (is_new_user) first_of_user = i;
         if (is_new_user || rows[i].time != rows[i - 1].time) first_of_time = i;
         if (!rows[i].request) continue;
-        bool is_new = !i || !is_same_query(&rows[i - 1], &rows[i]);
+        bool is_new = !i || !list_is_same_query(&rows[i - 1], &rows[i]);
         if (is_new) {
             size_t n_events = smaller(first_of_time - first_of_user, MOST_EVENTS);
             TRY(ARRAY_NEED(q->v, q->capacity, q->n + 1, WHAT, err));
@@ -44,9 +40,57 @@ static enum status find_queries(struct list_queries *q, struct error *err)
                                                .end_event = first_of_time};
         }
         q->v[q->n - 1].end = i + 1;
-        q->v[q->n - 1].n_targets += is_new || rows[i].item != rows[i - 1].item;
+        q->v[q->n - 1].n_targets += rows[i].tasks != 0;
     }
     return ST_OK;
+}
+
+size_t list_queries_next_user(const struct list_queries *q, size_t i)
+{
+    uint64_t user = q->v[i].user;
+    while (i < q->n && q->v[i].user == user) i++;
+    return i;
+}
+
+static int compare_sizes(const void *a, const void *b)
+{
+    size_t x = *(const size_t *)a, y = *(const size_t *)b;
+    return (x > y) - (x < y);
+}
+
+static enum status find_median(const struct list_queries *q, size_t *out,
+                               struct error *err)
+{
+    size_t *counts = mem_array(q->n, sizeof *counts), n_users = 0;
+    if (!counts) return mem_error(err, WHAT, q->n * sizeof *counts);
+    for (size_t i = 0; i < q->n; i += counts[n_users++])
+        counts[n_users] = list_queries_next_user(q, i) - i;
+    qsort(counts, n_users, sizeof *counts, compare_sizes);
+    *out = counts[n_users / 2];
+    mem_free(counts);
+    return ST_OK;
+}
+
+static enum status thin_queries(struct list_queries *q, struct error *err)
+{
+    size_t median = 0, n_kept = 0;
+    TRY(find_median(q, &median, err));
+    size_t most = TIMES_THE_MEDIAN * median;
+    if (most < QUERIES_OF_ANY_USER) most = QUERIES_OF_ANY_USER;
+    for (size_t first = 0; first < q->n;) {
+        size_t n = list_queries_next_user(q, first) - first, kept = smaller(n, most);
+        for (size_t i = 0; i < kept; i++) q->v[n_kept++] = q->v[first + i * n / kept];
+        q->n_thinned += kept < n;
+        first += n;
+    }
+    q->n = n_kept;
+    return ST_OK;
+}
+
+struct mtps_scorer *list_queries_scorer(const struct list_queries *q)
+{
+    mtps_scorer_set_events(q->threads[0].scorer, NULL, 0, NULL);
+    return q->threads[0].scorer;
 }
 
 static enum status open_threads(struct list_queries *q, struct error *err)
@@ -73,7 +117,9 @@ enum status list_queries_open(const struct list_recall_spec *spec,
     TRY(loaded_catalogue_check(spec->model, err));
     TRY(list_requests_read(spec, &out->rows, err));
     TRY(find_queries(out, err));
-    return open_threads(out, err);
+    if (out->n) TRY(thin_queries(out, err));
+    TRY(open_threads(out, err));
+    return items_get(out->threads[0].scorer, &out->items, err);
 }
 
 void list_queries_close(struct list_queries *q)
@@ -85,14 +131,21 @@ void list_queries_close(struct list_queries *q)
     *q = (struct list_queries){0};
 }
 
-bool list_queries_is_target(const struct list_queries *q, const struct list_query *query,
-                            const struct mtps_value *id)
+const struct logged_row *list_queries_target(const struct list_queries *q,
+                                             const struct list_query *query,
+                                             const struct mtps_value *id)
 {
     uint64_t item = list_item_key(q->spec->model, (struct text){id->u.text, id->n});
     const struct logged_row *low = q->rows.v + query->first;
     for (size_t left = query->end - query->first; left > 1; left -= left / 2)
         if (low[left / 2].item <= item) low += left / 2;
-    return low->item == item;
+    return low->item == item ? low : NULL;
+}
+
+bool list_queries_is_target(const struct list_queries *q, const struct list_query *query,
+                            const struct mtps_value *id)
+{
+    return list_queries_target(q, query, id) != NULL;
 }
 
 /* ---- asking ---- */

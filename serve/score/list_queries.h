@@ -1,7 +1,10 @@
 /* The rows of raw files as *queries*, and threads that put them to a bundle. Inside serve/score.
  *
  * The positive rows of one user with the same time and the same request are one query, and their
- * distinct items are its *targets*. Its events are the user's earlier rows of the files. */
+ * distinct items are its *targets*. Its events are the user's earlier rows of the files.
+ *
+ * A bot or a guest id must not take most of the time. So a user keeps at most 200 queries, or ten times as many as
+ * the median user has if that is more. They are spread evenly. */
 #ifndef MTPS_SERVE_SCORE_LIST_QUERIES_H
 #define MTPS_SERVE_SCORE_LIST_QUERIES_H
 
@@ -20,6 +23,8 @@ struct list_queries {
     struct list_requests rows;
     struct list_query *v; /* [n] by user and time */
     size_t n, capacity;
+    size_t n_thinned; /* users who have lost queries */
+    const struct item_index *items;
     struct asking_thread *threads; /* [n_threads] private */
     size_t n_threads;
     struct arena arena;
@@ -33,6 +38,16 @@ void list_queries_close(struct list_queries *q);
 /* Whether the item with this id, as a list gives it, is a target of the query. */
 bool list_queries_is_target(const struct list_queries *q, const struct list_query *query,
                             const struct mtps_value *id);
+
+/* The row that has the tasks of that target, or NULL. */
+const struct logged_row *list_queries_target(const struct list_queries *q,
+                                             const struct list_query *query,
+                                             const struct mtps_value *id);
+
+/* The first query after query i that has another user, or q->n. */
+size_t list_queries_next_user(const struct list_queries *q, size_t i);
+/* Lends a scorer without events, until the queries are asked. */
+struct mtps_scorer *list_queries_scorer(const struct list_queries *q);
 
 /* One query, ready to be asked. */
 struct list_turn {

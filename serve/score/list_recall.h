@@ -1,21 +1,39 @@
 /* Measures the lists of a bundle on the rows of raw files, by asking for them as an application would.
  *
- * Each positive row of the retrieval task is a request with the row's user and context. Its events are
- * the user's earlier rows of the files, without their late labels. Equal requests are one query, and the metrics are
- * defined as in worker/eval/recall.h. */
+ * Each positive row of a retrieval task is a request with the row's user and context. Its events are
+ * the user's earlier rows of the files, without their late labels. Equal requests are one query, whose list is
+ * judged for all tasks (model/metrics/list_hits.h).
+ *
+ * Where users repeat, it also measures two kinds of lists for the first task, each beside a simple one:
+ *
+ *   buy again  lists with repeats, on all targets, beside the user's own items
+ *   discover   lists without the user's items, on the other targets, beside the items that are popular lately */
 #ifndef MTPS_SERVE_SCORE_LIST_RECALL_H
 #define MTPS_SERVE_SCORE_LIST_RECALL_H
 
 #include "common/config/settings.h"
+#include "model/metrics/metric.h"
 #include "serve/infer/include/mtps.h"
+
+enum { LIST_MOST_TASKS = 64 };
+
+/* From this share of the targets on, users repeat. With retrieve.keep_seen, any repeat is enough. */
+#define LIST_LEAST_REPEATS 0.1
 
 struct list_recall_spec {
     struct mtps_model *model;
-    const struct settings
-        *settings; /* how the files are read, labels and metrics.top_k */
-    size_t task;   /* whose positive rows are the requests, among all tasks */
+    /* How the files are read, the labels, retrieve.keep_seen and metrics.top_k. */
+    const struct settings *settings;
+    size_t task; /* whose positive rows are the requests, among all tasks */
     const struct source_cfg *source;
     uint64_t one_in; /* only the users whose hash is divisible by this are measured */
+    /* So many tasks after `task` make requests too, each for its own sample of the users. */
+    size_t n_later;
+    uint64_t later_one_in[LIST_MOST_TASKS - 1];
+    /* The settings of the model's run, whose files tell what users have had. With NULL, repeats are not
+     * measured. Unless its counters go further, the model knows no row after trained_until. */
+    const struct settings *trained;
+    double trained_until;
     size_t n_threads;
     /* Is called now and then by the calling thread, and may end the work with an error. */
     enum status (*goes_on)(void *arg, struct error *err);
@@ -23,10 +41,12 @@ struct list_recall_spec {
 };
 
 struct list_recall {
-    double recall, ndcg; /* NaN if no user was measured */
+    /* For each task from spec.task on, and each of metrics.top_k. NaN if no user was measured. */
+    struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
+    struct metric_repeats repeats;
 };
 
-/* Fills out[metrics.top_k.n]. The result does not depend on the threads. */
+/* The result does not depend on the threads. */
 enum status list_recall_measure(const struct list_recall_spec *spec,
                                 struct list_recall *out, struct error *err) MUST_USE;
 

@@ -1,5 +1,6 @@
 #include "serve/score/list_requests.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,13 +37,12 @@ struct reading {
 uint64_t list_item_key(const struct mtps_model *m, struct text id)
 {
     char room[VALUES_ID];
-    id = values_id_by(&m->settings->data.values, id, room);
-    return hash_id(id.s, id.n);
+    return side_table_hash(side_key(&m->settings->data.values, id, room));
 }
 
 /* ---- the columns ---- */
 
-static const char *user_column(const struct mtps_model *m)
+const char *list_user_column(const struct mtps_model *m)
 {
     if (m->settings->data.user.text) return m->settings->data.user.text;
     if (m->history.user == SIZE_MAX) return NULL;
@@ -50,7 +50,7 @@ static const char *user_column(const struct mtps_model *m)
 }
 
 /* The lists of a user may have a finer time than data.time, which may be that of the session. */
-static const struct text_cfg *clock_of_events(const struct mtps_model *m)
+const struct text_cfg *list_clock(const struct mtps_model *m)
 {
     for (size_t i = 0; i < m->history.n_counters; i++) {
         const struct loaded_counter *c = &m->history.counters[i];
@@ -91,10 +91,10 @@ static enum status take_over_where(struct reading *r, struct error *err)
 static enum status choose_columns(struct reading *r, struct error *err)
 {
     const struct mtps_model *m = r->spec->model;
-    const struct text_cfg *clock = clock_of_events(m);
+    const struct text_cfg *clock = list_clock(m);
     const struct raw_columns *log = &m->history.log_columns;
     size_t n_inputs = mtps_n_event_inputs(m);
-    if (clock && n_inputs && user_column(m)) {
+    if (clock && n_inputs && list_user_column(m)) {
         TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &r->time, err));
         TRY(expr_scratch_create(&r->scratch, err));
         TRY(take_over_where(r, err));
@@ -108,7 +108,7 @@ static enum status choose_columns(struct reading *r, struct error *err)
     keep(r, m->settings->retrieve->item_column);
     for (size_t i = 0; i < n_time; i++) keep(r, expr_column(r->time, i));
     for (size_t i = 0; i < n_where; i++) keep(r, expr_column(r->where, i));
-    r->user = user_column(m) ? keep(r, user_column(m)) : SIZE_MAX;
+    r->user = list_user_column(m) ? keep(r, list_user_column(m)) : SIZE_MAX;
     if (!r->time) return ST_OK;
     for (size_t i = 0; i < n_inputs; i++) {
         const char *name = mtps_event_input(m, i)->name;
@@ -184,27 +184,62 @@ static bool is_selected(const struct reading *r, const struct text *kept)
 
 /* ---- rows ---- */
 
+/* Otherwise each visit of a guest would weigh as much as a customer. */
+static uint64_t guest_of(const struct reading *r)
+{
+    const struct mtps_model *m = r->spec->model;
+    size_t n_time = r->time ? expr_n_columns(r->time) : 0;
+    uint64_t hash = 0;
+    for (size_t i = 0; i < m->inputs.n_wide; i++) {
+        bool is_time = false;
+        for (size_t j = 0; j < n_time; j++)
+            is_time |= !strcmp(m->inputs.v[i].name, expr_column(r->time, j));
+        if (!is_time) hash = hash_pair(hash, hash_values(&r->request[i], 1));
+    }
+    return hash;
+}
+
+/* A bit for each task whose sample has the user. */
+static uint64_t tasks_of_user(const struct list_recall_spec *spec, uint64_t user)
+{
+    uint64_t tasks = hash_mix(user) % spec->one_in == 0;
+    for (size_t i = 0; i < spec->n_later; i++)
+        if (hash_mix(user) % spec->later_one_in[i] == 0) tasks |= UINT64_C(2) << i;
+    return tasks;
+}
+
+static uint64_t positive_tasks(const struct list_recall_spec *spec, const float *labels)
+{
+    uint64_t tasks = 0;
+    for (size_t i = 0; i <= spec->n_later; i++)
+        if (labels[spec->task + i] > 0) tasks |= UINT64_C(1) << i;
+    return tasks;
+}
+
 static enum status add_row(struct reading *r, const struct scored_block *b, size_t i,
                            struct error *err)
 {
     const struct mtps_model *m = r->spec->model;
     const struct text *kept = b->kept + i * r->n_kept;
-    bool is_positive =
-        b->labels[i * m->settings->n_tasks + r->spec->task] > 0 && is_selected(r, kept);
+    uint64_t positive = positive_tasks(r->spec, b->labels + i * m->settings->n_tasks);
     bool has_user = r->user != SIZE_MAX && kept[r->user].s;
-    struct logged_row row = {.time = has_user ? time_of(r, kept) : (double)INFINITY,
-                             .number = r->n_rows++};
-    if (!is_positive && isinf(row.time)) return ST_OK;
     memcpy(r->request, b->values + i * b->n_values, b->n_values * sizeof *r->request);
     recommender_clear_item(m, r->request);
-    row.request_hash = is_positive ? hash_values(r->request, m->inputs.n_wide) : 0;
-    row.user = has_user ? list_item_key(m, kept[r->user]) : row.request_hash;
-    if (hash_mix(row.user) % r->spec->one_in) return ST_OK;
-    if (isfinite(row.time)) row.event = copy_event(r, kept);
-    if (is_positive)
+    struct logged_row row = {.user =
+                                 has_user ? list_item_key(m, kept[r->user]) : guest_of(r),
+                             .time = has_user ? time_of(r, kept) : (double)INFINITY,
+                             .number = r->n_rows++,
+                             .item = kept[0].s ? list_item_key(m, kept[0]) : 0,
+                             .is_positive = positive & 1};
+    uint64_t sampled = tasks_of_user(r->spec, row.user);
+    if (is_selected(r, kept)) row.tasks = positive & sampled;
+    if (sampled && isfinite(row.time)) row.event = copy_event(r, kept);
+    if (row.tasks) {
         row.request = copy_values(&r->out->arena, r->request, m->inputs.n_wide);
-    if (is_positive && kept[0].s) row.item = list_item_key(m, kept[0]);
+        row.request_hash = hash_values(r->request, m->inputs.n_wide);
+    }
     TRY(arena_status(&r->out->arena, WHAT, err));
+    if (!row.event && !row.request) return ST_OK;
     TRY(ARRAY_NEED(r->out->v, r->out->capacity, r->out->n + 1, WHAT, err));
     r->out->v[r->out->n++] = row;
     return ST_OK;
@@ -229,6 +264,22 @@ static int compare_rows(const void *a, const void *b)
     return (x->number > y->number) - (x->number < y->number);
 }
 
+bool list_is_same_query(const struct logged_row *a, const struct logged_row *b)
+{
+    return a->request && b->request && a->user == b->user && a->time == b->time &&
+           a->request_hash == b->request_hash;
+}
+
+static void sort_rows(struct list_requests *rows)
+{
+    qsort(rows->v, rows->n, sizeof *rows->v, compare_rows);
+    for (struct logged_row *row = rows->v + 1; row < rows->v + rows->n; row++) {
+        if (!list_is_same_query(row - 1, row) || row[-1].item != row->item) continue;
+        row->tasks |= row[-1].tasks;
+        row[-1].tasks = 0;
+    }
+}
+
 static enum status read_rows(struct reading *r, struct error *err)
 {
     struct bad_rows bad;
@@ -243,10 +294,11 @@ static enum status read_rows(struct reading *r, struct error *err)
                                          .keep_option = "the events of requests",
                                          .model = r->spec->model,
                                          .values = true,
+                                         .unscored = true,
                                          .take = add_block,
                                          .arg = r};
     TRY(score_rows(&rows, &bad, &n_rows, err));
-    if (r->out->n) qsort(r->out->v, r->out->n, sizeof *r->out->v, compare_rows);
+    if (r->out->n) sort_rows(r->out);
     return ST_OK;
 }
 
@@ -254,6 +306,7 @@ enum status list_requests_read(const struct list_recall_spec *spec,
                                struct list_requests *out, struct error *err)
 {
     struct reading r = {.spec = spec, .out = out, .source = *spec->source};
+    assert(spec->n_later < LIST_MOST_TASKS);
     *out = (struct list_requests){0};
     enum status st = read_rows(&r, err);
     expr_destroy(r.time);

@@ -7,13 +7,18 @@
 #include "serve/score/list_recall.h"
 
 struct logged_row {
-    uint64_t user;   /* a hash; of a row without a user, that of its request */
-    double time;     /* INFINITY: it has none, and is no event */
-    uint64_t number; /* in the files */
+    /* A hash. Rows without a user are one user if their requests differ only in the time. */
+    uint64_t user;
+    double time;                    /* INFINITY: it has none, and is no event */
+    uint64_t number;                /* in the files */
     const struct mtps_value *event; /* [mtps_n_event_inputs], or NULL if it is no event */
-    /* Of a positive row; otherwise `request` is NULL. */
-    const struct mtps_value *request; /* [n_wide] */
-    uint64_t request_hash, item;      /* the item is list_item_key() of its id */
+    uint64_t item;                  /* list_item_key() of its id, or 0 */
+    bool is_positive;               /* for spec.task, whether it is measured or not */
+    /* A bit for each task that has it as a target, from spec.task on. Of a query's rows with one item, the
+     * last has the bits of all, and the others have none. */
+    uint64_t tasks;
+    const struct mtps_value *request; /* [n_wide], or NULL if it is in no query */
+    uint64_t request_hash;
 };
 
 struct list_requests {
@@ -27,7 +32,13 @@ enum status list_requests_read(const struct list_recall_spec *spec,
                                struct list_requests *out, struct error *err) MUST_USE;
 void list_requests_close(struct list_requests *r);
 
-/* It is the same for all spellings of an id. */
+/* The column of the user, and the time of events. Either may be NULL. */
+const char *list_user_column(const struct mtps_model *m);
+const struct text_cfg *list_clock(const struct mtps_model *m);
+
+bool list_is_same_query(const struct logged_row *a, const struct logged_row *b);
+
+/* It is the key of the model's item_index, which is the same for all spellings of an id. */
 uint64_t list_item_key(const struct mtps_model *m, struct text id);
 
 #endif

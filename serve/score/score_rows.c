@@ -472,6 +472,10 @@ static enum status score_share(const struct scoring *s, struct share *share)
 {
     struct mtps_scorer *scorer = share->scorer;
     size_t tasks = s->model->settings->n_tasks, n = scorer->chunk.n_rows, first = share->first;
+    if (s->spec->unscored) {
+        chunk_empty(&scorer->chunk);
+        return ST_OK;
+    }
     if (s->spec->vectors)
         return sides_run_chunk(scorer, *s->spec->vectors, s->vectors + first * s->width,
                                &share->err);
@@ -498,7 +502,7 @@ static enum status score_shares(struct scoring *s, struct error *err)
     threads_run(s->threads, "scoring", score_in_thread, s);
     for (const struct share *share = s->shares; share < s->shares + s->filling; share++) {
         if (share->status != ST_OK) return error_set(err, share->status, "%s", share->err.text);
-        if (!s->spec->vectors) score_warnings_add_chunk(&s->warnings, share->scorer);
+        if (!s->spec->vectors && !s->spec->unscored) score_warnings_add_chunk(&s->warnings, share->scorer);
     }
     s->filling = 0;
     return ST_OK;

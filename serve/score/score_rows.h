@@ -47,6 +47,7 @@ struct score_rows_spec {
     bool
         every_row; /* rows that cannot be read come, too, with scores and labels that are NaN */
     bool values; /* keep the values of the rows, for scoring them once more */
+    bool unscored; /* the rows are read and checked, but the blocks have no scores */
     enum status (*take)(void *arg, const struct scored_block *b, struct error *err);
     void *arg;
     void (*warn)(void *, const char *); /* of labels that cannot be read, or NULL */

@@ -1,6 +1,6 @@
-/* Sums over users are integers, so they do not depend on who adds them. */
 #include "worker/eval/recall.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -9,40 +9,33 @@
 #include "common/base/containers/array.h"
 #include "common/base/smaller.h"
 #include "common/config/seen.h"
-#include "common/math/fmath.h"
 #include "common/math/gemm/gemm.h"
 #include "common/math/optim.h"
 #include "data/feature/list_rules.h"
 #include "data/prepared/retrieval/popularity.h"
+#include "model/metrics/list_hits.h"
 #include "worker/eval/top_items.h"
 
 #define WHAT "the metrics of retrieval"
-
-/* A metric of 1 as an integer. The sums hold 2^28 users. */
-static const double UNIT = 0x1p36;
 
 enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
 
 /* The kinds of targets that are counted. */
 enum target_kind { TARGET_UNREACHABLE, TARGET_SEEN, TARGET_OF_UNKNOWN, N_TARGET_KINDS };
 
-struct hits {
-    double found, gain; /* recall and nDCG, each times the number of targets */
-};
-
 struct totals {
     uint64_t users, rows;
     uint64_t not_finite; /* workers that have met such a number */
-    struct {
-        uint64_t recall, ndcg;
-    } sums[N_RANKERS][MOST_TOP_K];
-    uint64_t shares[N_TARGET_KINDS];
+    struct list_means means[N_RANKERS][MOST_TOP_K];
+    struct user_mean leads[N_RANKERS]; /* of the model over each, at the first K */
+    struct user_mean shares[N_TARGET_KINDS];
 };
 
 struct recall_thread {
     struct top_items top;
     uint32_t *best_ranks; /* [N_RANKERS, n_items] in any list, from 0; or UINT32_MAX */
-    bool *is_seen;        /* [n_items] false between two queries */
+    uint32_t *seen;       /* [most_seen] places */
+    bool *is_target;      /* [longest] */
 };
 
 struct recall {
@@ -57,8 +50,7 @@ struct recall {
     bool *is_known;                /* [n_queries] */
     uint32_t *orders[N_RANKERS];   /* [n_items] places; the model has none */
     uint32_t *n_seen_targets;      /* [n_queries] */
-    double *gains, *ideal; /* [longest + 1] of each rank, and of all ranks before it */
-    struct hits *hits;     /* [n_queries, N_RANKERS, top_k.n] */
+    struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] */
     struct recall_thread *threads;
     size_t n_threads;
     atomic_size_t next; /* query */
@@ -137,15 +129,8 @@ static enum status make_tables(struct recall *r, struct error *err)
     TRY(order_lately(r, err));
     ARENA_ARRAY(&r->arena, r->is_known, r->queries.n);
     ARENA_ARRAY(&r->arena, r->n_seen_targets, r->queries.n);
-    ARENA_ARRAY(&r->arena, r->gains, r->longest + 1);
-    ARENA_ARRAY(&r->arena, r->ideal, r->longest + 1);
     ARENA_ARRAY(&r->arena, r->hits, r->queries.n * N_RANKERS * r->top_k.n);
-    TRY(arena_status(&r->arena, WHAT, err));
-    for (size_t rank = 0; rank < r->longest; rank++) {
-        r->gains[rank] = 1 / fmath_log2((double)rank + 2);
-        r->ideal[rank + 1] = r->ideal[rank] + r->gains[rank];
-    }
-    return ST_OK;
+    return arena_status(&r->arena, WHAT, err);
 }
 
 static enum status make_threads(struct recall *r, struct error *err)
@@ -156,10 +141,11 @@ static enum status make_threads(struct recall *r, struct error *err)
     r->n_threads = n_threads;
     for (struct recall_thread *t = r->threads; t < r->threads + n_threads; t++) {
         ARENA_WITH(mem_array, &r->arena, t->best_ranks, N_RANKERS * n);
-        ARENA_ARRAY(&r->arena, t->is_seen, n);
+        ARENA_ARRAY(&r->arena, t->seen, r->queries.most_seen + 1);
+        ARENA_ARRAY(&r->arena, t->is_target, r->longest);
         TRY(arena_status(&r->arena, WHAT, err));
         memset(t->best_ranks, 0xff, N_RANKERS * n * sizeof *t->best_ranks);
-        TRY(top_items_open(r->longest, r->queries.most_seen, &t->top, err));
+        TRY(top_items_open(r->longest, n, &t->top, err));
     }
     return ST_OK;
 }
@@ -222,28 +208,24 @@ static void note_list(const struct recall *r, struct recall_thread *t, size_t qu
                       enum ranker ranker, const struct top_list *list)
 {
     const struct query *q = &r->queries.v[query];
-    struct hits *hits = r->hits + (query * N_RANKERS + ranker) * r->top_k.n;
+    struct list_hits *hits = r->hits + (query * N_RANKERS + ranker) * r->top_k.n;
     uint32_t *best_ranks = t->best_ranks + ranker * r->items.n;
     for (uint32_t rank = 0; rank < list->n; rank++) {
         uint32_t place = list->v[rank].place;
         if (rank < best_ranks[place]) best_ranks[place] = rank;
-        if (!is_target(r, q, place)) continue;
-        for (size_t i = 0; i < r->top_k.n; i++) {
-            hits[i].found += rank < r->top_k.v[i];
-            hits[i].gain += rank < r->top_k.v[i] ? r->gains[rank] : 0;
-        }
+        t->is_target[rank] = is_target(r, q, place);
     }
-    for (size_t i = 0; i < r->top_k.n; i++)
-        hits[i].gain *= q->n_targets / r->ideal[smaller(q->n_targets, r->top_k.v[i])];
+    const struct judged_list judged = {t->is_target, list->n, q->n_targets};
+    for (size_t i = 0; i < r->top_k.n; i++) hits[i] = list_hits_of(judged, r->top_k.v[i]);
 }
 
-static void list_popular(const struct recall *r, const struct recall_thread *t,
-                         enum ranker ranker, struct top_list *list)
+static void list_popular(const struct recall *r, enum ranker ranker,
+                         struct top_list *list)
 {
     const uint32_t *order = r->orders[ranker];
     list->n = 0;
     for (size_t i = 0; i < r->items.n && list->n < r->longest; i++)
-        if (!t->is_seen[order[i]]) list->v[list->n++].place = order[i];
+        if (!top_list_excludes(list, order[i])) list->v[list->n++].place = order[i];
 }
 
 /* The list is the model's at first. */
@@ -251,109 +233,99 @@ static void note_query(struct recall *r, struct recall_thread *t, size_t query,
                        struct top_list *list)
 {
     const struct query *q = &r->queries.v[query];
-    for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = true;
     for (size_t i = 0; i < q->n_known; i++)
-        r->n_seen_targets[query] += t->is_seen[r->queries.places[q->first + i]];
-    if (!r->is_known[query]) list_popular(r, t, BY_LATELY, list);
+        r->n_seen_targets[query] +=
+            top_list_excludes(list, r->queries.places[q->first + i]);
+    if (!r->is_known[query]) list_popular(r, BY_LATELY, list);
     note_list(r, t, query, BY_MODEL, list);
     for (enum ranker ranker = BY_POPULARITY; ranker < N_RANKERS; ranker++) {
-        list_popular(r, t, ranker, list);
+        list_popular(r, ranker, list);
         note_list(r, t, query, ranker, list);
     }
-    for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = false;
 }
 
 static void rank_queries(void *recall, size_t thread)
 {
     struct recall *r = recall;
     struct recall_thread *t = &r->threads[thread];
-    struct top_list *lists = t->top.lists;
     for (size_t first;
          (first = atomic_fetch_add(&r->next, TOP_QUERIES)) < r->queries.n;) {
         size_t n = smaller(TOP_QUERIES, r->queries.n - first);
-        for (size_t q = 0; q < n; q++)
-            lists[q].n_excluded = queries_seen(&r->queries, first + q, lists[q].excluded);
-        top_items_find(&t->top, &r->items, r->users + first * r->items.width, n);
-        for (size_t q = 0; q < n; q++) note_query(r, t, first + q, &lists[q]);
+        for (size_t q = 0; q < n; q++) {
+            struct top_list *list = top_items_begin(&t->top, q);
+            size_t n_seen = queries_seen(&r->queries, first + q, t->seen);
+            for (size_t i = 0; i < n_seen; i++) top_list_exclude(list, t->seen[i]);
+        }
+        if (r->items.n)
+            top_items_find(&t->top, &r->items, r->users + first * r->items.width, n);
+        for (size_t q = 0; q < n; q++) note_query(r, t, first + q, &t->top.lists[q]);
     }
 }
 
 /* ---- adding up ---- */
 
-/* sums[N_RANKERS, top_k.n] are those of the user's queries. */
-static void add_user(struct recall *r, size_t user, const struct hits *sums,
-                     double targets)
+/* Sums over the queries of one user. */
+struct user_sums {
+    struct list_hits *hits;      /* [N_RANKERS, top_k.n] */
+    struct list_hits when_known; /* the model's at the first K */
+    double targets[N_TARGET_KINDS];
+};
+
+static void add_query(const struct recall *r, size_t query, struct user_sums *user)
+{
+    const struct query *q = &r->queries.v[query];
+    const size_t n = N_RANKERS * r->top_k.n;
+    const struct list_hits *hits = r->hits + query * n;
+    for (size_t i = 0; i < n; i++) list_hits_add(&user->hits[i], hits[i]);
+    user->targets[TARGET_UNREACHABLE] +=
+        (double)(q->n_targets - q->n_known + r->n_seen_targets[query]);
+    user->targets[TARGET_SEEN] += r->n_seen_targets[query];
+    if (r->is_known[query])
+        list_hits_add(&user->when_known, hits[BY_MODEL * r->top_k.n]);
+    else
+        user->targets[TARGET_OF_UNKNOWN] += q->n_targets;
+}
+
+static double recall_of(struct list_hits hits)
+{
+    return hits.targets > 0 ? hits.found / hits.targets : (double)NAN;
+}
+
+static void add_user(struct recall *r, size_t user, const struct user_sums *sums)
 {
     const size_t n = r->top_k.n;
-    for (size_t ranker = 0; ranker < N_RANKERS; ranker++)
-        for (size_t k = 0; k < n; k++) {
-            const struct hits *h = &sums[ranker * n + k];
-            r->totals.sums[ranker][k].recall +=
-                (uint64_t)(h->found / targets * UNIT + 0.5);
-            r->totals.sums[ranker][k].ndcg += (uint64_t)(h->gain / targets * UNIT + 0.5);
-        }
-    r->by_user[user] = (struct user_recall){
-        r->queries.users.keys[user], (float)(sums[BY_MODEL * n].found / targets),
-        (float)(sums[BY_POPULARITY * n].found / targets), NAN};
-}
-
-/* targets[n_users] are the numbers of each user's. */
-static void add_shares(struct recall *r, const double *targets)
-{
-    for (size_t i = 0; i < r->queries.n; i++) {
-        const struct query *q = &r->queries.v[i];
-        const double counts[N_TARGET_KINDS] = {
-            [TARGET_UNREACHABLE] =
-                (double)(q->n_targets - q->n_known + r->n_seen_targets[i]),
-            [TARGET_SEEN] = r->n_seen_targets[i],
-            [TARGET_OF_UNKNOWN] = r->is_known[i] ? 0 : q->n_targets};
-        for (size_t kind = 0; kind < N_TARGET_KINDS; kind++)
-            r->totals.shares[kind] +=
-                (uint64_t)(counts[kind] / targets[q->user] * UNIT + 0.5);
+    const struct list_hits model = sums->hits[BY_MODEL * n];
+    assert(model.targets > 0);
+    for (size_t ranker = 0; ranker < N_RANKERS; ranker++) {
+        const struct list_hits *hits = sums->hits + ranker * n;
+        for (size_t k = 0; k < n; k++)
+            list_means_add(&r->totals.means[ranker][k], hits[k]);
+        user_mean_add(&r->totals.leads[ranker], recall_of(model) - recall_of(hits[0]));
     }
-}
-
-static enum status add_known_users(struct recall *r, struct error *err)
-{
-    const struct queries *queries = &r->queries;
-    double *found, *targets;
-    ARENA_ARRAY(&r->arena, found, queries->users.n);
-    ARENA_ARRAY(&r->arena, targets, queries->users.n);
-    TRY(arena_status(&r->arena, WHAT, err));
-    for (size_t q = 0; q < queries->n; q++) {
-        size_t user = queries->v[q].user;
-        if (!r->is_known[q]) continue;
-        found[user] += r->hits[(q * N_RANKERS + BY_MODEL) * r->top_k.n].found;
-        targets[user] += queries->v[q].n_targets;
-        r->by_user[user].when_known = (float)(found[user] / targets[user]);
-    }
-    return ST_OK;
+    for (size_t kind = 0; kind < N_TARGET_KINDS; kind++)
+        user_mean_add(&r->totals.shares[kind], sums->targets[kind] / model.targets);
+    r->by_user[user] =
+        (struct user_recall){r->queries.users.keys[user], (float)recall_of(model),
+                             (float)recall_of(sums->hits[BY_POPULARITY * n]),
+                             (float)recall_of(sums->when_known)};
 }
 
 static enum status add_users(struct recall *r, struct error *err)
 {
     const struct queries *queries = &r->queries;
     const size_t n = N_RANKERS * r->top_k.n, n_users = queries->users.n;
-    struct hits *sums;
-    double *targets;
-    ARENA_ARRAY(&r->arena, sums, n_users * n);
-    ARENA_ARRAY(&r->arena, targets, n_users);
+    struct list_hits *hits;
+    struct user_sums *sums;
+    ARENA_ARRAY(&r->arena, hits, n_users * n);
+    ARENA_ARRAY(&r->arena, sums, n_users);
     ARENA_ARRAY(&r->arena, r->by_user, n_users);
     TRY(arena_status(&r->arena, WHAT, err));
-    for (size_t q = 0; q < queries->n; q++) {
-        size_t user = queries->v[q].user;
-        targets[user] += queries->v[q].n_targets;
-        for (size_t i = 0; i < n; i++) {
-            sums[user * n + i].found += r->hits[q * n + i].found;
-            sums[user * n + i].gain += r->hits[q * n + i].gain;
-        }
-    }
-    for (size_t user = 0; user < n_users; user++)
-        add_user(r, user, sums + user * n, targets[user]);
-    add_shares(r, targets);
+    for (size_t user = 0; user < n_users; user++) sums[user].hits = hits + user * n;
+    for (size_t q = 0; q < queries->n; q++) add_query(r, q, &sums[queries->v[q].user]);
+    for (size_t user = 0; user < n_users; user++) add_user(r, user, &sums[user]);
     r->totals.users = n_users;
     r->totals.rows = queries->n_rows;
-    return add_known_users(r, err);
+    return ST_OK;
 }
 
 static void take_best_ranks(const struct recall *r, const uint32_t *other)
@@ -380,7 +352,7 @@ static enum status measure_share(struct recall *r, uint64_t one_in, struct error
     TRY(make_tables(r, err));
     TRY(make_threads(r, err));
     if (r->queries.n && r->items.n) TRY(compute_vectors(r, err));
-    if (r->items.n) threads_run(r->spec->threads, "retrieve", rank_queries, r);
+    threads_run(r->spec->threads, "retrieve", rank_queries, r);
     for (size_t i = 1; i < r->n_threads; i++)
         take_best_ranks(r, r->threads[i].best_ranks);
     return add_users(r, err);
@@ -396,28 +368,19 @@ static enum status take_share(void *recall, size_t from, struct text bytes,
     r->totals.rows += other->rows;
     r->totals.not_finite += other->not_finite;
     for (size_t kind = 0; kind < N_TARGET_KINDS; kind++)
-        r->totals.shares[kind] += other->shares[kind];
-    for (size_t ranker = 0; ranker < N_RANKERS; ranker++)
-        for (size_t k = 0; k < r->top_k.n; k++) {
-            r->totals.sums[ranker][k].recall += other->sums[ranker][k].recall;
-            r->totals.sums[ranker][k].ndcg += other->sums[ranker][k].ndcg;
-        }
+        user_mean_merge(&r->totals.shares[kind], other->shares[kind]);
+    for (size_t ranker = 0; ranker < N_RANKERS; ranker++) {
+        user_mean_merge(&r->totals.leads[ranker], other->leads[ranker]);
+        for (size_t k = 0; k < r->top_k.n; k++)
+            list_means_merge(&r->totals.means[ranker][k], &other->means[ranker][k]);
+    }
     take_best_ranks(r, (const void *)(other + 1));
     return ST_OK;
 }
 
-static double mean_over_users(const struct recall *r, uint64_t sum)
-{
-    if (!r->totals.users) return NAN;
-    return (double)sum / (UNIT * (double)r->totals.users);
-}
-
 static struct metric_top mean_of(const struct recall *r, enum ranker ranker, size_t i)
 {
-    return (struct metric_top){.k = r->top_k.v[i],
-                               .ndcg = mean_over_users(r, r->totals.sums[ranker][i].ndcg),
-                               .recall =
-                                   mean_over_users(r, r->totals.sums[ranker][i].recall)};
+    return list_means_value(&r->totals.means[ranker][i], r->top_k.v[i]);
 }
 
 static bool are_lists_served(const struct scorer_spec *spec)
@@ -446,9 +409,11 @@ static struct metric_result result_of(const struct recall *r)
 {
     struct metric_result m = recall_unmeasured(r->totals.rows);
     m.retrieval.users = r->totals.users;
-    m.retrieval.unreachable = mean_over_users(r, r->totals.shares[TARGET_UNREACHABLE]);
-    m.retrieval.seen = mean_over_users(r, r->totals.shares[TARGET_SEEN]);
-    m.retrieval.unknown = mean_over_users(r, r->totals.shares[TARGET_OF_UNKNOWN]);
+    m.retrieval.unreachable = user_mean_value(r->totals.shares[TARGET_UNREACHABLE]);
+    m.retrieval.seen = user_mean_value(r->totals.shares[TARGET_SEEN]);
+    m.retrieval.unknown = user_mean_value(r->totals.shares[TARGET_OF_UNKNOWN]);
+    m.retrieval.popular_error = user_mean_error(r->totals.leads[BY_POPULARITY]);
+    m.retrieval.lately_error = user_mean_error(r->totals.leads[BY_LATELY]);
     m.n_top = r->top_k.n;
     for (size_t i = 0; i < m.n_top; i++) {
         m.top[i] = mean_of(r, BY_MODEL, i);

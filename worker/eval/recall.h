@@ -2,11 +2,8 @@
  * of the whole catalogue that it has not seen, for each K of metrics.top_k. The lists go by
  * data/feature/list_rules.h, and are in the order of the retrieval task.
  *
- *   recall@K    the share of the query's targets that are among them
- *   ndcg@K      the sum of 1 / log2(1 + rank) over those targets, divided by its largest value
- *   coverage@K  the share of the catalogue that some query gets
- *
- * The first two are means over users, in which a user's queries count by their targets. A target
+ * model/metrics/list_hits.h defines recall@K and ndcg@K. coverage@K is the share of the catalogue that
+ * some query gets. A target
  * that the catalogue lacks, or that the query has seen, is *unreachable* and a miss. The most popular
  * items of all training rows, and those that are popular lately, are measured in the same way.
  *

@@ -7,6 +7,18 @@
 
 static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of the targets */
 static const double LEAST_KEPT = 0.97; /* share of the recall that ranking must keep */
+static const double NOISE = 2;         /* standard errors */
+
+static bool loses(struct metric_contest c)
+{
+    return c.rival - c.feed > NOISE * c.error;
+}
+
+/* Whether the feed's score weighs counts against the model. */
+static bool is_blended(const struct settings *s)
+{
+    return s->retrieve->candidates.n && s->ranking.params.n;
+}
 
 static void warn_of_targets(const struct settings *s, const struct metric_retrieval *r,
                             const char *what)
@@ -16,7 +28,7 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
         log_line(
             LOG_WARN, "eval",
             "%s: %.0f %% of the targets are items that their users have seen, which are "
-            "never recommended; if users come back to items, set tasks.%s.retrieve.seen: none",
+            "never recommended; if users come back to items, set tasks.%s.retrieve.keep_seen: true",
             what, 100 * r->seen, task);
     if (r->unreachable - r->seen > MOST_NEW)
         log_line(
@@ -51,26 +63,60 @@ static void warn_of_ranking(const struct settings *s, size_t k, double alone,
              reads ? "more weight in that score" : "too");
 }
 
+struct contest_words {
+    const char *feed, *rival;
+};
+
+static void warn_if_lost(const struct settings *s, struct metric_contest c,
+                         struct contest_words words, const char *what)
+{
+    if (!loses(c)) return;
+    log_line(
+        LOG_WARN, "eval",
+        "%s: %s have a lower recall than %s: %.4f against %.4f at %zu; %s", what,
+        words.feed, words.rival, c.feed, c.rival, s->metrics.top_k.v[0],
+        is_blended(s)
+            ? "`mtps weights RUN` fits the feed's weights again, and docs/retrieval.md says what else helps"
+            : "docs/retrieval.md says what helps");
+}
+
+/* Only the workers have each user's recall of the popular lists. So the standard error of the task's own
+ * lead over them stands in for that of the feed's. */
+static void warn_of_feed(const struct settings *s, const struct metric_result *m,
+                         const char *what)
+{
+    const struct metric_retrieval *r = &m->retrieval;
+    double alone = m->top[0].recall, served = r->served[0].recall;
+    /* The model alone says nothing about lists that a named score orders. */
+    if (isnan(served) && s->ranking.scores.n) return;
+    double feed = isnan(served) ? alone : served;
+    struct contest_words words = {s->ranking.scores.n ? "the feed's lists"
+                                                      : "the model's lists",
+                                  "the model alone"};
+    if (is_blended(s))
+        warn_if_lost(s, (struct metric_contest){feed, alone, r->lately_error}, words,
+                     what);
+    else if (s->ranking.scores.n && served < LEAST_KEPT * alone)
+        warn_of_ranking(s, m->top[0].k, alone, served, what);
+    const struct metric_contest lately = {feed, r->lately[0].recall, r->lately_error};
+    const struct metric_contest popular = {feed, r->popular[0].recall, r->popular_error};
+    bool is_lately_better = lately.rival > popular.rival;
+    words.rival =
+        is_lately_better ? "the items that are popular lately" : "the most popular items";
+    warn_if_lost(s, is_lately_better ? lately : popular, words, what);
+}
+
 void recall_warn(const struct settings *s, const struct metric_result *results,
                  const char *what)
 {
+    static const struct contest_words buy_again = {"the lists for \"buy again\"",
+                                                   "the users' own items"};
+    static const struct contest_words discover = {"the lists for \"discover\"",
+                                                  "the items that are popular lately"};
     if (!s->retrieve || !results[s->n_ranking_tasks].retrieval.users) return;
     const struct metric_result *m = &results[s->n_ranking_tasks];
-    const struct metric_retrieval *r = &m->retrieval;
-    size_t k = m->top[0].k;
-    double alone = m->top[0].recall, served = r->served[0].recall;
-    double feed = isnan(served) ? alone : served;
-    bool is_lately_better = r->lately[0].recall > r->popular[0].recall;
-    double simple = is_lately_better ? r->lately[0].recall : r->popular[0].recall;
-    warn_of_targets(s, r, what);
-    if (s->ranking.scores.n && served < LEAST_KEPT * alone)
-        warn_of_ranking(s, k, alone, served, what);
-    if (feed < simple)
-        log_line(
-            LOG_WARN, "eval",
-            "%s: the model's lists have a lower recall than %s: %.4f against %.4f at %zu; docs/retrieval.md says what helps",
-            what,
-            is_lately_better ? "the items that are popular lately"
-                             : "the most popular items",
-            feed, simple, k);
+    warn_of_targets(s, &m->retrieval, what);
+    warn_of_feed(s, m, what);
+    warn_if_lost(s, m->retrieval.repeats.buy_again, buy_again, what);
+    warn_if_lost(s, m->retrieval.repeats.discover, discover, what);
 }

@@ -4,21 +4,21 @@
 
 #include <assert.h>
 #include <math.h>
-#include <stdlib.h>
+#include <string.h>
 
 #include "common/base/smaller.h"
 #include "common/math/gemm/gemm.h"
 
 enum { TILE = 8 * GEMM_COLUMNS, GROUP = 32 };
 
-enum status top_items_open(size_t k, size_t most_excluded, struct top_items *out,
+enum status top_items_open(size_t k, size_t n_items, struct top_items *out,
                            struct error *err)
 {
-    *out = (struct top_items){.k = k};
+    *out = (struct top_items){.k = k, .n_words = n_items / 64 + 1};
     ARENA_ARRAY(&out->arena, out->scores, (size_t)TOP_QUERIES * TILE);
     for (size_t q = 0; q < TOP_QUERIES; q++) {
         ARENA_WITH(mem_array, &out->arena, out->lists[q].v, k);
-        ARENA_WITH(mem_array, &out->arena, out->lists[q].excluded, most_excluded + 1);
+        ARENA_WITH(mem_array, &out->arena, out->lists[q].excluded, out->n_words);
     }
     return arena_status(&out->arena, "the best items", err);
 }
@@ -79,6 +79,7 @@ static void offer(struct top_list *l, size_t k, const float *scores, size_t firs
         for (size_t j = group, end = smaller(group + GROUP, n); j < end; j++) {
             if (!(scores[j] > least)) continue;
             const struct scored_item item = {scores[j], (uint32_t)(first + j)};
+            if (top_list_excludes(l, item.place)) continue;
             if (l->n < k)
                 push(l, item);
             else
@@ -88,18 +89,18 @@ static void offer(struct top_list *l, size_t k, const float *scores, size_t firs
     }
 }
 
-/* The highest first, so that each tile takes its own off the end. */
-static int compare_descending(const void *a, const void *b)
+struct top_list *top_items_begin(struct top_items *t, size_t q)
 {
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return (x < y) - (x > y);
+    struct top_list *l = &t->lists[q];
+    memset(l->excluded, 0, t->n_words * sizeof *l->excluded);
+    l->n = 0;
+    return l;
 }
 
 void top_items_find(struct top_items *t, const struct item_vectors *items,
                     const float *queries, size_t n)
 {
     assert(n <= TOP_QUERIES);
-    size_t left[TOP_QUERIES]; /* of the excluded places */
     const struct gemm all = {.m = n,
                              .n = items->n,
                              .k = items->width,
@@ -108,23 +109,12 @@ void top_items_find(struct top_items *t, const struct item_vectors *items,
                              .packed = items->packed,
                              .ldc = TILE,
                              .bias = items->bias};
-    for (size_t q = 0; q < n; q++) {
-        struct top_list *l = &t->lists[q];
-        qsort(l->excluded, l->n_excluded, sizeof *l->excluded, compare_descending);
-        left[q] = l->n_excluded;
-        l->n = 0;
-    }
     for (size_t first = 0; first < items->n; first += TILE) {
         struct gemm tile = gemm_part(&all, 0, n, first, smaller(TILE, items->n - first));
         tile.c = t->scores;
         gemm_chain(&tile);
-        for (size_t q = 0; q < n; q++) {
-            struct top_list *l = &t->lists[q];
-            float *scores = t->scores + q * TILE;
-            while (left[q] && l->excluded[left[q] - 1] < first + TILE)
-                scores[l->excluded[--left[q]] - first] = -INFINITY;
-            offer(l, t->k, scores, first, tile.n);
-        }
+        for (size_t q = 0; q < n; q++)
+            offer(&t->lists[q], t->k, t->scores + q * TILE, first, tile.n);
     }
     for (size_t q = 0; q < n; q++) sort_heap(&t->lists[q]);
 }

@@ -1,8 +1,11 @@
 /* Finds the best K of all items for many queries at once, by matrix products. Items at the same
- * score are ordered by their places, and one whose score is NaN is never taken. */
+ * score are ordered by their places, and one whose score is NaN is never taken.
+ *
+ * The server's scan (common/math/scan) reads all items for each query, which is slower for many queries. */
 #ifndef MTPS_WORKER_EVAL_TOP_ITEMS_H
 #define MTPS_WORKER_EVAL_TOP_ITEMS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,24 +28,35 @@ struct scored_item {
 struct top_list {
     struct scored_item *v; /* [k] */
     size_t n;
-    uint32_t *excluded; /* [most_excluded] places, in any order */
-    size_t n_excluded;
+    uint64_t *excluded; /* a bit for each item */
 };
+
+static inline void top_list_exclude(struct top_list *l, uint32_t place)
+{
+    l->excluded[place / 64] |= UINT64_C(1) << place % 64;
+}
+
+static inline bool top_list_excludes(const struct top_list *l, uint32_t place)
+{
+    return l->excluded[place / 64] >> place % 64 & 1;
+}
 
 /* One thread's memory. */
 struct top_items {
-    size_t k;
+    size_t k, n_words; /* of a list, and of its bits */
     struct top_list lists[TOP_QUERIES];
     float *scores;
     struct arena arena;
 };
 /* Close it also after a failure. */
-enum status top_items_open(size_t k, size_t most_excluded, struct top_items *out,
+enum status top_items_open(size_t k, size_t n_items, struct top_items *out,
                            struct error *err) MUST_USE;
 void top_items_close(struct top_items *t);
 
-/* Fills the lists of n queries, at most TOP_QUERIES, the best item first. The caller has set what
- * each list excludes. */
+/* Gives the list of query q, which excludes nothing yet. */
+struct top_list *top_items_begin(struct top_items *t, size_t q);
+/* Fills the lists of n queries, at most TOP_QUERIES, the best item first. The caller has begun
+ * each of them. */
 void top_items_find(struct top_items *t, const struct item_vectors *items,
                     const float *queries, size_t n);
 

@@ -4,8 +4,11 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/smaller.h"
 #include "common/config/config.h"
+#include "common/config/seen.h"
 #include "common/store/ckpt/ckpt.h"
+#include "data/prepared/retrieval/catalogue.h"
 #include "data/raw/raw.h"
 #include "serve/export/export.h"
 #include "serve/score/list_recall.h"
@@ -19,26 +22,28 @@ static bool is_same_text(const char *a, const char *b)
     return a && b ? !strcmp(a, b) : a == b;
 }
 
-/* A bundle can leave out only those rows of the training files that the run itself has held out. */
-static enum status check_held_out(const struct settings *now, const char *path,
-                                  struct error *err)
+static enum status read_settings(const char *path, struct settings **out,
+                                 struct error *err)
 {
-    const struct source_cfg *eval = &now->data.eval;
     struct ckpt *ckpt;
-    struct settings *then = NULL;
-    size_t n_common = 0;
     TRY(ckpt_open(path, false, &ckpt, err));
-    enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, err);
-    if (st == ST_OK) st = raw_common_files(&then->data.train, eval, &n_common, err);
-    if (st == ST_OK && n_common &&
-        !(then->data.eval.files.n &&
-          is_same_text(then->data.eval.where.text, eval->where.text)))
-        st = error_set(
-            err, ST_USAGE,
-            "these rows are in the training files, but are not the run's data.eval");
-    settings_destroy(then);
+    enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, out, err);
     ckpt_close(ckpt);
     return st;
+}
+
+/* A bundle can leave out only those rows of the training files that the run itself has held out. */
+static enum status check_held_out(const struct source_cfg *eval,
+                                  const struct data_cfg *trained, struct error *err)
+{
+    size_t n_common = 0;
+    TRY(raw_common_files(&trained->train, eval, &n_common, err));
+    bool is_own =
+        trained->eval.files.n && is_same_text(trained->eval.where.text, eval->where.text);
+    if (!n_common || is_own) return ST_OK;
+    return error_set(
+        err, ST_USAGE,
+        "these rows are in the training files, but are not the run's data.eval");
 }
 
 struct progress {
@@ -54,32 +59,60 @@ static enum status goes_on(void *progress, struct error *err)
                               : ST_OK;
 }
 
-static uint64_t sampling_of(const struct session *s, uint64_t n_positive)
-{
-    uint64_t by_positive = n_positive / MOST_POSITIVE_ROWS;
-    uint64_t by_all = dataset_rows(s->eval) / MOST_ROWS;
-    return 1 + (by_positive > by_all ? by_positive : by_all);
-}
-
 static bool lacks_served(const struct metric_result *m)
 {
     return m->retrieval.users && isnan(m->retrieval.served[0].recall);
 }
 
-static enum status measure_task(const struct session *s, struct list_recall_spec spec,
-                                struct metric_result *m, struct error *err)
+/* The workers know the share of repeats only if their lists leave out all of a user's items. */
+static bool may_repeat(const struct settings *s, const struct metric_result *results)
 {
-    struct list_recall found[MOST_TOP_K];
-    spec.one_in = sampling_of(s, m->rows);
-    TRY(list_recall_measure(&spec, found, err));
-    for (size_t i = 0; i < m->n_top; i++) {
-        m->retrieval.served[i].recall = found[i].recall;
-        m->retrieval.served[i].ndcg = found[i].ndcg;
-    }
-    if (spec.one_in > 1)
+    const struct metric_retrieval *r = &results[s->n_ranking_tasks].retrieval;
+    if (!r->users || !s->data.user.text) return false;
+    return s->retrieve->keep_seen || !seen_items(&s->data) ||
+           r->seen >= LIST_LEAST_REPEATS;
+}
+
+static double latest_known_time(const struct catalogue *c)
+{
+    double time = fmax(catalogue_last_time(c),
+                       catalogue_last_time(catalogue_rest(c, REST_BEFORE_EVAL)));
+    return isfinite(time) ? time : (double)INFINITY;
+}
+
+static uint64_t sampling_of(const struct session *s, const struct metric_result *results,
+                            size_t task)
+{
+    uint64_t by_positive = results[task].rows / MOST_POSITIVE_ROWS;
+    uint64_t by_all = dataset_rows(s->eval) / MOST_ROWS;
+    uint64_t one_in = 1 + (by_positive > by_all ? by_positive : by_all);
+    if (one_in > 1)
         log_line(LOG_INFO, "eval",
                  "task %s: the served lists are measured for one in %llu of the users",
-                 spec.settings->tasks[spec.task].name, (unsigned long long)spec.one_in);
+                 s->spec.settings->tasks[task].name, (unsigned long long)one_in);
+    return one_in;
+}
+
+/* Measures spec.task, and as many of the following tasks as can share its lists. */
+static enum status measure_tasks(const struct session *s, struct list_recall_spec spec,
+                                 struct metric_result *results, struct error *err)
+{
+    struct list_recall found;
+    spec.n_later = smaller(spec.settings->n_tasks - spec.task, LIST_MOST_TASKS) - 1;
+    spec.one_in = sampling_of(s, results, spec.task);
+    for (size_t i = 0; i < spec.n_later; i++)
+        spec.later_one_in[i] = sampling_of(s, results, spec.task + 1 + i);
+    TRY(list_recall_measure(&spec, &found, err));
+    for (size_t i = 0; i <= spec.n_later; i++) {
+        struct metric_result *m = &results[spec.task + i];
+        if (lacks_served(m))
+            memcpy(m->retrieval.served, found.served[i], sizeof found.served[i]);
+    }
+    struct metric_retrieval *first = &results[spec.task].retrieval;
+    first->repeats = found.repeats;
+    /* The feed is judged by these, and a sample has more noise. */
+    first->popular_error *= sqrt((double)spec.one_in);
+    first->lately_error *= sqrt((double)spec.one_in);
     return ST_OK;
 }
 
@@ -89,19 +122,26 @@ static enum status measure(const struct session *s, const char *ckpt,
     const struct settings *settings = s->spec.settings;
     const struct export_opening bundle = {ckpt, settings, .mmap = true,
                                           .build = "evaluation"};
+    struct settings *trained = NULL;
+    if (!ckpt) return error_set(err, ST_NOINPUT, "the run has no checkpoint");
+    TRY(read_settings(ckpt, &trained, err));
     struct list_recall_spec spec = {.settings = settings,
                                     .task = settings->n_ranking_tasks,
                                     .source = &settings->data.eval,
+                                    .trained =
+                                        may_repeat(settings, results) ? trained : NULL,
+                                    .trained_until = latest_known_time(s->catalogue),
                                     .n_threads = s->spec.threads,
                                     .goes_on = goes_on,
                                     .arg = &(struct progress){s->spec.net, 0}};
-    if (!ckpt) return error_set(err, ST_NOINPUT, "the run has no checkpoint");
-    TRY(check_held_out(settings, ckpt, err));
-    enum status st = export_open_for_tests(&bundle, &spec.model, err);
-    for (; st == ST_OK && spec.task < settings->n_tasks; spec.task++)
-        if (lacks_served(&results[spec.task]))
-            st = measure_task(s, spec, &results[spec.task], err);
+    enum status st = check_held_out(spec.source, &trained->data, err);
+    if (st == ST_OK) st = export_open_for_tests(&bundle, &spec.model, err);
+    for (; st == ST_OK && spec.task < settings->n_tasks; spec.task += LIST_MOST_TASKS) {
+        st = measure_tasks(s, spec, results, err);
+        spec.trained = NULL;
+    }
     mtps_close(spec.model);
+    settings_destroy(trained);
     return st;
 }
 
@@ -111,9 +151,15 @@ void served_recall_measure(const struct session *session, const char *ckpt,
     const struct settings *settings = session->spec.settings;
     struct error why = {0};
     bool is_needed = false;
+    if (!settings->retrieve) return;
     for (size_t k = settings->n_ranking_tasks; k < settings->n_tasks; k++)
         is_needed |= lacks_served(&results[k]);
-    if (is_needed && measure(session, ckpt, results, &why) != ST_OK)
+    if (!is_needed && !may_repeat(settings, results)) return;
+    if (measure(session, ckpt, results, &why) == ST_OK) return;
+    if (is_needed)
         log_line(LOG_WARN, "eval", "the served lists cannot be measured: %s%s%s",
                  why.text, *why.hint ? "; " : "", why.hint);
+    else
+        log_line(LOG_INFO, "eval",
+                 "the feed is not compared with the users' own items: %s", why.text);
 }

@@ -8,7 +8,7 @@
 #include "worker/session/session.h"
 
 /* For the leader, after evaluate() of session->eval. It fills in the `served` metrics that the
- * results lack. If that is not possible, it warns and leaves them out. */
+ * results lack, and those of repeats. If that is not possible, it warns and leaves them out. */
 void served_recall_measure(const struct session *session, const char *ckpt,
                            struct metric_result *results);
 

@@ -16,6 +16,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/store/run_log.h"
+#include "worker/report/report_repeats.h"
 #include "worker/report/tensorboard.h"
 
 #define REDRAW_S 0.25 /* between two lines of progress on a terminal */
@@ -366,6 +367,7 @@ static void set_retrieval(json_t *object, const struct metric_result *m)
     set_number(object, "unreachable", r->unreachable);
     set_number(object, "unreachable.seen", r->seen);
     set_number(object, "unknown_users", r->unknown);
+    report_repeats_add(object, m);
     json_object_set_new(object, "users", json_integer((json_int_t)r->users));
 }
 
@@ -457,7 +459,8 @@ char *report_metric_line(const char *task, const struct metric_result *m)
     char *text;
     buffer_printf(&line, "%-12s", task);
     json_object_foreach(metrics, name, value)
-        if (json_is_real(value)) buffer_printf(&line, "  %s %.5f", name, json_real_value(value));
+        if (json_is_real(value) && !report_repeats_has(name))
+            buffer_printf(&line, "  %s %.5f", name, json_real_value(value));
     json_decref(metrics);
     if (m->retrieval.users)
         buffer_printf(&line, "  users %llu", (unsigned long long)m->retrieval.users);

@@ -22,6 +22,7 @@ struct finder {
     const struct layout *layout;
     struct queries *out;
     const struct counter_histories *seen; /* or NULL */
+    bool drops_seen;                      /* otherwise they only tell the queries apart */
     struct kept_counter seen_reader;
     size_t user_column; /* of a page, or SIZE_MAX */
     size_t list; /* the feature that reads the timed list of seen items, or SIZE_MAX */
@@ -124,7 +125,8 @@ static enum status add_query(struct finder *f, const struct page_slice *s, size_
                             .row = s->first_row + s->offsets[i]};
     if (key_set_add(&f->groups, a->group) == SET_NONE)
         return mem_error(err, WHAT, f->groups.n * sizeof a->group);
-    return f->list == SIZE_MAX ? ST_OK : list_seen(f, s->page, s->rows[i], query, err);
+    if (!f->drops_seen || f->list == SIZE_MAX) return ST_OK;
+    return list_seen(f, s->page, s->rows[i], query, err);
 }
 
 static double moment_of(struct finder *f, size_t row)
@@ -276,7 +278,7 @@ static enum status sight_rows(struct finder *f, struct error *err)
 static enum status find_seen(struct finder *f, struct error *err)
 {
     struct queries *q = f->out;
-    if (f->seen && counter_is_untimed(f->seen->cfg)) TRY(sight_rows(f, err));
+    if (f->drops_seen && counter_is_untimed(f->seen->cfg)) TRY(sight_rows(f, err));
     for (const struct query *query = q->v; query < q->v + q->n; query++) {
         size_t n =
             query->n_listed + seen_places_most(&q->seen, query->group, query->moment);
@@ -306,7 +308,9 @@ static size_t find_list(const struct schema *s, const struct counter_cfg *seen)
 
 static enum status open_seen(struct finder *f, struct error *err)
 {
-    TRY(seen_places_open(f->seen, f->spec->catalogue, &f->out->seen, err));
+    f->drops_seen = !f->layout->schema->settings->retrieve->keep_seen;
+    if (f->drops_seen)
+        TRY(seen_places_open(f->seen, f->spec->catalogue, &f->out->seen, err));
     if (counter_is_untimed(f->seen->cfg))
         TRY(row_expr_open_time(f->layout, &f->time, err));
     f->list = find_list(f->layout->schema, f->seen->cfg);

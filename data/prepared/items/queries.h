@@ -61,7 +61,8 @@ void queries_close(struct queries *q);
 
 /* Writes the places of the items that query i has seen, in any order and perhaps repeated, and
  * returns their number. If retrieve.seen names a list with times, they are those of the group's
- * training rows, and of the row's own value if a feature reads it. Thread-safe. */
+ * training rows, and of the row's own value if a feature reads it. With retrieve.keep_seen there
+ * are none. Thread-safe. */
 size_t queries_seen(const struct queries *q, size_t i, uint32_t *out);
 
 #endif

@@ -47,10 +47,25 @@ static int compare_sightings(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
+static int compare_by_place(const void *a, const void *b)
+{
+    const struct sighting *x = a, *y = b;
+    if (x->place != y->place) return x->place < y->place ? -1 : 1;
+    return compare_sightings(a, b);
+}
+
+/* Only a group's first sighting of an item is kept, or a bot would cost the square of its rows. */
 void seen_places_sort(struct seen_places *s)
 {
-    if (s->n_earlier)
-        qsort(s->earlier, s->n_earlier, sizeof *s->earlier, compare_sightings);
+    size_t n = 1;
+    if (!s->n_earlier) return;
+    qsort(s->earlier, s->n_earlier, sizeof *s->earlier, compare_by_place);
+    for (size_t i = 1; i < s->n_earlier; i++) {
+        const struct sighting next = s->earlier[i], last = s->earlier[n - 1];
+        if (next.place != last.place || next.group != last.group) s->earlier[n++] = next;
+    }
+    s->n_earlier = n;
+    qsort(s->earlier, n, sizeof *s->earlier, compare_sightings);
 }
 
 /* The number of sightings that come before this group and time. */

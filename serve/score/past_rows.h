@@ -1,0 +1,28 @@
+/* Reads the rows that a bundle knows of some users, from the files that its run was trained on. Inside
+ * serve/score. */
+#ifndef MTPS_SERVE_SCORE_PAST_ROWS_H
+#define MTPS_SERVE_SCORE_PAST_ROWS_H
+
+#include "common/base/containers/sets.h"
+#include "serve/score/list_recall.h"
+
+struct past_row {
+    uint32_t user; /* its index in `users` */
+    struct text item;
+    double time;      /* or NaN */
+    bool is_positive; /* for the first retrieval task */
+};
+
+struct past_rows_spec {
+    const struct list_recall_spec
+        *lists;                  /* with `trained`, and a model that has a user */
+    const struct key_set *users; /* by list_item_key() */
+    enum status (*take)(void *arg, const struct past_row *row, struct error *err);
+    void *arg;
+};
+
+/* Leaves out the rows of the run's data.eval, those that are later than the bundle, and those that
+ * were never shown. */
+enum status past_rows_read(const struct past_rows_spec *spec, struct error *err) MUST_USE;
+
+#endif
