@@ -17,6 +17,7 @@ add_executable(mtps
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
+  eval/against.c eval/outcomes.c
   job/follow_job.c job/holdout.c job/inherit.c job/job.c job/job_mirror.c job/layout.c
   job/scoring.c job/start_check.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c

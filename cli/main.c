@@ -66,7 +66,7 @@ static void print_help(FILE *out)
           "'mtps COMMAND --help' describes a command.\n\n"
           "Exit codes:\n"
           "  0   success\n"
-          "  1   verify-export found a difference, or no weights meet the constraints\n"
+          "  1   the check of verify-export, weights or eval --against has failed\n"
           "  64  invalid command line or configuration\n"
           "  65  invalid data\n"
           "  66  an input or checkpoint is missing or unusable\n"

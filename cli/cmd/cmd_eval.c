@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/eval/against.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
 #include "common/base/log.h"
@@ -22,7 +23,7 @@
 #include "worker/publish/served_recall.h"
 #include "worker/calibrate/applied/session_calibration.h"
 
-enum { MAX_COLUMNS = 64, MAX_FILES = 4096 };
+enum { MAX_COLUMNS = 64, MAX_FILES = 4096, EXIT_WORSE = 1 };
 
 /* Rows to measure on. */
 struct rows {
@@ -37,6 +38,7 @@ static const struct rows all_rows[] = {{"eval", "data.eval", SESSION_EVAL, SESSI
 struct args {
     struct scoring_args scoring;
     const char *by; /* expression, or NULL */
+    const char *against; /* the served versions, or NULL */
     bool uncalibrated;
     bool is_bundle; /* scoring.ckpt names a bundle */
     int split; /* --on: an index of all_rows */
@@ -51,6 +53,9 @@ static enum status check_options(struct cli_parser *p)
     struct args *a = p->args;
     if (cli_given(p, "on") && a->n_files) return cli_refuse(p, "--on cannot be combined with data files");
     if (cli_given(p, "ckpt") && cli_given(p, "bundle")) return cli_refuse(p, "give only one of --ckpt and --bundle");
+    if (a->against && !a->n_files) return cli_refuse(p, "--against needs test files after the bundle");
+    for (size_t i = 0; a->against && i < a->n_files; i++)
+        if (!strcmp(a->files[i], "-")) return cli_refuse(p, "--against reads the rows several times, so it needs files");
     a->is_bundle = cli_given(p, "bundle");
     a->given = (struct rows){"eval", a->n_files == 1 ? a->files[0] : "--data", SESSION_EVAL, SESSION_EVAL};
     a->on = a->n_files ? &a->given : &all_rows[a->split];
@@ -64,6 +69,9 @@ static const struct cli_option options[] = {
     {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"), .address = true,
      .help = "files to evaluate on, or - for standard input; file arguments work without '--data'"},
     {"input", AS_ALIAS, .help = ""},
+    {"against", 0, "DIR", AS_TEXT(against), .address = true,
+     .help = "compare the bundle with the newest version in DIR on the given files, and exit with 1 if it is clearly "
+             "worse in any task"},
     {"by", 'b', "EXPR", AS_TEXT(by),
      .help = "also print the metrics for each value of this column or expression"},
     {"on", 'o', "eval|valid|train", AS_CHOICE(split),
@@ -247,7 +255,7 @@ static enum status check_bundle_options(const struct args *a, struct error *err)
     return error_hint(err, ST_USAGE, "name the run directory that the bundle was exported from");
 }
 
-static enum status run_bundle(struct args *a, struct error *err)
+static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
 {
     struct mtps_model *model;
     struct settings *settings;
@@ -260,8 +268,12 @@ static enum status run_bundle(struct args *a, struct error *err)
     enum status st = ST_OK;
     if (!spec.source->files.n)
         st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files after the bundle");
-    if (st == ST_OK) st = from_bundle_score(&spec, &rows, &metrics, err);
-    if (st == ST_OK) scoring_print_result(&a->scoring.common, settings, rows, metrics);
+    if (st == ST_OK && a->against) {
+        st = against_compare(&spec, a->against, a->scoring.common.json, is_worse, err);
+    } else if (st == ST_OK) {
+        st = from_bundle_score(&spec, &rows, &metrics, err);
+        if (st == ST_OK) scoring_print_result(&a->scoring.common, settings, rows, metrics);
+    }
     mem_free(metrics);
     settings_destroy(settings);
     mtps_close(model);
@@ -283,9 +295,15 @@ int cmd_eval(int argc, char **argv)
         st = ST_OK;
     }
     if (st == ST_OK && a.is_bundle) {
-        st = run_bundle(&a, &err);
+        bool is_worse = false;
+        st = run_bundle(&a, &is_worse, &err);
         free(a.scoring.common.sets);
-        return cli_finish(st, &err);
+        int code = cli_finish(st, &err);
+        return code == 0 && is_worse ? EXIT_WORSE : code;
+    }
+    if (st == ST_OK && a.against) {
+        error_set(&err, ST_USAGE, "--against needs a bundle, but %s is a checkpoint", a.scoring.ckpt);
+        st = error_hint(&err, ST_USAGE, "export it to a folder that is not served, and name that folder");
     }
     if (st == ST_OK && a.n_files)
         settings->data.eval = scoring_files(settings, a.files, a.n_files, "FILE");

@@ -320,6 +320,9 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     enum status st = finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < n_timed; i++) out->until = fmax(out->until, times[i].latest);
+    /* A request without a time comes just after `until`. One wrong time must not make every counter fade
+     * for it, and every gap pass. */
+    if (!isnan(usual_end)) out->until = fmin(out->until, usual_end);
     warn_of_rows_ahead(e, usual_end);
     return ST_OK;
 }

@@ -43,7 +43,7 @@ struct loaded_counters {
      * counters has the states of all that scoring reads. */
     const struct counter_states **states;
     /* The time of the latest row that the states have taken in, in seconds; -INFINITY if there
-     * was none. A later row is in none of them. */
+     * was none. A later row is in none of them, unless it lay far ahead of the log. */
     double until;
     /* The columns that the expressions of these counters read, with their owners. If the bundle
      * has side tables, it has those of the columns that they own. */

@@ -218,26 +218,31 @@ static struct loss_pair recalls_of(const struct paired_scores *hits)
     return p;
 }
 
-/* The two models may have been trained with different losses, so a number is judged by its
- * squared error. `rows` is scratch. */
-static struct loss_pair losses_of(const struct task_cfg *task,
-                                  const struct paired_scores *scores,
-                                  struct scored_row *rows)
+struct loss_pair contest_losses(const struct task_cfg *task,
+                                const struct paired_row *pairs, size_t n,
+                                struct scored_row *rows)
 {
     const struct task_cfg plain = {.loss = task->loss == LOSS_BCE ? LOSS_BCE : LOSS_MSE};
     struct task_evidence e;
-    assert(scores->n <= SERVED_MOST_ROWS);
-    if (task->loss == LOSS_SOFTMAX) return recalls_of(scores);
-    for (size_t i = 0; i < scores->n; i++) {
-        const struct paired_row *r = &scores->rows[i];
+    for (size_t i = 0; i < n; i++) {
+        const struct paired_row *r = &pairs[i];
         rows[i] = (struct scored_row){.target = r->label,
                                       .weight = r->weight,
                                       .before = output_of(plain.loss, r->served),
                                       .late = NAN,
                                       .after = output_of(plain.loss, r->candidate)};
     }
-    task_evidence_of(&plain, rows, scores->n, &e);
+    task_evidence_of(&plain, rows, n, &e);
     return e.learnt;
+}
+
+static struct loss_pair losses_of(const struct task_cfg *task,
+                                  const struct paired_scores *scores,
+                                  struct scored_row *rows)
+{
+    assert(scores->n <= SERVED_MOST_ROWS);
+    if (task->loss == LOSS_SOFTMAX) return recalls_of(scores);
+    return contest_losses(task, scores->rows, scores->n, rows);
 }
 
 /* ---- judging ---- */

@@ -19,6 +19,13 @@ uint64_t contest_hash_tables(const struct follow_run *f,
 /* The `ranking` of those records. */
 uint64_t contest_hash_ranking(const struct settings *s);
 
+/* The losses of both models in a ranking task. They may have been trained with different losses, so
+ * a number is judged by its squared error. rows[n] is scratch. */
+struct scored_row;
+struct loss_pair contest_losses(const struct task_cfg *task,
+                                const struct paired_row *pairs, size_t n,
+                                struct scored_row *rows);
+
 /* Valid until the next record or version. */
 struct contest {
     const struct served_version *served;

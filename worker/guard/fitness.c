@@ -141,9 +141,8 @@ void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows
 
 /* ---- comparisons ---- */
 
-/* The standard deviation of own - other. The rows alone understate it if they happen to have
- * no positives. */
-static double deviation(const struct loss_pair *p)
+/* The rows alone understate it if they happen to have no positives. */
+double loss_pair_deviation(const struct loss_pair *p)
 {
     double difference = p->own - p->other;
     return sqrt(fmax(p->squares - difference * difference / p->rows, p->noise));
@@ -154,7 +153,7 @@ static double deviation(const struct loss_pair *p)
 static bool is_worse(const struct loss_pair *p, double tolerance)
 {
     return p->rows >= LEAST_ROWS && p->own > p->other * (1 + tolerance) &&
-           p->own - p->other > CLEARLY_WORSE * deviation(p);
+           p->own - p->other > CLEARLY_WORSE * loss_pair_deviation(p);
 }
 
 static double bias(double scores, double labels)
@@ -199,7 +198,8 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
     const struct loss_pair *s = &r->skill;
     add_recent(&r->skill, &e->skill, fmin(RECENT_ROWS, e->skill.rows + 0.8 * s->rows));
     if (is_biased(e)) return unfit_by_bias(e, why, size);
-    if (s->rows >= LEAST_ROWS && s->other - s->own > CLEARLY_BETTER * deviation(s))
+    if (s->rows >= LEAST_ROWS &&
+        s->other - s->own > CLEARLY_BETTER * loss_pair_deviation(s))
         return true;
     snprintf(why, size, "is not yet clearly better than %s",
              e->is_recall ? "the most popular items" : "a constant score");
@@ -251,7 +251,7 @@ static bool is_unproven_leap(const struct task_record *r, const struct task_evid
 static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
 {
     if (p->rows < LEAST_UNLEARNT || !(p->own > 0)) return tolerance;
-    double lead = p->other / (p->own + CLEARLY_BETTER * deviation(p));
+    double lead = p->other / (p->own + CLEARLY_BETTER * loss_pair_deviation(p));
     return fmax(tolerance, lead * (1 + tolerance) - 1);
 }
 
@@ -326,6 +326,6 @@ bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool i
     if (recent->rows < LEAST_UNLEARNT) return false;
     if (recent->rows >= LEAST_TO_WIN && recent->own <= recent->other) return true;
     double margin =
-        recent->rows < RECENT_ROWS / 2 ? CLEARLY_BETTER * deviation(recent) : 0;
+        recent->rows < RECENT_ROWS / 2 ? CLEARLY_BETTER * loss_pair_deviation(recent) : 0;
     return recent->own + margin <= recent->other * (1 + tolerance);
 }

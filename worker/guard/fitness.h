@@ -47,6 +47,8 @@ struct task_evidence {
 /* Adds the recalls that two rankers have for one user. More is better here, so each takes the
  * other's place in the pair. */
 void loss_pair_add_recalls(struct loss_pair *p, double own, double other);
+/* The standard deviation of own - other. */
+double loss_pair_deviation(const struct loss_pair *p);
 
 void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
                       size_t n, struct task_evidence *out);

@@ -1,0 +1,269 @@
+#include "cli/eval/against.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/eval/outcomes.h"
+#include "common/base/os/file.h"
+#include "serve/versions/bucket_cache.h"
+#include "worker/follow/contest.h"
+#include "worker/guard/fitness.h"
+
+/* In standard errors. A model with five tasks that is tested daily fails by chance at most twice a year. */
+static const double CLEARLY_WORSE = 3;
+/* Logs have some late rows, so this share of the test may be older than a bundle's counters. */
+static const double MOST_COVERED = 0.1;
+enum { LEAST_PAIRS = 20 };
+
+struct side {
+    struct from_bundle_spec spec;
+    struct row_outcomes rows;
+};
+
+struct comparison {
+    struct side candidate, served;
+    json_t *tasks;
+    size_t n_judged;
+    bool is_worse;
+};
+
+/* The means of one task over its users or rows. */
+struct task_means {
+    char metric[48];
+    double pairs, candidate, served;
+    double harm,
+        error; /* by how much the candidate is worse, and the standard error of that */
+};
+
+/* ---- one task ---- */
+
+static struct task_means means_of(const struct loss_pair *p)
+{
+    if (p->weight == 0) return (struct task_means){0};
+    return (struct task_means){.pairs = p->rows,
+                               .candidate = p->own / p->weight,
+                               .served = p->other / p->weight,
+                               .harm = (p->own - p->other) / p->weight,
+                               .error = loss_pair_deviation(p) / p->weight};
+}
+
+static struct task_means pair_users(const struct user_outcomes *own,
+                                    const struct user_outcomes *other)
+{
+    struct loss_pair sums = {0};
+    for (size_t i = 0, j = 0; i < own->n; i++) {
+        while (j < other->n && other->v[j].user < own->v[i].user) j++;
+        if (j == other->n || other->v[j].user != own->v[i].user) continue;
+        double a = (double)own->v[i].hits / (double)own->v[i].targets;
+        double b = (double)other->v[j].hits / (double)other->v[j].targets;
+        sums.weight = ++sums.rows;
+        sums.own += a;
+        sums.other += b;
+        sums.squares += (a - b) * (a - b);
+    }
+    struct task_means means = means_of(&sums);
+    means.harm = -means.harm; /* more recall is better */
+    return means;
+}
+
+static enum status compare_lists(const struct comparison *c, size_t task,
+                                 size_t served_task, struct task_means *out,
+                                 struct error *err)
+{
+    const size_t top_k = c->candidate.spec.settings->metrics.top_k.v[0];
+    struct user_outcomes own, other = {0};
+    enum status st = outcomes_of_users(&c->candidate.spec, task, top_k, &own, err);
+    if (st == ST_OK)
+        st = outcomes_of_users(&c->served.spec, served_task, top_k, &other, err);
+    *out = pair_users(&own, &other);
+    snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
+    mem_free(own.v);
+    mem_free(other.v);
+    return st;
+}
+
+static struct row_outcome outcome_of(const struct side *s, size_t row, size_t task)
+{
+    return s->rows.v[row * s->spec.settings->n_ranking_tasks + task];
+}
+
+/* Both models are held to the candidate's labels. */
+static enum status compare_scores(const struct comparison *c, size_t task,
+                                  size_t served_task, struct task_means *out,
+                                  struct error *err)
+{
+    const struct task_cfg *cfg = &c->candidate.spec.settings->tasks[task];
+    size_t n_rows = c->candidate.rows.n_rows, n = 0;
+    struct arena arena = {0};
+    struct paired_row *pairs = arena_take(&arena, n_rows, sizeof *pairs);
+    struct scored_row *scratch = arena_take(&arena, n_rows, sizeof *scratch);
+    enum status st = arena_status(&arena, "rows to compare", err);
+    for (size_t row = 0; st == ST_OK && row < n_rows; row++) {
+        const struct row_outcome own = outcome_of(&c->candidate, row, task);
+        const float served = outcome_of(&c->served, row, served_task).score;
+        if (isnan(own.label) || own.weight == 0 || !isfinite(served)) continue;
+        pairs[n++] = (struct paired_row){own.label, own.weight, own.score, served};
+    }
+    const struct loss_pair sums = contest_losses(cfg, pairs, n, scratch);
+    *out = means_of(&sums);
+    snprintf(out->metric, sizeof out->metric, "%s",
+             cfg->loss == LOSS_BCE ? "logloss" : "mse");
+    arena_close(&arena);
+    return st;
+}
+
+static const char *judge(struct comparison *c, const char *task,
+                         const struct task_means *m)
+{
+    const struct settings *s = c->candidate.spec.settings;
+    if (settings_names_fit(&s->guard.ignore, task)) return "ignored";
+    if (m->pairs < LEAST_PAIRS) return "too few";
+    c->n_judged++;
+    if (m->harm <= fmax(s->guard.tolerance * m->served, CLEARLY_WORSE * m->error))
+        return "ok";
+    c->is_worse = true;
+    return "worse";
+}
+
+/* The served model's task with the same name and kind, or SIZE_MAX. */
+static size_t find_served_task(const struct comparison *c, size_t task)
+{
+    const struct mtps_model *own = c->candidate.spec.model,
+                            *served = c->served.spec.model;
+    size_t k = (size_t)mtps_find_score(served, own->outputs.tasks[task].name);
+    if (k >= served->outputs.n) return SIZE_MAX;
+    return served->outputs.tasks[k].kind == own->outputs.tasks[task].kind ? k : SIZE_MAX;
+}
+
+static enum status compare_task(struct comparison *c, size_t task, struct error *err)
+{
+    const struct settings *s = c->candidate.spec.settings;
+    const char *name = s->tasks[task].name;
+    const size_t served_task = find_served_task(c, task);
+    struct task_means m;
+    if (served_task == SIZE_MAX) return ST_OK;
+    TRY(task < s->n_ranking_tasks ? compare_scores(c, task, served_task, &m, err)
+                                  : compare_lists(c, task, served_task, &m, err));
+    json_t *entry = json_pack(
+        "{s:s, s:o?, s:o?, s:o?, s:I, s:s}", "metric", m.metric, "new",
+        json_real(m.candidate), "served", json_real(m.served), "standard_error",
+        json_real(m.error), "pairs", (json_int_t)m.pairs, "verdict", judge(c, name, &m));
+    return json_object_set_new(c->tasks, name, entry) ? mem_error(err, name, sizeof m)
+                                                      : ST_OK;
+}
+
+/* ---- the two models ---- */
+
+static enum status score_side(struct side *s, const char *whose, struct error *err)
+{
+    enum status st = outcomes_of_rows(&s->spec, &s->rows, err);
+    if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
+    if (!s->rows.n_rows)
+        return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
+    if ((double)s->rows.n_covered <= MOST_COVERED * (double)s->rows.n_rows) return ST_OK;
+    error_set(
+        err, ST_DATA,
+        "%s: %zu of %zu rows are no later than the newest row that the %s model has counted, "
+        "so it may know their outcomes",
+        s->spec.what, s->rows.n_covered, s->rows.n_rows, whose);
+    return error_hint(
+        err, ST_DATA,
+        "test on rows that are later than all training rows of both models");
+}
+
+static enum status compare_tasks(struct comparison *c, struct error *err)
+{
+    const char *what = c->candidate.spec.what;
+    TRY(score_side(&c->served, "served", err));
+    if (c->served.rows.n_rows != c->candidate.rows.n_rows)
+        return error_set(err, ST_DATA,
+                         "%s: the new model reads %zu rows, but the served one %zu", what,
+                         c->candidate.rows.n_rows, c->served.rows.n_rows);
+    for (size_t k = 0; k < c->candidate.spec.settings->n_tasks; k++)
+        TRY(compare_task(c, k, err));
+    if (c->n_judged) return ST_OK;
+    if (!json_object_size(c->tasks))
+        return error_set(err, ST_MISMATCH,
+                         "--against: the two models have no task in common");
+    error_set(err, ST_DATA,
+              "%s: no task has the %d users or labelled rows that a comparison needs",
+              what, LEAST_PAIRS);
+    return error_hint(err, ST_DATA,
+                      "test on more rows, and check that guard.ignore leaves a task");
+}
+
+/* A store that does not answer must not pass for an empty one. */
+static enum status find_if_empty(const char *place, bool *out, struct error *err)
+{
+    if (!address_is(place)) {
+        char file[PATH_MAX];
+        snprintf(file, sizeof file, "%s/" BUNDLE_FILE, place);
+        *out = file_is_dir(place) && !file_exists(file) && !bundle_newest_version(place);
+        return ST_OK;
+    }
+    struct bucket_index index;
+    enum status st = bucket_index_find(place, &index, err);
+    *out = st == ST_OK && !index.n_versions;
+    bucket_index_close(&index);
+    return st;
+}
+
+static enum status compare_with(struct comparison *c, const char *served,
+                                struct error *err)
+{
+    struct from_bundle_spec *spec = &c->served.spec;
+    struct settings *settings;
+    bool is_empty;
+    TRY(score_side(&c->candidate, "new", err));
+    TRY(find_if_empty(served, &is_empty, err));
+    if (is_empty) return ST_OK;
+    *spec = c->candidate.spec;
+    TRY(from_bundle_open(served, 0, &(struct common_args){0}, &spec->model, &settings,
+                         err));
+    settings->cluster.threads = c->candidate.spec.settings->cluster.threads;
+    spec->settings = settings;
+    spec->labels_optional = true;
+    enum status st = compare_tasks(c, err);
+    settings_destroy(settings);
+    mtps_close(spec->model);
+    return st;
+}
+
+/* ---- the result ---- */
+
+static double number_in(const json_t *entry, const char *key)
+{
+    const json_t *value = json_object_get(entry, key);
+    return json_is_number(value) ? json_number_value(value) : (double)NAN;
+}
+
+static void print_text(const struct comparison *c, const char *served)
+{
+    const char *name;
+    const json_t *e;
+    if (!c->n_judged) printf("%s has no version to compare with.\n", served);
+    json_object_foreach (c->tasks, name, e) {
+        printf("%-13s %s  new %.5f  served %.5f  standard error %.5f  pairs %.0f  %s\n",
+               name, json_string_value(json_object_get(e, "metric")), number_in(e, "new"),
+               number_in(e, "served"), number_in(e, "standard_error"),
+               number_in(e, "pairs"), json_string_value(json_object_get(e, "verdict")));
+    }
+}
+
+enum status against_compare(const struct from_bundle_spec *candidate, const char *served,
+                            bool as_json, bool *is_worse, struct error *err)
+{
+    struct comparison c = {.candidate.spec = *candidate, .tasks = json_object()};
+    enum status st = compare_with(&c, served, err);
+    *is_worse = c.is_worse;
+    if (st == ST_OK && as_json)
+        cli_print_json(json_pack("{s:b, s:O}", "worse", c.is_worse, "tasks", c.tasks),
+                       JSON_REAL_PRECISION(12), NULL);
+    else if (st == ST_OK)
+        print_text(&c, served);
+    json_decref(c.tasks);
+    mem_free(c.candidate.rows.v);
+    mem_free(c.served.rows.v);
+    return st;
+}

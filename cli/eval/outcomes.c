@@ -1,0 +1,175 @@
+#include "cli/eval/outcomes.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/os/control_group.h"
+#include "common/config/seen.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/feature/funnel.h"
+#include "serve/infer/recommend/recommender.h"
+#include "serve/score/list_queries.h"
+#include "serve/score/score_rows.h"
+
+#define WHAT "the outcomes of the test rows"
+
+static size_t threads_of(const struct settings *s)
+{
+    return s->cluster.threads ? s->cluster.threads : usable_cores();
+}
+
+/* ---- rows ---- */
+
+struct scoring {
+    const struct from_bundle_spec *spec;
+    struct row_outcomes *out;
+    struct expr *time; /* NULL: the bundle has no states with times */
+    struct expr_scratch *scratch;
+    const char **columns; /* [n_columns] of the time */
+    size_t n_columns;
+};
+
+static enum status open_time(struct scoring *s, struct error *err)
+{
+    const struct mtps_model *m = s->spec->model;
+    const struct text_cfg *clock = seen_clock(&m->settings->data);
+    const struct raw_columns *log = &m->history.log_columns;
+    if (!clock || !m->counters.n) return ST_OK;
+    TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &s->time, err));
+    s->n_columns = expr_n_columns(s->time);
+    s->columns = mem_array(s->n_columns + 1, sizeof *s->columns);
+    if (!s->columns) return mem_error(err, WHAT, s->n_columns * sizeof *s->columns);
+    for (size_t i = 0; i < s->n_columns; i++) s->columns[i] = expr_column(s->time, i);
+    return expr_scratch_create(&s->scratch, err);
+}
+
+/* A position that starts again with each user says nothing about what the counters have. */
+static bool is_covered(const struct scoring *s, const struct text *cells)
+{
+    const double earliest_timestamp = 1e8;
+    struct value v;
+    struct error ignored;
+    double time = NAN;
+    if (expr_eval(s->time, cells, s->scratch, &v, &ignored) != ST_OK) return false;
+    if (counter_time(&s->spec->settings->data.values, &v, &time, &ignored) != ST_OK)
+        return false;
+    return time >= earliest_timestamp && time <= s->spec->model->counters.until;
+}
+
+static enum status take_block(void *scoring, const struct scored_block *b,
+                              struct error *err)
+{
+    const struct scoring *s = scoring;
+    const struct settings *settings = s->spec->settings;
+    const size_t width = settings->n_ranking_tasks;
+    struct row_outcomes *out = s->out;
+    TRY(ARRAY_NEED(out->v, out->capacity, (out->n_rows + b->n) * width + 1, WHAT, err));
+    for (size_t row = 0; row < b->n; row++, out->n_rows++) {
+        const size_t at = row * settings->n_tasks;
+        for (size_t k = 0; k < width; k++)
+            out->v[out->n_rows * width + k] =
+                (struct row_outcome){funnel_label(settings, b->labels + at, k),
+                                     b->weights[at + k], b->scores[at + k]};
+        if (s->time) out->n_covered += is_covered(s, b->kept + row * s->n_columns);
+    }
+    return ST_OK;
+}
+
+enum status outcomes_of_rows(const struct from_bundle_spec *spec,
+                             struct row_outcomes *out, struct error *err)
+{
+    struct scoring s = {.spec = spec, .out = out};
+    struct bad_rows bad;
+    uint64_t n_rows;
+    *out = (struct row_outcomes){0};
+    TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
+    enum status st = open_time(&s, err);
+    const struct score_rows_spec rows = {.settings = spec->settings,
+                                         .source = spec->source,
+                                         .n_threads = threads_of(spec->settings),
+                                         .labels_optional = spec->labels_optional,
+                                         .as_requests = true,
+                                         .keep = s.columns,
+                                         .n_keep = s.n_columns,
+                                         .keep_option = "data.time",
+                                         .model = spec->model,
+                                         .every_row = true,
+                                         .take = take_block,
+                                         .arg = &s};
+    if (st == ST_OK) st = score_rows(&rows, &bad, &n_rows, err);
+    expr_destroy(s.time);
+    expr_scratch_destroy(s.scratch);
+    mem_free(s.columns);
+    return st;
+}
+
+/* ---- users ---- */
+
+struct asking {
+    struct list_queries queries;
+    size_t top_k;
+    struct user_outcome *of_query; /* [queries.n] */
+};
+
+static enum status ask(void *asking, const struct list_turn *turn, struct error *err)
+{
+    const struct asking *a = asking;
+    const struct mtps_query query = {.user = turn->query->request, .top_k = a->top_k};
+    struct mtps_recommendations list;
+    size_t hits = 0;
+    TRY(recommender_run(turn->scorer, &query, &list, err));
+    for (size_t i = 0; i < list.n; i++)
+        hits += list_queries_is_target(&a->queries, turn->query, &list.items[i]);
+    a->of_query[turn->index] =
+        (struct user_outcome){turn->query->user, hits, turn->query->n_targets};
+    return ST_OK;
+}
+
+/* Adds up the queries of each user in place, and returns the number of users. */
+static size_t sum_by_user(struct user_outcome *v, size_t n_queries)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < n_queries; i++) {
+        assert(!n || v[n - 1].user <= v[i].user);
+        if (n && v[n - 1].user == v[i].user) {
+            v[n - 1].hits += v[i].hits;
+            v[n - 1].targets += v[i].targets;
+        } else {
+            v[n++] = v[i];
+        }
+    }
+    return n;
+}
+
+static enum status ask_all(struct asking *a, struct user_outcomes *out, struct error *err)
+{
+    out->v = a->of_query = mem_zeroed(a->queries.n + 1, sizeof *out->v);
+    if (!out->v) return mem_error(err, WHAT, a->queries.n * sizeof *out->v);
+    TRY(list_queries_ask(&a->queries, ask, a, err));
+    out->n = sum_by_user(out->v, a->queries.n);
+    return ST_OK;
+}
+
+static enum status goes_on(UNUSED void *arg, UNUSED struct error *err)
+{
+    return ST_OK;
+}
+
+enum status outcomes_of_users(const struct from_bundle_spec *spec, size_t task,
+                              size_t top_k, struct user_outcomes *out, struct error *err)
+{
+    const struct list_recall_spec lists = {.model = spec->model,
+                                           .settings = spec->settings,
+                                           .task = task,
+                                           .source = spec->source,
+                                           .one_in = 1,
+                                           .n_threads = threads_of(spec->settings),
+                                           .goes_on = goes_on};
+    struct asking a = {.top_k = top_k};
+    *out = (struct user_outcomes){0};
+    enum status st = list_queries_open(&lists, &a.queries, err);
+    if (st == ST_OK) st = ask_all(&a, out, err);
+    list_queries_close(&a.queries);
+    return st;
+}
