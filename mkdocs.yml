@@ -49,7 +49,7 @@ nav:
       - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
       - Training: [running.md, hot-start.md, tables.md, several-hosts.md, cluster.md]
       - Serving: [ranking.md, recommend.md, impressions.md, deployment.md]
-      - Production: [follow.md, object-storage.md, erasing.md]
+      - Production: [every-day.md, follow.md, object-storage.md, erasing.md]
   - Reference:
       - The program: [commands.md, configuration.md, block-kinds.md, combinations.md, configs.md, packages.md]
       - Data: [values.md, expressions.md, counter-rules.md, storage-rules.md, synth.md]

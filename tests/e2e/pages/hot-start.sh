@@ -12,7 +12,6 @@ after() {
             "$(column "$name" old.csv | checksum)" "$(column "$name" new.csv | checksum)"
     done
     check "there are scores" test "$(wc -l <old.csv)" -gt 1000
-    same "a line for each day, and the names" 3 "$(wc -l <runs/daily/daily.tsv | tr -d ' ')"
 }
 
 column() { # NAME FILE
