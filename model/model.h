@@ -275,6 +275,9 @@ void infer_vectors(const struct infer *f, const struct batch *b,
 /* Those are of the first retrieval task. This gives any one's, counted from 0. */
 void infer_side(const struct infer *f, const struct batch *b, const struct model_rows *rows,
                 enum model_side side, size_t task, struct infer_work *w, float *vectors);
+/* This gives those of all, as vectors[B, retrieval tasks, d + 1]. */
+void infer_side_of_tasks(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                         enum model_side side, struct infer_work *w, float *vectors);
 
 /* Layer 1 ahead of time. It is linear in the rows of a table: a row times the weights of
  * one input may be computed once, and scoring then adds such projected rows up. The sums

@@ -294,6 +294,40 @@ ALWAYS_INLINE double log_of_normal(double x)
     return log_of(m * (1 - 0.5 * halved), k + halved);
 }
 
+ALWAYS_INLINE bool is_positive_normal(double x)
+{
+    return (x >= 0x1p-1022) & (x < INFINITY);
+}
+
+VECTOR_CLONES void fmath_logs(size_t n, double *x)
+{
+    size_t n_normal = 0;
+    for (size_t i = 0; i < n; i++) n_normal += is_positive_normal(x[i]);
+    if (n_normal == n)
+        for (size_t i = 0; i < n; i++) x[i] = log_of_normal(x[i]);
+    else
+        for (size_t i = 0; i < n; i++) x[i] = fmath_log(x[i]);
+}
+
+/* 1 + x is never subnormal, so the other cases need no second loop. */
+VECTOR_CLONES void fmath_log1ps(size_t n, double *x)
+{
+    for (size_t i = 0; i < n; i++) {
+        double u = 1 + x[i], usual = log_of_normal(u) + (x[i] - (u - 1)) / u;
+        double limit = u == 0 ? -(double)INFINITY : u > 0 ? u : (double)NAN;
+        x[i] = u == 1 ? x[i] : is_positive_normal(u) ? usual : limit;
+    }
+}
+
+VECTOR_CLONES void fmath_exps(size_t n, double *x)
+{
+    for (size_t i = 0; i < n; i++) {
+        bool is_in_range = (x[i] >= -745.2) & (x[i] <= 709.782712893384);
+        double usual = exp_of(is_in_range ? x[i] : 0);
+        x[i] = is_in_range ? usual : x[i] < 0 ? 0 : x[i] * (double)INFINITY;
+    }
+}
+
 /* All values go through the centre's formula. The 15 % in the tails are then packed into
  * vectors of their own. */
 VECTOR_CLONES void fmath_normal_quantiles(size_t n, const double *p, double *restrict x)

@@ -13,6 +13,10 @@ double fmath_exp(double x);
 double fmath_log(double x);   /* log(0) = -inf; NaN below */
 double fmath_log1p(double x); /* log1p(-1) = -inf; NaN below */
 double fmath_log2(double x);
+/* These replace x[n] with the results of the functions above, and have their bits. */
+void fmath_exps(size_t n, double *x);
+void fmath_logs(size_t n, double *x);
+void fmath_log1ps(size_t n, double *x);
 /* x^y with the special cases of C's pow. The relative error is at most 1 + |y log x| / 32 in the
  * units above. Whole results up to 2^40, such as 10^3 and 81^0.25, are exact. */
 double fmath_pow(double x, double y);

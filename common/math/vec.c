@@ -92,6 +92,12 @@ VECTOR_CLONES float vec_dot(size_t n, const float *a, const float *b)
     return vec_dot_inline(n, a, b);
 }
 
+VECTOR_CLONES void vec_dots(size_t n, const float *a, const float *matrix, const uint32_t *rows,
+                            size_t n_rows, float *out)
+{
+    for (size_t i = 0; i < n_rows; i++) out[i] = vec_dot_inline(n, a, matrix + rows[i] * n);
+}
+
 VECTOR_CLONES float vec_sum(size_t n, const float *x)
 {
     return vec_sum_inline(n, x);

@@ -26,6 +26,9 @@ void vec_scale(size_t n, float a, float *x);                    /* x *= a */
 void vec_mul_add(size_t n, const float *a, const float *b, float *y); /* y += a * b, elementwise */
 float vec_dot(size_t n, const float *a, const float *b);
 float vec_sum(size_t n, const float *x);
+/* out[i] = vec_dot() of `a` and row rows[i] of a matrix with n columns. */
+void vec_dots(size_t n, const float *a, const float *matrix, const uint32_t *rows, size_t n_rows,
+              float *out);
 double vec_sum_squares(size_t n, const float *x);               /* in double */
 /* All |x| are below 2^50: so none is infinite or not a number, and the squares of sums over
  * lanes and steps, which optimisers keep, stay among the floats. */

@@ -12,3 +12,5 @@ mtps_library(feature
     values/values_typed.c values/values_vector.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE mtps::math_core)
+# Their loops become vector code only at -O3.
+set_source_files_properties(ranking/ranking_compute.c ../counters/arithmetic/fading.c PROPERTIES COMPILE_OPTIONS -O3)

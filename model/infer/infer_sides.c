@@ -26,22 +26,52 @@ enum status infer_sides_work_create(struct infer_work *w, size_t max_rows,
     return ST_OK;
 }
 
+/* The retrieval tasks [first, end) of one side. */
+struct side_tasks {
+    enum model_side side;
+    size_t first, end;
+};
+
+/* Returns the end of what it has written. */
+static float *copy_vectors(const struct net *net, struct level_chunk *c, size_t row,
+                           struct side_tasks tasks, float *vectors)
+{
+    for (size_t task = tasks.first; task < tasks.end; task++) {
+        const struct net_retrieval *at = &net->retrieval[task];
+        const size_t d = at->vector.width;
+        memcpy(vectors, net_row(net, c->act, at->vector, row), d * sizeof *vectors);
+        vectors[d] = tasks.side == SIDE_USER ? 1 : 0;
+        if (at->bias.width > 0) vectors[d] = *net_row(net, c->act, at->bias, row);
+        vectors += d + 1;
+    }
+    return vectors;
+}
+
+static void run_side(const struct infer *f, const struct batch *b,
+                     const struct model_rows *rows, struct side_tasks tasks,
+                     struct infer_work *w, float *vectors)
+{
+    const struct side *s = &f->m->sides[tasks.side];
+    struct level_chunk *c = w->side_chunk[tasks.side];
+    for (size_t first = 0; first < b->n_rows; first += c->max) {
+        c->n = smaller(b->n_rows - first, c->max);
+        side_forward(s, f->side_params[tasks.side], PRODUCT_SCORING, b, rows, first, c);
+        for (size_t r = 0; r < c->n; r++)
+            vectors = copy_vectors(&s->m.net, c, r, tasks, vectors);
+    }
+}
+
 void infer_side(const struct infer *f, const struct batch *b,
                 const struct model_rows *rows, enum model_side side, size_t task,
                 struct infer_work *w, float *vectors)
 {
-    const struct side *s = &f->m->sides[side];
-    const struct net *net = &s->m.net;
-    const struct net_retrieval *at = &net->retrieval[task];
-    const size_t d = at->vector.width;
-    struct level_chunk *c = w->side_chunk[side];
-    for (size_t first = 0; first < b->n_rows; first += c->max) {
-        c->n = smaller(b->n_rows - first, c->max);
-        side_forward(s, f->side_params[side], PRODUCT_SCORING, b, rows, first, c);
-        for (size_t r = 0; r < c->n; r++, vectors += d + 1) {
-            memcpy(vectors, net_row(net, c->act, at->vector, r), d * sizeof *vectors);
-            vectors[d] = side == SIDE_USER ? 1 : 0;
-            if (at->bias.width > 0) vectors[d] = *net_row(net, c->act, at->bias, r);
-        }
-    }
+    run_side(f, b, rows, (struct side_tasks){side, task, task + 1}, w, vectors);
+}
+
+void infer_side_of_tasks(const struct infer *f, const struct batch *b,
+                         const struct model_rows *rows, enum model_side side,
+                         struct infer_work *w, float *vectors)
+{
+    const struct side_tasks all = {side, 0, f->m->sides[side].m.net.n_retrieval};
+    run_side(f, b, rows, all, w, vectors);
 }

@@ -345,6 +345,7 @@ static void destroy(struct mtps_model *m)
     loaded_catalogue_close(&m->catalogue);
     loaded_history_close(&m->history);
     ranking_destroy(m->named.ranking);
+    ranking_destroy(m->named.of_counters);
     infer_split_destroy(m->shared.split);
     infer_destroy(m->infer);
     model_destroy(m->model);

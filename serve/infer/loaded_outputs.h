@@ -27,6 +27,9 @@ struct loaded_named {
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
     struct schema_expr *term_exprs; /* [ranking.n_terms] */
+    /* The same scores with the same columns, by ranking_create_numeric(). It is NULL unless each
+     * column is a counter of numbers whose states the bundle has. */
+    struct ranking *of_counters;
 };
 
 /* From all[n_rows, n_tasks] to out[n_rows, outputs.n]. */

@@ -19,13 +19,18 @@ enum status named_work_open(struct mtps_scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->named.terms, CHUNK_ROWS * r->n_terms + 1);
     ARENA_ARRAY(&s->arena, s->named.tasks, CHUNK_ROWS * r->settings->n_tasks);
     ARENA_ARRAY(&s->arena, s->named.exact, CHUNK_ROWS * r->n_scores);
+    ARENA_ARRAY(&s->arena, s->named.counts, CHUNK_ROWS * r->n_columns + 1);
     TRY(arena_status(&s->arena, "scorer", err));
+    if (s->model->named.of_counters)
+        TRY(ranking_work_create(s->model->named.of_counters, &s->named.counted_work,
+                                err));
     return ranking_work_create(r, &s->named.work, err);
 }
 
 void named_work_close(struct named_work *w)
 {
     ranking_work_destroy(w->work);
+    ranking_work_destroy(w->counted_work);
 }
 
 enum status named_check_params(const struct mtps_model *m, const double *params,
@@ -77,13 +82,61 @@ const double *named_compute_exact(struct mtps_scorer *s, const struct ranking_ro
     return s->named.exact;
 }
 
+static void round_scores(const struct mtps_scorer *s, size_t n_rows, float *out,
+                         size_t out_stride)
+{
+    for (size_t k = 0, n = s->model->named.n; k < n; k++)
+        for (size_t i = 0; i < n_rows; i++)
+            out[i * out_stride + k] = ranking_float(s->named.exact[i * n + k]);
+}
+
 void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows,
                    const double *params, float *out, size_t out_stride)
 {
-    const double *exact = named_compute_exact(s, rows, params);
-    for (size_t i = 0, n = s->model->named.n; i < rows->n; i++)
-        for (size_t k = 0; k < n; k++)
-            out[i * out_stride + k] = ranking_float(exact[i * n + k]);
+    named_compute_exact(s, rows, params);
+    round_scores(s, rows->n, out, out_stride);
+}
+
+void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores,
+                     size_t n, double *keys)
+{
+    const struct mtps_model *m = s->model;
+    size_t width = mtps_n_scores(m);
+    for (size_t i = 0; i < n; i++)
+        keys[i] = by < m->outputs.n ? (double)scores[i * width + by]
+                                    : s->named.exact[i * m->named.n + by - m->outputs.n];
+}
+
+/* ---- scores that read only counters ---- */
+
+const struct loaded_counter *named_counter(const struct mtps_model *m, size_t column)
+{
+    const struct loaded_counter *c = m->inputs.columns[m->named.columns[column]].counter;
+    assert(m->named.of_counters && c);
+    return c;
+}
+
+bool named_has_sent_counter(const struct mtps_scorer *s, const struct mtps_value *row)
+{
+    const struct mtps_model *m = s->model;
+    for (size_t i = 0; row && i < m->named.ranking->n_columns; i++) {
+        size_t place = m->inputs.columns[m->named.columns[i]].sent;
+        if (place < s->parser.width && row[place].kind != MTPS_MISSING) return true;
+    }
+    return false;
+}
+
+void named_compute_counted(struct mtps_scorer *s, const struct ranking_rows *rows,
+                           const double *params, float *out, size_t out_stride)
+{
+    const struct mtps_model *m = s->model;
+    struct ranking_rows placed = {rows->n, rows->tasks, rows->stride, s->named.counts};
+    assert(rows->n <= CHUNK_ROWS);
+    if (m->outputs.n < m->settings->n_tasks) place_tasks(s, &placed);
+    for (size_t k = 0; k < m->named.n; k++)
+        ranking_compute_columns(s->named.counted_work, m->named.index[k], &placed, params,
+                                s->named.exact + k, m->named.n);
+    round_scores(s, rows->n, out, out_stride);
 }
 
 /* ---- batches of raw rows ---- */

@@ -22,6 +22,9 @@ struct named_work {
     double *terms;      /* [CHUNK_ROWS, n_terms] */
     float *tasks;       /* [CHUNK_ROWS, n_tasks] with the withheld ones */
     double *exact;      /* [CHUNK_ROWS, n_named] of named_compute_exact() */
+    /* With named.of_counters. */
+    struct ranking_work *counted_work;
+    double *counts; /* room for [ranking.n_columns, CHUNK_ROWS] */
 };
 enum status named_work_open(struct mtps_scorer *s, struct error *err) MUST_USE;
 void named_work_close(struct named_work *w);
@@ -41,6 +44,20 @@ const double *named_compute_exact(struct mtps_scorer *s, const struct ranking_ro
  * the results. */
 void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows,
                    const double *params, float *out, size_t out_stride);
+
+/* Fills keys[n] with one of the scores[n, mtps_n_scores] that were computed last, before it was
+ * rounded. */
+void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores,
+                     size_t n, double *keys);
+
+/* Scores that read only counters (named.of_counters) can be computed without texts and terms. These
+ * give the counter of one of their columns, and tell whether a row, which may be NULL, brings its
+ * own value for any. */
+const struct loaded_counter *named_counter(const struct mtps_model *m, size_t column);
+bool named_has_sent_counter(const struct mtps_scorer *s, const struct mtps_value *row);
+/* named_compute() from s->named.counts[n_columns, rows->n] in place of rows->terms. */
+void named_compute_counted(struct mtps_scorer *s, const struct ranking_rows *rows,
+                           const double *params, float *out, size_t out_stride);
 
 /* mtps_combine() for scores[n_rows, n_outputs + n_named], whose tasks are filled in. */
 enum mtps_status named_complete(struct mtps_scorer *s, const struct mtps_value *rows,

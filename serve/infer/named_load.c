@@ -1,6 +1,7 @@
 /* The part of opening a model that concerns its named scores. */
 #include "serve/infer/named.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "serve/infer/loaded_impl.h"
@@ -75,11 +76,41 @@ static enum status find_number_columns(struct mtps_model *m, struct error *err)
     return ST_OK;
 }
 
+static bool reads_only_counts(const struct mtps_model *m)
+{
+    const struct ranking *r = m->named.ranking;
+    for (size_t i = 0; i < r->n_columns; i++) {
+        const struct loaded_counter *c =
+            loaded_history_counter(&m->history, r->columns[i]);
+        bool is_of_side_table = m->schema->plan->columns[m->named.columns[i]].owner >= 0;
+        if (is_of_side_table || !c || c->cfg->kind == COUNTER_LIST) return false;
+    }
+    return r->n_scores > 0;
+}
+
+static enum status compile_for_counters(struct mtps_model *m, struct error *err)
+{
+    struct ranking *r;
+    struct error ignored;
+    if (!reads_only_counts(m)) return ST_OK;
+    enum status st = ranking_create_numeric(m->settings, &r, &ignored);
+    if (st != ST_OK) return st == ST_NOMEM ? loaded_no_memory(err) : ST_OK;
+    /* Both compilations list the columns in the order in which the scores name them. */
+    for (size_t i = 0; i < r->n_columns; i++)
+        assert(!strcmp(r->columns[i], m->named.ranking->columns[i]));
+    if (ranking_is_plain_arithmetic(r))
+        m->named.of_counters = r;
+    else
+        ranking_destroy(r);
+    return ST_OK;
+}
+
 enum status named_load(struct mtps_model *m, struct error *err)
 {
     TRY(ranking_create(m->settings, NULL, 0, &m->named.ranking, err));
     TRY(add_columns(m, err));
     TRY(describe_terms(m, err));
+    TRY(compile_for_counters(m, err));
     return find_number_columns(m, err);
 }
 

@@ -110,20 +110,30 @@ static uint64_t steps_to_fold(const struct counter_event *events, size_t n)
     return steps;
 }
 
+static size_t index_of(const struct row_history *h, const struct loaded_counter *c)
+{
+    return (size_t)(c - h->model->history.counters);
+}
+
+static enum status begin_walk(struct row_history *h, const struct loaded_counter *c,
+                              uint64_t key, struct text state, struct error *err)
+{
+    size_t i = index_of(h, c), n;
+    const struct counter_event *events = request_events_of(&h->events, i, key, &n);
+    counter_walk_begin(&h->remembered[i].walk, c->cfg, state, events, n);
+    return n ? meter_add(h->meter, METER_VALUES, steps_to_fold(events, n), err) : ST_OK;
+}
+
 static enum status compute(struct row_history *h, const struct loaded_counter *c,
                            uint64_t key, struct text state, struct error *err)
 {
-    size_t i = (size_t)(c - h->model->history.counters), n_events;
-    struct remembered_value *r = &h->remembered[i];
-    const struct counter_event *events = request_events_of(&h->events, i, key, &n_events);
+    struct remembered_value *r = &h->remembered[index_of(h, c)];
     struct counter_value value;
     double time = time_of(h, c);
     r->key = 0;
-    if (n_events)
-        TRY(meter_add(h->meter, METER_VALUES, steps_to_fold(events, n_events), err));
     if (time != r->prior_time) r->prior_value = counter_prior(c->cfg, r->prior, time);
     r->prior_time = time;
-    counter_walk_begin(&r->walk, c->cfg, state, events, n_events);
+    TRY(begin_walk(h, c, key, state, err));
     TRY(counter_walk_value(&r->walk, time, r->prior_value, &value, err));
     TRY(set_field(r, c->use, &value, err));
     if (c->is_steady) r->span = span_of(h, c, state, r->prior, time);
@@ -184,7 +194,7 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
                                   struct error *err)
 {
     assert(row < HISTORY_BATCH);
-    begin_reading(h, fields, NULL);
+    if (counters.n) begin_reading(h, fields, NULL);
     for (const size_t *i = counters.v; i < counters.v + counters.n; i++)
         TRY(counter_read_key(h->reading, *i, &h->batch_keys[*i * HISTORY_BATCH + row],
                              err));
@@ -204,6 +214,127 @@ void row_history_find_states(struct row_history *h, struct counter_choice counte
                  end -= smaller(end, LINE))
                 PREFETCH(s->s + end - 1);
     }
+}
+
+const uint64_t *row_history_noted_keys(const struct row_history *h,
+                                       const struct loaded_counter *c)
+{
+    return h->batch_keys + index_of(h, c) * HISTORY_BATCH;
+}
+
+/* ---- one counter of numbers for many groups ---- */
+
+enum status row_history_read_part(struct row_history *h, struct counter_part_place place,
+                                  const struct raw_field *fields, uint64_t *part,
+                                  struct error *err)
+{
+    begin_reading(h, fields, NULL);
+    return counter_read_part(h->reading, place, part, err);
+}
+
+static void note_groups(struct row_history *h, const struct loaded_counter *c, size_t n)
+{
+    enum { GROUP_STEPS = 150 };
+    meter_note(h->meter, METER_VALUES, n * GROUP_STEPS);
+    h->has_early_row |= time_of(h, c) <= h->model->counters.until;
+    counter_ages_note(&h->ages, c, h->times);
+}
+
+/* The groups whose values must be computed. The first stands for all that have no state and no
+ * events, as most pairs of a user and an item do. */
+struct walked_groups {
+    size_t n;
+    uint64_t keys[HISTORY_BATCH + 1];
+    struct text states[HISTORY_BATCH + 1];
+    double values[HISTORY_BATCH + 1];
+    size_t of_row[HISTORY_BATCH];
+};
+
+static void choose_groups(const struct row_history *h, const struct loaded_counter *c,
+                          const uint64_t *keys, size_t n, struct walked_groups *g)
+{
+    struct text states[HISTORY_BATCH];
+    const bool may_have_events = h->events.n_groups && c->takes_events;
+    const uint64_t prior = counter_learns_prior(c->cfg) ? counter_prior_key(c->cfg) : 0;
+    size_t next = 1;
+    counter_states_find_all(c->states, keys, n, states);
+    g->keys[0] = 0;
+    g->states[0] = (struct text){0};
+    for (size_t i = 0; i < n; i++) {
+        size_t n_events = 0;
+        if (!keys[i] || keys[i] == prior) {
+            g->of_row[i] = SIZE_MAX;
+        } else if (i && keys[i] == keys[i - 1]) {
+            g->of_row[i] = g->of_row[i - 1];
+        } else {
+            if (may_have_events)
+                request_events_of(&h->events, index_of(h, c), keys[i], &n_events);
+            /* A branch on this would often be mispredicted. */
+            size_t is_walked = states[i].n + n_events > 0;
+            g->keys[next] = keys[i];
+            g->states[next] = states[i];
+            g->of_row[i] = is_walked * next;
+            next += is_walked;
+        }
+    }
+    g->n = next;
+}
+
+static enum status walk_groups(struct row_history *h, const struct loaded_counter *c,
+                               struct walked_groups *g, struct error *err)
+{
+    struct remembered_value *r = &h->remembered[index_of(h, c)];
+    const double time = time_of(h, c), prior = counter_prior(c->cfg, r->prior, time);
+    const bool fades = counter_fades(c->cfg);
+    struct fading_total totals[HISTORY_BATCH + 1];
+    assert(g->n > 0);
+    for (size_t i = 0; i < g->n; i++) {
+        TRY(begin_walk(h, c, g->keys[i], g->states[i], err));
+        if (fades) {
+            totals[i] = fading_total_before(&r->walk, time);
+        } else {
+            struct counter_value value;
+            TRY(counter_walk_value(&r->walk, time, prior, &value, err));
+            g->values[i] = value.number;
+        }
+    }
+    if (fades) fading_values(c->cfg, time, totals, g->n, g->values);
+    return ST_OK;
+}
+
+enum status row_history_count_groups(struct row_history *h,
+                                     const struct loaded_counter *c, const uint64_t *keys,
+                                     size_t n, double *values, struct error *err)
+{
+    assert(n <= HISTORY_BATCH && c->cfg->kind != COUNTER_LIST);
+    struct walked_groups g;
+    note_groups(h, c, n);
+    choose_groups(h, c, keys, n, &g);
+    TRY(walk_groups(h, c, &g, err));
+    for (size_t i = 0; i < n; i++)
+        values[i] = g.of_row[i] == SIZE_MAX ? (double)NAN : g.values[g.of_row[i]];
+    return ST_OK;
+}
+
+struct fading_total row_history_stored_total(struct row_history *h,
+                                             const struct loaded_counter *c, uint64_t key)
+{
+    assert(counter_fades(c->cfg) && !c->takes_events);
+    struct counter_walk *walk = &h->remembered[index_of(h, c)].walk;
+    if (!key) return (struct fading_total){-(double)INFINITY, NAN};
+    counter_walk_begin(walk, c->cfg, counter_states_find(c->states, key), NULL, 0);
+    return fading_total_before(walk, INFINITY);
+}
+
+bool row_history_fade_totals(struct row_history *h, const struct loaded_counter *c,
+                             const struct fading_total *totals, size_t n, double *values)
+{
+    const double time = time_of(h, c);
+    for (size_t i = 0; i < n; i++)
+        if (totals[i].time >= time) return false;
+    note_groups(h, c, n);
+    fading_values(c->cfg, time, totals, n, values);
+    return true;
 }
 
 /* ---- events ---- */

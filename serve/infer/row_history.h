@@ -6,6 +6,7 @@
 
 #include "serve/infer/counter_ages.h"
 #include "serve/infer/meter.h"
+#include "data/counters/arithmetic/fading.h"
 #include "data/counters/request/request_events.h"
 
 /* The times t of the first clock with after < t <= until. A row without a time has t = INFINITY. */
@@ -82,6 +83,32 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
                                   struct error *err) MUST_USE;
 void row_history_find_states(struct row_history *h, struct counter_choice counters,
                              size_t n_rows);
+
+/* The keys[HISTORY_BATCH] that were noted for a counter. */
+const uint64_t *row_history_noted_keys(const struct row_history *h,
+                                       const struct loaded_counter *c);
+
+/* ---- one counter of numbers for many groups ----
+ *
+ * The groups, at most HISTORY_BATCH, all have the times of the current row. A key of 0 gives NaN,
+ * which stands for a missing value. */
+
+/* Reads one part of a key from a row's fields. It is 0 if its value is missing. */
+enum status row_history_read_part(struct row_history *h, struct counter_part_place place,
+                                  const struct raw_field *fields, uint64_t *part,
+                                  struct error *err) MUST_USE;
+enum status row_history_count_groups(struct row_history *h,
+                                     const struct loaded_counter *c, const uint64_t *keys,
+                                     size_t n, double *values,
+                                     struct error *err) MUST_USE;
+/* The total of a fading counter that takes no events. The caller may keep it for the model's life. */
+struct fading_total row_history_stored_total(struct row_history *h,
+                                             const struct loaded_counter *c,
+                                             uint64_t key);
+/* Fills values[n] from such totals. It returns false if the row is too early for one of them. */
+bool row_history_fade_totals(struct row_history *h, const struct loaded_counter *c,
+                             const struct fading_total *totals, size_t n,
+                             double *values) MUST_USE;
 
 /* ---- the events of a request ---- */
 

@@ -49,12 +49,6 @@ uint64_t counter_key_begin(const char *name)
     return hash_bytes(name, strlen(name), 0);
 }
 
-uint64_t counter_key_add_part(uint64_t key, uint64_t part)
-{
-    key = hash_pair(key, part);
-    return key ? key : 1;
-}
-
 uint64_t counter_key_add(uint64_t key, const struct values_cfg *values,
                          const struct value *v)
 {

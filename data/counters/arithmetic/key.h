@@ -3,6 +3,7 @@
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_KEY_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_KEY_H
 
+#include "common/base/hash.h"
 #include "data/feature/expr/expr.h"
 
 /* A hash of the keys that decide a counter's values. */
@@ -16,7 +17,11 @@ uint64_t counter_part_of_id(struct text id);
 /* The key of a group begins as the hash of the counter's name, and then takes each part in the
  * order of `of`. A key is never 0. */
 uint64_t counter_key_begin(const char *name);
-uint64_t counter_key_add_part(uint64_t key, uint64_t part);
+static inline uint64_t counter_key_add_part(uint64_t key, uint64_t part)
+{
+    key = hash_pair(key, part);
+    return key ? key : 1;
+}
 /* counter_key_add_part() of counter_part(). */
 uint64_t counter_key_add(uint64_t key, const struct values_cfg *values,
                          const struct value *v);

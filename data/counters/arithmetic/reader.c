@@ -516,6 +516,22 @@ enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *out,
     return ST_OK;
 }
 
+bool counter_reader_part_reads(const struct counter_reader *r,
+                               struct counter_part_place place, size_t column)
+{
+    return term_reads(r, r->counters[place.counter].of[place.index], column);
+}
+
+enum status counter_read_part(struct counter_reading *x, struct counter_part_place place,
+                              uint64_t *part, struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[place.counter];
+    const struct term_result *result = &x->results[c->of[place.index]];
+    TRY(evaluate(x, c, c->of[place.index], err));
+    *part = result->is_present ? result->part : 0;
+    return ST_OK;
+}
+
 enum status counter_read_query(struct counter_reading *x, size_t i,
                                struct counter_row *out, struct error *err)
 {

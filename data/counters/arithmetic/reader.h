@@ -83,4 +83,14 @@ enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id
 enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key,
                              struct error *err) MUST_USE;
 
+/* One expression of `of`. */
+struct counter_part_place {
+    size_t counter, index;
+};
+bool counter_reader_part_reads(const struct counter_reader *r,
+                               struct counter_part_place place, size_t column);
+/* Reads that part of the key alone. It is 0 if the value is missing. */
+enum status counter_read_part(struct counter_reading *x, struct counter_part_place place,
+                              uint64_t *part, struct error *err) MUST_USE;
+
 #endif

@@ -404,6 +404,15 @@ bool ranking_uses_param(const struct ranking *r, size_t score, size_t param)
     return uses(&r->programs[score], RANKING_PARAM, param);
 }
 
+bool ranking_is_plain_arithmetic(const struct ranking *r)
+{
+    for (const struct ranking_program *p = r->programs; p < r->programs + r->n_scores;
+         p++)
+        for (size_t i = 0; i < p->n_steps; i++)
+            if (p->steps[i].op == OP_MOD || p->steps[i].op == OP_SECONDS) return false;
+    return true;
+}
+
 /* ---- lists in place of numbers ---- */
 
 /* A list of one value, such as the last price, may well be a number. */

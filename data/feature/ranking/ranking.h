@@ -93,6 +93,15 @@ void ranking_compute(struct ranking_work *w, size_t score,
                      const struct ranking_rows *rows, const double *params, double *out,
                      size_t out_stride);
 
+/* The same for a ranking of ranking_create_numeric(), whose rows->terms are the values of its
+ * columns, as [n_columns, n]. */
+void ranking_compute_columns(struct ranking_work *w, size_t score,
+                             const struct ranking_rows *rows, const double *params,
+                             double *out, size_t out_stride);
+/* Whether such a ranking gives the results of the usual one. It does not if it converts times or
+ * takes remainders, which terms compute on integers. */
+bool ranking_is_plain_arithmetic(const struct ranking *r);
+
 /* A score as files, responses and the C API show it. Beyond the range of float it is the
  * largest float, so that rounding never reverses the order of two scores. */
 static inline float ranking_float(double score)

@@ -131,7 +131,8 @@ static bool is_listed(const struct ranking_step *step, double x)
     for (size_t i = 0; i < n; i++) x[i] = finite_or_missing(result);                     \
     break
 
-static void apply_unary(const struct ranking_step *step, size_t n, double *x)
+VECTOR_CLONES static void apply_unary(const struct ranking_step *step, size_t n,
+                                      double *x)
 {
     // clang-format off
     switch (step->op) {
@@ -144,10 +145,10 @@ static void apply_unary(const struct ranking_step *step, size_t n, double *x)
     case OP_CEIL: EACH_ROW(ceil(x[i]));
     case OP_ROUND: EACH_ROW(round(x[i]));
     case OP_SQRT: EACH_ROW(sqrt(x[i]));
-    case OP_EXP: EACH_ROW(fmath_exp(x[i]));
-    case OP_LOG: EACH_ROW(fmath_log(x[i]));
+    case OP_EXP: fmath_exps(n, x); EACH_ROW(x[i]);
+    case OP_LOG: fmath_logs(n, x); EACH_ROW(x[i]);
     case OP_LOG2: EACH_ROW(fmath_log2(x[i]));
-    case OP_LOG1P: EACH_ROW(fmath_log1p(x[i]));
+    case OP_LOG1P: fmath_log1ps(n, x); EACH_ROW(x[i]);
     default: EACH_ROW(isnan(x[i]) ? 1 : 0);
     }
     // clang-format on
@@ -182,24 +183,38 @@ VECTOR_CLONES static void apply(enum expr_op op, size_t n, double *restrict x,
     // clang-format on
 }
 
-static void load(const struct ranking *r, const struct ranking_step *step,
-                 const struct ranking_rows *rows, const double *params, double *x)
+/* The rows of one call, and the block of them that is being computed. */
+struct block {
+    const struct ranking_rows *rows;
+    bool is_by_columns;
+    const double *params;
+    size_t first, n;
+};
+
+VECTOR_CLONES static void load(const struct ranking *r, const struct ranking_step *step,
+                               const struct block *b, double *restrict x)
 {
-    size_t n = rows->n, k = step->index;
+    const struct ranking_rows *rows = b->rows;
+    size_t n = b->n, k = step->index, first = b->first;
     assert(step->kind != RANKING_TERM || rows->terms);
+    if (step->kind == RANKING_TERM && b->is_by_columns) {
+        const double *column = rows->terms + r->terms[k].columns[0] * rows->n + first;
+        for (size_t i = 0; i < n; i++) x[i] = finite_or_missing(column[i]);
+        return;
+    }
     // clang-format off
     switch (step->kind) {
-    case RANKING_TASK: EACH_ROW((double)rows->tasks[i * rows->stride + k]);
-    case RANKING_TERM: EACH_ROW(rows->terms[i * r->n_terms + k]);
-    case RANKING_PARAM: EACH_ROW(params[k]);
+    case RANKING_TASK: EACH_ROW((double)rows->tasks[(first + i) * rows->stride + k]);
+    case RANKING_TERM: EACH_ROW(rows->terms[(first + i) * r->n_terms + k]);
+    case RANKING_PARAM: EACH_ROW(b->params[k]);
     default: EACH_ROW(step->constant);
     }
     // clang-format on
 }
 
-/* Leaves the results of at most BLOCK rows at the bottom of the stack. */
+/* Leaves the results of the block at the bottom of the stack. */
 static void run(struct ranking_work *w, const struct ranking_program *p,
-                const struct ranking_rows *rows, const double *params)
+                const struct block *b)
 {
     size_t depth = 0;
     for (const struct ranking_step *step = p->steps; step < p->steps + p->n_steps;
@@ -207,11 +222,22 @@ static void run(struct ranking_work *w, const struct ranking_program *p,
         depth -= step->n_args;
         double *x = w->stack + depth++ * BLOCK;
         if (step->kind != RANKING_OPERATION)
-            load(w->r, step, rows, params, x);
+            load(w->r, step, b, x);
         else if (step->n_args == 1)
-            apply_unary(step, rows->n, x);
+            apply_unary(step, b->n, x);
         else
-            apply(step->op, rows->n, x, x + BLOCK, x + 2 * (size_t)BLOCK);
+            apply(step->op, b->n, x, x + BLOCK, x + 2 * (size_t)BLOCK);
+    }
+}
+
+static void run_blocks(struct ranking_work *w, size_t score, struct block b, double *out,
+                       size_t out_stride)
+{
+    if (!b.params) b.params = w->r->settings->ranking.value;
+    for (; b.first < b.rows->n; b.first += BLOCK) {
+        b.n = smaller(b.rows->n - b.first, BLOCK);
+        run(w, &w->r->programs[score], &b);
+        for (size_t i = 0; i < b.n; i++) out[(b.first + i) * out_stride] = w->stack[i];
     }
 }
 
@@ -219,12 +245,13 @@ void ranking_compute(struct ranking_work *w, size_t score,
                      const struct ranking_rows *rows, const double *params, double *out,
                      size_t out_stride)
 {
-    const struct ranking *r = w->r;
-    for (size_t first = 0; first < rows->n; first += BLOCK) {
-        struct ranking_rows block = {
-            smaller(rows->n - first, BLOCK), rows->tasks + first * rows->stride,
-            rows->stride, rows->terms ? rows->terms + first * r->n_terms : NULL};
-        run(w, &r->programs[score], &block, params ? params : r->settings->ranking.value);
-        for (size_t i = 0; i < block.n; i++) out[(first + i) * out_stride] = w->stack[i];
-    }
+    run_blocks(w, score, (struct block){.rows = rows, .params = params}, out, out_stride);
+}
+
+void ranking_compute_columns(struct ranking_work *w, size_t score,
+                             const struct ranking_rows *rows, const double *params,
+                             double *out, size_t out_stride)
+{
+    const struct block b = {.rows = rows, .is_by_columns = true, .params = params};
+    run_blocks(w, score, b, out, out_stride);
 }

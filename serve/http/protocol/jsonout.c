@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text/float_text.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 
@@ -95,8 +96,8 @@ void jsonout_whole(struct jsonout *w, uint64_t v)
 
 void jsonout_float(struct jsonout *w, float v)
 {
-    char text[32] = "null";
-    if (isfinite(v)) snprintf(text, sizeof text, "%.9g", (double)v);
+    char text[FLOAT_TEXT_BYTES] = "null";
+    if (isfinite(v)) float_text(v, text);
     jsonout_word(w, text);
 }
 

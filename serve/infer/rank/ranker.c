@@ -119,9 +119,14 @@ static enum status find_roles(const struct job *j)
     struct ranker *r = j->r;
     size_t bytes = j->s->model->inputs.n_wide * sizeof *r->varies;
     TRY(mark_inputs(j));
-    if (r->roles.split && memcmp(r->roles.varies, r->varies, bytes) == 0) return ST_OK;
+    bool has_sent_counter =
+        j->s->model->named.of_counters && named_has_sent_counter(j->s, j->request->user);
+    if (r->roles.split && r->roles.has_sent_counter == has_sent_counter &&
+        memcmp(r->roles.varies, r->varies, bytes) == 0)
+        return ST_OK;
     roles_close(&r->roles);
-    enum status st = roles_open(&r->roles, j->s->model, r->varies, j->err);
+    enum status st =
+        roles_open(&r->roles, j->s->model, r->varies, has_sent_counter, j->err);
     if (st == ST_OK) st = item_reader_create(&r->roles, j->s->model, &r->reader, j->err);
     if (st != ST_OK) roles_close(&r->roles);
     return st;
@@ -226,7 +231,7 @@ static enum status add_terms(const struct job *j)
 {
     struct mtps_scorer *s = j->s;
     size_t n = s->model->named.ranking->n_terms;
-    if (n == 0) return ST_OK;
+    if (n == 0 || j->r->roles.score_counters.n) return ST_OK;
     return ranking_terms(s->named.work, named_texts(s),
                          s->named.terms + (s->chunk.n_rows - 1) * n, j->err);
 }
@@ -352,6 +357,8 @@ static enum status find_states(struct job *j)
         if (st != ST_OK) return blame(j, &roles->groups, st);
         TRY(row_history_note_keys(&parser->history, roles->pair_counters, parser->fields,
                                   i, j->err));
+        TRY(row_history_note_keys(&parser->history, roles->score_counters, parser->fields,
+                                  i, j->err));
     }
     row_history_find_states(&parser->history, roles->pair_counters, j->n);
     return ST_OK;
@@ -370,7 +377,7 @@ static enum status add_pair(struct job *j, size_t i)
 static enum status add_pairs(struct job *j)
 {
     const struct roles *roles = &j->r->roles;
-    if (roles->pair_counters.n) TRY(find_states(j));
+    if (roles->pair_counters.n || roles->score_counters.n) TRY(find_states(j));
     if (roles->has_pairs)
         for (size_t i = 0; i < j->n; i++) TRY(add_pair(j, i));
     j->at = SIZE_MAX;
@@ -378,6 +385,17 @@ static enum status add_pairs(struct job *j)
     for (size_t i = 0; i < roles->n_lists; i++)
         TRY(chunk_repeat_list(&j->s->chunk, roles->lists[i],
                               &j->r->lists[roles->lists[i]], j->err));
+    return ST_OK;
+}
+
+static enum status count_for_scores(const struct job *j)
+{
+    struct row_history *history = &j->s->parser.history;
+    for (size_t k = 0; k < j->r->roles.score_counters.n; k++) {
+        const struct loaded_counter *c = named_counter(j->s->model, k);
+        TRY(row_history_count_groups(history, c, row_history_noted_keys(history, c), j->n,
+                                     j->s->named.counts + k * j->n, j->err));
+    }
     return ST_OK;
 }
 
@@ -391,17 +409,10 @@ static void write_scores(const struct job *j, float *scores)
     for (size_t i = 0; i < j->n; i++)
         loaded_pick_outputs(m, s->all_scores + i * n_tasks, 1, scores + i * width);
     const struct ranking_rows rows = {j->n, scores, width, s->named.terms};
-    named_compute(s, &rows, j->request->params, scores + m->outputs.n, width);
-}
-
-static void write_keys(const struct job *j, const float *scores)
-{
-    const struct mtps_model *m = j->s->model;
-    size_t by = j->keys->by, width = mtps_n_scores(m);
-    for (size_t i = 0; i < j->n; i++)
-        j->keys->v[j->first + i] =
-            by < m->outputs.n ? (double)scores[i * width + by]
-                              : j->s->named.exact[i * m->named.n + by - m->outputs.n];
+    if (j->r->roles.score_counters.n)
+        named_compute_counted(s, &rows, j->request->params, scores + m->outputs.n, width);
+    else
+        named_compute(s, &rows, j->request->params, scores + m->outputs.n, width);
 }
 
 static enum status score_chunk(struct job *j, float *scores)
@@ -413,12 +424,13 @@ static enum status score_chunk(struct job *j, float *scores)
         j->r->partials[i] = (struct infer_partials){.user = j->r->user};
     if (j->r->roles.item_input != SIZE_MAX) TRY(find_items(j));
     TRY(add_pairs(j));
+    TRY(count_for_scores(j));
     TRY(embeddings_look_up_small(&s->embeddings, j->r->roles.is_small, &b, j->err));
     const struct infer_split_rows in = {&b.batch, &b.rows, b.projected, 0, j->n};
     infer_split_finish(j->r->roles.split, j->r->partials, &in, s->work, s->logits);
     cache_partials(j);
     write_scores(j, scores);
-    if (j->keys) write_keys(j, scores);
+    if (j->keys) named_sort_keys(s, j->keys->by, scores, j->n, j->keys->v + j->first);
     return ST_OK;
 }
 

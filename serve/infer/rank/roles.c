@@ -6,6 +6,7 @@
 
 #include "model/assemble/calibration.h"
 #include "model/assemble/tables.h"
+#include "serve/infer/named.h"
 
 /* ---- what a feature reads ---- */
 
@@ -186,15 +187,31 @@ static void choose_feature(struct roles *r, const struct mtps_model *m, size_t f
 }
 
 /* What turns a candidate's logits into its scores. */
-static void choose_last_steps(const struct mtps_model *m, struct choice *c)
+static void choose_last_steps(const struct roles *r, const struct mtps_model *m,
+                              struct choice *c)
 {
     if (m->calibration && m->calibration->by != SIZE_MAX)
         choose_keys(m, m->calibration->by, c);
     for (size_t k = 0; k < m->settings->n_tasks; k++)
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)
             visit_expr(m, &m->schema->plan->tasks[k].duration, choose_column, c);
-    for (size_t t = 0; t < m->named.ranking->n_terms; t++)
+    for (size_t t = 0; !r->score_counters.n && t < m->named.ranking->n_terms; t++)
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
+}
+
+/* Columns need one time for all candidates, and values that all come from the bundle. */
+static void choose_score_counters(struct roles *r, const struct mtps_model *m,
+                                  struct choice *groups)
+{
+    size_t n = m->named.ranking->n_columns;
+    if (!m->named.of_counters || r->time_varies || r->has_sent_counter) return;
+    for (size_t i = 0; i < n; i++)
+        if (r->varies[m->inputs.columns[m->named.columns[i]].sent]) return;
+    for (size_t i = 0; i < n; i++) {
+        const struct loaded_counter *c = named_counter(m, i);
+        r->score_counters.v[r->score_counters.n++] = (size_t)(c - m->history.counters);
+        for (size_t k = 0; k < c->n_of; k++) groups->columns[c->of[k]] = true;
+    }
 }
 
 /* A time that all candidates have is read once, with the user's part. */
@@ -243,7 +260,7 @@ static bool reads_time(const struct roles *r, const struct mtps_model *m,
 
 static bool has_pairs(const struct roles *r, const struct mtps_model *m)
 {
-    bool any = m->has_durations || m->named.ranking->n_terms > 0;
+    bool any = m->has_durations || (m->named.ranking->n_terms && !r->score_counters.n);
     for (size_t i = 0; i < m->schema->n_features; i++)
         any |= r->parts[ROLE_PAIR].features[i];
     return any;
@@ -270,11 +287,13 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
         ARENA_ARRAY(&r->arena, r->reads[role], m->inputs.n_wide);
     }
     open_choice(r, m, &groups);
+    ARENA_ARRAY(&r->arena, r->score_counters.v, m->history.n_counters);
     ARENA_ARRAY(&r->arena, r->pair_counters.v, m->history.n_counters);
     TRY(arena_status(&r->arena, "the plan for ranking", err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         choose_feature(r, m, i, of_feature[i], choices);
-    choose_last_steps(m, &choices[ROLE_PAIR]);
+    choose_score_counters(r, m, &groups);
+    choose_last_steps(r, m, &choices[ROLE_PAIR]);
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
@@ -322,11 +341,11 @@ enum status roles_split(const struct mtps_model *m, const enum infer_role *of_fe
 }
 
 enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies,
-                       struct error *err)
+                       bool has_sent_counter, struct error *err)
 {
     enum infer_role *of_feature;
     size_t *width;
-    *r = (struct roles){0};
+    *r = (struct roles){.has_sent_counter = has_sent_counter};
     ARENA_ARRAY(&r->arena, r->varies, m->inputs.n_wide);
     ARENA_ARRAY(&r->arena, r->overrides, m->inputs.n_wide);
     ARENA_ARRAY(&r->arena, r->lists, m->schema->n_ids);

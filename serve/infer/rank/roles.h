@@ -34,6 +34,10 @@ struct roles {
     /* The counters that the pairs' part reads, and the part that gives their keys before it. */
     struct counter_choice pair_counters;
     struct row_part groups;
+    /* The counters of the named scores, if these are computed by columns. The pairs' part then
+     * leaves out their terms, and `groups` gives these keys too. */
+    struct counter_choice score_counters;
+    bool has_sent_counter; /* as given to roles_open() */
     /* The inputs beside its id that the item's part reads. A partial that is made with a value of
      * one of them is not the item's usual one. */
     size_t *overrides, n_overrides;
@@ -42,9 +46,10 @@ struct roles {
     size_t *lists, n_lists;
 };
 
-/* Close *r also after a failure. */
+/* has_sent_counter: the user's row has a value for a counter of the named scores. Close *r also
+ * after a failure. */
 enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies,
-                       struct error *err) MUST_USE;
+                       bool has_sent_counter, struct error *err) MUST_USE;
 void roles_close(struct roles *r);
 
 /* Adds a feature to features[n_features], and what it reads to columns[n_columns]. */

@@ -22,8 +22,8 @@ struct embedder {
     const struct item_index *earlier; /* with the same network, or NULL */
     const struct row_part *part;
     struct mtps_scorer *scorer;
-    struct mtps_value *row;        /* [n_wide] */
-    float *vectors;                /* [CHUNK_ROWS, mtps_vector_width()] */
+    struct mtps_value *row; /* [n_wide] */
+    float *vectors;         /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] */
     uint32_t in_chunk[CHUNK_ROWS]; /* the item of each row */
     uint32_t wanted[BLOCK_ITEMS];  /* whose vectors are to be computed */
     size_t n_wanted, n_kept;
@@ -87,11 +87,7 @@ static uint64_t hash_inputs(const struct embedder *e, size_t row)
 static enum status add_row(struct embedder *e, uint32_t item, struct error *err)
 {
     struct item_index *items = e->items;
-    const struct loaded_catalogue *c = &items->model->catalogue;
-    char shown[160];
-    for (size_t cell = 0; cell < c->cells.n_cells; cell++)
-        if (c->places[cell] != SIZE_MAX)
-            e->row[c->places[cell]] = items_input(items, item, cell);
+    items_put_inputs(items, item, e->row);
     e->in_chunk[e->scorer->chunk.n_rows] = item;
     enum status st =
         row_parser_add(&e->scorer->parser, e->row, e->part, &e->scorer->chunk, err);
@@ -99,17 +95,19 @@ static enum status add_row(struct embedder *e, uint32_t item, struct error *err)
     items->biases[item] = NAN;
     if (item >= e->first_unfit) return ST_OK;
     e->first_unfit = item;
-    raw_text_print(items_id(items, item), 40, shown, sizeof shown);
-    error_set(&e->unfit, st, "item %s: %s", shown, err->text);
+    error_set(&e->unfit, st, "%s", err->text);
+    items_blame(items, item, &e->unfit);
     return ST_OK;
 }
 
+/* The bias of retrieval task k is biases[k * stride]. */
 static void set_vector(struct item_index *items, size_t item, const float *vector,
-                       float bias)
+                       const float *biases, size_t stride)
 {
     size_t d = model_retrieval_width(items->model->model);
     memcpy(items->vectors + item * d, vector, d * sizeof *vector);
-    items->biases[item] = bias;
+    for (size_t k = 0; k < sides_n_tasks(items->model); k++)
+        items->biases[k * items->n + item] = biases[k * stride];
 }
 
 /* Copies the item's earlier vector if its inputs are the same. */
@@ -120,7 +118,8 @@ static bool keep_vector(struct embedder *e, size_t item, uint64_t inputs)
     uint32_t was = items_find(earlier, items_id(e->items, item));
     if (was == SET_NONE || isnan(earlier->biases[was]) || earlier->inputs[was] != inputs)
         return false;
-    set_vector(e->items, item, earlier->vectors + was * d, earlier->biases[was]);
+    set_vector(e->items, item, earlier->vectors + was * d, earlier->biases + was,
+               earlier->n);
     e->items->inputs[item] = inputs;
     e->n_kept++;
     return true;
@@ -137,10 +136,11 @@ static void compute(struct embedder *e, const struct chunk_batch *b)
 {
     const struct mtps_model *m = e->items->model;
     size_t d = model_retrieval_width(m->model);
-    infer_vectors(m->infer, &b->batch, &b->rows, SIDE_ITEM, e->scorer->work, e->vectors);
+    infer_side_of_tasks(m->infer, &b->batch, &b->rows, SIDE_ITEM, e->scorer->work,
+                        e->vectors);
     for (size_t i = 0; i < e->scorer->chunk.n_rows; i++) {
-        const float *vector = e->vectors + i * (d + 1);
-        set_vector(e->items, e->in_chunk[i], vector, vector[d]);
+        const float *vector = e->vectors + i * sides_n_tasks(m) * (d + 1);
+        set_vector(e->items, e->in_chunk[i], vector, vector + d, d + 1);
         if (e->items->inputs) e->items->inputs[e->in_chunk[i]] = hash_inputs(e, i);
     }
 }
@@ -192,7 +192,7 @@ static enum status make_room(struct item_index *items, const struct items_work *
     const struct mtps_model *m = items->model;
     ARENA_WITH(mem_hot, &items->arena, items->vectors,
                items->n * model_retrieval_width(m->model));
-    ARENA_ARRAY(&items->arena, items->biases, items->n);
+    ARENA_ARRAY(&items->arena, items->biases, sides_n_tasks(m) * items->n);
     /* Projected rows take the place of embedding rows, so these cannot be hashed. */
     if (work->has_successors && !m->tables.projected_width) {
         ARENA_ARRAY(&items->arena, items->inputs, items->n + 1);
@@ -221,7 +221,8 @@ static enum status embed_all(struct item_index *items, const struct items_work *
         all[i].first_unfit = SIZE_MAX;
         ARENA_ARRAY(arena, all[i].row, m->inputs.n_wide);
         ARENA_ARRAY(arena, all[i].vectors,
-                    CHUNK_ROWS * (model_retrieval_width(m->model) + 1));
+                    CHUNK_ROWS * sides_n_tasks(m) *
+                        (model_retrieval_width(m->model) + 1));
     }
     TRY(arena_status(arena, "the vectors of items", err));
     TRY(sides_whole_item(m, arena, &part, err));

@@ -68,6 +68,21 @@ struct mtps_value items_input(const struct item_index *items, size_t item, size_
     return (struct mtps_value){.kind = MTPS_TEXT, .n = t.n, .u.text = t.s};
 }
 
+void items_put_inputs(const struct item_index *items, size_t item, struct mtps_value *row)
+{
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    for (size_t cell = 0; cell < c->cells.n_cells; cell++)
+        if (c->places[cell] != SIZE_MAX)
+            row[c->places[cell]] = items_input(items, item, cell);
+}
+
+void items_blame(const struct item_index *items, size_t item, struct error *err)
+{
+    char shown[160];
+    raw_text_print(items_id(items, item), 40, shown, sizeof shown);
+    error_wrap(err, ST_DATA, "item %s", shown);
+}
+
 static uint64_t key_of(const struct item_index *items, struct text id)
 {
     char digits[VALUES_ID];

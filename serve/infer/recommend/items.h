@@ -31,7 +31,7 @@ struct item_index {
     struct error unfit;          /* says so, and what is wrong with the first of them */
     uint32_t *popular;           /* [n - n_unfit] the most popular lately first */
     float *vectors;              /* [n, model_retrieval_width()] */
-    float *biases;               /* [n]; NaN for an unfit item */
+    float *biases;               /* [retrieval tasks, n]; the first is NaN for an unfit item */
     struct item_numbers *demand; /* [n_demand] the queues of counted.h */
     size_t n_demand;
     /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
@@ -76,6 +76,11 @@ void items_prefetch(const struct item_index *items, struct items_ahead next,
                     size_t column);
 /* The value that a request would send for one of the catalogue's own columns. */
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
+/* Puts all these values into their places in a wide row. */
+void items_put_inputs(const struct item_index *items, size_t item,
+                      struct mtps_value *row);
+/* Puts the item's id before the text of an error. */
+void items_blame(const struct item_index *items, size_t item, struct error *err);
 /* The item with this id, or SET_NONE. */
 uint32_t items_find(const struct item_index *items, struct text id);
 

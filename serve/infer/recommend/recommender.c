@@ -12,6 +12,7 @@
 #include "common/math/vec.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/blend.h"
 #include "serve/infer/recommend/counted.h"
 #include "serve/infer/recommend/related.h"
 #include "serve/infer/recommend/sampler.h"
@@ -39,6 +40,7 @@ struct recommender {
     struct item_rules rules;
     struct scan_work scan;
     struct sampler sampler;
+    struct blend blend;
     /* The items of the list so far, and behind them the candidates of this round. */
     struct candidate *candidates;
     size_t max_candidates;
@@ -70,6 +72,7 @@ void recommender_destroy(struct recommender *r)
     rules_close(&r->rules);
     scan_work_close(&r->scan);
     sampler_close(&r->sampler);
+    blend_close(&r->blend);
     mem_free(r->candidates);
     mem_free(r->scores);
     mem_free(r->inputs);
@@ -297,7 +300,17 @@ static enum status score(const struct job *j)
     TRY(ARRAY_NEED(r->scores, r->max_scores, (j->n_earlier + j->n) * j->width, "scores",
                    j->err));
     float *scores = r->scores + j->n_earlier * j->width;
-    if (j->width > 1) TRY(run_ranker(j, scores));
+    const struct blend_round round = {.scorer = j->s,
+                                      .items = j->items,
+                                      .user = j->ranked_for,
+                                      .params = j->query->params,
+                                      .candidates = round_of(j),
+                                      .n = j->n,
+                                      .by = j->keeps_order ? SIZE_MAX : j->by,
+                                      .scores = scores};
+    bool is_scored = j->width == 1;
+    if (!is_scored) TRY(blend_score(&r->blend, &round, &is_scored, j->err));
+    if (!is_scored) TRY(run_ranker(j, scores));
     if (!j->is_by_retrieval) return ST_OK;
     for (size_t i = 0; i < j->n; i++) {
         struct candidate *c = &round_of(j)[i];

@@ -21,4 +21,10 @@ enum status sides_find_places(const struct mtps_model *m, enum model_side side,
 enum status sides_run_chunk(struct mtps_scorer *s, enum model_side side, float *vectors,
                             struct error *err) MUST_USE;
 
+/* The number of retrieval tasks. */
+static inline size_t sides_n_tasks(const struct mtps_model *m)
+{
+    return m->settings->n_tasks - m->settings->n_ranking_tasks;
+}
+
 #endif

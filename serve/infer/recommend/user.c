@@ -15,7 +15,8 @@ static enum status open_user(struct asking_user *u, const struct mtps_model *m,
 {
     ARENA_ARRAY(&u->arena, u->row, m->inputs.n_wide);
     ARENA_ARRAY(&u->arena, u->id_row, m->inputs.n_wide);
-    ARENA_ARRAY(&u->arena, u->vector, mtps_vector_width(m));
+    size_t n_vectors = m->settings->retrieve ? sides_n_tasks(m) : 1;
+    ARENA_ARRAY(&u->arena, u->vector, n_vectors * mtps_vector_width(m));
     ARENA_ARRAY(&u->arena, u->own, m->catalogue.n_lists + 1);
     size_t widest = 1;
     for (size_t t = 0; t < m->kinds->n; t++)
@@ -116,7 +117,12 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
     if (st != ST_OK) return error_wrap(err, st, "user");
     u->is_known = !m->settings->retrieve || is_known(u, m, &s->chunk);
     u->identity = identity_of(u, s);
-    return sides_run_chunk(s, SIDE_USER, u->vector, err);
+    if (!m->settings->retrieve) return sides_run_chunk(s, SIDE_USER, u->vector, err);
+    struct chunk_batch b;
+    TRY(embeddings_look_up(&s->embeddings, &b, err));
+    infer_side_of_tasks(m->infer, &b.batch, &b.rows, SIDE_USER, s->work, u->vector);
+    chunk_empty(&s->chunk);
+    return ST_OK;
 }
 
 /* ---- the user's items ---- */

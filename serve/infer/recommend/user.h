@@ -10,7 +10,7 @@
 struct asking_user {
     /* Of the last request: */
     struct mtps_value *row; /* [n_wide] */
-    float *vector;          /* [mtps_vector_width()] */
+    float *vector; /* [mtps_vector_width()], and then those of later retrieval tasks */
     /* As data/feature/list_rules.h defines it. */
     bool is_known;
     uint64_t

@@ -1,0 +1,39 @@
+/* Scores the candidates of a *blended feed*: a model that has retrieve.candidates and only
+ * retrieval tasks, and whose named scores read no column but counters.
+ *
+ * Such a model needs no ranker. Its tasks are products of vectors that the request and the index
+ * have already, and its counters come from item_counts.h. The tasks differ from the ranker's by
+ * rounding. No bundle of a release before 0.6.0 has that key, so those keep their lists.
+ *
+ * It is a part of a scorer, whose parser's rows must be wide. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_BLEND_H
+#define MTPS_SERVE_INFER_RECOMMEND_BLEND_H
+
+#include "serve/infer/recommend/sampler.h"
+#include "serve/infer/recommend/user.h"
+
+/* A zeroed struct is ready. The members are private. */
+struct blend {
+    bool is_planned;
+    struct item_counts *counts; /* NULL: the model needs the ranker */
+    struct arena arena;
+};
+void blend_close(struct blend *b);
+
+struct blend_round {
+    struct mtps_scorer *scorer;
+    const struct item_index *items;
+    const struct asking_user *user;
+    const double *params;         /* or NULL */
+    struct candidate *candidates; /* [n] */
+    size_t n;
+    size_t by;     /* the score that becomes their keys; SIZE_MAX: they keep their keys */
+    float *scores; /* [n, mtps_n_scores] */
+};
+
+/* Fills the round's scores and keys. If the model or this user needs the ranker, it only sets
+ * *is_scored to false. */
+enum status blend_score(struct blend *b, const struct blend_round *round, bool *is_scored,
+                        struct error *err) MUST_USE;
+
+#endif

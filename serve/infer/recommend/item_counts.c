@@ -1,0 +1,277 @@
+#include "serve/infer/recommend/item_counts.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "data/counters/arithmetic/key.h"
+#include "serve/infer/scorer.h"
+
+/* The cache has one slot for each item, up to this number. A draft's slot takes 60 bytes. */
+enum { MOST_SLOTS = 1 << 16 };
+
+/* One expression of `of`, which several counters may share. */
+struct key_part {
+    struct counter_part_place place;
+    const char *text;
+    bool is_of_item;
+    /* A part is 0 if its value is missing. */
+    uint64_t of_user;
+    uint64_t *of_slots;            /* [n_slots] */
+    uint64_t of_items[CHUNK_ROWS]; /* of the current items */
+};
+
+struct counted_column {
+    const struct loaded_counter *counter;
+    uint64_t seed;
+    struct key_part **parts; /* [of.n] */
+    size_t total; /* its place in a slot's totals; SIZE_MAX: it is not cached */
+    struct fading_total totals[CHUNK_ROWS]; /* of the current items */
+};
+
+struct item_counts {
+    struct row_parser *parser;
+    const struct item_index *items;
+    struct counted_column *columns;
+    size_t n_columns;
+    struct key_part *parts;
+    size_t n_parts;
+    struct row_part user_part, item_part;
+    struct mtps_value *item_row; /* [n_wide] */
+    /* The cache. An item's slot is its number modulo MOST_SLOTS. */
+    uint32_t *owners;            /* [n_slots] 1 + the item; 0: the slot is empty */
+    struct fading_total *totals; /* [n_slots, n_totals] */
+    size_t n_slots, n_totals;
+};
+
+/* ---- the plan ---- */
+
+enum { READS_USER = 1, READS_ITEM = 2 };
+
+struct planner {
+    struct item_counts *x;
+    const struct mtps_model *model;
+    struct arena *arena;
+    bool *of_user, *of_item, *chosen; /* [columns of the schema] */
+    bool *is_read;                    /* [n_places] */
+    bool is_possible;
+};
+
+/* Moves the chosen columns to the user's or the item's, and tells whose inputs they read. */
+static unsigned assign_chosen(struct planner *p)
+{
+    const struct mtps_model *m = p->model;
+    unsigned reads = 0;
+    memset(p->is_read, 0, m->inputs.n_places * sizeof *p->is_read);
+    loaded_find_places(m, p->chosen, p->is_read);
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
+        if (p->is_read[i])
+            reads |= m->catalogue.is_item_input[i] ? READS_ITEM : READS_USER;
+    bool *side = reads == READS_ITEM ? p->of_item : p->of_user;
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
+        side[c] |= p->chosen[c];
+        p->chosen[c] = false;
+    }
+    return reads;
+}
+
+static struct key_part *plan_part(struct planner *p, struct counter_part_place place)
+{
+    const struct loaded_history *h = &p->model->history;
+    const char *text = h->counters[place.counter].cfg->of.v[place.index];
+    struct item_counts *x = p->x;
+    for (size_t i = 0; i < x->n_parts; i++)
+        if (!strcmp(x->parts[i].text, text)) return &x->parts[i];
+    for (size_t c = 0; c < h->n_reader_columns; c++)
+        p->chosen[h->reader_columns[c]] = counter_reader_part_reads(h->reader, place, c);
+    unsigned reads = assign_chosen(p);
+    if (reads == (READS_USER | READS_ITEM)) p->is_possible = false;
+    struct key_part *part = &x->parts[x->n_parts++];
+    *part = (struct key_part){place, text, .is_of_item = reads == READS_ITEM};
+    if (part->is_of_item) ARENA_ARRAY(p->arena, part->of_slots, x->n_slots);
+    return part;
+}
+
+static void plan_column(struct planner *p, size_t index)
+{
+    const struct loaded_counter *counter = named_counter(p->model, index);
+    struct counted_column *column = &p->x->columns[index];
+    struct counter_part_place place = {(size_t)(counter - p->model->history.counters), 0};
+    bool is_cached = counter_fades(counter->cfg) && !counter->takes_events;
+    column->counter = counter;
+    column->seed = counter_key_begin(counter->cfg->name);
+    column->parts =
+        arena_take(p->arena, counter->cfg->of.n + 1, sizeof(struct key_part *));
+    for (; column->parts && place.index < counter->cfg->of.n; place.index++) {
+        column->parts[place.index] = plan_part(p, place);
+        is_cached &= column->parts[place.index]->is_of_item;
+    }
+    column->total = is_cached ? p->x->n_totals++ : SIZE_MAX;
+}
+
+static struct row_part part_of_columns(const struct planner *p, const bool *is_chosen)
+{
+    size_t n_columns = p->model->schema->plan->n_columns, n = 0, *list;
+    ARENA_ARRAY(p->arena, list, n_columns);
+    for (size_t c = 0; list && c < n_columns; c++)
+        if (is_chosen[c]) list[n++] = c;
+    return (struct row_part){.columns = list, .n_columns = n};
+}
+
+static enum status plan(struct planner *p, struct error *err)
+{
+    const struct mtps_model *m = p->model;
+    struct item_counts *x = p->x;
+    size_t most_parts = 1;
+    for (size_t i = 0; i < x->n_columns; i++)
+        most_parts += named_counter(m, i)->cfg->of.n;
+    ARENA_ARRAY(p->arena, x->parts, most_parts);
+    ARENA_ARRAY(p->arena, x->columns, x->n_columns + 1);
+    ARENA_ARRAY(p->arena, x->item_row, m->inputs.n_wide);
+    ARENA_ARRAY(p->arena, x->owners, x->n_slots);
+    TRY(arena_status(p->arena, "the counters of items", err));
+    loaded_choose_clocks(m, p->chosen);
+    p->is_possible = !(assign_chosen(p) & READS_ITEM);
+    for (size_t i = 0; i < x->n_columns; i++) plan_column(p, i);
+    x->user_part = part_of_columns(p, p->of_user);
+    x->item_part = part_of_columns(p, p->of_item);
+    x->item_part.keeps_times = true;
+    ARENA_ARRAY(p->arena, x->totals, x->n_slots * x->n_totals + 1);
+    return arena_status(p->arena, "the counters of items", err);
+}
+
+enum status item_counts_create(struct mtps_scorer *s, const struct item_index *items,
+                               struct arena *arena, struct item_counts **out,
+                               struct error *err)
+{
+    const struct mtps_model *m = s->model;
+    assert(m->named.of_counters && !m->history.has_dated_table);
+    struct planner p = {.model = m, .arena = arena};
+    ARENA_ARRAY(arena, p.x, 1);
+    ARENA_ARRAY(arena, p.of_user, m->schema->plan->n_columns);
+    ARENA_ARRAY(arena, p.of_item, m->schema->plan->n_columns);
+    ARENA_ARRAY(arena, p.chosen, m->schema->plan->n_columns);
+    ARENA_ARRAY(arena, p.is_read, m->inputs.n_places);
+    TRY(arena_status(arena, "the counters of items", err));
+    *p.x = (struct item_counts){.parser = &s->parser,
+                                .items = items,
+                                .n_columns = m->named.of_counters->n_columns,
+                                .n_slots = smaller(items->n, MOST_SLOTS)};
+    TRY(plan(&p, err));
+    *out = p.is_possible ? p.x : NULL;
+    return ST_OK;
+}
+
+/* ---- keys ---- */
+
+static uint64_t add_part(uint64_t key, uint64_t part)
+{
+    return key && part ? counter_key_add_part(key, part) : 0;
+}
+
+/* Fills keys[n] for the current items from `first` on. */
+static void make_keys(const struct counted_column *column, size_t first, size_t n,
+                      uint64_t *keys)
+{
+    size_t k = 0, n_parts = column->counter->cfg->of.n;
+    uint64_t shared = column->seed;
+    for (; k < n_parts && !column->parts[k]->is_of_item; k++)
+        shared = add_part(shared, column->parts[k]->of_user);
+    for (size_t i = 0; i < n; i++)
+        keys[i] = k < n_parts ? add_part(shared, column->parts[k]->of_items[first + i])
+                              : shared;
+    while (++k < n_parts) {
+        const struct key_part *part = column->parts[k];
+        for (size_t i = 0; i < n; i++)
+            keys[i] = add_part(keys[i], part->is_of_item ? part->of_items[first + i]
+                                                         : part->of_user);
+    }
+}
+
+enum status item_counts_read_user(struct item_counts *x, const struct mtps_value *row,
+                                  struct error *err)
+{
+    struct row_parser *parser = x->parser;
+    TRY(row_parser_read_part(parser, row, &x->user_part, err));
+    for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)
+        if (!part->is_of_item)
+            TRY(row_history_read_part(&parser->history, part->place, parser->fields,
+                                      &part->of_user, err));
+    return ST_OK;
+}
+
+/* ---- the cache ---- */
+
+/* Fills the slot of the current item with this index. */
+static enum status fill_slot(struct item_counts *x, const uint32_t *items, size_t index,
+                             struct error *err)
+{
+    struct row_parser *parser = x->parser;
+    size_t slot = items[index] % MOST_SLOTS;
+    items_put_inputs(x->items, items[index], x->item_row);
+    TRY(row_parser_read_part(parser, x->item_row, &x->item_part, err));
+    for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++) {
+        if (!part->is_of_item) continue;
+        TRY(row_history_read_part(&parser->history, part->place, parser->fields,
+                                  &part->of_items[index], err));
+        part->of_slots[slot] = part->of_items[index];
+    }
+    for (const struct counted_column *c = x->columns; c < x->columns + x->n_columns;
+         c++) {
+        if (c->total == SIZE_MAX) continue;
+        uint64_t key;
+        make_keys(c, index, 1, &key);
+        x->totals[slot * x->n_totals + c->total] =
+            row_history_stored_total(&parser->history, c->counter, key);
+    }
+    return ST_OK;
+}
+
+/* The meter pauses, so that a request has the same steps whatever is cached. */
+static enum status cache_item(struct item_counts *x, const uint32_t *items, size_t index,
+                              struct error *err)
+{
+    uint32_t item = items[index];
+    uint64_t limit = x->parser->meter.limit;
+    x->parser->meter.limit = 0;
+    enum status st = fill_slot(x, items, index, err);
+    x->parser->meter.limit = limit;
+    x->owners[item % MOST_SLOTS] = st == ST_OK ? item + 1 : 0;
+    if (st != ST_OK) items_blame(x->items, item, err);
+    return st;
+}
+
+/* A slot is copied at once, because a later one of the items may take it. */
+static enum status gather_items(struct item_counts *x, const uint32_t *items, size_t n,
+                                struct error *err)
+{
+    for (size_t i = 0; i < n; i++) {
+        size_t slot = items[i] % MOST_SLOTS;
+        if (x->owners[slot] != items[i] + 1) TRY(cache_item(x, items, i, err));
+        for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)
+            if (part->is_of_item) part->of_items[i] = part->of_slots[slot];
+        for (struct counted_column *c = x->columns; c < x->columns + x->n_columns; c++)
+            if (c->total != SIZE_MAX)
+                c->totals[i] = x->totals[slot * x->n_totals + c->total];
+    }
+    return ST_OK;
+}
+
+enum status item_counts_fill(struct item_counts *x, const uint32_t *items, size_t n,
+                             double *columns, struct error *err)
+{
+    assert(n <= CHUNK_ROWS);
+    struct row_history *history = &x->parser->history;
+    TRY(gather_items(x, items, n, err));
+    for (size_t k = 0; k < x->n_columns; k++) {
+        const struct counted_column *c = &x->columns[k];
+        double *values = columns + k * n;
+        if (c->total != SIZE_MAX &&
+            row_history_fade_totals(history, c->counter, c->totals, n, values))
+            continue;
+        uint64_t keys[CHUNK_ROWS];
+        make_keys(c, 0, n, keys);
+        TRY(row_history_count_groups(history, c->counter, keys, n, values, err));
+    }
+    return ST_OK;
+}
