@@ -200,38 +200,70 @@ void scan_index_destroy(struct scan_index *index)
     mem_free(index);
 }
 
-/* ---- the best so far: a heap whose top is the worst of them ---- */
+/* ---- the best hits ----
+ *
+ * Hits stay in the order of their items until they are sorted, which settles ties. These loops have
+ * no branch on a score. A heap would spend most of a short scan on mispredicted branches. */
 
-static bool is_worse(struct scan_hit a, struct scan_hit b)
+/* A number that rises as the score falls. 0 and -0 have the same. */
+static uint32_t falling_key(float score)
 {
-    return a.score < b.score || (a.score == b.score && a.item > b.item);
+    uint32_t bits;
+    score += 0.0f;
+    memcpy(&bits, &score, sizeof bits);
+    return bits >> 31 ? bits : ~bits & 0x7fffffffu;
 }
 
-static void replace_top(struct scan_hit *heap, size_t n, struct scan_hit hit)
+/* One pass of a radix sort, which keeps the order of hits with the same byte. */
+static void sort_by_byte(const struct scan_hit *from, size_t n, unsigned shift,
+                         struct scan_hit *to)
 {
-    size_t i = 0;
-    for (size_t child = 1; child < n; i = child, child = 2 * i + 1) {
-        child += child + 1 < n && is_worse(heap[child + 1], heap[child]);
-        if (!is_worse(heap[child], hit)) break;
-        heap[i] = heap[child];
+    size_t next[257] = {0};
+    for (size_t i = 0; i < n; i++)
+        next[1 + (falling_key(from[i].score) >> shift & 255)]++;
+    for (size_t byte = 1; byte < 256; byte++) next[byte] += next[byte - 1];
+    for (size_t i = 0; i < n; i++)
+        to[next[falling_key(from[i].score) >> shift & 255]++] = from[i];
+}
+
+static void sort_best_first(struct scan_work *w)
+{
+    for (unsigned shift = 0; shift < 32; shift += 16) {
+        sort_by_byte(w->hits, w->n_hits, shift, w->spare);
+        sort_by_byte(w->spare, w->n_hits, shift + 8, w->hits);
     }
-    heap[i] = hit;
 }
 
-static void push(struct scan_hit *heap, size_t n, struct scan_hit hit)
+ALWAYS_INLINE uint32_t count_below(const uint32_t *keys, size_t n, uint32_t limit)
 {
-    for (; n > 0 && is_worse(hit, heap[(n - 1) / 2]); n = (n - 1) / 2)
-        heap[n] = heap[(n - 1) / 2];
-    heap[n] = hit;
+    uint32_t count = 0;
+    for (size_t i = 0; i < n; i++) count += keys[i] < limit;
+    return count;
 }
 
-static void sort_best_first(struct scan_hit *heap, size_t n)
+/* Keeps the best k hits, and returns the lowest of their scores. Its key is found bit by bit. */
+VECTOR_CLONES static float keep_best(struct scan_work *w, size_t k)
 {
-    while (n-- > 1) {
-        const struct scan_hit worst = heap[0];
-        replace_top(heap, n, heap[n]);
-        heap[n] = worst;
+    const size_t n = w->n_hits, padded = (n + SCAN_BLOCK - 1) / SCAN_BLOCK * SCAN_BLOCK;
+    assert(k > 0 && k <= n && padded <= w->max_keys);
+    struct scan_hit *hits = w->hits;
+    uint32_t *keys = w->keys, last = 0;
+    for (size_t i = 0; i < n; i++) keys[i] = falling_key(hits[i].score);
+    for (size_t i = n; i < padded; i++) keys[i] = UINT32_MAX;
+    for (unsigned bit = 32; bit-- > 0;)
+        last |= (uint32_t)(count_below(keys, padded, last | 1u << bit) < k) << bit;
+    size_t n_kept = 0, n_ties = k - count_below(keys, padded, last);
+    float lowest = 0;
+    for (size_t i = 0; i < n; i++) {
+        hits[n_kept] = hits[i];
+        n_kept += keys[i] < last;
+        if (keys[i] != last || !n_ties) continue;
+        lowest = hits[n_kept++].score;
+        n_ties--;
     }
+    assert(n_kept == k);
+    w->n_hits = k;
+    return lowest;
 }
 
 /* ---- a scan ---- */
@@ -242,6 +274,7 @@ struct scanning {
     struct scan_work *work;
     size_t k;
     struct scan_test test;
+    float to_beat; /* k earlier items have at least this score */
     double offset; /* a score is at most its bound plus this */
     /* The items that have passed are scored one tile later, when memory has brought their
      * vectors. */
@@ -274,22 +307,30 @@ static void encode_query(struct scanning *s, int8_t *codes)
                 rounding * (length * (double)x->largest + (double)x->most_bias);
 }
 
+/* So many hits may gather before all but the best k are dropped. */
+static size_t most_hits(size_t k)
+{
+    return k + k / 2;
+}
+
 static void score_waiting(struct scanning *s)
 {
     const struct scan_items *items = &s->index->items;
     struct scan_work *w = s->work;
-    for (const uint32_t *i = s->waiting; i < s->waiting + s->n_waiting; i++) {
-        float dot =
-            vec_dot(items->dim, s->query->vector, items->vectors + *i * items->dim);
-        const struct scan_hit hit = {dot + items->biases[*i], *i};
-        if (w->n_hits < s->k)
-            push(w->hits, w->n_hits++, hit);
-        else if (is_worse(w->hits[0], hit))
-            replace_top(w->hits, s->k, hit);
+    float dots[TILE];
+    if (!s->n_waiting) return;
+    vec_dots(items->dim, s->query->vector, items->vectors, s->waiting, s->n_waiting,
+             dots);
+    for (size_t i = 0; i < s->n_waiting; i++) {
+        float score = dots[i] + items->biases[s->waiting[i]];
+        w->hits[w->n_hits] = (struct scan_hit){score, s->waiting[i]};
+        w->n_hits += score > s->to_beat;
     }
     w->n_rescored += s->n_waiting;
     s->n_waiting = 0;
-    if (w->n_hits == s->k) s->test.floor = (float)((double)w->hits[0].score - s->offset);
+    if (w->n_hits <= most_hits(s->k)) return;
+    s->to_beat = keep_best(w, s->k);
+    s->test.floor = (float)((double)s->to_beat - s->offset);
 }
 
 static void note_passed(struct scanning *s, size_t block, unsigned passed)
@@ -308,48 +349,34 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
 enum status scan_best(const struct scan_index *index, const struct scan_query *query,
                       struct scan_work *w, struct error *err)
 {
-    struct scanning s = {index, query, w, .k = smaller(query->k, index->items.n)};
+    struct scanning s = {index, query, w, .k = smaller(query->k, index->items.n),
+                         .to_beat = -INFINITY};
     const struct scan_kernel *kernel = query->kernel ? query->kernel : index->kernel;
     w->n_hits = w->n_rescored = 0;
     if (!s.k || !vec_is_moderate(index->items.dim, query->vector)) return ST_OK;
-    TRY(ARRAY_NEED(w->hits, w->max_hits, s.k, "the best items", err));
+    size_t room = most_hits(s.k) + TILE;
+    TRY(ARRAY_NEED(w->hits, w->max_hits, room, "the best items", err));
+    TRY(ARRAY_NEED(w->keys, w->max_keys, room + SCAN_BLOCK, "the best items", err));
+    TRY(ARRAY_NEED(w->spare, w->max_spare, s.k, "the best items", err));
     TRY(ARRAY_NEED(w->codes, w->max_codes, index->n_groups * SCAN_GROUP, "a query", err));
     encode_query(&s, w->codes);
     for (size_t first = 0; first < index->n_blocks; first += TILE_BLOCKS) {
         uint16_t passed[TILE_BLOCKS];
         size_t n = smaller(index->n_blocks - first, TILE_BLOCKS);
+        /* Without a floor, the whole tile would pass. */
+        if (isinf(s.to_beat)) score_waiting(&s);
         kernel->run(&s.test, index->blocks + first * block_bytes(index->n_groups), n,
                     passed);
         score_waiting(&s);
         for (size_t b = 0; b < n; b++) note_passed(&s, first + b, passed[b]);
     }
     score_waiting(&s);
-    sort_best_first(w->hits, w->n_hits);
+    if (w->n_hits > s.k) keep_best(w, s.k);
+    sort_best_first(w);
     return ST_OK;
 }
 
 /* ---- all items ---- */
-
-/* A number that rises as the score falls. 0 and -0 have the same. */
-static uint32_t falling_key(float score)
-{
-    uint32_t bits;
-    score += 0.0f;
-    memcpy(&bits, &score, sizeof bits);
-    return bits >> 31 ? bits : ~bits & 0x7fffffffu;
-}
-
-/* One pass of a radix sort, which keeps the order of hits with the same byte. */
-static void sort_by_byte(const struct scan_hit *from, size_t n, unsigned shift,
-                         struct scan_hit *to)
-{
-    size_t next[257] = {0};
-    for (size_t i = 0; i < n; i++)
-        next[1 + (falling_key(from[i].score) >> shift & 255)]++;
-    for (size_t byte = 1; byte < 256; byte++) next[byte] += next[byte - 1];
-    for (size_t i = 0; i < n; i++)
-        to[next[falling_key(from[i].score) >> shift & 255]++] = from[i];
-}
 
 enum status scan_all(const struct scan_index *index, const float *vector,
                      struct scan_work *w, struct error *err)
@@ -365,15 +392,13 @@ enum status scan_all(const struct scan_index *index, const float *vector,
         w->hits[w->n_hits++] = (struct scan_hit){dot + items->biases[i], i};
     }
     w->n_rescored = w->n_hits;
-    for (unsigned shift = 0; shift < 32; shift += 16) {
-        sort_by_byte(w->hits, w->n_hits, shift, w->spare);
-        sort_by_byte(w->spare, w->n_hits, shift + 8, w->hits);
-    }
+    sort_best_first(w);
     return ST_OK;
 }
 
 void scan_work_close(struct scan_work *w)
 {
+    mem_free(w->keys);
     mem_free(w->spare);
     mem_free(w->hits);
     mem_free(w->codes);

@@ -56,6 +56,8 @@ struct scan_work {
     size_t max_hits;
     struct scan_hit *spare; /* for sorting */
     size_t max_spare;
+    uint32_t *keys; /* of the hits' scores */
+    size_t max_keys;
     int8_t *codes;
     size_t max_codes;
 };

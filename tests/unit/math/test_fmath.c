@@ -251,11 +251,33 @@ static void test_pow_has_the_special_cases_of_c(void **state)
     }
 }
 
+/* Each window of the arguments is one call, so some calls have only ordinary numbers. */
+static void test_exps_and_logs_have_the_bits_of_single_calls(void **state)
+{
+    (void)state;
+    enum { N = 600, WINDOW = 37 };
+    void (*const many[])(size_t, double *) = {fmath_exps, fmath_logs, fmath_log1ps};
+    double (*const single[])(double) = {fmath_exp, fmath_log, fmath_log1p};
+    double x[N] = {0, -0.0, -1, -2, 1, NAN, INFINITY, -INFINITY, 0x1p-1074, 1e-20, 709.7, 710, -745, -746, 1e300};
+    for (int i = 15; i < N; i++) x[i] = i < N / 2 ? -pow(1.05, i - 170) : pow(1.07, i - 500);
+    for (size_t f = 0; f < 3; f++)
+        for (size_t first = 0; first + WINDOW <= N; first++) {
+            double y[WINDOW];
+            for (size_t i = 0; i < WINDOW; i++) y[i] = x[first + i];
+            many[f](WINDOW, y);
+            for (size_t i = 0; i < WINDOW; i++) {
+                double want = single[f](x[first + i]);
+                if (!isnan(want) || !isnan(y[i])) assert_memory_equal(&y[i], &want, sizeof want);
+            }
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_logistic_terms_have_the_bits_of_single_calls),
         cmocka_unit_test(test_sigmoids_have_the_bits_of_single_calls),
+        cmocka_unit_test(test_exps_and_logs_have_the_bits_of_single_calls),
         cmocka_unit_test(test_errors_stay_within_the_documented_bounds),
         cmocka_unit_test(test_log2_of_powers_of_two_is_exact),
         cmocka_unit_test(test_log2_above_a_power_is_not_below_it),
