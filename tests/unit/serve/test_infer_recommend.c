@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "serve/infer/recommend/recommender.h"
 
 enum { MOST = 8, THREADS = 4 };
 
@@ -242,12 +243,36 @@ static void misuse_is_named(UNUSED void **state)
     mtps_close(model);
 }
 
+static void all_candidates_can_be_listed(UNUSED void **state)
+{
+    struct mtps_model *model = open_model(BUNDLES "/recommending");
+    struct mtps_value user[MOST] = {0};
+    const struct mtps_query query = {.user = user, .top_k = 2, .n_candidates = 7};
+    struct mtps_scorer *scorer;
+    struct mtps_recommendations list;
+    struct error err;
+    size_t width = mtps_n_scores(model);
+    user[mtps_find_user_input(model)] = mtps_integer(1);
+    assert_int_equal(mtps_scorer_create(model, &scorer, NULL), MTPS_OK);
+    assert_int_equal(mtps_recommend(scorer, &query, &list, NULL), MTPS_OK);
+    const char *second = list.items[1].u.text;
+    assert_int_equal(recommender_candidates(scorer, &query, &list, &err), ST_OK);
+    assert_int_equal(list.n, 7);
+    assert_ptr_equal(list.items[1].u.text, second);
+    for (size_t i = 1; i < list.n; i++)
+        assert_true(list.scores[i * width + list.by] <
+                    list.scores[(i - 1) * width + list.by]);
+    mtps_scorer_destroy(scorer);
+    mtps_close(model);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(first_requests_may_come_at_once),
         cmocka_unit_test(any_allocation_may_fail),
         cmocka_unit_test(probabilities_are_the_frequencies),
+        cmocka_unit_test(all_candidates_can_be_listed),
         cmocka_unit_test(misuse_is_named)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
