@@ -26,7 +26,7 @@ add_executable(mtps
   recommend/cmd_recommend.c recommend/list_file.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
-  weights/stored_scores.c)
+  weights/feed.c weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE
   mtps::compare mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
 add_dependencies(mtps mtps_build_id)

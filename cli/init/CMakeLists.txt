@@ -11,7 +11,7 @@ mtps_library(init
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
     impressions/roles.c impressions/roles_find.c impressions/roles_split.c impressions/shown_lists.c
-    retrieval/feed_data.c retrieval/feed_model.c retrieval/feed_plan.c
+    retrieval/feed_blend.c retrieval/feed_data.c retrieval/feed_model.c retrieval/feed_plan.c
     retrieval/feed_trials.c retrieval/guess_roles.c
     log/event_table.c log/log_behaviours.c log/log_context.c log/log_holdout.c log/log_ids.c
     log/log_failures.c log/log_false_ids.c log/log_kinds.c

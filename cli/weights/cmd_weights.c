@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/job/scoring.h"
+#include "cli/weights/feed.h"
 #include "cli/weights/picture.h"
 #include "cli/weights/result.h"
 #include "common/base/log.h"
@@ -41,17 +42,11 @@ static enum status read_margin(struct cli_parser *p, char *value)
                       MOST_MARGIN);
 }
 
-static enum status check_options(struct cli_parser *p)
-{
-    const struct args *a = p->args;
-    if (!a->goal.goal) return cli_refuse(p, "the goal is missing: give --maximize TASK");
-    return ST_OK;
-}
-
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
     {"maximize", 0, "METRIC", AS_CUSTOM(read_goal),
-     .help = "the goal: a task's GAUC (like), or its nDCG (like.ndcg@5)"},
+     .help =
+         "the goal: a task's GAUC (like), its nDCG (like.ndcg@5), or a retrieval task (default: the first one)"},
     {"minimize", 0, "METRIC", AS_CUSTOM(read_goal),
      .help = "the goal, for an unwanted outcome"},
     {"require", 0, "CONSTRAINT",
@@ -82,16 +77,17 @@ static const struct cli_syntax command_line = {
     .options = options,
     .words = WORDS(SCORING_WORDS),
     .common = WITH_CONFIG,
-    .check = check_options,
     .usage = "PATH",
-    .about = "Search the weights of a named score (ranking.params) on the validation "
-             "rows, for a goal with constraints. Print them with their effect on the "
-             "validation and the evaluation rows, and draw the trade-off.\v"
-             "The scores of the rows are stored, so further searches do not load the "
-             "model. The exit code is 1 if no weights meet the constraints. The "
-             "configuration is read from the checkpoint; -c and --set override it.\n\n"
-             "Example:\n"
-             "  mtps weights runs/my --maximize buy --require 'click>=-0.005'"};
+    .about =
+        "Search the weights of a named score (ranking.params) on the validation "
+        "rows, for a goal with constraints. Print them with their effect on the "
+        "validation and the evaluation rows, and draw the trade-off. "
+        "For a retrieval task, fit the weights of a feed on the rows of data.holdout or data.eval.\v"
+        "The scores of the rows are stored, so further searches do not load the "
+        "model. The exit code is 1 if no weights meet the constraints. The "
+        "configuration is read from the checkpoint; -c and --set override it.\n\n"
+        "Example:\n"
+        "  mtps weights runs/my --maximize buy --require 'click>=-0.005'"};
 
 /* ---- scoring ---- */
 
@@ -245,24 +241,33 @@ static void weights_close(struct weights *w)
     arena_close(&w->arena);
 }
 
+/* All ranks must hear of an earlier failure, so that is passed on as `st` and `err`. */
+static int search_weights(struct weights *w, enum status st, struct error *err)
+{
+    struct job job;
+    bool scored = false;
+    if (st == ST_OK) st = goal_open(&w->args->goal, w->settings, &w->goal, err);
+    st = job_open(&job, w->settings, w->args->scoring.servers, st, err);
+    assert(st != ST_OK || (w->ckpt && w->settings)); /* it passes a failure on */
+    if (st == ST_OK) st = get_rows(w, &job, &scored, err);
+    size_t n_threads = st == ST_OK && job.leader ? threads_size(job.threads) : 0;
+    int code = job_close(&job, st, err);
+    if (!code && n_threads && scored) store_rows(w);
+    if (!code && n_threads) code = search_and_show(w, n_threads);
+    return code;
+}
+
 int cmd_weights(int argc, char **argv)
 {
     struct args a = {.scoring = {.servers = SIZE_MAX},
                      .goal = {.margin = 1, .trials = TRIALS}};
     struct weights w = {.args = &a};
     struct error err = {0};
-    struct job job;
-    bool scored = false;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK) st = scoring_settings(&a.scoring, &w.ckpt, &w.settings, &err);
-    if (st == ST_OK) st = goal_open(&a.goal, w.settings, &w.goal, &err);
-    st = job_open(&job, w.settings, a.scoring.servers, st, &err);
-    assert(st != ST_OK || (w.ckpt && w.settings)); /* it passes a failure on */
-    if (st == ST_OK) st = get_rows(&w, &job, &scored, &err);
-    size_t n_threads = st == ST_OK && job.leader ? threads_size(job.threads) : 0;
-    int code = job_close(&job, st, &err);
-    if (!code && n_threads && scored) store_rows(&w);
-    if (!code && n_threads) code = search_and_show(&w, n_threads);
+    bool is_feed = st == ST_OK && weights_are_of_feed(&a.goal, w.settings);
+    int code = is_feed ? weights_fit_feed(&a.scoring, &a.goal, w.settings, w.ckpt)
+                       : search_weights(&w, st, &err);
     weights_close(&w);
     free(a.scoring.common.sets);
     return code;

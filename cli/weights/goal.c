@@ -46,19 +46,6 @@ static enum status unknown_task(struct goal *g, const char *option, const char *
     return unknown(option, what, name, names, s->n_scores, err);
 }
 
-static enum status find_score(struct goal *g, const char *name, struct error *err)
-{
-    const struct pairs_cfg *scores = &g->settings->ranking.scores;
-    if (!name && scores->n > 1) {
-        error_set(err, ST_USAGE, "--score is missing: ranking.scores has %zu scores",
-                  scores->n);
-        return error_hint(err, ST_USAGE, "choose one, as in --score %s", scores->key[0]);
-    }
-    g->score = name ? index_of(scores, name) : 0;
-    if (g->score != SIZE_MAX) return ST_OK;
-    return unknown("--score", "in ranking.scores", name, scores->key, scores->n, err);
-}
-
 static enum status find_baseline(struct goal *g, const char *name, struct error *err)
 {
     const struct pairs_cfg *scores = &g->settings->ranking.scores;
@@ -270,14 +257,31 @@ static enum status require_key(bool given, const char *key, const char *example,
     return error_hint(err, ST_USAGE, "%s", example);
 }
 
-enum status goal_open(const struct goal_args *args, const struct settings *s,
-                      struct goal *out, struct error *err)
+enum status goal_find_score(const struct settings *s, const char *name, size_t *out,
+                            struct error *err)
 {
-    *out = (struct goal){.settings = s, .margin = args->margin, .trials = args->trials};
+    const struct pairs_cfg *scores = &s->ranking.scores;
     TRY(require_key(s->ranking.scores.n, "ranking.scores",
                     "name a score, as in --set 'ranking={scores: {feed: \"click * (1 + a "
                     "* like)\"}, params: {a: 1}}'",
                     err));
+    if (!name && scores->n > 1) {
+        error_set(err, ST_USAGE, "--score is missing: ranking.scores has %zu scores",
+                  scores->n);
+        return error_hint(err, ST_USAGE, "choose one, as in --score %s", scores->key[0]);
+    }
+    *out = name ? index_of(scores, name) : 0;
+    if (*out != SIZE_MAX) return ST_OK;
+    return unknown("--score", "in ranking.scores", name, scores->key, scores->n, err);
+}
+
+enum status goal_open(const struct goal_args *args, const struct settings *s,
+                      struct goal *out, struct error *err)
+{
+    *out = (struct goal){.settings = s, .margin = args->margin, .trials = args->trials};
+    if (!args->goal)
+        return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
+    TRY(goal_find_score(s, args->score, &out->score, err));
     TRY(require_key(s->data.group.text, "data.group",
                     "name the column of users or requests, as in --set data.group=user",
                     err));
@@ -286,7 +290,6 @@ enum status goal_open(const struct goal_args *args, const struct settings *s,
                     "'data.valid={files: [valid.csv]}'",
                     err));
     TRY(ranking_create(s, NULL, 0, &out->ranking, err));
-    TRY(find_score(out, args->score, err));
     TRY(find_baseline(out, args->baseline, err));
     TRY(make_measures(out, args, err));
     return make_ranges(out, args, err);

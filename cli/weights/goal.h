@@ -66,4 +66,8 @@ static inline bool goal_is_constraint(const struct goal *g, size_t measure)
     return measure >= 1 && measure <= g->n_constraints;
 }
 
+/* The named score that --score names, or the only one if `name` is NULL. */
+enum status goal_find_score(const struct settings *s, const char *name, size_t *out,
+                            struct error *err) MUST_USE;
+
 #endif

@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/math/cholesky.h"
 #include "common/math/fmath.h"
 
 enum { PIECES = CALIBRATION_KNOTS - 1, LEVEL = PIECES, N = PIECES + 1 };
@@ -104,24 +105,6 @@ static void hold_at_bounds(const struct problem *p, const double *x,
     }
 }
 
-/* Replaces the gradient by hessian^-1 gradient, by Cholesky's method. */
-static void solve(struct derivatives *d)
-{
-    double(*l)[N] = d->hessian, *v = d->gradient;
-    for (size_t i = 0; i < N; i++) {
-        for (size_t j = 0; j <= i; j++) {
-            for (size_t k = 0; k < j; k++) l[i][j] -= l[i][k] * l[j][k];
-            l[i][j] = j < i ? l[i][j] / l[j][j] : sqrt(l[i][i]);
-        }
-        for (size_t k = 0; k < i; k++) v[i] -= l[i][k] * v[k];
-        v[i] /= l[i][i];
-    }
-    for (size_t i = N; i-- > 0;) {
-        for (size_t k = i + 1; k < N; k++) v[i] -= l[k][i] * v[k];
-        v[i] /= l[i][i];
-    }
-}
-
 /* Moves x as far along Newton's step as lowers *loss, and returns the gain. */
 static double improve(const struct problem *p, double *x, double *loss)
 {
@@ -129,7 +112,7 @@ static double improve(const struct problem *p, double *x, double *loss)
     add_prior(p->prior, x, &d);
     add_points(p, x, &d);
     hold_at_bounds(p, x, &d);
-    solve(&d);
+    cholesky_solve((double *)d.hessian, N, d.gradient);
     double next[N], length = 1;
     for (size_t halvings = 0; halvings < MOST_HALVINGS; halvings++) {
         for (size_t j = 0; j < N; j++)

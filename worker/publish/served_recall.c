@@ -46,6 +46,16 @@ static enum status check_held_out(const struct source_cfg *eval,
         "these rows are in the training files, but are not the run's data.eval");
 }
 
+enum status served_recall_check_rows(const struct settings *s, const char *ckpt,
+                                     struct error *err)
+{
+    struct settings *trained = NULL;
+    enum status st = read_settings(ckpt, &trained, err);
+    if (st == ST_OK) st = check_held_out(&s->data.eval, &trained->data, err);
+    settings_destroy(trained);
+    return st;
+}
+
 struct progress {
     struct transport *net; /* or NULL */
     uint64_t n;

@@ -12,4 +12,8 @@
 void served_recall_measure(const struct session *session, const char *ckpt,
                            struct metric_result *results);
 
+/* ST_USAGE if a bundle of the checkpoint would have counted the rows of data.eval. */
+enum status served_recall_check_rows(const struct settings *s, const char *ckpt,
+                                     struct error *err) MUST_USE;
+
 #endif

@@ -11,6 +11,7 @@
 #ifndef MTPS_CLI_INIT_RETRIEVAL_FEED_H
 #define MTPS_CLI_INIT_RETRIEVAL_FEED_H
 
+#include "cli/init/retrieval/feed_blend.h"
 #include "cli/init/retrieval/guess_retrieval.h"
 
 /* A behaviour needs this many rows to become a task. */
@@ -27,6 +28,10 @@ struct feed_plan {
     /* The behaviours that are tasks of their own, with the goal first. */
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
+    bool keeps_seen;        /* lists repeat items, unless a request forbids that */
+    bool offers_some_again; /* otherwise: some behaviours do not make their item seen */
+    const char *seen;       /* true for the rows that do; NULL: all rows */
+    struct feed_blend blend;
     struct feed_weights weights;
     double temperature; /* 0: the default */
     bool is_trial;      /* the draft is that of a short trial run */
@@ -34,7 +39,9 @@ struct feed_plan {
 
 /* Makes g->feed by rule. It needs the split. */
 enum status feed_plan(struct guess *g, struct error *err) MUST_USE;
-/* Chooses the temperature and the weights by short trainings on the newest training rows, if the log
+/* Lets the lists repeat items. */
+void feed_allow_repeats(struct guess *g);
+/* Chooses the temperature, the weights and those of the blend by short trainings on the newest training rows, if the log
  * suits that, and sets g->trial_note. Gives ST_STOPPED after Ctrl-C. */
 enum status feed_tune(struct guess *g, struct error *err) MUST_USE;
 /* A batch that gives an epoch of so many rows enough steps. */
@@ -53,7 +60,7 @@ void feed_write_model(struct guess *g, struct buffer *b);
 const char *feed_name(struct guess *g, const char *name);
 /* The list of the items for which the user has shown the goal. */
 const char *feed_goal_list(struct guess *g);
-/* A duration for the configuration, rounded to whole minutes or hours. */
+/* A duration for the configuration, rounded to whole minutes, hours or days. */
 const char *feed_duration(struct guess *g, double seconds);
 /* The duration without a row after which a followed job may forget a user or an item. It exceeds the
  * span of the inspected log. NULL if the rows are ordered by something other than a time. A log

@@ -5,9 +5,6 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* An item's demand fades several times within its life. */
-static const double HALF_LIVES_IN_A_LIFE = 6;
-
 /* ---- context ---- */
 
 /* Each context column is a feature for short-lived items, which have enough rows to learn from it. */
@@ -90,10 +87,10 @@ static void write_histories(struct guess *g, struct buffer *b)
     if (g->feed->n_tasks)
         write_list(g, (struct user_list){feed_goal_list(g), size, r->goal->test, NULL},
                    b);
-    if (!r->seen || r->repeats) return;
-    text_comment(b, 4, "The items that a user's lists leave out.");
+    if (!g->feed->seen) return;
+    text_comment(b, 4, "The items that a user has seen.");
     size = r->order ? "last: 1000" : "last: 1000, others: 1";
-    write_list(g, (struct user_list){feed_name(g, "seen"), size, r->seen, NULL}, b);
+    write_list(g, (struct user_list){feed_name(g, "seen"), size, g->feed->seen, NULL}, b);
 }
 
 static void write_short_lived_counters(struct guess *g, struct buffer *b)
@@ -110,12 +107,6 @@ static void write_short_lived_counters(struct guess *g, struct buffer *b)
                    (struct user_list){context_name(g, i), "last: 1", r->usable,
                                       context_column(g, i)},
                    b);
-    text_comment(b, 4, "How much an item is in demand right now.");
-    text_entry(b, "    - {name: ", feed_name(g, "demand"), "");
-    text_entry(b, ", of: ", guess_quoted(g, r->item.column->name), "");
-    if (r->positive) text_entry(b, ", where: ", r->positive, "");
-    buffer_printf(b, ", half_life: %s}\n",
-                  feed_duration(g, r->log.lifetime / HALF_LIVES_IN_A_LIFE));
 }
 
 static void write_time(struct guess *g, struct buffer *b)
@@ -150,6 +141,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
         buffer_printf(b, ", gives: seconds%s}\n", idle_gap(g));
     }
     if (g->feed->is_short_lived) write_short_lived_counters(g, b);
+    blend_write_counters(g, b);
 }
 
 /* ---- features ---- */

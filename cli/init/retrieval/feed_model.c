@@ -132,23 +132,22 @@ static void write_item_side(struct guess *g, struct buffer *b)
 
 static void write_seen(struct guess *g, struct buffer *b)
 {
-    const struct guess_retrieval *r = g->retrieval;
-    if (r->repeats) {
+    if (g->feed->keeps_seen) {
         text_comment(
             b, 6,
-            "Users come back to items in %.0f %% of the rows, so lists may repeat them.",
-            100 * r->log.repeat_share);
-        buffer_puts(b, "      seen: none\n");
-    } else if (r->seen) {
+            "Users come back to items in %.0f %% of the rows, so lists may repeat them. A request with drop_seen gets only new items.",
+            100 * g->retrieval->log.repeat_share);
+        buffer_puts(b, "      keep_seen: true\n");
+    } else if (g->feed->seen) {
         text_comment(
             b, 6,
             "Lists leave out only the items of this counter. It does not count shared ids, nor events after which users often come back to the item.");
-        text_entry(b, "      seen: ", feed_name(g, "seen"), "\n");
     } else {
         text_comment(
             b, 6,
             "Lists leave out the items of all earlier rows of the user. To offer some again, such as those in the cart, see `seen` in docs/retrieval.md.");
     }
+    if (g->feed->seen) text_entry(b, "      seen: ", feed_name(g, "seen"), "\n");
 }
 
 static void write_search(struct guess *g, struct buffer *b)
@@ -165,10 +164,12 @@ static void write_search(struct guess *g, struct buffer *b)
     write_item_side(g, b);
     write_user_side(g, "      user_side: {of: ", false, "}\n", b);
     write_seen(g, b);
+    blend_write_candidates(g, b);
     if (g->feed->is_short_lived)
         buffer_puts(
             b, "      negatives: 256\n      normalize: false\n      temperature: 1\n");
-    if (g->feed->is_trial) buffer_puts(b, "      negatives: 128\n");
+    else if (g->feed->is_trial)
+        buffer_puts(b, "      negatives: 128\n");
     if (g->feed->temperature > 0)
         buffer_printf(b, "      temperature: %g\n", g->feed->temperature);
 }
@@ -196,36 +197,6 @@ static void write_behaviours(struct guess *g, struct buffer *b)
 }
 
 /* ---- the rest ---- */
-
-static const char *weight_name(struct guess *g, const char *of)
-{
-    return feed_name(g, guess_print(g, "w_%s", of));
-}
-
-/* The scores of retrieval tasks are logarithms, so their sum is a product of probabilities. */
-static void write_ranking(struct guess *g, struct buffer *b)
-{
-    const struct feed_plan *f = g->feed;
-    if (!f->n_tasks && !f->is_short_lived) return;
-    const char *score = g->tasks[0].name, *params = NULL;
-    for (size_t k = 0; k < f->n_tasks; k++) {
-        const char *weight = weight_name(g, f->tasks[k]->name);
-        score = guess_print(g, "%s + %s * %s", score, weight, f->tasks[k]->name);
-        params = guess_append(g, params, ", ", guess_print(g, "%s: %d", weight, k == 0));
-    }
-    if (f->is_short_lived) {
-        const char *demand = feed_name(g, "demand"), *weight = weight_name(g, demand);
-        score = guess_print(g, "%s + %s * log(%s + 0.1)", score, weight, demand);
-        params = guess_append(g, params, ", ",
-                              guess_print(g, "%s: %g", weight, f->n_tasks ? 0.6 : 0.3));
-    }
-    text_comment(
-        b, 0,
-        "The order of a list. An export or a single request can change the weights.");
-    text_entry(b, "ranking:\n  scores: {", feed_name(g, "feed"), "");
-    text_entry(b, ": ", score, "}\n");
-    buffer_printf(b, "  params: {%s}\n\n", params);
-}
 
 static void write_train(const struct guess *g, struct buffer *b)
 {
@@ -259,6 +230,6 @@ void feed_write_model(struct guess *g, struct buffer *b)
     write_search(g, b);
     write_behaviours(g, b);
     buffer_puts(b, "\n");
-    write_ranking(g, b);
+    blend_write_ranking(g, b);
     write_train(g, b);
 }

@@ -29,6 +29,8 @@ const char *feed_goal_list(struct guess *g)
 
 const char *feed_duration(struct guess *g, double seconds)
 {
+    if (!g->retrieval->is_real_time) return guess_print(g, "%.2f s", fmax(0.01, seconds));
+    if (seconds >= 3 * 86400) return guess_print(g, "%.0f d", seconds / 86400);
     if (seconds >= 2 * 3600) return guess_print(g, "%.0f h", seconds / 3600);
     return guess_print(g, "%.0f min", fmax(1, seconds / 60));
 }
@@ -59,6 +61,27 @@ static void choose_tasks(const struct guess_retrieval *r, struct feed_plan *f)
             f->tasks[f->n_tasks++] = b;
     }
     if (f->n_tasks == 1) f->n_tasks = 0; /* it would repeat the task of all events */
+}
+
+void feed_allow_repeats(struct guess *g)
+{
+    g->feed->keeps_seen = true;
+    g->feed->offers_some_again = false;
+    g->feed->seen = g->retrieval->has_false_users ? g->retrieval->usable : NULL;
+}
+
+/* Where users go on from a view to a purchase, but do not buy twice, a list leaves out just the
+ * purchases. Wherever else they come back, the blend decides which items are worth repeating. */
+static void choose_repeats(struct guess *g)
+{
+    const double many_returns = 0.1;
+    const struct guess_retrieval *r = g->retrieval;
+    g->feed->seen = r->seen;
+    for (size_t k = 0; k < r->n_behaviours; k++)
+        g->feed->offers_some_again |=
+            r->behaviours[k].is_positive && !r->behaviours[k].makes_seen;
+    if (g->feed->offers_some_again && r->goal->makes_seen) return;
+    if (r->repeats || r->log.return_share >= many_returns) feed_allow_repeats(g);
 }
 
 size_t feed_batch_for(double rows)
@@ -93,6 +116,8 @@ enum status feed_plan(struct guess *g, struct error *err)
     f->has_pause = r->is_real_time && !r->user_is_session;
     f->weights = (struct feed_weights){0.35, 0.3, 0.45};
     choose_tasks(r, f);
+    choose_repeats(g);
+    blend_plan(g);
     g->plan = f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r);
     g->plan.type = "blocks";
     for (size_t i = 0; i < r->item_columns.n; i++) r->item_columns.v[i]->kind = GUESS_ID;

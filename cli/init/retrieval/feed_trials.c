@@ -1,5 +1,6 @@
 /* Short trainings that choose what depends on the log: how sharply the model should tell items apart,
- * and how much the newest items of a history weigh. Each trial changes one setting of the best so far. */
+ * and how much the newest items of a history weigh. Each trial changes one setting of the best so far.
+ * A last one gives the model on which the weights of the blend are fitted. */
 #include <math.h>
 
 #include "cli/init/guess_impl.h"
@@ -7,8 +8,15 @@
 #include "cli/init/tune/guess_trial_runner.h"
 #include "common/base/log.h"
 
-enum { FEWEST_TRIAL_ROWS = 10000, MOST_TRIAL_ROWS = 300000, MOST_JUDGING_ROWS = 20000 };
+enum {
+    FEWEST_TRIAL_ROWS = 10000,
+    MOST_TRIAL_ROWS = 300000,
+    MOST_JUDGING_ROWS = 20000,
+    FEWEST_FITTING_ROWS = 2000
+};
 
+/* A trial learns less than the draft will, so its model is never switched off. */
+static const double LEAST_OF_MODEL = 0.1;
 /* It suits a log in which the next item is easy to foresee, as in a session. */
 static const double LOW_TEMPERATURE = 0.07;
 static const struct feed_weights MORE_OF_NEWEST = {0.6, 0.3, 0.2},
@@ -56,10 +64,12 @@ static void shrink(struct guess *trial, struct trial_fold *fold)
     trial->data.holdout.text = NULL;
     trial->data.eval = (struct source_cfg){0};
     trial->plan.epochs = "2";
-    trial->plan.batch_size =
-        feed_batch_for(fmin(trial->retrieval->log.rows, MOST_TRIAL_ROWS));
+    if (!trial->feed->is_short_lived)
+        trial->plan.batch_size =
+            feed_batch_for(fmin(trial->retrieval->log.rows, MOST_TRIAL_ROWS));
     trial->feed->is_trial = true;
     trial->feed->n_tasks = 0;
+    trial->feed->blend = (struct feed_blend){0};
 }
 
 /* ---- the search ---- */
@@ -73,12 +83,13 @@ struct search {
     const char *tried; /* the other trials and their recalls, as a list */
 };
 
-/* Trials are noisy, so a change must gain a standard error. */
+/* Trials are noisy, so a change must gain a standard error. All trials have the same users, which
+ * about halves the error of a difference. */
 static enum status try_plan(struct search *s, struct feed_plan plan, const char *what,
                             struct error *err)
 {
     const double best = s->of_best.recall;
-    const double noise = sqrt(best * (1 - best) / fmax(1, s->of_best.users));
+    const double noise = sqrt(best * (1 - best) / fmax(1, s->of_best.users)) / 2;
     struct trial_result result;
     *s->trial.feed = plan;
     TRY(trial_runner_train(s->runner, &s->fold, 1, &result, err));
@@ -107,31 +118,111 @@ static enum status run_trials(struct search *s, struct error *err)
     return try_plan(s, plan, "less weight on it", err);
 }
 
+static enum status choose_model(struct guess *g, struct search *s, struct error *err)
+{
+    TRY(run_trials(s, err));
+    if (!s->tried) {
+        log_line(
+            LOG_WARN, "init",
+            "skipping the trial runs, so rules choose the settings: the first one failed");
+        return ST_OK;
+    }
+    *s->trial.feed = s->best;
+    g->feed->weights = s->best.weights;
+    g->feed->temperature = s->best.temperature;
+    g->trial_note = guess_print(
+        g,
+        "Short trial runs had a recall of %s. A change was kept only if its gain exceeded the noise.",
+        s->tried);
+    return ST_OK;
+}
+
+/* ---- the blend ---- */
+
+/* Short-lived items that the model knows would die during a longer time. */
+static double share_for_fitting(const struct guess *g)
+{
+    const struct guess_log *log = &g->retrieval->log;
+    double share = fmin(0.1, MOST_JUDGING_ROWS / log->rows);
+    while (g->feed->is_short_lived && share * log->rows > FEWEST_FITTING_ROWS &&
+           share > 0.005 &&
+           guess_time_before(log, 1 - share / 2) - guess_time_before(log, 1 - share) >
+               log->lifetime / 2)
+        share *= 0.9;
+    return fmax(share, 1.0 / GUESS_QUANTILES);
+}
+
+/* The rows that have judged the trials become test rows, which a bundle's counters leave out. */
+static void split_for_fitting(const struct guess *g, struct search *s)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    struct guess *trial = &s->trial;
+    const char *rows = trial->data.train.where.text, *newest = s->fold.valid_where;
+    if (r->log.is_interleaved)
+        newest = guess_print(
+            trial, "%s >= %s", r->seconds,
+            guess_number(trial, guess_time_before(&r->log, 1 - share_for_fitting(g))));
+    trial->data.eval = trial->data.train;
+    trial->data.eval.where.text = guess_print(trial, "%s and %s", rows, newest);
+    trial->data.train.where.text = guess_print(trial, "%s and not (%s)", rows, newest);
+    trial->valid_fraction = 0;
+}
+
+static double weight_in(struct guess *g, const json_t *fit, const char *name)
+{
+    const json_t *value =
+        json_object_get(json_object_get(fit, "params"), blend_weight_name(g, name));
+    return round(100 * json_number_value(value)) / 100 +
+           0.0; /* adding 0 removes the sign of -0 */
+}
+
+static void take_weights(struct guess *g, const json_t *fit)
+{
+    struct feed_blend *blend = &g->feed->blend;
+    const json_t *recall = json_object_get(fit, "recall");
+    blend->of_model = fmax(LEAST_OF_MODEL, weight_in(g, fit, g->tasks[0].name));
+    for (size_t i = 0; i < blend->n; i++)
+        blend->terms[i].weight = weight_in(g, fit, blend->terms[i].name);
+    blend_prune(blend);
+    blend->note = guess_print(
+        g,
+        "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f.",
+        json_number_value(json_object_get(fit, "users")),
+        json_number_value(json_object_get(recall, "configured")),
+        json_number_value(json_object_get(recall, "fitted")));
+    /* Repeats may be rare, and yet be most of what can be foreseen. */
+    bool repeats_decide = json_number_value(json_object_get(fit, "repeats")) >= 2 / 3.0 &&
+                          g->retrieval->log.return_share >= 0.05;
+    if (repeats_decide && !g->feed->offers_some_again) feed_allow_repeats(g);
+}
+
+static enum status fit_blend(struct guess *g, struct search *s, struct error *err)
+{
+    json_t *fit;
+    split_for_fitting(g, s);
+    s->trial.feed->blend = g->feed->blend;
+    TRY(trial_runner_fit_weights(s->runner, &fit, err));
+    if (fit) take_weights(g, fit);
+    json_decref(fit);
+    return ST_OK;
+}
+
 enum status feed_tune(struct guess *g, struct error *err)
 {
-    /* The model for short-lived items learns these settings in its tables. */
-    if (g->feed->is_short_lived) return ST_OK;
     if (g->retrieval->log.rows < FEWEST_TRIAL_ROWS || !guess_is_small(g)) return ST_OK;
     struct feed_plan plan = *g->feed;
     struct search s = {.trial = *g};
-    struct error why = {.text = "the first one failed"};
+    struct error why;
     s.trial.feed = &plan;
     shrink(&s.trial, &s.fold);
-    if (trial_runner_open(&s.trial, &s.runner, &why) == ST_OK) {
-        enum status st = run_trials(&s, err);
-        trial_runner_close(s.runner);
-        TRY(st);
-    }
-    if (!s.tried) {
+    if (trial_runner_open(&s.trial, &s.runner, &why) != ST_OK) {
         log_line(LOG_WARN, "init",
                  "skipping the trial runs, so rules choose the settings: %s", why.text);
         return ST_OK;
     }
-    g->feed->weights = s.best.weights;
-    g->feed->temperature = s.best.temperature;
-    g->trial_note = guess_print(
-        g,
-        "Short trial runs had a recall of %s. A change was kept only if its gain exceeded the noise.",
-        s.tried);
-    return guess_status(g, ST_OK, err);
+    /* The model for short-lived items learns those settings in its tables. */
+    enum status st = g->feed->is_short_lived ? ST_OK : choose_model(g, &s, err);
+    if (st == ST_OK && g->feed->blend.n) st = fit_blend(g, &s, err);
+    trial_runner_close(s.runner);
+    return guess_status(g, st, err);
 }

@@ -37,6 +37,22 @@ struct trial_runner {
 
 /* ---- a child ---- */
 
+static enum status start_child(const struct trial_runner *r, const char **argv,
+                               const char *output, pid_t *pid, struct error *err)
+{
+    const struct child_spec spec = {.argv = argv,
+                                    .program = CHILD_SELF,
+                                    .in = {.path = r->input ? r->input : "/dev/null"},
+                                    .out = {.path = output},
+                                    .errors = {.path = "/dev/null"},
+                                    .death_signal = SIGTERM};
+    struct error why;
+    if (child_start(&spec, pid, &why) == ST_OK) return ST_OK;
+    /* Without /proc there are no trials, but the draft is still useful. */
+    if (errno != EAGAIN && errno != ENOMEM) return ST_OK;
+    return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
+}
+
 /* Kills the child when this process gets a signal. Returns whether the training finished. */
 static bool wait_for(pid_t pid)
 {
@@ -110,7 +126,8 @@ static enum status write_config(struct trial_runner *r, const struct trial_fold 
     char *text = NULL;
     trial.valid_where = fold->valid_where;
     trial.shapes = fold->shapes;
-    if (r->input) trial.data.train.command = (struct list_cfg){0};
+    if (r->input)
+        trial.data.train.command = trial.data.eval.command = (struct list_cfg){0};
     enum status st = guess_yaml(&trial, &text, err);
     if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), err);
     mem_free(text);
@@ -124,6 +141,7 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
     const char *dir = guess_print(g, "%s/%zu", r->dir, r->n_runs++);
     const char *config = guess_print(g, "%s.yaml", dir);
     const char *cache = guess_print(g, "--set=data.cache=%s/cache%zu", r->dir, index);
+    const bool validates = fold->valid_where || !g->retrieval;
     const char *once = guess_print(g, "--set=train.eval_every=%s epochs", g->plan.epochs);
     TRY(guess_status(g, ST_OK, err));
     run->dir = dir;
@@ -136,22 +154,19 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
                           "--run-dir",
                           dir,
                           cache,
-                          once,
                           "--set=cluster.threads=1",
                           "--set=data.bad_rows.max=100%",
                           "--set=data.skip_empty_rows=true",
+                          validates ? once : NULL,
                           NULL};
-    const struct child_spec spec = {.argv = argv,
-                                    .program = CHILD_SELF,
-                                    .in = {.path = r->input ? r->input : "/dev/null"},
-                                    .out = {.path = "/dev/null"},
-                                    .errors = {.fd = STDOUT_FILENO},
-                                    .death_signal = SIGTERM};
-    struct error why;
-    if (child_start(&spec, &run->pid, &why) == ST_OK) return ST_OK;
-    /* Without /proc there are no trials, but the draft is still useful. */
-    if (errno != EAGAIN && errno != ENOMEM) return ST_OK;
-    return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
+    return start_child(r, argv, "/dev/null", &run->pid, err);
+}
+
+static enum status check_stopped(struct error *err)
+{
+    if (!stopped) return ST_OK;
+    return error_set(err, ST_STOPPED,
+                     "interrupted during the trial runs; no configuration was written");
 }
 
 enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *folds,
@@ -173,9 +188,23 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
         struct error ignored;
         (void)!file_remove_tree(runs[i].dir, &ignored);
     }
-    if (st != ST_OK || !stopped) return st;
-    return error_set(err, ST_STOPPED,
-                     "interrupted during the trial runs; no configuration was written");
+    return st == ST_OK ? check_stopped(err) : st;
+}
+
+enum status trial_runner_fit_weights(struct trial_runner *r, json_t **out,
+                                     struct error *err)
+{
+    const char *result = guess_print(r->g, "%s/weights.json", r->dir);
+    struct fold_run run = {0};
+    pid_t pid = 0;
+    *out = NULL;
+    TRY(start(r, &(struct trial_fold){0}, 0, &run, err));
+    const char *argv[] = {"mtps", "weights", "-q", "--json", run.dir, NULL};
+    if (run.pid && wait_for(run.pid)) TRY(start_child(r, argv, result, &pid, err));
+    bool is_fitted = pid && wait_for(pid);
+    TRY(check_stopped(err));
+    if (is_fitted) *out = json_load_file(result, 0, NULL);
+    return ST_OK;
 }
 
 /* ---- opening and closing ---- */

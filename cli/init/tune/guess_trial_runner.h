@@ -5,6 +5,8 @@
 #ifndef MTPS_CLI_INIT_TUNE_GUESS_TRIAL_RUNNER_H
 #define MTPS_CLI_INIT_TUNE_GUESS_TRIAL_RUNNER_H
 
+#include <jansson.h>
+
 #include "cli/init/guess.h"
 
 /* Folds of cross-validation. They train in parallel. */
@@ -33,5 +35,9 @@ void trial_runner_close(struct trial_runner *r);
 enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *folds,
                                size_t n, struct trial_result *out,
                                struct error *err) MUST_USE;
+/* Trains the current draft, which has data.eval, and gives the result of `mtps weights` for it: a new
+ * reference, or NULL if either has failed. Gives ST_STOPPED after Ctrl-C. */
+enum status trial_runner_fit_weights(struct trial_runner *r, json_t **out,
+                                     struct error *err) MUST_USE;
 
 #endif

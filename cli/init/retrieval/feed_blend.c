@@ -1,0 +1,260 @@
+#include "cli/init/retrieval/feed_blend.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/feed.h"
+#include "cli/init/write/guess_text.h"
+
+/* Half-lives are multiples of the log's *period*: the time that its newest tenth took, or about the
+ * life of a short-lived item. The usual weights are near the middle of those fitted on public logs. */
+static const struct {
+    double periods, weight;
+} DEMANDS[] = {{1 / 72.0, 0.05}, {1 / 12.0, 0.15}, {1 / 2.0, 0.05}, {3, 0}};
+static const double OFTEN_PERIODS = 2, LATELY_PERIODS = 1 / 6.0;
+static const double USUAL_OF_MODEL = 0.5;
+/* From this share of repeats on, a request with keep_seen is worth the counters of pairs. */
+static const double LEAST_RETURNS = 0.03;
+
+/* ---- the terms ---- */
+
+/* It is 0 if the log has no clock that all users share. */
+static double period_of(const struct guess *g)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    if (!r->order || !r->log.is_interleaved) return 0;
+    if (g->feed->is_short_lived) return 2 * r->log.lifetime;
+    /* A few wrong times must not decide, and a coarse time may be the same in all of the tenth. */
+    const double end = guess_time_before(&r->log, 0.995);
+    const double tenth = end - guess_time_before(&r->log, 0.895);
+    const double period =
+        tenth > 0 ? tenth : (end - guess_time_before(&r->log, 0.005)) / 10;
+    return fmin(period, 10 * 365 * 86400.0);
+}
+
+static struct blend_term *add_term(struct guess *g, struct blend_term term)
+{
+    struct feed_blend *blend = &g->feed->blend;
+    assert(blend->n < BLEND_MOST_TERMS);
+    term.name = feed_name(g, term.name);
+    blend->terms[blend->n] = term;
+    return &blend->terms[blend->n++];
+}
+
+static void add_demand(struct guess *g, double period)
+{
+    enum { N = sizeof DEMANDS / sizeof *DEMANDS };
+    /* Anything shorter would be gone before the next version of the feed. */
+    const double shortest = !g->retrieval->is_real_time ? 0.25
+                            : g->feed->is_short_lived   ? 300
+                                                        : 3600;
+    double weight = 0;
+    for (size_t i = 0; i < N; i++) {
+        const double half_life = DEMANDS[i].periods * period;
+        weight += DEMANDS[i].weight;
+        if (half_life < shortest && i + 1 < N) continue;
+        struct blend_term *t =
+            add_term(g, (struct blend_term){
+                            .name = guess_print(g, "demand_%zu", g->feed->blend.n + 1),
+                            .weight = weight,
+                            .counts = COUNTS_ITEM,
+                            .where = g->retrieval->positive,
+                            .half_life = fmax(half_life, shortest)});
+        t->text = guess_print(g, "log(%s + 0.5)", t->name);
+        t->about = guess_print(g, "the item's demand, with a half-life of %s",
+                               feed_duration(g, t->half_life));
+        weight = 0;
+    }
+}
+
+/* A request without a user has no counts. */
+static const char *add_pair(struct guess *g, struct blend_term term)
+{
+    struct blend_term *t = add_term(g, term);
+    const char *count = guess_print(g, "coalesce(%s, 0)", t->name);
+    t->counts = COUNTS_PAIR;
+    t->text = guess_print(g, "log1p(%s)", count);
+    return count;
+}
+
+/* The weakest behaviour is what remains of all rows, so it needs no term. */
+static void add_ways(struct guess *g, double half_life)
+{
+    enum { MOST_BEHAVIOURS = 2 };
+    const struct guess_retrieval *r = g->retrieval;
+    for (size_t k = 0; k + 1 < g->feed->n_tasks && k < MOST_BEHAVIOURS; k++) {
+        const struct guess_behaviour *b = g->feed->tasks[k];
+        add_pair(g, (struct blend_term){.name = guess_print(g, "had_as_%s", b->name),
+                                        .about = "how often with this behaviour",
+                                        .weight = b->makes_seen ? -1 : 0,
+                                        .where = b->test,
+                                        .half_life = half_life});
+    }
+    if (r->label)
+        add_pair(g, (struct blend_term){
+                        .name = "had_negative",
+                        .about = "how often in rows that are not positive",
+                        .weight = -1,
+                        .where = guess_both(g, guess_print(g, "not (%s)", r->label),
+                                            r->usable),
+                        .half_life = half_life});
+}
+
+static void add_own_items(struct guess *g, double period)
+{
+    const char *positive = g->retrieval->positive;
+    const char *had =
+        add_pair(g, (struct blend_term){.name = "had",
+                                        .about = "how often the user has had the item",
+                                        .weight = 1,
+                                        .where = positive,
+                                        .half_life = OFTEN_PERIODS * period});
+    if (period > 0)
+        add_pair(g, (struct blend_term){.name = "had_lately",
+                                        .about = "how often of late",
+                                        .weight = 0.2,
+                                        .where = positive,
+                                        .half_life = LATELY_PERIODS * period});
+    add_ways(g, OFTEN_PERIODS * period);
+    add_term(g, (struct blend_term){"repeat", guess_print(g, "(%s > 0)", had),
+                                    "the user has had the item at all", .weight = 1.5});
+    add_term(g,
+             (struct blend_term){
+                 "repeat_model", guess_print(g, "(%s > 0) * %s", had, g->tasks[0].name),
+                 "how much more the model counts for such an item", .weight = 0});
+}
+
+void blend_plan(struct guess *g)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    struct feed_blend *blend = &g->feed->blend;
+    const double period = period_of(g);
+    *blend = (struct feed_blend){.of_model = USUAL_OF_MODEL};
+    blend->has_pairs = r->order && (r->repeats || g->feed->offers_some_again ||
+                                    r->log.return_share >= LEAST_RETURNS);
+    if (period > 0) add_demand(g, period);
+    if (blend->has_pairs) add_own_items(g, period);
+}
+
+static bool is_longest_demand(const struct feed_blend *blend, size_t i)
+{
+    return blend->terms[i].counts == COUNTS_ITEM &&
+           (i + 1 == blend->n || blend->terms[i + 1].counts != COUNTS_ITEM);
+}
+
+void blend_prune(struct feed_blend *blend)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < blend->n; i++) {
+        const struct blend_term *t = &blend->terms[i];
+        if (t->counts != COUNTS_ITEM || t->weight > 0 || is_longest_demand(blend, i))
+            blend->terms[n++] = *t;
+    }
+    blend->n = n;
+}
+
+/* ---- their counters ---- */
+
+static void write_counter(struct guess *g, const struct blend_term *t, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    const char *user = guess_quoted(g, r->user.column->name),
+               *item = guess_quoted(g, r->item.column->name);
+    text_entry(b, "    - {name: ", t->name, "");
+    if (t->counts == COUNTS_ITEM) {
+        text_entry(b, ", of: ", item, "");
+        text_entry(b, ", once_per: ", user, "");
+    } else {
+        text_entry(b, ", of: [", user, "");
+        text_entry(b, ", ", item, "]");
+        if (r->file_order) text_entry(b, ", time: ", r->order, "");
+        if (r->is_real_time) buffer_printf(b, ", gap: %s", feed_memory(g));
+    }
+    if (t->half_life > 0)
+        buffer_printf(b, ", half_life: %s", feed_duration(g, t->half_life));
+    if (t->where) text_entry(b, ",\n       where: ", t->where, "");
+    buffer_puts(b, "}\n");
+}
+
+void blend_write_counters(struct guess *g, struct buffer *b)
+{
+    const struct feed_blend *blend = &g->feed->blend;
+    if (blend->n)
+        text_comment(
+            b, 4, "These counts order a list, together with the model: see `ranking`.");
+    for (size_t i = 0; i < blend->n; i++)
+        if (blend->terms[i].counts != COUNTS_NOTHING)
+            write_counter(g, &blend->terms[i], b);
+}
+
+/* A trial asks all counters, since it does not know their weights yet. */
+void blend_write_candidates(struct guess *g, struct buffer *b)
+{
+    const struct feed_blend *blend = &g->feed->blend;
+    const char *names[BLEND_MOST_TERMS + 2];
+    struct list_cfg list = {.v = names};
+    if (!blend->n) return;
+    if (blend->has_pairs) {
+        names[list.n++] = feed_name(g, "history");
+        names[list.n++] = g->feed->seen ? feed_name(g, "seen") : "seen_items";
+    }
+    for (size_t i = 0; i < blend->n; i++) {
+        const struct blend_term *t = &blend->terms[i];
+        bool is_needed = t->weight > 0 || g->feed->is_trial || i == 0;
+        if (t->counts == COUNTS_ITEM && is_needed) names[list.n++] = t->name;
+    }
+    text_comment(
+        b, 6,
+        "The items of these counters are ranked beside those that the model finds.");
+    text_list(b, "      candidates: ", &list, 8, "\n");
+}
+
+/* ---- the score ---- */
+
+const char *blend_weight_name(struct guess *g, const char *of)
+{
+    return feed_name(g, guess_print(g, "w_%s", of));
+}
+
+/* Fills terms[1 + n_tasks]. */
+static size_t terms_of_tasks(const struct guess *g, struct blend_term *terms)
+{
+    const struct feed_plan *f = g->feed;
+    const double share = !f->blend.n ? 1 : f->blend.of_model / (f->n_tasks ? 2 : 1);
+    terms[0] = (struct blend_term){g->tasks[0].name, g->tasks[0].name,
+                                   "the model's score", .weight = share};
+    for (size_t k = 0; k < f->n_tasks; k++)
+        terms[1 + k] =
+            (struct blend_term){f->tasks[k]->name, f->tasks[k]->name,
+                                "its score for this behaviour", .weight = k ? 0 : share};
+    return 1 + f->n_tasks;
+}
+
+/* The scores of retrieval tasks are logarithms, so the sum stands for a product. */
+void blend_write_ranking(struct guess *g, struct buffer *b)
+{
+    const struct feed_blend *blend = &g->feed->blend;
+    struct blend_term terms[1 + GUESS_BEHAVIOURS + BLEND_MOST_TERMS];
+    size_t n = terms_of_tasks(g, terms);
+    for (size_t i = 0; i < blend->n; i++) terms[n++] = blend->terms[i];
+    if (n == 1) return;
+    text_comment(
+        b, 0,
+        "The order of a list. An export or a single request can change the weights, and `mtps weights RUN` fits them to a trained model.");
+    text_entry(b, "ranking:\n  scores:\n    ", feed_name(g, "feed"), ": >-\n");
+    for (size_t i = 0; i < n; i++)
+        buffer_printf(b, "      %s%s * %s\n", i ? "+ " : "",
+                      blend_weight_name(g, terms[i].name), terms[i].text);
+    text_comment(b, 2, "%s",
+                 blend->note
+                     ? blend->note
+                     : "These are usual weights, which were not fitted to this log.");
+    buffer_puts(b, "  params:\n");
+    for (size_t i = 0; i < n; i++)
+        buffer_printf(b, "    %-24s # %s\n",
+                      guess_print(g, "%s: %.3g", blend_weight_name(g, terms[i].name),
+                                  terms[i].weight),
+                      terms[i].about);
+    buffer_puts(b, "\n");
+}

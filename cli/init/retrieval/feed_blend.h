@@ -1,0 +1,43 @@
+/* The named score of a feed's draft, which blends the model's scores with counts: the item's demand at
+ * several half-lives, and how often, how lately and in what way the user has had the item. Private to
+ * cli/init/retrieval. */
+#ifndef MTPS_CLI_INIT_RETRIEVAL_FEED_BLEND_H
+#define MTPS_CLI_INIT_RETRIEVAL_FEED_BLEND_H
+
+#include "cli/init/retrieval/guess_retrieval.h"
+
+enum { BLEND_MOST_TERMS = 12 };
+
+struct blend_term {
+    const char *name; /* its weight is w_NAME */
+    const char *text, *about;
+    double weight;
+    /* The counter of the same name, if the term brings one. */
+    enum { COUNTS_NOTHING, COUNTS_ITEM, COUNTS_PAIR } counts;
+    const char *where; /* or NULL */
+    double half_life;  /* or 0 */
+};
+
+/* A zeroed struct has no counts. */
+struct feed_blend {
+    struct blend_term terms[BLEND_MOST_TERMS];
+    size_t n;
+    double of_model; /* the weight that the first task and the goal share */
+    bool has_pairs;
+    const char
+        *note; /* says where the weights come from; NULL: they are the usual ones */
+};
+
+/* Fills g->feed->blend with the terms that the log allows, and their usual weights. */
+void blend_plan(struct guess *g);
+/* The name of the weight of a term or a task. */
+const char *blend_weight_name(struct guess *g, const char *of);
+/* Takes out the demand that has no weight. The longest half-life stays, for a bundle that grows old. */
+void blend_prune(struct feed_blend *blend);
+
+/* These append the entries of data.counters, the key retrieve.candidates, and `ranking`. */
+void blend_write_counters(struct guess *g, struct buffer *b);
+void blend_write_candidates(struct guess *g, struct buffer *b);
+void blend_write_ranking(struct guess *g, struct buffer *b);
+
+#endif

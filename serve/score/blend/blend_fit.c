@@ -1,0 +1,279 @@
+#include "serve/score/blend/blend_fit.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/hash.h"
+#include "serve/infer/recommend/recommender.h"
+#include "serve/score/list_queries.h"
+
+#define WHAT "the lists that weights are fitted on"
+
+enum { MOST_USERS = 4000, FEWEST_LISTS = 20 };
+
+struct fitting {
+    const struct list_recall_spec *spec;
+    const struct summands *blend;
+    struct list_queries queries;
+    struct choice *choices; /* [queries.n]; the weight of one that is left out is 0 */
+    struct choice_problem problem;
+    bool has_pairs;
+    bool *is_time; /* [n_places] the inputs that the clocks read */
+    struct arena arena;
+};
+
+/* ---- the queries ---- */
+
+static enum status find_times(struct fitting *f, struct error *err)
+{
+    const struct mtps_model *m = f->spec->model;
+    bool *columns;
+    ARENA_ARRAY(&f->arena, columns, m->schema->plan->n_columns);
+    ARENA_ARRAY(&f->arena, f->is_time, m->inputs.n_places);
+    TRY(arena_status(&f->arena, WHAT, err));
+    loaded_choose_clocks(m, columns);
+    loaded_find_places(m, columns, f->is_time);
+    return ST_OK;
+}
+
+/* The arena notes a lack of memory. */
+static struct list_query by_id_alone(struct fitting *f, struct list_query first,
+                                     size_t end_row)
+{
+    const size_t n = f->spec->model->inputs.n_wide;
+    struct mtps_value *request = arena_take(&f->arena, n, sizeof *request);
+    for (size_t i = 0; request && i < n; i++)
+        if (!f->is_time[i]) request[i] = first.request[i];
+    first.request = request;
+    first.end = end_row;
+    first.end_event = first.first_event;
+    return first;
+}
+
+/* The users are in the order of a hash, so the first ones are a fair sample. */
+static enum status keep_two_for_each_user(struct fitting *f, struct error *err)
+{
+    struct list_query *v = f->queries.v;
+    size_t n_kept = 0, end = 0;
+    for (size_t n_users = 0; end < f->queries.n && n_users < MOST_USERS; n_users++) {
+        const size_t first = end;
+        while (end < f->queries.n && v[end].user == v[first].user) end++;
+        const size_t n_later = end - first - 1;
+        const uint64_t draw = hash_pair(v[first].user, n_later);
+        v[n_kept++] = by_id_alone(f, v[first], v[end - 1].end);
+        if (n_later) v[n_kept++] = v[first + 1 + draw % n_later];
+    }
+    f->queries.n = n_kept;
+    ARENA_ARRAY(&f->arena, f->choices, n_kept + 1);
+    return arena_status(&f->arena, WHAT, err);
+}
+
+/* ---- their candidates ---- */
+
+static const float *named_scores_of(const struct fitting *f,
+                                    const struct mtps_recommendations *list, size_t i)
+{
+    return list->scores + i * mtps_n_scores(f->spec->model) + f->spec->model->outputs.n;
+}
+
+/* The text alone does not tell, since `a * x - y` also begins with a parameter. */
+static bool is_sum_of_terms(const struct fitting *f, const float *named)
+{
+    double sum = 0, size = 0;
+    for (size_t j = 0; j < f->blend->n; j++) {
+        const double part = f->problem.prior[j] * (double)named[f->blend->first_term + j];
+        sum += part;
+        size += fabs(part);
+    }
+    return fabs(sum - (double)named[f->blend->score]) <= 1e-5 * (1 + size);
+}
+
+/* A candidate without a score comes last with any weights. */
+static enum status add_candidates(const struct fitting *f,
+                                  const struct mtps_recommendations *list,
+                                  const struct key_set *targets, struct choice *c,
+                                  struct error *err)
+{
+    const size_t d = f->blend->n;
+    c->terms = mem_zeroed(list->n * d, sizeof *c->terms);
+    if (!c->terms) return mem_error(err, WHAT, list->n * d * sizeof *c->terms);
+    for (size_t i = 0; i < list->n; i++) {
+        const float *named = named_scores_of(f, list, i);
+        const struct text id = {list->items[i].u.text, list->items[i].n};
+        if (isnan(named[f->blend->score])) continue;
+        if (!is_sum_of_terms(f, named)) return summands_refuse(f->blend, err);
+        float *place = c->terms + c->n++ * d;
+        if (key_set_find(targets, list_item_key(f->spec->model, id)) != SET_NONE) {
+            memmove(place, c->terms + c->n_chosen * d, d * sizeof *place);
+            place = c->terms + c->n_chosen++ * d;
+        }
+        memcpy(place, named + f->blend->first_term, d * sizeof *place);
+    }
+    c->weight = 1 / (double)targets->n;
+    if (c->n_chosen) return ST_OK;
+    mem_free(c->terms);
+    *c = (struct choice){.weight = c->weight};
+    return ST_OK;
+}
+
+static enum status find_targets(const struct fitting *f, const struct list_query *q,
+                                struct key_set *targets, struct error *err)
+{
+    const struct logged_row *rows = f->queries.rows.v;
+    for (size_t i = q->first; i < q->end; i++)
+        if (rows[i].request && key_set_add(targets, rows[i].item) == SET_NONE)
+            return mem_error(err, WHAT, sizeof rows[i].item);
+    return ST_OK;
+}
+
+/* Terms of the pair matter only for repeats. Leaving those out does not change the order of the rest. */
+static enum status ask(void *fitting, const struct list_turn *turn, struct error *err)
+{
+    const struct fitting *f = fitting;
+    const struct mtps_query query = {.user = turn->query->request,
+                                     .top_k = f->spec->settings->metrics.top_k.v[0],
+                                     .by = f->blend->ranking.scores.key[f->blend->score],
+                                     .keeps_seen = f->has_pairs ? MTPS_KEEP_SEEN : 0};
+    struct mtps_recommendations list;
+    struct key_set targets = {0};
+    TRY(recommender_candidates(turn->scorer, &query, &list, err));
+    if (list.is_popular || !list.n) return ST_OK;
+    enum status st = find_targets(f, turn->query, &targets, err);
+    if (st == ST_OK)
+        st = add_candidates(f, &list, &targets, &f->choices[turn->index], err);
+    key_set_close(&targets);
+    return st;
+}
+
+/* ---- judging the weights ---- */
+
+struct recall {
+    double all, repeats;
+};
+
+static struct recall recall_of(const struct fitting *f, const struct choice *c,
+                               const double *weights)
+{
+    const size_t d = f->blend->n;
+    struct recall r = {0};
+    for (size_t i = 0; i < c->n_chosen; i++) {
+        if (choice_rank(c, i, weights, d) >= f->spec->settings->metrics.top_k.v[0])
+            continue;
+        bool is_repeat = false;
+        for (size_t j = 0; j < d; j++)
+            is_repeat |= f->blend->is_of_pair[j] && c->terms[i * d + j] != 0;
+        r.all += c->weight;
+        if (is_repeat) r.repeats += c->weight;
+    }
+    return r;
+}
+
+static bool begins_user(const struct fitting *f, size_t i)
+{
+    return i == 0 || i == f->queries.n ||
+           f->queries.v[i].user != f->queries.v[i - 1].user;
+}
+
+/* Adds the users of lists [first, end) to the sums in `out`, where `error` sums the squared gains. */
+static void add_users(const struct fitting *f, size_t first, size_t end,
+                      const double *weights, struct blend_fit *out)
+{
+    double configured = 0, fitted = 0, repeats = 0, n_lists = 0;
+    for (size_t i = first; i < end; i++) {
+        const struct recall r = recall_of(f, &f->choices[i], weights);
+        configured += recall_of(f, &f->choices[i], f->problem.prior).all;
+        fitted += r.all;
+        repeats += r.repeats;
+        n_lists += f->choices[i].weight > 0;
+        if (!begins_user(f, i + 1) || n_lists == 0) continue;
+        const double gain = (fitted - configured) / n_lists;
+        out->configured += configured / n_lists;
+        out->fitted += fitted / n_lists;
+        out->repeats += repeats / n_lists;
+        out->error += gain * gain;
+        out->n_users++;
+        configured = fitted = repeats = n_lists = 0;
+    }
+}
+
+/* The loss has one optimum, so starting from the weights of all users only saves time. */
+static void cross_validate(const struct fitting *f, struct blend_fit *out)
+{
+    const size_t middle = f->queries.n / 2;
+    const size_t cuts[] = {0, middle + !begins_user(f, middle), f->queries.n};
+    for (size_t half = 0; half < 2; half++) {
+        struct choice_problem others = f->problem;
+        double weights[CHOICE_MOST_TERMS];
+        others.choices += cuts[1 - half];
+        others.n = cuts[2 - half] - cuts[1 - half];
+        memcpy(weights, out->weights, sizeof weights);
+        choices_fit(&others, weights);
+        add_users(f, cuts[half], cuts[half + 1], weights, out);
+    }
+    const double n = (double)out->n_users, gain = (out->fitted - out->configured) / n;
+    out->repeats = out->fitted > 0 ? out->repeats / out->fitted : 0;
+    out->configured /= n;
+    out->fitted /= n;
+    out->error = sqrt(fmax(0, out->error / n - gain * gain) / (n - 1));
+}
+
+/* ---- the whole ---- */
+
+static void state_problem(struct fitting *f)
+{
+    const struct summands *b = f->blend;
+    struct choice_problem *p = &f->problem;
+    *p = (struct choice_problem){
+        .choices = f->choices, .n = f->queries.n, .n_terms = b->n};
+    for (size_t j = 0; j < b->n; j++) {
+        p->is_fixed[j] = b->params[j] == SIZE_MAX;
+        p->prior[j] = p->is_fixed[j] ? 1 : b->ranking.value[b->params[j]];
+        p->least[j] = b->is_of_pair[j] || p->prior[j] < 0 ? -(double)INFINITY : 0;
+        f->has_pairs |= b->is_of_pair[j];
+    }
+}
+
+static enum status check_evidence(const struct fitting *f, struct error *err)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < f->queries.n; i++) n += f->choices[i].n_chosen > 0;
+    if (n >= FEWEST_LISTS) return ST_OK;
+    error_set(
+        err, ST_DATA,
+        "only %zu lists of known users have a held-out item among their candidates, but fitting needs %d",
+        n, FEWEST_LISTS);
+    return error_hint(err, ST_DATA, "hold out more rows, or keep the configured weights");
+}
+
+static enum status fit(struct fitting *f, struct blend_fit *out, struct error *err)
+{
+    if (f->spec->model->named.n != f->blend->ranking.scores.n) {
+        error_set(err, ST_USAGE,
+                  "ranking.scores: a score reads a task that bundles do not give");
+        return error_hint(err, ST_USAGE,
+                          "leave it out with --set ranking.scores.NAME=null");
+    }
+    TRY(list_queries_open(f->spec, &f->queries, err));
+    TRY(find_times(f, err));
+    TRY(keep_two_for_each_user(f, err));
+    state_problem(f);
+    TRY(list_queries_ask(&f->queries, ask, f, err));
+    TRY(check_evidence(f, err));
+    memcpy(out->weights, f->problem.prior, sizeof out->weights);
+    choices_fit(&f->problem, out->weights);
+    cross_validate(f, out);
+    return ST_OK;
+}
+
+enum status blend_fit(const struct list_recall_spec *spec, const struct summands *blend,
+                      struct blend_fit *out, struct error *err)
+{
+    struct fitting f = {.spec = spec, .blend = blend};
+    *out = (struct blend_fit){0};
+    enum status st = fit(&f, out, err);
+    for (size_t i = 0; f.choices && i < f.queries.n; i++) mem_free(f.choices[i].terms);
+    list_queries_close(&f.queries);
+    arena_close(&f.arena);
+    return st;
+}

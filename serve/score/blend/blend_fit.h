@@ -1,0 +1,32 @@
+/* Fits the weights of a blend (summands.h) on held-out rows, with the very candidates that a server ranks.
+ *
+ * A feed is asked in two ways, so each user gives up to two lists, however many rows the user has:
+ *
+ *   by the id alone   as of the bundle's end; its targets are all of the user's held-out items
+ *   with events       at one of the user's later times; its targets are the items of that time
+ *
+ * Lists for unknown users say nothing about the model, and are left out. A weight that is configured as 0
+ * or more stays so, unless its term is about the pair of user and item. Demand at one half-life would
+ * otherwise cancel that at another, which fits one period and one model, but not the next. */
+#ifndef MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
+#define MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
+
+#include "serve/score/blend/summands.h"
+#include "serve/score/list_recall.h"
+
+struct blend_fit {
+    double weights[CHOICE_MOST_TERMS];
+    size_t n_users;
+    /* The recall of those lists at the first of metrics.top_k. For `fitted`, each half of the users gets
+     * weights that were fitted on the other half. `error` is the standard error of the difference. */
+    double configured, fitted, error;
+    double
+        repeats; /* the share of `fitted` that is due to items with a term of the pair */
+};
+
+/* spec->model was opened with blend->ranking. ST_DATA if too few users have a target among their
+ * candidates. The result does not depend on the threads. */
+enum status blend_fit(const struct list_recall_spec *spec, const struct summands *blend,
+                      struct blend_fit *out, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,163 @@
+/* Newton's method, in which a weight rests at its bound while the gradient pushes it outwards. */
+#include "serve/score/blend/choices.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/math/cholesky.h"
+#include "common/math/fmath.h"
+
+enum { MOST_STEPS = 50, MOST_HALVINGS = 20, N = CHOICE_MOST_TERMS };
+
+static const double PENALTY = 2;       /* in choices: the prior has a variance of 1/2 */
+static const double LEAST_GAIN = 0.01; /* in nats over all choices */
+
+struct point {
+    double weights[N], loss, gradient[N];
+    double hessian[N * N]; /* the lower triangle of [n_terms, n_terms] */
+};
+
+static double score_of(const float *terms, const double *weights, size_t n_terms)
+{
+    double score = 0;
+    for (size_t j = 0; j < n_terms; j++) score += weights[j] * (double)terms[j];
+    return score;
+}
+
+size_t choice_rank(const struct choice *c, size_t i, const double *weights,
+                   size_t n_terms)
+{
+    const double own = score_of(c->terms + i * n_terms, weights, n_terms);
+    size_t rank = 0;
+    for (size_t other = 0; other < c->n; other++) {
+        double score = score_of(c->terms + other * n_terms, weights, n_terms);
+        rank += other > i ? score >= own : score > own;
+    }
+    return rank;
+}
+
+/* Sums over a choice's candidates, each weighted by exp(score - top). */
+struct moments {
+    double top, total, first[N], second[N * N];
+};
+
+static void find_moments(const struct choice *c, const double *weights, size_t d,
+                         struct moments *m)
+{
+    m->top = -INFINITY;
+    m->total = 0;
+    memset(m->first, 0, d * sizeof *m->first);
+    memset(m->second, 0, d * d * sizeof *m->second);
+    for (size_t i = 0; i < c->n; i++)
+        m->top = fmax(m->top, score_of(c->terms + i * d, weights, d));
+    for (const float *x = c->terms; x < c->terms + c->n * d; x += d) {
+        const double odds = fmath_exp(score_of(x, weights, d) - m->top);
+        m->total += odds;
+        for (size_t j = 0; j < d; j++) {
+            if (x[j] == 0) continue;
+            const double weighted = odds * (double)x[j];
+            m->first[j] += weighted;
+            for (size_t k = 0; k <= j; k++)
+                m->second[j * d + k] += weighted * (double)x[k];
+        }
+    }
+}
+
+static void add_choice(const struct choice *c, size_t d, struct point *at)
+{
+    const double weight = c->weight * (double)c->n_chosen;
+    struct moments m;
+    find_moments(c, at->weights, d, &m);
+    at->loss += weight * (m.top + fmath_log(m.total));
+    for (size_t j = 0; j < d; j++) {
+        const double mean = m.first[j] / m.total;
+        at->gradient[j] += weight * mean;
+        for (size_t k = 0; k <= j; k++)
+            at->hessian[j * d + k] +=
+                weight * (m.second[j * d + k] - mean * m.first[k]) / m.total;
+    }
+    for (const float *x = c->terms; x < c->terms + c->n_chosen * d; x += d) {
+        at->loss -= c->weight * score_of(x, at->weights, d);
+        for (size_t j = 0; j < d; j++) at->gradient[j] -= c->weight * (double)x[j];
+    }
+}
+
+/* Fills in all that follows from at->weights. */
+static void evaluate(const struct choice_problem *p, struct point *at)
+{
+    const size_t d = p->n_terms;
+    at->loss = 0;
+    memset(at->hessian, 0, sizeof at->hessian);
+    for (size_t j = 0; j < d; j++) {
+        const double distance = at->weights[j] - p->prior[j];
+        at->loss += PENALTY * distance * distance / 2;
+        at->gradient[j] = PENALTY * distance;
+        at->hessian[j * d + j] = PENALTY;
+    }
+    for (size_t i = 0; i < p->n; i++)
+        if (p->choices[i].n_chosen) add_choice(&p->choices[i], d, at);
+}
+
+/* Newton's step, which is subtracted, for the weights that do not rest. */
+static void solve_without(struct point at, const bool *rests, size_t d, double *step)
+{
+    for (size_t j = 0; j < d; j++) {
+        step[j] = rests[j] ? 0 : at.gradient[j];
+        for (size_t k = 0; k < j; k++)
+            if (rests[j] || rests[k]) at.hessian[j * d + k] = 0;
+    }
+    cholesky_solve(at.hessian, d, step);
+}
+
+/* Similar terms can make the step leave a bound that the gradient would not. Such a weight rests too. */
+static void find_step(const struct choice_problem *p, const struct point *at,
+                      double *step)
+{
+    bool rests[N] = {false};
+    for (size_t j = 0; j < p->n_terms; j++)
+        rests[j] =
+            p->is_fixed[j] || (at->weights[j] <= p->least[j] && at->gradient[j] > 0);
+    for (bool is_blocked = true; is_blocked;) {
+        solve_without(*at, rests, p->n_terms, step);
+        is_blocked = false;
+        for (size_t j = 0; j < p->n_terms; j++)
+            if (at->weights[j] <= p->least[j] && step[j] > 0)
+                is_blocked = rests[j] = true;
+    }
+}
+
+/* Goes along the step as far as the first bound, or less if that raises the loss. False at the optimum. */
+static bool improve(const struct choice_problem *p, struct point *at)
+{
+    double step[N] = {0}, length = 1, expected_gain = 0;
+    struct point next = {0};
+    find_step(p, at, step);
+    for (size_t j = 0; j < p->n_terms; j++) {
+        expected_gain += at->gradient[j] * step[j] / 2;
+        /* Going a little further makes sure that the bound is reached. */
+        if (step[j] > 0)
+            length = fmin(length, 1.001 * (at->weights[j] - p->least[j]) / step[j]);
+    }
+    if (!(expected_gain >= LEAST_GAIN)) return false;
+    for (size_t halvings = 0; halvings < MOST_HALVINGS; halvings++) {
+        for (size_t j = 0; j < p->n_terms; j++)
+            next.weights[j] = fmax(at->weights[j] - length * step[j], p->least[j]);
+        evaluate(p, &next);
+        length /= 2;
+        if (!(next.loss <= at->loss)) continue;
+        *at = next;
+        return true;
+    }
+    return false;
+}
+
+void choices_fit(const struct choice_problem *p, double *weights)
+{
+    struct point at = {0};
+    assert(p->n_terms <= N);
+    memcpy(at.weights, weights, p->n_terms * sizeof *weights);
+    evaluate(p, &at);
+    for (size_t i = 0; i < MOST_STEPS; i++)
+        if (!improve(p, &at)) break;
+    memcpy(weights, at.weights, p->n_terms * sizeof *weights);
+}

@@ -1,0 +1,34 @@
+/* Fits the weights of a sum of terms to what users chose among candidates: a conditional logit model
+ * (McFadden 1974). The loss is the cross entropy of a softmax over each choice's candidates, plus a
+ * penalty that keeps the weights near their priors while there are few choices. It is convex. */
+#ifndef MTPS_SERVE_SCORE_BLEND_CHOICES_H
+#define MTPS_SERVE_SCORE_BLEND_CHOICES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum { CHOICE_MOST_TERMS = 40 };
+
+struct choice {
+    float *
+        terms; /* [n, n_terms] of the candidates, the chosen ones first; all are finite */
+    size_t n, n_chosen;
+    double weight; /* of each chosen candidate */
+};
+
+struct choice_problem {
+    const struct choice *choices; /* [n] */
+    size_t n, n_terms;
+    double prior[CHOICE_MOST_TERMS];
+    double least[CHOICE_MOST_TERMS]; /* a weight's lower bound, or -INFINITY */
+    bool is_fixed[CHOICE_MOST_TERMS];
+};
+
+/* Moves weights[n_terms], which are within their bounds, to the least loss. */
+void choices_fit(const struct choice_problem *p, double *weights);
+
+/* The place of candidate i in the order of these weights, from 0. It loses all ties with unchosen ones. */
+size_t choice_rank(const struct choice *c, size_t i, const double *weights,
+                   size_t n_terms);
+
+#endif

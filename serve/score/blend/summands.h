@@ -1,0 +1,30 @@
+/* A *blend* is a named score of the form `a * TERM + b * TERM + ...`, in which each parameter stands
+ * once, in front of its term. A term without a parameter has the fixed weight 1. */
+#ifndef MTPS_SERVE_SCORE_BLEND_SUMMANDS_H
+#define MTPS_SERVE_SCORE_BLEND_SUMMANDS_H
+
+#include "common/base/mem.h"
+#include "common/config/settings.h"
+#include "serve/score/blend/choices.h"
+
+struct summands {
+    /* The configured scores, and then one for each term. A model that is opened with them gives the
+     * terms of its candidates. */
+    struct ranking_cfg ranking;
+    size_t score, first_term; /* among those */
+    size_t n;
+    size_t params[CHOICE_MOST_TERMS]; /* of each term; SIZE_MAX: it has none */
+    bool is_of_pair
+        [CHOICE_MOST_TERMS]; /* it reads a counter of several columns, such as user and item */
+    struct arena arena;
+};
+
+/* ST_USAGE if the score is no blend. The result borrows from the settings. Close it also after a failure. */
+enum status summands_open(const struct settings *s, size_t score, struct summands *out,
+                          struct error *err) MUST_USE;
+void summands_close(struct summands *s);
+
+/* That error, for a score which turns out not to be the sum of these terms. */
+enum status summands_refuse(const struct summands *s, struct error *err) MUST_USE;
+
+#endif
