@@ -33,6 +33,7 @@ struct feed_plan {
     const char *seen;       /* true for the rows that do; NULL: all rows */
     struct feed_blend blend;
     struct feed_weights weights;
+    size_t negatives;   /* 0: the default */
     double temperature; /* 0: the default */
     bool is_trial;      /* the draft is that of a short trial run */
 };

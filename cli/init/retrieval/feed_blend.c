@@ -10,8 +10,12 @@
 /* Half-lives are multiples of the log's *period*: the time that its newest tenth took, or about the
  * life of a short-lived item. The usual weights are near the middle of those fitted on public logs. */
 static const struct {
+    const char *name;
     double periods, weight;
-} DEMANDS[] = {{1 / 72.0, 0.05}, {1 / 12.0, 0.15}, {1 / 2.0, 0.05}, {3, 0}};
+} DEMANDS[] = {{"demand_now", 1 / 72.0, 0.05},
+               {"demand", 1 / 12.0, 0.15},
+               {"demand_longer", 1 / 2.0, 0.05},
+               {"demand_longest", 3, 0}};
 static const double OFTEN_PERIODS = 2, LATELY_PERIODS = 1 / 6.0;
 static const double USUAL_OF_MODEL = 0.5;
 /* From this share of repeats on, a request with keep_seen is worth the counters of pairs. */
@@ -55,12 +59,11 @@ static void add_demand(struct guess *g, double period)
         weight += DEMANDS[i].weight;
         if (half_life < shortest && i + 1 < N) continue;
         struct blend_term *t =
-            add_term(g, (struct blend_term){
-                            .name = guess_print(g, "demand_%zu", g->feed->blend.n + 1),
-                            .weight = weight,
-                            .counts = COUNTS_ITEM,
-                            .where = g->retrieval->positive,
-                            .half_life = fmax(half_life, shortest)});
+            add_term(g, (struct blend_term){.name = DEMANDS[i].name,
+                                            .weight = weight,
+                                            .counts = COUNTS_ITEM,
+                                            .where = g->retrieval->positive,
+                                            .half_life = fmax(half_life, shortest)});
         t->text = guess_print(g, "log(%s + 0.5)", t->name);
         t->about = guess_print(g, "the item's demand, with a half-life of %s",
                                feed_duration(g, t->half_life));

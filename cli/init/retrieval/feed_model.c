@@ -165,11 +165,10 @@ static void write_search(struct guess *g, struct buffer *b)
     write_user_side(g, "      user_side: {of: ", false, "}\n", b);
     write_seen(g, b);
     blend_write_candidates(g, b);
+    if (g->feed->negatives)
+        buffer_printf(b, "      negatives: %zu\n", g->feed->negatives);
     if (g->feed->is_short_lived)
-        buffer_puts(
-            b, "      negatives: 256\n      normalize: false\n      temperature: 1\n");
-    else if (g->feed->is_trial)
-        buffer_puts(b, "      negatives: 128\n");
+        buffer_puts(b, "      normalize: false\n      temperature: 1\n");
     if (g->feed->temperature > 0)
         buffer_printf(b, "      temperature: %g\n", g->feed->temperature);
 }

@@ -99,10 +99,12 @@ static struct guess_plan plan_for_short_lived(struct guess *g)
     return (struct guess_plan){.batch_size = 128, .epochs = guess_number(g, epochs)};
 }
 
-/* A small log can afford more than the default number of epochs, and sparse ones gain by them. */
-static struct guess_plan plan_for_lasting(const struct guess_retrieval *r)
+/* A small log can afford more than the default number of epochs, and sparse ones gain by them. Where
+ * users repeat, those epochs would only memorise what the counts know. */
+static struct guess_plan plan_for_lasting(const struct guess_retrieval *r,
+                                          bool keeps_seen)
 {
-    bool is_small = r->order && r->log.rows < 200000;
+    bool is_small = r->order && r->log.rows < 200000 && !keeps_seen;
     return (struct guess_plan){.batch_size = feed_batch_for(r->log.rows),
                                .epochs = is_small ? "8" : NULL};
 }
@@ -118,7 +120,10 @@ enum status feed_plan(struct guess *g, struct error *err)
     choose_tasks(r, f);
     choose_repeats(g);
     blend_plan(g);
-    g->plan = f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r);
+    /* Negatives are most of the cost. Beside counts, more of them help only in a large catalogue. */
+    if (f->is_short_lived || (f->blend.n && r->log.items < 20000)) f->negatives = 256;
+    g->plan =
+        f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r, f->keeps_seen);
     g->plan.type = "blocks";
     for (size_t i = 0; i < r->item_columns.n; i++) r->item_columns.v[i]->kind = GUESS_ID;
     /* The recall levels off rather than falls, so more training rows gain more than early stopping.

@@ -68,6 +68,7 @@ static void shrink(struct guess *trial, struct trial_fold *fold)
         trial->plan.batch_size =
             feed_batch_for(fmin(trial->retrieval->log.rows, MOST_TRIAL_ROWS));
     trial->feed->is_trial = true;
+    trial->feed->negatives = 128;
     trial->feed->n_tasks = 0;
     trial->feed->blend = (struct feed_blend){0};
 }

@@ -12,10 +12,14 @@
 
 enum { MOST_USERS = 4000, FEWEST_LISTS = 20 };
 
+static const double LEAST_KNOWN =
+    0.25; /* the share of users for asking by the id alone */
+
 struct fitting {
     const struct list_recall_spec *spec;
     const struct summands *blend;
-    struct list_queries queries;
+    struct list_queries
+        queries;            /* one for each user; it borrows the rows and the threads */
     struct choice *choices; /* [queries.n]; the weight of one that is left out is 0 */
     struct choice_problem problem;
     bool has_pairs;
@@ -51,21 +55,23 @@ static struct list_query by_id_alone(struct fitting *f, struct list_query first,
     return first;
 }
 
-/* The users are in the order of a hash, so the first ones are a fair sample. */
-static enum status keep_two_for_each_user(struct fitting *f, struct error *err)
+/* Fills f->queries.v from all queries. The users are in the order of a hash, so the first ones are a
+ * fair sample. */
+static enum status choose_queries(struct fitting *f, const struct list_queries *all,
+                                  bool with_events, struct error *err)
 {
-    struct list_query *v = f->queries.v;
-    size_t n_kept = 0, end = 0;
-    for (size_t n_users = 0; end < f->queries.n && n_users < MOST_USERS; n_users++) {
-        const size_t first = end;
-        while (end < f->queries.n && v[end].user == v[first].user) end++;
-        const size_t n_later = end - first - 1;
-        const uint64_t draw = hash_pair(v[first].user, n_later);
-        v[n_kept++] = by_id_alone(f, v[first], v[end - 1].end);
-        if (n_later) v[n_kept++] = v[first + 1 + draw % n_later];
+    struct list_queries *q = &f->queries;
+    q->n = 0;
+    for (size_t end = 0; end < all->n && q->n < MOST_USERS;) {
+        const struct list_query *first = &all->v[end];
+        size_t n = 1;
+        while (end + n < all->n && first[n].user == first->user) n++;
+        end += n;
+        if (!with_events)
+            q->v[q->n++] = by_id_alone(f, *first, first[n - 1].end);
+        else
+            q->v[q->n++] = first[n == 1 ? 0 : 1 + hash_pair(first->user, n) % (n - 1)];
     }
-    f->queries.n = n_kept;
-    ARENA_ARRAY(&f->arena, f->choices, n_kept + 1);
     return arena_status(&f->arena, WHAT, err);
 }
 
@@ -146,6 +152,32 @@ static enum status ask(void *fitting, const struct list_turn *turn, struct error
     return st;
 }
 
+static void drop_choices(struct fitting *f)
+{
+    for (size_t i = 0; i < f->queries.n; i++) {
+        mem_free(f->choices[i].terms);
+        f->choices[i] = (struct choice){0};
+    }
+}
+
+static enum status collect_choices(struct fitting *f, const struct list_queries *all,
+                                   struct error *err)
+{
+    size_t n_known = 0;
+    f->queries = *all;
+    f->queries.n = 0;
+    ARENA_ARRAY(&f->arena, f->queries.v, MOST_USERS);
+    ARENA_ARRAY(&f->arena, f->choices, MOST_USERS);
+    TRY(find_times(f, err));
+    TRY(choose_queries(f, all, false, err));
+    TRY(list_queries_ask(&f->queries, ask, f, err));
+    for (size_t i = 0; i < f->queries.n; i++) n_known += f->choices[i].weight > 0;
+    if ((double)n_known >= LEAST_KNOWN * (double)f->queries.n) return ST_OK;
+    drop_choices(f);
+    TRY(choose_queries(f, all, true, err));
+    return list_queries_ask(&f->queries, ask, f, err);
+}
+
 /* ---- judging the weights ---- */
 
 struct recall {
@@ -169,39 +201,23 @@ static struct recall recall_of(const struct fitting *f, const struct choice *c,
     return r;
 }
 
-static bool begins_user(const struct fitting *f, size_t i)
+/* Adds a user to the sums in `out`, where `error` sums the squared gains. */
+static void add_user(const struct fitting *f, const struct choice *c,
+                     const double *weights, struct blend_fit *out)
 {
-    return i == 0 || i == f->queries.n ||
-           f->queries.v[i].user != f->queries.v[i - 1].user;
-}
-
-/* Adds the users of lists [first, end) to the sums in `out`, where `error` sums the squared gains. */
-static void add_users(const struct fitting *f, size_t first, size_t end,
-                      const double *weights, struct blend_fit *out)
-{
-    double configured = 0, fitted = 0, repeats = 0, n_lists = 0;
-    for (size_t i = first; i < end; i++) {
-        const struct recall r = recall_of(f, &f->choices[i], weights);
-        configured += recall_of(f, &f->choices[i], f->problem.prior).all;
-        fitted += r.all;
-        repeats += r.repeats;
-        n_lists += f->choices[i].weight > 0;
-        if (!begins_user(f, i + 1) || n_lists == 0) continue;
-        const double gain = (fitted - configured) / n_lists;
-        out->configured += configured / n_lists;
-        out->fitted += fitted / n_lists;
-        out->repeats += repeats / n_lists;
-        out->error += gain * gain;
-        out->n_users++;
-        configured = fitted = repeats = n_lists = 0;
-    }
+    const struct recall fitted = recall_of(f, c, weights);
+    const double configured = recall_of(f, c, f->problem.prior).all;
+    out->configured += configured;
+    out->fitted += fitted.all;
+    out->repeats += fitted.repeats;
+    out->error += (fitted.all - configured) * (fitted.all - configured);
+    out->n_users += c->weight > 0;
 }
 
 /* The loss has one optimum, so starting from the weights of all users only saves time. */
 static void cross_validate(const struct fitting *f, struct blend_fit *out)
 {
-    const size_t middle = f->queries.n / 2;
-    const size_t cuts[] = {0, middle + !begins_user(f, middle), f->queries.n};
+    const size_t cuts[] = {0, f->queries.n / 2, f->queries.n};
     for (size_t half = 0; half < 2; half++) {
         struct choice_problem others = f->problem;
         double weights[CHOICE_MOST_TERMS];
@@ -209,7 +225,8 @@ static void cross_validate(const struct fitting *f, struct blend_fit *out)
         others.n = cuts[2 - half] - cuts[1 - half];
         memcpy(weights, out->weights, sizeof weights);
         choices_fit(&others, weights);
-        add_users(f, cuts[half], cuts[half + 1], weights, out);
+        for (size_t i = cuts[half]; i < cuts[half + 1]; i++)
+            add_user(f, &f->choices[i], weights, out);
     }
     const double n = (double)out->n_users, gain = (out->fitted - out->configured) / n;
     out->repeats = out->fitted > 0 ? out->repeats / out->fitted : 0;
@@ -224,8 +241,7 @@ static void state_problem(struct fitting *f)
 {
     const struct summands *b = f->blend;
     struct choice_problem *p = &f->problem;
-    *p = (struct choice_problem){
-        .choices = f->choices, .n = f->queries.n, .n_terms = b->n};
+    p->n_terms = b->n;
     for (size_t j = 0; j < b->n; j++) {
         p->is_fixed[j] = b->params[j] == SIZE_MAX;
         p->prior[j] = p->is_fixed[j] ? 1 : b->ranking.value[b->params[j]];
@@ -246,7 +262,8 @@ static enum status check_evidence(const struct fitting *f, struct error *err)
     return error_hint(err, ST_DATA, "hold out more rows, or keep the configured weights");
 }
 
-static enum status fit(struct fitting *f, struct blend_fit *out, struct error *err)
+static enum status fit(struct fitting *f, struct list_queries *all, struct blend_fit *out,
+                       struct error *err)
 {
     if (f->spec->model->named.n != f->blend->ranking.scores.n) {
         error_set(err, ST_USAGE,
@@ -254,12 +271,12 @@ static enum status fit(struct fitting *f, struct blend_fit *out, struct error *e
         return error_hint(err, ST_USAGE,
                           "leave it out with --set ranking.scores.NAME=null");
     }
-    TRY(list_queries_open(f->spec, &f->queries, err));
-    TRY(find_times(f, err));
-    TRY(keep_two_for_each_user(f, err));
+    TRY(list_queries_open(f->spec, all, err));
     state_problem(f);
-    TRY(list_queries_ask(&f->queries, ask, f, err));
+    TRY(collect_choices(f, all, err));
     TRY(check_evidence(f, err));
+    f->problem.choices = f->choices;
+    f->problem.n = f->queries.n;
     memcpy(out->weights, f->problem.prior, sizeof out->weights);
     choices_fit(&f->problem, out->weights);
     cross_validate(f, out);
@@ -271,9 +288,10 @@ enum status blend_fit(const struct list_recall_spec *spec, const struct summands
 {
     struct fitting f = {.spec = spec, .blend = blend};
     *out = (struct blend_fit){0};
-    enum status st = fit(&f, out, err);
-    for (size_t i = 0; f.choices && i < f.queries.n; i++) mem_free(f.choices[i].terms);
-    list_queries_close(&f.queries);
+    struct list_queries all = {0};
+    enum status st = fit(&f, &all, out, err);
+    drop_choices(&f);
+    list_queries_close(&all);
     arena_close(&f.arena);
     return st;
 }

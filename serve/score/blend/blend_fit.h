@@ -1,11 +1,11 @@
 /* Fits the weights of a blend (summands.h) on held-out rows, with the very candidates that a server ranks.
  *
- * A feed is asked in two ways, so each user gives up to two lists, however many rows the user has:
+ * Each user gives one list, however many rows the user has. It is asked for by the id alone, as of the
+ * bundle's end, and its targets are all of the user's held-out items. So the counters are fresh, as those
+ * of a served feed should be. Users whom the model does not know are left out. If most are new, as
+ * sessions are, each is asked at one of its later times instead, with its earlier rows as events.
  *
- *   by the id alone   as of the bundle's end; its targets are all of the user's held-out items
- *   with events       at one of the user's later times; its targets are the items of that time
- *
- * Lists for unknown users say nothing about the model, and are left out. A weight that is configured as 0
+ * A weight that is configured as 0
  * or more stays so, unless its term is about the pair of user and item. Demand at one half-life would
  * otherwise cancel that at another, which fits one period and one model, but not the next. */
 #ifndef MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
