@@ -95,7 +95,9 @@ static void take_time(struct log_reading *l, struct guess_impressions *m)
     struct guess_column *c = l->time.c->column,
                         *before = g->when ? guess_find(g, g->when) : NULL;
     const struct guess_profile *p = c->profile;
-    if (!l->q->time && (c->doubt || !times_cover_rows(c))) return;
+    /* A time that the rows of a list share is not that of a click, so it may have gaps. */
+    bool is_of_lists = m->has_lists && !m->spans_times && 10 * p->present >= 9 * p->rows;
+    if (!l->q->time && (c->doubt || !(is_of_lists || times_cover_rows(c)))) return;
     if (c->time == TIME_NONE) {
         if (!l->q->time && !m->has_lists) return;
         c->time = TIME_OTHER;

@@ -68,6 +68,12 @@ static bool holds_dates(const struct guess *g, const struct guess_column *c)
 
 static bool holds_unit(const struct guess_profile *p, enum unit unit)
 {
+    if (unit == MONTH && !p->numbers && p->words[0].text) {
+        char date[64];
+        double seconds;
+        (void)snprintf(date, sizeof date, "2000-%s-1", p->words[0].text);
+        return values_time(NULL, raw_text_of(date), &seconds) == VALUES_OK;
+    }
     if (!guess_is_number(p) || p->low < 0 || p->usual_high > units[unit].most)
         return false;
     if (unit == YEAR && p->usual_low < 1900) return false;

@@ -98,11 +98,29 @@ static bool tell_unused_clock(const struct guess_column *date,
     return true;
 }
 
+/* The parts of a date were not joined, and the day alone would mix the months. */
+static void tell_lone_day(const struct guess *g, const struct guess_column *day)
+{
+    if (day->time != TIME_OTHER || day->profile->high > 31 ||
+        !strcasestr(day->name, "day"))
+        return;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_own; c++) {
+        if (c == day || !strcasestr(c->name, "month") || c->profile->tally.n < 2)
+            continue;
+        log_line(LOG_WARN, "init",
+                 "'%s' orders the events without '%s', so the months are mixed; "
+                 "write the whole date into one column, as 2026-01-05",
+                 day->name, c->name);
+        return;
+    }
+}
+
 void times_tell(const struct guess *g)
 {
     const struct guess_column *used = g->when ? guess_find(g, g->when) : NULL;
     if (g->retrieval) used = g->retrieval->time.column;
     if (used && !used->join) tell_used(used);
+    if (used) tell_lone_day(g, used);
     bool has_dates = used && used->time == TIME_DATE;
     if ((used && !has_dates && used->time != TIME_OTHER) ||
         !(g->retrieval || g->impressions))

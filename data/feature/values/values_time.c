@@ -97,7 +97,7 @@ static void skip_weekday(struct time_cursor *r)
     }
 }
 
-/* 2026-1-5, 2026/01/05, 2026.1.5, 20260105, 2026年1月5日 */
+/* 2026-1-5, 2026/01/05, 2026.1.5, 2026-Jan-5, 20260105, 2026年1月5日 */
 static bool year_first(struct time_cursor *r, struct date_time *m)
 {
     if (!take_digits(r, 4, 4, &m->year)) return false;
@@ -106,8 +106,8 @@ static bool year_first(struct time_cursor *r, struct date_time *m)
                take_digits(r, 1, 2, &m->day) && take(r, "日");
     char sign = take_char(r, "-/.");
     if (!sign) return take_digits(r, 2, 2, &m->month) && take_digits(r, 2, 2, &m->day);
-    return take_digits(r, 1, 2, &m->month) && take_char(r, "-/.") == sign &&
-           take_digits(r, 1, 2, &m->day);
+    if (!take_digits(r, 1, 2, &m->month) && !(m->month = take_month(r))) return false;
+    return take_char(r, "-/.") == sign && take_digits(r, 1, 2, &m->day);
 }
 
 /* As in strptime(), two-digit years up to 68 are 20xx and the others 19xx. */

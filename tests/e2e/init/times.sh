@@ -76,6 +76,10 @@ for kind in feed lists; do
     log $kind digits
     says "$kind: a time of day without colons" "if 'time' is the time of day"
 done
+log lists shown_at
+says "gaps in a time that lists share" "'shown_at' as the time"
+log feed no_year 90
+says "a day without a year" "months are mixed" --time day
 log feed two
 says "--time names a part" "the time is concat" --time date
 finish
