@@ -3,11 +3,12 @@
 
 #include "common/base/os/file.h"
 #include "common/base/os/scratch.h"
+#include "common/config/tree/flow.h"
 #include "serve/export/export_impl.h"
 
 /* The model stays open when its file is gone. */
-enum status export_open_for_tests(const struct export_opening *spec,
-                                  struct mtps_model **out, struct error *err)
+static enum status open_with(const struct export_opening *spec, const char *const *sets,
+                             size_t n_sets, struct mtps_model **out, struct error *err)
 {
     char folder[PATH_MAX];
     TRY(scratch_folder("recommend", folder, sizeof folder, err));
@@ -18,6 +19,8 @@ enum status export_open_for_tests(const struct export_opening *spec,
                                        .with_joins = true,
                                        .with_counters = data->n_counters > 0,
                                        .without_eval = data->eval.files.n > 0,
+                                       .sets = sets,
+                                       .n_sets = n_sets,
                                        .build = spec->build};
     struct export_result result;
     enum status st = export_bundle(&bundle, &result, err);
@@ -28,4 +31,29 @@ enum status export_open_for_tests(const struct export_opening *spec,
     mem_free(result.path);
     enum status removed = file_remove_tree(folder, st == ST_OK ? err : NULL);
     return st == ST_OK ? removed : st;
+}
+
+/* The caller's settings may shape the lists otherwise than the checkpoint's do. */
+enum status export_open_for_tests(const struct export_opening *spec,
+                                  struct mtps_model **out, struct error *err)
+{
+    const struct retrieve_cfg *r = spec->settings->retrieve;
+    if (!r) return open_with(spec, NULL, 0, out, err);
+    const char *task = spec->settings->tasks[spec->settings->n_ranking_tasks].name;
+    struct buffer keep = {0}, candidates = {0};
+    buffer_printf(&keep, "tasks.%s.retrieve.keep_seen=%s", task,
+                  r->keep_seen ? "true" : "false");
+    buffer_printf(&candidates, "tasks.%s.retrieve.candidates=[", task);
+    for (size_t i = 0; i < r->candidates.n; i++) {
+        buffer_puts(&candidates, i ? ", " : "");
+        flow_put_string(&candidates, r->candidates.v[i]);
+    }
+    buffer_puts(&candidates, "]");
+    const char *const sets[] = {keep.text, candidates.text};
+    enum status st = keep.failed || candidates.failed
+                         ? mem_error(err, "settings", candidates.n)
+                         : open_with(spec, sets, 2, out, err);
+    buffer_close(&keep);
+    buffer_close(&candidates);
+    return st;
 }

@@ -18,7 +18,6 @@ struct measuring {
     struct sizes_cfg top_k;
     size_t n_tasks, n_slots;
     struct user_pasts *pasts; /* NULL: repeats are not measured */
-    int keeps_seen;           /* of the requests for the served lists */
     bool knows_all_seen;      /* the bundle has every item of a user */
     enum slot served_as;    /* BUY_AGAIN or DISCOVER if the served lists are those too */
     struct list_hits *hits; /* [queries.n, n_slots] */
@@ -124,8 +123,7 @@ static enum status ask(void *measuring, const struct list_turn *turn, struct err
     const struct measuring *m = measuring;
     struct list_hits *hits = m->hits + turn->index * m->n_slots;
     for (size_t j = 0; j < m->top_k.n; j++) {
-        const struct mtps_query query = {.top_k = m->top_k.v[j],
-                                         .keeps_seen = m->keeps_seen};
+        const struct mtps_query query = {.top_k = m->top_k.v[j]};
         struct id_list list;
         TRY(ask_feed(m, turn, query, (struct targets){.tasks = UINT64_MAX}, &list, err));
         for (size_t task = 0; task < m->n_tasks; task++) {
@@ -193,13 +191,10 @@ static void choose_requests(struct measuring *m)
     const struct counter_cfg *all = seen_items(&bundle->data);
     const char *seen = bundle->retrieve->seen.text;
     m->knows_all_seen = all && seen && !strcmp(seen, all->name);
-    if (!seen || m->queries.spec->settings->retrieve->keep_seen) {
+    if (!seen || bundle->retrieve->keep_seen)
         m->served_as = BUY_AGAIN;
-        m->keeps_seen = MTPS_KEEP_SEEN;
-        return;
-    }
-    m->served_as = m->knows_all_seen ? DISCOVER : FIRST_SERVED;
-    m->keeps_seen = bundle->retrieve->keep_seen ? MTPS_DROP_SEEN : 0;
+    else
+        m->served_as = m->knows_all_seen ? DISCOVER : FIRST_SERVED;
 }
 
 /* Sets m->pasts and *share if users repeat. The served lists can be measured without the training files. */

@@ -18,7 +18,7 @@
 enum { LIST_MOST_TASKS = 64 };
 
 /* From this share of the targets on, users repeat. With retrieve.keep_seen, any repeat is enough. */
-#define LIST_LEAST_REPEATS 0.1
+#define LIST_LEAST_REPEATS 0.05
 
 struct list_recall_spec {
     struct mtps_model *model;

@@ -10,6 +10,14 @@ static void mark_rows_of(const struct batch_id *ids, size_t distinct, bool *is_k
         is_known[ids->t_row[k]] = true;
 }
 
+static bool are_rows_marked(const struct batch_id *ids, size_t distinct,
+                            const bool *is_known)
+{
+    for (size_t k = ids->t_off[distinct]; k < ids->t_off[distinct + 1]; k++)
+        if (!is_known[ids->t_row[k]]) return false;
+    return true;
+}
+
 /* A feature that only a cross reads has no table, and so no unknown id. */
 static enum status mark_feature(const struct session *s, const struct batch *b,
                                 const float *const *rows, size_t feature, bool *is_known,
@@ -27,6 +35,7 @@ static enum status mark_feature(const struct session *s, const struct batch *b,
     float *initial = mem_array(dim, sizeof *initial);
     if (!initial) return mem_error(err, "an embedding row", dim * sizeof *initial);
     for (size_t i = 0; i < ids->n_distinct; i++) {
+        if (are_rows_marked(ids, i, is_known)) continue;
         row_init(&cfg.init, &rng, b->tables[t].keys[ids->row[i]], dim, initial);
         if (list_is_learnt(rows[t] + ids->row[i] * dim, initial, dim, 0))
             mark_rows_of(ids, i, is_known);

@@ -127,6 +127,7 @@ static enum status make_tables(struct recall *r, struct error *err)
 {
     TRY(order_items(r, r->spec->session->catalogue, BY_POPULARITY, err));
     TRY(order_lately(r, err));
+    ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * r->items.width);
     ARENA_ARRAY(&r->arena, r->is_known, r->queries.n);
     ARENA_ARRAY(&r->arena, r->n_seen_targets, r->queries.n);
     ARENA_ARRAY(&r->arena, r->hits, r->queries.n * N_RANKERS * r->top_k.n);
@@ -178,7 +179,6 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     r->items.vectors = ARENA_WITH(mem_array, &r->arena, vectors, n * width);
     r->items.bias = ARENA_WITH(mem_array, &r->arena, bias, n);
     if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
-    ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * width);
     TRY(arena_status(&r->arena, WHAT, err));
     const struct rows_of_side items = {r->spec->session->items->store, NULL, r->task};
     TRY(compute_side(r, SIDE_ITEM, items, vectors, bias, err));
@@ -236,7 +236,6 @@ static void note_query(struct recall *r, struct recall_thread *t, size_t query,
     for (size_t i = 0; i < q->n_known; i++)
         r->n_seen_targets[query] +=
             top_list_excludes(list, r->queries.places[q->first + i]);
-    if (!r->is_known[query]) list_popular(r, BY_LATELY, list);
     note_list(r, t, query, BY_MODEL, list);
     for (enum ranker ranker = BY_POPULARITY; ranker < N_RANKERS; ranker++) {
         list_popular(r, ranker, list);
@@ -244,22 +243,36 @@ static void note_query(struct recall *r, struct recall_thread *t, size_t query,
     }
 }
 
+/* Unknown users need no search, so the vectors of the others move up. */
+static void rank_block(struct recall *r, struct recall_thread *t, size_t first,
+                       size_t end)
+{
+    const size_t width = r->items.width;
+    float *vectors = r->users + first * width;
+    size_t searched[TOP_QUERIES], n = 0;
+    for (size_t query = first; query < end; query++) {
+        struct top_list *list = top_items_begin(&t->top, n);
+        size_t n_seen = queries_seen(&r->queries, query, t->seen);
+        for (size_t i = 0; i < n_seen; i++) top_list_exclude(list, t->seen[i]);
+        if (r->is_known[query]) {
+            memmove(vectors + n * width, r->users + query * width,
+                    width * sizeof *vectors);
+            searched[n++] = query;
+        } else {
+            list_popular(r, BY_LATELY, list);
+            note_query(r, t, query, list);
+        }
+    }
+    if (n) top_items_find(&t->top, &r->items, vectors, n);
+    for (size_t i = 0; i < n; i++) note_query(r, t, searched[i], &t->top.lists[i]);
+}
+
 static void rank_queries(void *recall, size_t thread)
 {
     struct recall *r = recall;
-    struct recall_thread *t = &r->threads[thread];
-    for (size_t first;
-         (first = atomic_fetch_add(&r->next, TOP_QUERIES)) < r->queries.n;) {
-        size_t n = smaller(TOP_QUERIES, r->queries.n - first);
-        for (size_t q = 0; q < n; q++) {
-            struct top_list *list = top_items_begin(&t->top, q);
-            size_t n_seen = queries_seen(&r->queries, first + q, t->seen);
-            for (size_t i = 0; i < n_seen; i++) top_list_exclude(list, t->seen[i]);
-        }
-        if (r->items.n)
-            top_items_find(&t->top, &r->items, r->users + first * r->items.width, n);
-        for (size_t q = 0; q < n; q++) note_query(r, t, first + q, &t->top.lists[q]);
-    }
+    for (size_t first; (first = atomic_fetch_add(&r->next, TOP_QUERIES)) < r->queries.n;)
+        rank_block(r, &r->threads[thread], first,
+                   smaller(first + TOP_QUERIES, r->queries.n));
 }
 
 /* ---- adding up ---- */

@@ -147,6 +147,10 @@ def blended():
     spoilt = mtps("eval", "tested", "--set", "ranking.params.w=-4")
     assert "than the users' own items" in spoilt.stderr and "mtps weights" in spoilt.stderr, spoilt.stderr
     assert '"buy again"' in spoilt.stdout and "buy_again" not in spoilt.stdout, spoilt.stdout
+    usual = evaluate("tested")["next"]
+    for change in "keep_seen=false", "candidates=[demand]":
+        changed = evaluate("tested", "--set", f"tasks.next.retrieve.{change}")["next"]
+        assert changed[f"served.recall@{K}"] < usual[f"served.recall@{K}"], (change, changed)
 
 
 def unseen_only():
