@@ -140,6 +140,8 @@ def expected_metrics(run, train, test, table):
 def compare(run, train, test, table=None):
     expected = expected_metrics(run, read(train), read(test), table and read(table))
     found = json.load(sys.stdin)["eval"]["next"]
+    # e2e.repeats has the figures of repeats.
+    found = {name: value for name, value in found.items() if not name.startswith(("repeats", "buy_again.", "discover."))}
     wrong = [name for name in {*expected, *found} if abs(found.get(name, -1) - expected.get(name, -2)) > 1e-6]
     for name in wrong:
         print(f"{name}: {found.get(name)}, but numpy has {expected.get(name)}", file=sys.stderr)

@@ -69,7 +69,7 @@ warns "says that it loses" "pass [0-9]+: the model's lists have a lower recall t
 split=(--set "data.train={files: log.csv, where: \"time < $last_hour\"}" --set "data.eval={files: log.csv, where: \"time >= $last_hour\"}")
 expect_exit 0 "users who come back to their items" train repeated "${split[@]}"
 warns "are a reason to say that targets are seen" "% of the targets are items that their users have seen"
-same_count "  but a loss within the noise gets no warning" 0 "$(grep -c "lower recall than" "$err")"
+same "  but a loss within the noise gets no warning" 0 "$(grep -c "lower recall than" "$err")"
 expect_exit 0 "a score that turns the list upside down" train upside_down "${split[@]}" --set train.epochs=8 \
     --set 'tables.default.optimizer={adam: {lr: 0.05}}' --set ranking.scores.feed=-next --set tasks.next.retrieve.seen=none
 warns "is named" "ranking by the score feed lowers the recall .*; give the task next more weight"
