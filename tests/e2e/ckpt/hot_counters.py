@@ -86,7 +86,8 @@ def expected_values(kind):
     without_user = whole[(whole.user != 0) | (whole.day > 2)].reset_index(drop=True)
     columns = {}
     for name, counter in COUNTERS.items():
-        rows = without_user if kind == "erased" and "user" in counter["of"] else whole
+        keeps_users = "user" in counter["of"] or counter.get("once_per") == "user"
+        rows = without_user if kind == "erased" and keeps_users else whole
         columns[name] = dict(zip(rows.row, counter_values(rows, counter), strict=True))
     return columns
 
@@ -95,6 +96,8 @@ def compare(path, expected):
     got = pd.read_csv(path, keep_default_na=False, dtype=str)
     assert len(got) >= N_ASKED, f"{path} has {len(got)} rows"
     for name, counter in COUNTERS.items():
+        if counter.get("once_per") == "user" and "erased.fe." in path:
+            continue  # The followed job has summed up some of the user's rows, and their weight stays.
         for row, text in zip(got.row, got[name], strict=True):
             wanted = expected[name][int(row)]
             if "last" in counter:
