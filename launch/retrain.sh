@@ -57,11 +57,12 @@ exec {lock}>>"$runs/lock"
 flock -n "$lock" || fail 77 "$runs: another retrain.sh is running here" "wait for it to finish"
 
 job=(-q -c "$config" "${sets[@]}" --set data.eval=null --set data.holdout=null)
-settings=$("$mtps" config show "${job[@]}" | cksum)
+settings=$("$mtps" config show "${job[@]}" | cksum)" $publish"
 served=$(readlink "$runs/served" || true)
 [[ ! $hot || ! $served ]] || start=(--set "hot_start.from=$runs/$served" --set hot_start.mode=all)
 
 run_numbers() { find "$runs/" -mindepth 1 -maxdepth 1 -printf '%f\n' | sed -n 's/^run-\([1-9][0-9]*\)$/\1/p' | sort -n; }
+has_versions() { [[ $publish == *://* || $(find "$publish/" -name model.mtps) ]]; }
 train() {
     "${launch[@]}" "$mtps" train "${job[@]}" "${start[@]}" --run-dir "$run" --set "data.cache=$run/cache" \
         --set follow.publish=null "$@" >/dev/null </dev/null
@@ -72,7 +73,7 @@ number=$(run_numbers | tail -n 1)
 run=$runs/run-${number:=0} code=78
 if [ "$(cat "$run/settings" 2>/dev/null)" = "$settings" ]; then
     train 2>"$runs/messages" && code=0 || code=$?
-    if [[ $code == 0 && $served == "run-$number" && ! $force ]]; then
+    if [[ $code == 0 && $served == "run-$number" && ! $force ]] && has_versions; then
         echo "Nothing is new since $run was published."
         exit 0
     fi

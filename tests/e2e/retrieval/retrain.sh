@@ -35,11 +35,14 @@ same_count "  is published" 1 "$(versions)"
 check "  without the draft's first training" test ! -e runs/retrain/run-1/holdout
 expect_exit 0 "the same command again" retrain
 same "  neither trains nor publishes" "run-1 1" "$(runs) $(versions)"
+rm -r served
+expect_exit 0 "  but if the versions are lost" retrain
+same "  it publishes that run again" "run-1 1" "$(runs) $(versions)"
 next_day 5
 expect_exit 0 "the next day" retrain
 same "  has a run and a version of its own" "run-1 run-2 2" "$(runs) $(versions)"
 check "  the new recall is that of eval" close "$(printed next new)" "$(json 'served.recall@20' <runs/retrain/run-2/test.json)"
-check "  and the served one is another" test "$(printed next new)" != "$(printed next served)"
+different "  and the served one is another" "$(printed next new)" "$(printed next served)"
 expect_exit 0 "another seed differs only by noise" retrain --set seed=5
 same "  and the oldest run is deleted" "run-2 run-3 3" "$(runs) $(versions)"
 
@@ -91,6 +94,7 @@ sed -i '$d' log/6.csv
 next_day 8
 echo newcomer,i15,1700780000 >>test.csv
 printf 'user_id\nnewcomer\n' >user.csv
+rm -r served
 expect_exit 0 "--count-test" retrain --count-test --set tasks.next.retrieve.seen=null
 run "$MTPS" recommend served -i user.csv --top-k 299 --drop-seen
 same "  gives a history to a user who has only a test row" "0 0" "$code $(grep -c 'does not know' "$err")"
