@@ -22,8 +22,12 @@ def unseen_items(catalogue, rows, user):
 
 
 def is_popular_lately(items, rows, catalogue):
-    """Whether these are the most clicked items if a click's weight halves every so many later clicks."""
-    clicks = sorted((r for r in rows if r.click), key=lambda r: -r.time)
+    """Whether these are the most clicked items if a click's weight halves every so many later clicks.
+
+    Only the latest click of a user on an item counts.
+    """
+    latest = {(r.user, r.item): r for r in sorted(rows, key=lambda r: r.time) if r.click}
+    clicks = sorted(latest.values(), key=lambda r: -r.time)
     for half_life in (2**k for k in range(len(clicks).bit_length() + 1)):
         weights = collections.Counter()
         for later, row in enumerate(clicks):
