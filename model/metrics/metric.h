@@ -90,6 +90,7 @@ struct metric_result {
         double unreachable, seen, unknown;    /* shares of the targets */
         /* The standard errors of the task's lead over the two popular lists, in the recall at the first K. */
         double popular_error, lately_error;
+        double served_error; /* that of the served recall itself, if a bundle has given it */
         struct metric_repeats repeats;
     } retrieval;
     struct metric_named named[MOST_NAMED_SCORES]; /* [n_named] */

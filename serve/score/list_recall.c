@@ -146,12 +146,12 @@ static struct list_hits sum_of_user(const struct measuring *m, size_t first, siz
     return sum;
 }
 
-static struct metric_top mean_of(const struct measuring *m, size_t slot, size_t k)
+static struct list_means means_of(const struct measuring *m, size_t slot)
 {
     struct list_means means = {0};
     for (size_t i = 0; i < m->queries.n; i = list_queries_next_user(&m->queries, i))
         list_means_add(&means, sum_of_user(m, i, slot));
-    return list_means_value(&means, k);
+    return means;
 }
 
 static struct metric_contest contest_of(const struct measuring *m, enum slot feed,
@@ -162,8 +162,8 @@ static struct metric_contest contest_of(const struct measuring *m, enum slot fee
         const struct list_hits a = sum_of_user(m, i, feed), b = sum_of_user(m, i, rival);
         if (a.targets > 0) user_mean_add(&lead, (a.found - b.found) / a.targets);
     }
-    return (struct metric_contest){.feed = mean_of(m, feed, m->top_k.v[0]).recall,
-                                   .rival = mean_of(m, rival, m->top_k.v[0]).recall,
+    return (struct metric_contest){.feed = user_mean_value(means_of(m, feed).recall),
+                                   .rival = user_mean_value(means_of(m, rival).recall),
                                    .error = user_mean_error(lead)};
 }
 
@@ -233,8 +233,11 @@ static enum status measure(struct measuring *m, struct list_recall *out,
     TRY(look_for_repeats(m, &out->repeats.share, err));
     TRY(list_queries_ask(&m->queries, ask, m, err));
     for (size_t task = 0; task < m->n_tasks; task++)
-        for (size_t j = 0; j < m->top_k.n; j++)
-            out->served[task][j] = mean_of(m, served_slot(m, task, j), m->top_k.v[j]);
+        for (size_t j = 0; j < m->top_k.n; j++) {
+            const struct list_means means = means_of(m, served_slot(m, task, j));
+            out->served[task][j] = list_means_value(&means, m->top_k.v[j]);
+        }
+    out->error = user_mean_error(means_of(m, FIRST_SERVED).recall);
     if (!m->pasts) return ST_OK;
     out->repeats.buy_again = contest_of(m, BUY_AGAIN, OWN_ITEMS);
     out->repeats.discover = contest_of(m, DISCOVER, POPULAR_OTHERS);

@@ -43,6 +43,7 @@ struct list_recall_spec {
 struct list_recall {
     /* For each task from spec.task on, and each of metrics.top_k. NaN if no user was measured. */
     struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
+    double error; /* the standard error of the first of these recalls */
     struct metric_repeats repeats;
 };
 

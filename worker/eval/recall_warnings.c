@@ -81,7 +81,7 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c,
 }
 
 /* Only the workers have each user's recall of the popular lists. So the standard error of the task's own
- * lead over them stands in for that of the feed's. */
+ * lead over them stands in for that of the feed's, unless the served recall itself is less certain. */
 static void warn_of_feed(const struct settings *s, const struct metric_result *m,
                          const char *what)
 {
@@ -94,12 +94,14 @@ static void warn_of_feed(const struct settings *s, const struct metric_result *m
                                                       : "the model's lists",
                                   "the model alone"};
     if (is_blended(s))
-        warn_if_lost(s, (struct metric_contest){feed, alone, r->lately_error}, words,
+        warn_if_lost(s, (struct metric_contest){feed, alone, r->served_error}, words,
                      what);
     else if (s->ranking.scores.n && served < LEAST_KEPT * alone)
         warn_of_ranking(s, m->top[0].k, alone, served, what);
-    const struct metric_contest lately = {feed, r->lately[0].recall, r->lately_error};
-    const struct metric_contest popular = {feed, r->popular[0].recall, r->popular_error};
+    const struct metric_contest lately = {feed, r->lately[0].recall,
+                                          fmax(r->lately_error, r->served_error)};
+    const struct metric_contest popular = {feed, r->popular[0].recall,
+                                           fmax(r->popular_error, r->served_error)};
     bool is_lately_better = lately.rival > popular.rival;
     words.rival =
         is_lately_better ? "the items that are popular lately" : "the most popular items";

@@ -113,16 +113,14 @@ static enum status measure_tasks(const struct session *s, struct list_recall_spe
     for (size_t i = 0; i < spec.n_later; i++)
         spec.later_one_in[i] = sampling_of(s, results, spec.task + 1 + i);
     TRY(list_recall_measure(&spec, &found, err));
+    if (lacks_served(&results[spec.task]))
+        results[spec.task].retrieval.served_error = found.error;
     for (size_t i = 0; i <= spec.n_later; i++) {
         struct metric_result *m = &results[spec.task + i];
         if (lacks_served(m))
             memcpy(m->retrieval.served, found.served[i], sizeof found.served[i]);
     }
-    struct metric_retrieval *first = &results[spec.task].retrieval;
-    first->repeats = found.repeats;
-    /* The feed is judged by these, and a sample has more noise. */
-    first->popular_error *= sqrt((double)spec.one_in);
-    first->lately_error *= sqrt((double)spec.one_in);
+    results[spec.task].retrieval.repeats = found.repeats;
     return ST_OK;
 }
 
