@@ -95,7 +95,12 @@ VECTOR_CLONES float vec_dot(size_t n, const float *a, const float *b)
 VECTOR_CLONES void vec_dots(size_t n, const float *a, const float *matrix, const uint32_t *rows,
                             size_t n_rows, float *out)
 {
-    for (size_t i = 0; i < n_rows; i++) out[i] = vec_dot_inline(n, a, matrix + rows[i] * n);
+    enum { ROWS_AHEAD = 4, LINE_FLOATS = 16 };
+    for (size_t i = 0; i < n_rows; i++) {
+        if (i + ROWS_AHEAD < n_rows)
+            for (size_t j = 0; j < n; j += LINE_FLOATS) PREFETCH(matrix + rows[i + ROWS_AHEAD] * n + j);
+        out[i] = vec_dot_inline(n, a, matrix + rows[i] * n);
+    }
 }
 
 VECTOR_CLONES float vec_sum(size_t n, const float *x)

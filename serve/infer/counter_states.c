@@ -11,7 +11,7 @@
 #include "data/counters/arithmetic/state.h"
 #include "serve/infer/loaded_impl.h"
 
-enum { BLOCK = 32 }; /* keys whose memory is asked for together */
+enum { BLOCK = 128 }; /* keys whose memory is asked for together */
 
 /* ---- finding ---- */
 
@@ -37,33 +37,48 @@ struct open_keys {
     struct text *out[BLOCK];
 };
 
+/* lookup_find_in() with hardly a branch. About half of the pairs of a user and a candidate have a
+ * state, so the processor could not predict one. */
+static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
+{
+    size_t first = k->directory[entry], end = k->directory[entry + 1];
+    if (end - first > 4 || first + 4 > k->n) return lookup_find_in(k, key, entry);
+    const uint64_t *v = k->keys + first;
+    unsigned equal = (unsigned)((v[0] == key) | (v[1] == key) << 1 | (v[2] == key) << 2 |
+                                (v[3] == key) << 3);
+    return (first + (size_t)__builtin_ctz(equal | 16)) | -(size_t)!equal;
+}
+
 /* Answers the keys that a layer has, and leaves the others open. Each loop asks for the memory
  * that the next one reads. */
 static void search_layer(const struct counter_states *layer, struct open_keys *open)
 {
-    const struct lookup_keys *k = &layer->keys;
-    size_t at[BLOCK], left = 0;
-    for (size_t i = 0; i < open->n; i++) {
-        at[i] = lookup_entry(open->mixed[i], k->bits);
-        PREFETCH(k->directory + at[i]);
+    const struct lookup_keys k = layer->keys;
+    const size_t n = open->n;
+    size_t at[BLOCK], n_found = 0, left = 0;
+    struct text *found[BLOCK];
+    for (size_t i = 0; i < n; i++) {
+        at[i] = lookup_entry(open->mixed[i], k.bits);
+        PREFETCH(k.directory + at[i]);
     }
-    for (size_t i = 0; i < open->n; i++) {
-        size_t first = k->directory[at[i]];
-        if (first >= k->n) continue;
-        PREFETCH(k->keys + first);
-        PREFETCH(layer->offsets + first);
-    }
-    for (size_t i = 0; i < open->n; i++) {
-        size_t place = lookup_find_in(k, open->keys[i], at[i]);
-        if (place != SIZE_MAX) {
-            if (layer->is_checked || is_sound(layer, place))
-                *open->out[i] = counter_states_at(layer, place);
-            PREFETCH(open->out[i]->s);
-            continue;
-        }
+    for (size_t i = 0; i < n; i++)
+        if (k.directory[at[i]] < k.n) PREFETCH(k.keys + k.directory[at[i]]);
+    for (size_t i = 0; i < n; i++) at[i] = find_key(&k, open->keys[i], at[i]);
+    for (size_t i = 0; i < n; i++) {
+        size_t place = at[n_found] = at[i];
         open->keys[left] = open->keys[i];
         open->mixed[left] = open->mixed[i];
-        open->out[left++] = open->out[i];
+        found[n_found] = open->out[left] = open->out[i];
+        n_found += place != SIZE_MAX;
+        left += place == SIZE_MAX;
+    }
+    for (size_t i = 0; i < n_found; i++) PREFETCH(layer->offsets + at[i]);
+    for (size_t i = 0; i < n_found; i++) {
+        if (layer->is_checked || is_sound(layer, at[i]))
+            *found[i] = counter_states_at(layer, at[i]);
+        if (!found[i]->n) continue;
+        PREFETCH(found[i]->s);
+        PREFETCH(found[i]->s + found[i]->n - 1);
     }
     open->n = left;
 }

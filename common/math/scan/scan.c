@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <float.h>
 #include <math.h>
+#include <stdlib.h>
 
 #include "common/base/bfloat16.h"
 #include "common/base/containers/array.h"
@@ -20,7 +21,9 @@
 enum {
     MAX_CODE = 127,
     TILE_BLOCKS = 16, /* that are tested against one floor */
-    TILE = TILE_BLOCKS * SCAN_BLOCK
+    TILE = TILE_BLOCKS * SCAN_BLOCK,
+    HEAD_BLOCKS = 2048, /* the first ones, whose bounds are kept */
+    HEAD_SAMPLE = 1024  /* of these bounds, at most */
 };
 
 struct scan_index {
@@ -46,7 +49,7 @@ static bool is_always_supported(void)
 }
 
 static void run_plain(const struct scan_test *t, const int8_t *line, size_t n_blocks,
-                      uint16_t *passed)
+                      float *bounds, uint16_t *passed)
 {
     for (size_t b = 0; b < n_blocks; b++, line += SCAN_LINE) {
         int32_t dot[SCAN_BLOCK] = {0};
@@ -60,6 +63,7 @@ static void run_plain(const struct scan_test *t, const int8_t *line, size_t n_bl
             float bound =
                 bfloat16_value(floats[i]) * ((float)dot[i] * t->step + t->slack) +
                 bfloat16_value(floats[i] << 16);
+            bounds[b * SCAN_BLOCK + i] = bound;
             mask |= (uint32_t) !(bound <= t->floor) << i;
         }
         passed[b] = (uint16_t)mask;
@@ -202,8 +206,8 @@ void scan_index_destroy(struct scan_index *index)
 
 /* ---- the best hits ----
  *
- * Hits stay in the order of their items until they are sorted, which settles ties. These loops have
- * no branch on a score. A heap would spend most of a short scan on mispredicted branches. */
+ * These loops have no branch on a score, because a heap would spend most of a short scan on
+ * mispredicted branches. Only equal scores, which are rare, need comparisons. */
 
 /* A number that rises as the score falls. 0 and -0 have the same. */
 static uint32_t falling_key(float score)
@@ -226,12 +230,23 @@ static void sort_by_byte(const struct scan_hit *from, size_t n, unsigned shift,
         to[next[falling_key(from[i].score) >> shift & 255]++] = from[i];
 }
 
+static int best_first(const void *a, const void *b)
+{
+    const struct scan_hit *x = a, *y = b;
+    if (x->score != y->score) return x->score > y->score ? -1 : 1;
+    return (x->item > y->item) - (x->item < y->item);
+}
+
 static void sort_best_first(struct scan_work *w)
 {
     for (unsigned shift = 0; shift < 32; shift += 16) {
         sort_by_byte(w->hits, w->n_hits, shift, w->spare);
         sort_by_byte(w->spare, w->n_hits, shift + 8, w->hits);
     }
+    bool is_sorted = true;
+    for (size_t i = 1; i < w->n_hits; i++)
+        is_sorted &= best_first(&w->hits[i - 1], &w->hits[i]) < 0;
+    if (!is_sorted) qsort(w->hits, w->n_hits, sizeof *w->hits, best_first);
 }
 
 ALWAYS_INLINE uint32_t count_below(const uint32_t *keys, size_t n, uint32_t limit)
@@ -241,29 +256,38 @@ ALWAYS_INLINE uint32_t count_below(const uint32_t *keys, size_t n, uint32_t limi
     return count;
 }
 
-/* Keeps the best k hits, and returns the lowest of their scores. Its key is found bit by bit. */
-VECTOR_CLONES static float keep_best(struct scan_work *w, size_t k)
+/* Finds the k-th smallest of keys[n] bit by bit, and returns its place. A block of room follows
+ * the keys. */
+VECTOR_CLONES static size_t find_kth(uint32_t *keys, size_t n, size_t k)
 {
-    const size_t n = w->n_hits, padded = (n + SCAN_BLOCK - 1) / SCAN_BLOCK * SCAN_BLOCK;
-    assert(k > 0 && k <= n && padded <= w->max_keys);
-    struct scan_hit *hits = w->hits;
-    uint32_t *keys = w->keys, last = 0;
-    for (size_t i = 0; i < n; i++) keys[i] = falling_key(hits[i].score);
+    assert(k > 0 && k <= n);
+    const size_t padded = (n + SCAN_BLOCK - 1) / SCAN_BLOCK * SCAN_BLOCK;
+    uint32_t kth = 0;
+    size_t place = 0;
     for (size_t i = n; i < padded; i++) keys[i] = UINT32_MAX;
     for (unsigned bit = 32; bit-- > 0;)
-        last |= (uint32_t)(count_below(keys, padded, last | 1u << bit) < k) << bit;
-    size_t n_kept = 0, n_ties = k - count_below(keys, padded, last);
-    float lowest = 0;
+        kth |= (uint32_t)(count_below(keys, padded, kth | 1u << bit) < k) << bit;
+    while (keys[place] != kth) place++;
+    return place;
+}
+
+/* Keeps the best k hits, and returns the worst of them. */
+static struct scan_hit keep_best(struct scan_work *w, size_t k)
+{
+    const size_t n = w->n_hits;
+    struct scan_hit *hits = w->hits;
+    for (size_t i = 0; i < n; i++) w->keys[i] = falling_key(hits[i].score);
+    const struct scan_hit kth = hits[find_kth(w->keys, n, k)];
+    size_t n_kept = 0, n_equal = 0;
     for (size_t i = 0; i < n; i++) {
-        hits[n_kept] = hits[i];
-        n_kept += keys[i] < last;
-        if (keys[i] != last || !n_ties) continue;
-        lowest = hits[n_kept++].score;
-        n_ties--;
+        const struct scan_hit hit = hits[n_kept] = hits[i];
+        n_kept += hit.score >= kth.score;
+        n_equal += hit.score == kth.score;
     }
-    assert(n_kept == k);
     w->n_hits = k;
-    return lowest;
+    if (n_equal == 1) return kth;
+    qsort(hits, n_kept, sizeof *hits, best_first);
+    return hits[k - 1];
 }
 
 /* ---- a scan ---- */
@@ -274,7 +298,9 @@ struct scanning {
     struct scan_work *work;
     size_t k;
     struct scan_test test;
-    float to_beat; /* k earlier items have at least this score */
+    const struct scan_kernel *kernel;
+    struct scan_hit
+        to_beat;   /* k hits are at least as good; its score begins at -INFINITY */
     double offset; /* a score is at most its bound plus this */
     /* The items that have passed are scored one tile later, when memory has brought their
      * vectors. */
@@ -313,24 +339,31 @@ static size_t most_hits(size_t k)
     return k + k / 2;
 }
 
+/* An item with the same score may still win, so the floor lies just below. */
+static void raise_floor(struct scanning *s)
+{
+    s->to_beat = keep_best(s->work, s->k);
+    s->test.floor = nextafterf((float)((double)s->to_beat.score - s->offset), -INFINITY);
+}
+
 static void score_waiting(struct scanning *s)
 {
     const struct scan_items *items = &s->index->items;
     struct scan_work *w = s->work;
     float dots[TILE];
     if (!s->n_waiting) return;
+    assert(w->n_hits + s->n_waiting <= w->max_hits);
     vec_dots(items->dim, s->query->vector, items->vectors, s->waiting, s->n_waiting,
              dots);
     for (size_t i = 0; i < s->n_waiting; i++) {
-        float score = dots[i] + items->biases[s->waiting[i]];
-        w->hits[w->n_hits] = (struct scan_hit){score, s->waiting[i]};
-        w->n_hits += score > s->to_beat;
+        const struct scan_hit hit = {dots[i] + items->biases[s->waiting[i]],
+                                     s->waiting[i]};
+        w->hits[w->n_hits] = hit;
+        w->n_hits += best_first(&hit, &s->to_beat) < 0;
     }
     w->n_rescored += s->n_waiting;
     s->n_waiting = 0;
-    if (w->n_hits <= most_hits(s->k)) return;
-    s->to_beat = keep_best(w, s->k);
-    s->test.floor = (float)((double)s->to_beat - s->offset);
+    if (w->n_hits > most_hits(s->k)) raise_floor(s);
 }
 
 static void note_passed(struct scanning *s, size_t block, unsigned passed)
@@ -346,31 +379,90 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
     }
 }
 
+/* A value that about so many of the head's n bounds exceed. */
+static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
+{
+    enum { SAMPLED_ABOVE = 16 }; /* are enough for a guess */
+    const size_t stride = n / HEAD_SAMPLE + wanted / SAMPLED_ABOVE + 1;
+    const size_t n_keys = n / stride, rank = wanted / stride + 2;
+    if (rank > n_keys) return -INFINITY;
+    for (size_t i = 0; i < n_keys; i++) w->keys[i] = falling_key(w->bounds[i * stride]);
+    return w->bounds[find_kth(w->keys, n_keys, rank) * stride];
+}
+
+/* Sets the bits of the items with lower < bound <= upper. */
+VECTOR_CLONES static void test_bounds(const float *bounds, size_t n_blocks, float lower,
+                                      float upper, uint16_t *passed)
+{
+    for (size_t b = 0; b < n_blocks; b++, bounds += SCAN_BLOCK) {
+        uint32_t mask = 0;
+#pragma GCC unroll 1
+        for (uint32_t i = 0; i < SCAN_BLOCK; i++)
+            mask |= (uint32_t)((bounds[i] > lower) & (bounds[i] <= upper)) << i;
+        passed[b] = (uint16_t)mask;
+    }
+}
+
+/* In the order of the items, the floor would rise slowly, and about k log(n / k) of them would be
+ * scored. So the first blocks, which are all of a small catalogue, are taken in bands of falling
+ * bounds, until a band reaches the floor. */
+static void scan_head(struct scanning *s, size_t n_blocks)
+{
+    struct scan_work *w = s->work;
+    uint16_t passed[HEAD_BLOCKS];
+    float upper = INFINITY;
+    s->kernel->run(&s->test, s->index->blocks, n_blocks, w->bounds, passed);
+    for (size_t wanted = most_hits(s->k); upper > s->test.floor; wanted *= 2) {
+        float lower = s->test.floor;
+        if (isinf(lower)) lower = guess_floor(w, n_blocks * SCAN_BLOCK, wanted);
+        if (lower >= upper) continue;
+        test_bounds(w->bounds, n_blocks, lower, upper, passed);
+        for (size_t b = 0; b < n_blocks; b++) {
+            if (!passed[b]) continue;
+            note_passed(s, b, passed[b]);
+            if (s->n_waiting > TILE - SCAN_BLOCK) score_waiting(s);
+        }
+        score_waiting(s);
+        if (w->n_hits >= s->k) raise_floor(s);
+        upper = lower;
+    }
+}
+
+static void scan_rest(struct scanning *s, size_t first)
+{
+    const struct scan_index *x = s->index;
+    for (; first < x->n_blocks; first += TILE_BLOCKS) {
+        uint16_t passed[TILE_BLOCKS];
+        size_t n = smaller(x->n_blocks - first, TILE_BLOCKS);
+        s->kernel->run(&s->test, x->blocks + first * block_bytes(x->n_groups), n,
+                       s->work->bounds, passed);
+        score_waiting(s);
+        for (size_t b = 0; b < n; b++)
+            if (passed[b]) note_passed(s, first + b, passed[b]);
+    }
+    score_waiting(s);
+}
+
 enum status scan_best(const struct scan_index *index, const struct scan_query *query,
                       struct scan_work *w, struct error *err)
 {
-    struct scanning s = {index, query, w, .k = smaller(query->k, index->items.n),
-                         .to_beat = -INFINITY};
-    const struct scan_kernel *kernel = query->kernel ? query->kernel : index->kernel;
+    struct scanning s = {index,
+                         query,
+                         w,
+                         .k = smaller(query->k, index->items.n),
+                         .kernel = query->kernel ? query->kernel : index->kernel,
+                         .to_beat.score = -INFINITY};
     w->n_hits = w->n_rescored = 0;
     if (!s.k || !vec_is_moderate(index->items.dim, query->vector)) return ST_OK;
-    size_t room = most_hits(s.k) + TILE;
+    size_t room = most_hits(s.k) + TILE, n_head = smaller(index->n_blocks, HEAD_BLOCKS);
     TRY(ARRAY_NEED(w->hits, w->max_hits, room, "the best items", err));
-    TRY(ARRAY_NEED(w->keys, w->max_keys, room + SCAN_BLOCK, "the best items", err));
+    TRY(ARRAY_NEED(w->keys, w->max_keys, room + HEAD_SAMPLE, "the best items", err));
     TRY(ARRAY_NEED(w->spare, w->max_spare, s.k, "the best items", err));
+    TRY(ARRAY_NEED(w->bounds, w->max_bounds, n_head * SCAN_BLOCK, "the best items", err));
     TRY(ARRAY_NEED(w->codes, w->max_codes, index->n_groups * SCAN_GROUP, "a query", err));
     encode_query(&s, w->codes);
-    for (size_t first = 0; first < index->n_blocks; first += TILE_BLOCKS) {
-        uint16_t passed[TILE_BLOCKS];
-        size_t n = smaller(index->n_blocks - first, TILE_BLOCKS);
-        /* Without a floor, the whole tile would pass. */
-        if (isinf(s.to_beat)) score_waiting(&s);
-        kernel->run(&s.test, index->blocks + first * block_bytes(index->n_groups), n,
-                    passed);
-        score_waiting(&s);
-        for (size_t b = 0; b < n; b++) note_passed(&s, first + b, passed[b]);
-    }
-    score_waiting(&s);
+    scan_head(&s, n_head);
+    scan_rest(&s, n_head);
     if (w->n_hits > s.k) keep_best(w, s.k);
     sort_best_first(w);
     return ST_OK;
@@ -398,6 +490,7 @@ enum status scan_all(const struct scan_index *index, const float *vector,
 
 void scan_work_close(struct scan_work *w)
 {
+    mem_free(w->bounds);
     mem_free(w->keys);
     mem_free(w->spare);
     mem_free(w->hits);

@@ -56,8 +56,10 @@ struct scan_work {
     size_t max_hits;
     struct scan_hit *spare; /* for sorting */
     size_t max_spare;
-    uint32_t *keys; /* of the hits' scores */
+    uint32_t *keys; /* for selecting */
     size_t max_keys;
+    float *bounds;
+    size_t max_bounds;
     int8_t *codes;
     size_t max_codes;
 };

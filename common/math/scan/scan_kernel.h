@@ -24,7 +24,8 @@ enum {
     SCAN_AHEAD = 4096 /* bytes that are prefetched; so many follow the last block */
 };
 
-/* An item passes if scale * (step * <codes, its codes> + slack) + bias > floor. */
+/* An item's bound is scale * (step * <codes, its codes> + slack) + bias. It passes if that is
+ * above the floor. */
 struct scan_test {
     const int8_t *codes; /* [n_groups, SCAN_GROUP] of the query */
     size_t n_groups;
@@ -32,9 +33,9 @@ struct scan_test {
     float step, slack, floor;
 };
 
-/* Sets bit i of passed[b] if item i of block b passes. */
+/* Fills bounds[n_blocks, SCAN_BLOCK], and sets bit i of passed[b] if item i of block b passes. */
 typedef void scan_run(const struct scan_test *t, const int8_t *blocks, size_t n_blocks,
-                      uint16_t *passed);
+                      float *bounds, uint16_t *passed);
 scan_run scan_run_vnni, scan_run_avx2, scan_run_neon;
 
 struct scan_kernel {

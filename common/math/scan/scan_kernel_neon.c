@@ -15,7 +15,7 @@ ALWAYS_INLINE int32x4_t add_group(int32x4_t sums, const int8_t *quarter, int8x16
 }
 
 ALWAYS_INLINE uint32_t test_quarter(const struct scan_test *t, int32x4_t dot,
-                                    const int8_t *quarter)
+                                    const int8_t *quarter, float *bounds)
 {
     const uint32x4_t floats = vreinterpretq_u32_s8(vld1q_s8(quarter)),
                      bits = {1, 2, 4, 8};
@@ -23,11 +23,12 @@ ALWAYS_INLINE uint32_t test_quarter(const struct scan_test *t, int32x4_t dot,
         vfmaq_f32(vreinterpretq_f32_u32(vshlq_n_u32(floats, 16)),
                   vreinterpretq_f32_u32(vandq_u32(floats, vdupq_n_u32(0xffff0000u))),
                   vfmaq_n_f32(vdupq_n_f32(t->slack), vcvtq_f32_s32(dot), t->step));
+    vst1q_f32(bounds, bound);
     return vaddvq_u32(vbicq_u32(bits, vcleq_f32(bound, vdupq_n_f32(t->floor))));
 }
 
 void scan_run_neon(const struct scan_test *t, const int8_t *line, size_t n_blocks,
-                   uint16_t *passed)
+                   float *bounds, uint16_t *passed)
 {
     for (size_t b = 0; b < n_blocks; b++, line += SCAN_LINE) {
         int32x4_t dot[QUARTERS] = {{0}};
@@ -40,7 +41,9 @@ void scan_run_neon(const struct scan_test *t, const int8_t *line, size_t n_block
                 dot[q] = add_group(dot[q], line + q * QUARTER_LINE, query);
         }
         for (size_t q = 0; q < QUARTERS; q++)
-            mask |= test_quarter(t, dot[q], line + q * QUARTER_LINE) << 4 * q;
+            mask |= test_quarter(t, dot[q], line + q * QUARTER_LINE,
+                                 bounds + b * SCAN_BLOCK + 4 * q)
+                    << 4 * q;
         passed[b] = (uint16_t)mask;
     }
 }

@@ -15,7 +15,7 @@ ALWAYS_INLINE __m512i add_group(__m512i sums, const int8_t *line, int32_t query)
 }
 
 void scan_run_vnni(const struct scan_test *t, const int8_t *line, size_t n_blocks,
-                   uint16_t *passed)
+                   float *bounds, uint16_t *passed)
 {
     const __m512 step = _mm512_set1_ps(t->step), slack = _mm512_set1_ps(t->slack),
                  floor = _mm512_set1_ps(t->floor);
@@ -37,6 +37,7 @@ void scan_run_vnni(const struct scan_test *t, const int8_t *line, size_t n_block
             _mm512_castsi512_ps(_mm512_and_si512(floats, _mm512_set1_epi32(-65536))),
             _mm512_fmadd_ps(dot, step, slack),
             _mm512_castsi512_ps(_mm512_slli_epi32(floats, 16)));
+        _mm512_storeu_ps(bounds + b * SCAN_BLOCK, bound);
         passed[b] = _mm512_cmp_ps_mask(bound, floor, _CMP_NLE_UQ);
     }
 }

@@ -164,9 +164,10 @@ enum status item_counts_create(struct mtps_scorer *s, const struct item_index *i
 
 /* ---- keys ---- */
 
-static uint64_t add_part(uint64_t key, uint64_t part)
+ALWAYS_INLINE uint64_t add_part(uint64_t key, uint64_t part)
 {
-    return key && part ? counter_key_add_part(key, part) : 0;
+    uint64_t longer = counter_key_add_part(key, part);
+    return key && part ? longer : 0;
 }
 
 /* Fills keys[n] for the current items from `first` on. */
@@ -241,18 +242,32 @@ static enum status cache_item(struct item_counts *x, const uint32_t *items, size
     return st;
 }
 
-/* A slot is copied at once, because a later one of the items may take it. */
+/* Copies the slots of the current items [first, end), whoever owns them. */
+static void copy_slots(struct item_counts *x, const uint32_t *items, size_t first,
+                       size_t end)
+{
+    for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)
+        if (part->is_of_item)
+            for (size_t i = first; i < end; i++)
+                part->of_items[i] = part->of_slots[items[i] % MOST_SLOTS];
+    for (struct counted_column *c = x->columns; c < x->columns + x->n_columns; c++)
+        if (c->total != SIZE_MAX)
+            for (size_t i = first; i < end; i++)
+                c->totals[i] = x->totals[items[i] % MOST_SLOTS * x->n_totals + c->total];
+}
+
+/* A slot is copied before another of the items can take it. */
 static enum status gather_items(struct item_counts *x, const uint32_t *items, size_t n,
                                 struct error *err)
 {
+    bool is_cached[CHUNK_ROWS];
+    for (size_t i = 0; i < n; i++)
+        is_cached[i] = x->owners[items[i] % MOST_SLOTS] == items[i] + 1;
+    copy_slots(x, items, 0, n);
     for (size_t i = 0; i < n; i++) {
-        size_t slot = items[i] % MOST_SLOTS;
-        if (x->owners[slot] != items[i] + 1) TRY(cache_item(x, items, i, err));
-        for (struct key_part *part = x->parts; part < x->parts + x->n_parts; part++)
-            if (part->is_of_item) part->of_items[i] = part->of_slots[slot];
-        for (struct counted_column *c = x->columns; c < x->columns + x->n_columns; c++)
-            if (c->total != SIZE_MAX)
-                c->totals[i] = x->totals[slot * x->n_totals + c->total];
+        if (is_cached[i]) continue;
+        TRY(cache_item(x, items, i, err));
+        copy_slots(x, items, i, i + 1);
     }
     return ST_OK;
 }

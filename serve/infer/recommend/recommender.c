@@ -277,7 +277,6 @@ static enum status run_ranker(const struct job *j, float *scores)
 {
     struct recommender *r = j->r;
     struct mtps_request q;
-    char shown[160];
     size_t at;
     if (j->n_earlier) TRY(count_lists(j));
     TRY(describe_candidates(j, &q));
@@ -287,8 +286,8 @@ static enum status run_ranker(const struct job *j, float *scores)
     if (!j->keeps_order)
         for (size_t i = 0; st == ST_OK && i < j->n; i++) round_of(j)[i].key = r->keys[i];
     if (st == ST_OK || at == SIZE_MAX) return st;
-    raw_text_print(items_id(j->items, round_of(j)[at].item), 40, shown, sizeof shown);
-    return error_wrap(j->err, st, "item %s", shown);
+    items_blame(j->items, round_of(j)[at].item, j->err);
+    return st;
 }
 
 /* A list by the retrieval task shows the scores that have ordered it, which differ from the

@@ -194,6 +194,7 @@ static bool was_shown(struct item_rules *r, uint32_t item)
 bool rules_allow(struct item_rules *r, uint32_t item)
 {
     if (r->status != ST_OK || has_bit(r->dropped, item)) return false;
+    if (!r->pages.n_earlier && !r->filter && !r->n_limits) return true;
     if (!was_shown(r, item) && passes_filter(r, item) && rules_have_room(r, item))
         return true;
     set_bit(r->dropped, item);

@@ -91,8 +91,9 @@ static bool is_rare(UNUSED void *arg, uint32_t item)
 /* Whatever the vectors and their number, with and without a filter. */
 static void test_scan_is_exact(UNUSED void **state)
 {
-    static const size_t sizes[][3] = {{0, 4, 3},     {1, 1, 5},      {17, 3, 0},
-                                      {1500, 2, 10}, {2001, 13, 50}, {1200, 64, 1}};
+    static const size_t sizes[][3] = {{0, 4, 3},      {1, 1, 5},      {17, 3, 0},
+                                      {1500, 2, 10},  {2001, 13, 50}, {1200, 64, 1},
+                                      {34000, 3, 345}};
     for (enum shape shape = 0; shape < N_SHAPES; shape++)
         for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
             struct scan_items items = make_items(shape, sizes[i][0], sizes[i][1]);
@@ -117,14 +118,14 @@ static void test_few_items_are_scored_again(UNUSED void **state)
         float vector[32];
         for (size_t j = 0; j < items.dim; j++) vector[j] = element(SPREAD, 99999, j);
         const struct scan_query q = {.vector = vector, .k = 10};
-        assert_in_range(compare_with_sorting(&items, q), 10, 800);
+        assert_in_range(compare_with_sorting(&items, q), 10, 100);
         free_items(&items);
     }
 }
 
 /* ---- bounds that are reached ---- */
 
-enum { WIDE = 64, WINNER = 1024 };
+enum { WIDE = 64, WINNER = 33000 };
 
 /* The best item comes long after a rival whose score is only just lower, so it is found only if
  * its bound is at least about its score. Its mirror image keeps the centre at 0. */
