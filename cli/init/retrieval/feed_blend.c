@@ -64,7 +64,7 @@ static void add_demand(struct guess *g, double period)
                                             .counts = COUNTS_ITEM,
                                             .where = g->retrieval->positive,
                                             .half_life = fmax(half_life, shortest)});
-        t->text = guess_print(g, "log(%s + 0.5)", t->name);
+        t->text = guess_print(g, "log1p(%s)", t->name);
         t->about = guess_print(g, "the item's demand, with a half-life of %s",
                                feed_duration(g, t->half_life));
         weight = 0;

@@ -15,8 +15,8 @@ enum {
     FEWEST_FITTING_ROWS = 2000
 };
 
-/* A trial learns less than the draft will, so its model is never switched off. */
-static const double LEAST_OF_MODEL = 0.1;
+/* A trial learns less than the draft will, so its model is never switched off, and demand counts less. */
+static const double LEAST_OF_MODEL = 0.1, SHARE_OF_DEMAND = 0.75;
 /* It suits a log in which the next item is easy to foresee, as in a session. */
 static const double LOW_TEMPERATURE = 0.07;
 static const struct feed_weights MORE_OF_NEWEST = {0.6, 0.3, 0.2},
@@ -184,6 +184,9 @@ static void take_weights(struct guess *g, const json_t *fit)
     blend->of_model = fmax(LEAST_OF_MODEL, weight_in(g, fit, g->tasks[0].name));
     for (size_t i = 0; i < blend->n; i++)
         blend->terms[i].weight = weight_in(g, fit, blend->terms[i].name);
+    for (size_t i = 0; i < blend->n; i++)
+        if (blend->terms[i].counts == COUNTS_ITEM)
+            blend->terms[i].weight *= SHARE_OF_DEMAND;
     blend_prune(blend);
     blend->note = guess_print(
         g,

@@ -21,7 +21,7 @@ struct fitting {
     struct list_queries
         queries;            /* one for each user; it borrows the rows and the threads */
     struct choice *choices; /* [queries.n]; the weight of one that is left out is 0 */
-    struct choice_problem problem;
+    struct blend_problem problem;
     bool has_pairs;
     bool *is_time; /* [n_places] the inputs that the clocks read */
     struct arena arena;
@@ -88,7 +88,8 @@ static bool is_sum_of_terms(const struct fitting *f, const float *named)
 {
     double sum = 0, size = 0;
     for (size_t j = 0; j < f->blend->n; j++) {
-        const double part = f->problem.prior[j] * (double)named[f->blend->first_term + j];
+        const double part =
+            f->problem.softmax.prior[j] * (double)named[f->blend->first_term + j];
         sum += part;
         size += fabs(part);
     }
@@ -138,7 +139,7 @@ static enum status ask(void *fitting, const struct list_turn *turn, struct error
 {
     const struct fitting *f = fitting;
     const struct mtps_query query = {.user = turn->query->request,
-                                     .top_k = f->spec->settings->metrics.top_k.v[0],
+                                     .top_k = f->problem.top_k,
                                      .by = f->blend->ranking.scores.key[f->blend->score],
                                      .keeps_seen = f->has_pairs ? MTPS_KEEP_SEEN : 0};
     struct mtps_recommendations list;
@@ -180,33 +181,13 @@ static enum status collect_choices(struct fitting *f, const struct list_queries 
 
 /* ---- judging the weights ---- */
 
-struct recall {
-    double all, repeats;
-};
-
-static struct recall recall_of(const struct fitting *f, const struct choice *c,
-                               const double *weights)
-{
-    const size_t d = f->blend->n;
-    struct recall r = {0};
-    for (size_t i = 0; i < c->n_chosen; i++) {
-        if (choice_rank(c, i, weights, d) >= f->spec->settings->metrics.top_k.v[0])
-            continue;
-        bool is_repeat = false;
-        for (size_t j = 0; j < d; j++)
-            is_repeat |= f->blend->is_of_pair[j] && c->terms[i * d + j] != 0;
-        r.all += c->weight;
-        if (is_repeat) r.repeats += c->weight;
-    }
-    return r;
-}
-
 /* Adds a user to the sums in `out`, where `error` sums the squared gains. */
 static void add_user(const struct fitting *f, const struct choice *c,
                      const double *weights, struct blend_fit *out)
 {
-    const struct recall fitted = recall_of(f, c, weights);
-    const double configured = recall_of(f, c, f->problem.prior).all;
+    const struct blend_recall fitted = blend_recall_of(&f->problem, c, weights);
+    const double configured =
+        blend_recall_of(&f->problem, c, f->problem.softmax.prior).all;
     out->configured += configured;
     out->fitted += fitted.all;
     out->repeats += fitted.repeats;
@@ -214,17 +195,15 @@ static void add_user(const struct fitting *f, const struct choice *c,
     out->n_users += c->weight > 0;
 }
 
-/* The loss has one optimum, so starting from the weights of all users only saves time. */
 static void cross_validate(const struct fitting *f, struct blend_fit *out)
 {
     const size_t cuts[] = {0, f->queries.n / 2, f->queries.n};
     for (size_t half = 0; half < 2; half++) {
-        struct choice_problem others = f->problem;
+        struct blend_problem others = f->problem;
         double weights[CHOICE_MOST_TERMS];
-        others.choices += cuts[1 - half];
-        others.n = cuts[2 - half] - cuts[1 - half];
-        memcpy(weights, out->weights, sizeof weights);
-        choices_fit(&others, weights);
+        others.softmax.choices += cuts[1 - half];
+        others.softmax.n = cuts[2 - half] - cuts[1 - half];
+        cautious_fit(&others, weights);
         for (size_t i = cuts[half]; i < cuts[half + 1]; i++)
             add_user(f, &f->choices[i], weights, out);
     }
@@ -240,13 +219,16 @@ static void cross_validate(const struct fitting *f, struct blend_fit *out)
 static void state_problem(struct fitting *f)
 {
     const struct summands *b = f->blend;
-    struct choice_problem *p = &f->problem;
+    struct choice_problem *p = &f->problem.softmax;
+    f->problem.kinds = b->kinds;
+    f->problem.top_k = f->spec->settings->metrics.top_k.v[0];
     p->n_terms = b->n;
     for (size_t j = 0; j < b->n; j++) {
         p->is_fixed[j] = b->params[j] == SIZE_MAX;
         p->prior[j] = p->is_fixed[j] ? 1 : b->ranking.value[b->params[j]];
-        p->least[j] = b->is_of_pair[j] || p->prior[j] < 0 ? -(double)INFINITY : 0;
-        f->has_pairs |= b->is_of_pair[j];
+        p->least[j] =
+            b->kinds[j] == TERM_OF_PAIR || p->prior[j] < 0 ? -(double)INFINITY : 0;
+        f->has_pairs |= b->kinds[j] == TERM_OF_PAIR;
     }
 }
 
@@ -275,10 +257,9 @@ static enum status fit(struct fitting *f, struct list_queries *all, struct blend
     state_problem(f);
     TRY(collect_choices(f, all, err));
     TRY(check_evidence(f, err));
-    f->problem.choices = f->choices;
-    f->problem.n = f->queries.n;
-    memcpy(out->weights, f->problem.prior, sizeof out->weights);
-    choices_fit(&f->problem, out->weights);
+    f->problem.softmax.choices = f->choices;
+    f->problem.softmax.n = f->queries.n;
+    cautious_fit(&f->problem, out->weights);
     cross_validate(f, out);
     return ST_OK;
 }

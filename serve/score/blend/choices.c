@@ -17,25 +17,6 @@ struct point {
     double hessian[N * N]; /* the lower triangle of [n_terms, n_terms] */
 };
 
-static double score_of(const float *terms, const double *weights, size_t n_terms)
-{
-    double score = 0;
-    for (size_t j = 0; j < n_terms; j++) score += weights[j] * (double)terms[j];
-    return score;
-}
-
-size_t choice_rank(const struct choice *c, size_t i, const double *weights,
-                   size_t n_terms)
-{
-    const double own = score_of(c->terms + i * n_terms, weights, n_terms);
-    size_t rank = 0;
-    for (size_t other = 0; other < c->n; other++) {
-        double score = score_of(c->terms + other * n_terms, weights, n_terms);
-        rank += other > i ? score >= own : score > own;
-    }
-    return rank;
-}
-
 /* Sums over a choice's candidates, each weighted by exp(score - top). */
 struct moments {
     double top, total, first[N], second[N * N];
@@ -49,9 +30,9 @@ static void find_moments(const struct choice *c, const double *weights, size_t d
     memset(m->first, 0, d * sizeof *m->first);
     memset(m->second, 0, d * d * sizeof *m->second);
     for (size_t i = 0; i < c->n; i++)
-        m->top = fmax(m->top, score_of(c->terms + i * d, weights, d));
+        m->top = fmax(m->top, choice_score(c->terms + i * d, weights, d));
     for (const float *x = c->terms; x < c->terms + c->n * d; x += d) {
-        const double odds = fmath_exp(score_of(x, weights, d) - m->top);
+        const double odds = fmath_exp(choice_score(x, weights, d) - m->top);
         m->total += odds;
         for (size_t j = 0; j < d; j++) {
             if (x[j] == 0) continue;
@@ -77,7 +58,7 @@ static void add_choice(const struct choice *c, size_t d, struct point *at)
                 weight * (m.second[j * d + k] - mean * m.first[k]) / m.total;
     }
     for (const float *x = c->terms; x < c->terms + c->n_chosen * d; x += d) {
-        at->loss -= c->weight * score_of(x, at->weights, d);
+        at->loss -= c->weight * choice_score(x, at->weights, d);
         for (size_t j = 0; j < d; j++) at->gradient[j] -= c->weight * (double)x[j];
     }
 }
@@ -151,7 +132,7 @@ static bool improve(const struct choice_problem *p, struct point *at)
     return false;
 }
 
-void choices_fit(const struct choice_problem *p, double *weights)
+double choices_fit(const struct choice_problem *p, double *weights)
 {
     struct point at = {0};
     assert(p->n_terms <= N);
@@ -160,4 +141,5 @@ void choices_fit(const struct choice_problem *p, double *weights)
     for (size_t i = 0; i < MOST_STEPS; i++)
         if (!improve(p, &at)) break;
     memcpy(weights, at.weights, p->n_terms * sizeof *weights);
+    return at.loss;
 }

@@ -24,11 +24,15 @@ struct choice_problem {
     bool is_fixed[CHOICE_MOST_TERMS];
 };
 
-/* Moves weights[n_terms], which are within their bounds, to the least loss. */
-void choices_fit(const struct choice_problem *p, double *weights);
+/* Moves weights[n_terms], which are within their bounds, to the least loss, and returns that. */
+double choices_fit(const struct choice_problem *p, double *weights);
 
-/* The place of candidate i in the order of these weights, from 0. It loses all ties with unchosen ones. */
-size_t choice_rank(const struct choice *c, size_t i, const double *weights,
-                   size_t n_terms);
+static inline double choice_score(const float *terms, const double *weights,
+                                  size_t n_terms)
+{
+    double score = 0;
+    for (size_t j = 0; j < n_terms; j++) score += weights[j] * (double)terms[j];
+    return score;
+}
 
 #endif

@@ -120,10 +120,13 @@ static enum status examine_terms(struct summands *s, struct settings settings,
     struct ranking *r = NULL;
     settings.ranking = s->ranking;
     TRY(ranking_create(&settings, NULL, 0, &r, err));
+    for (size_t j = 0; j < s->n; j++)
+        for (size_t task = 0; task < settings.n_tasks; task++)
+            if (ranking_uses_task(r, s->first_term + j, task))
+                s->kinds[j] = TERM_OF_MODEL;
     for (const struct ranking_term *t = r->terms; t < r->terms + r->n_terms; t++)
-        if (t->score >= s->first_term)
-            s->is_of_pair[t->score - s->first_term] |=
-                reads_pair(&settings.data, t->expr);
+        if (t->score >= s->first_term && reads_pair(&settings.data, t->expr))
+            s->kinds[t->score - s->first_term] = TERM_OF_PAIR;
     const bool is_blend = has_params_in_front(s, r);
     ranking_destroy(r);
     return is_blend ? ST_OK : summands_refuse(s, err);

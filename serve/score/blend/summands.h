@@ -5,7 +5,7 @@
 
 #include "common/base/mem.h"
 #include "common/config/settings.h"
-#include "serve/score/blend/choices.h"
+#include "serve/score/blend/cautious.h"
 
 struct summands {
     /* The configured scores, and then one for each term. A model that is opened with them gives the
@@ -14,8 +14,7 @@ struct summands {
     size_t score, first_term; /* among those */
     size_t n;
     size_t params[CHOICE_MOST_TERMS]; /* of each term; SIZE_MAX: it has none */
-    bool is_of_pair
-        [CHOICE_MOST_TERMS]; /* it reads a counter of several columns, such as user and item */
+    enum term_kind kinds[CHOICE_MOST_TERMS];
     struct arena arena;
 };
 

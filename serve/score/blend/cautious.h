@@ -1,0 +1,36 @@
+/* Weights that should hold in the next period too. The best fit to one period is sure of much that
+ * changes, such as which half-life of demand suits it. So two steps follow that fit:
+ *
+ *   1. A term of the item that adds little to the others gets the weight 0, unless it is the last one.
+ *   2. The model and the terms of the item each order the new items alone. The weights of the side
+ *      with the lower recall are halved, so that the blend stays near the better one. */
+#ifndef MTPS_SERVE_SCORE_BLEND_CAUTIOUS_H
+#define MTPS_SERVE_SCORE_BLEND_CAUTIOUS_H
+
+#include "serve/score/blend/choices.h"
+
+enum term_kind {
+    TERM_OF_ITEM,  /* any other, such as its demand */
+    TERM_OF_MODEL, /* it reads a task */
+    TERM_OF_PAIR /* it reads a counter of several columns, and is 0 for an item that is new to the user */
+};
+
+struct blend_problem {
+    struct choice_problem softmax;
+    const enum term_kind *kinds; /* [n_terms] */
+    size_t top_k;
+};
+
+/* Fills weights[n_terms]. */
+void cautious_fit(const struct blend_problem *p, double *weights);
+
+/* The weight of the chosen candidates that are listed. An unchosen one wins a tie. */
+struct blend_recall {
+    double all,
+        repeats;       /* in a list of any candidates: all, and the repeats among them */
+    double discovered; /* in a list of new items alone */
+};
+struct blend_recall blend_recall_of(const struct blend_problem *p, const struct choice *c,
+                                    const double *weights);
+
+#endif
