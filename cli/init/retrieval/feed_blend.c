@@ -256,7 +256,7 @@ void blend_write_ranking(struct guess *g, struct buffer *b)
     buffer_puts(b, "  params:\n");
     for (size_t i = 0; i < n; i++)
         buffer_printf(b, "    %-24s # %s\n",
-                      guess_print(g, "%s: %.3g", blend_weight_name(g, terms[i].name),
+                      guess_print(g, "%s: %.2f", blend_weight_name(g, terms[i].name),
                                   terms[i].weight),
                       terms[i].about);
     buffer_puts(b, "\n");

@@ -118,7 +118,6 @@ static void write_time(struct guess *g, struct buffer *b)
             ? "The files are sorted by this time. A user's events have their own."
             : "This orders a user's rows, so that a row sees only earlier items.");
     text_entry(b, "  time: ", r->file_order ? r->file_order : r->order, "\n");
-    if (!g->data.eval.files.n) return;
     text_comment(b, 2, "The histories of evaluation rows begin in the training files.");
     buffer_puts(b, "  eval_counters: continued\n");
 }

@@ -1,10 +1,12 @@
 #include "serve/score/blend/blend_fit.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
+#include "common/math/fmath.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/list_queries.h"
 
@@ -20,7 +22,10 @@ struct fitting {
     const struct summands *blend;
     struct list_queries
         queries;            /* one for each user; it borrows the rows and the threads */
-    struct choice *choices; /* [queries.n]; the weight of one that is left out is 0 */
+    struct choice *choices; /* [queries.n] */
+    double
+        *wanted; /* [queries.n] the weight of all targets; 0 for a user who is left out */
+    double *times; /* [queries.rows.n] ascending */
     struct blend_problem problem;
     bool has_pairs;
     bool *is_time; /* [n_places] the inputs that the clocks read */
@@ -29,7 +34,7 @@ struct fitting {
 
 /* ---- the queries ---- */
 
-static enum status find_times(struct fitting *f, struct error *err)
+static enum status find_time_inputs(struct fitting *f, struct error *err)
 {
     const struct mtps_model *m = f->spec->model;
     bool *columns;
@@ -39,6 +44,36 @@ static enum status find_times(struct fitting *f, struct error *err)
     loaded_choose_clocks(m, columns);
     loaded_find_places(m, columns, f->is_time);
     return ST_OK;
+}
+
+static int earlier_first(const void *a, const void *b)
+{
+    const double *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+static enum status sort_times(struct fitting *f, struct error *err)
+{
+    const struct list_requests *rows = &f->queries.rows;
+    ARENA_ARRAY(&f->arena, f->times, rows->n + 1);
+    TRY(arena_status(&f->arena, WHAT, err));
+    for (size_t i = 0; i < rows->n; i++) f->times[i] = rows->v[i].time;
+    qsort(f->times, rows->n, sizeof *f->times, earlier_first);
+    return ST_OK;
+}
+
+/* It halves with each quarter of the rows, and is about 1 in the mean. */
+static double weight_at(const struct fitting *f, double time)
+{
+    size_t n_earlier = 0;
+    for (size_t end = f->queries.rows.n; n_earlier < end;) {
+        const size_t middle = (n_earlier + end) / 2;
+        if (f->times[middle] < time)
+            n_earlier = middle + 1;
+        else
+            end = middle;
+    }
+    return 3 * fmath_exp(-4 * M_LN2 * (double)n_earlier / (double)f->queries.rows.n);
 }
 
 /* The arena notes a lack of memory. */
@@ -96,41 +131,65 @@ static bool is_sum_of_terms(const struct fitting *f, const float *named)
     return fabs(sum - (double)named[f->blend->score]) <= 1e-5 * (1 + size);
 }
 
+struct targets {
+    struct key_set items;
+    double *weights, total; /* [items.n], and their sum */
+};
+
+static enum status find_targets(const struct fitting *f, const struct list_query *q,
+                                struct targets *t, struct error *err)
+{
+    const struct logged_row *rows = f->queries.rows.v;
+    t->weights = mem_zeroed(q->end - q->first, sizeof *t->weights);
+    if (!t->weights)
+        return mem_error(err, WHAT, (q->end - q->first) * sizeof *t->weights);
+    for (size_t i = q->first; i < q->end; i++) {
+        if (!rows[i].request) continue;
+        const uint32_t place = key_set_add(&t->items, rows[i].item);
+        if (place == SET_NONE) return mem_error(err, WHAT, sizeof rows[i].item);
+        t->weights[place] = fmax(t->weights[place], weight_at(f, rows[i].time));
+    }
+    for (size_t i = 0; i < t->items.n; i++) {
+        t->weights[i] /= (double)t->items.n;
+        t->total += t->weights[i];
+    }
+    return ST_OK;
+}
+
+static void close_choice(struct choice *c)
+{
+    mem_free(c->terms);
+    mem_free(c->weights);
+    *c = (struct choice){0};
+}
+
 /* A candidate without a score comes last with any weights. */
 static enum status add_candidates(const struct fitting *f,
                                   const struct mtps_recommendations *list,
-                                  const struct key_set *targets, struct choice *c,
+                                  const struct targets *targets, struct choice *c,
                                   struct error *err)
 {
     const size_t d = f->blend->n;
     c->terms = mem_zeroed(list->n * d, sizeof *c->terms);
-    if (!c->terms) return mem_error(err, WHAT, list->n * d * sizeof *c->terms);
+    c->weights = mem_zeroed(list->n, sizeof *c->weights);
+    if (!c->terms || !c->weights)
+        return mem_error(err, WHAT, list->n * d * sizeof *c->terms);
     for (size_t i = 0; i < list->n; i++) {
         const float *named = named_scores_of(f, list, i);
         const struct text id = {list->items[i].u.text, list->items[i].n};
         if (isnan(named[f->blend->score])) continue;
         if (!is_sum_of_terms(f, named)) return summands_refuse(f->blend, err);
         float *place = c->terms + c->n++ * d;
-        if (key_set_find(targets, list_item_key(f->spec->model, id)) != SET_NONE) {
+        const uint32_t target =
+            key_set_find(&targets->items, list_item_key(f->spec->model, id));
+        if (target != SET_NONE) {
+            c->weights[c->n_chosen] = targets->weights[target];
             memmove(place, c->terms + c->n_chosen * d, d * sizeof *place);
             place = c->terms + c->n_chosen++ * d;
         }
         memcpy(place, named + f->blend->first_term, d * sizeof *place);
     }
-    c->weight = 1 / (double)targets->n;
-    if (c->n_chosen) return ST_OK;
-    mem_free(c->terms);
-    *c = (struct choice){.weight = c->weight};
-    return ST_OK;
-}
-
-static enum status find_targets(const struct fitting *f, const struct list_query *q,
-                                struct key_set *targets, struct error *err)
-{
-    const struct logged_row *rows = f->queries.rows.v;
-    for (size_t i = q->first; i < q->end; i++)
-        if (rows[i].request && key_set_add(targets, rows[i].item) == SET_NONE)
-            return mem_error(err, WHAT, sizeof rows[i].item);
+    if (!c->n_chosen) close_choice(c);
     return ST_OK;
 }
 
@@ -143,21 +202,23 @@ static enum status ask(void *fitting, const struct list_turn *turn, struct error
                                      .by = f->blend->ranking.scores.key[f->blend->score],
                                      .keeps_seen = f->has_pairs ? MTPS_KEEP_SEEN : 0};
     struct mtps_recommendations list;
-    struct key_set targets = {0};
+    struct targets targets = {0};
     TRY(recommender_candidates(turn->scorer, &query, &list, err));
     if (list.is_popular || !list.n) return ST_OK;
     enum status st = find_targets(f, turn->query, &targets, err);
     if (st == ST_OK)
         st = add_candidates(f, &list, &targets, &f->choices[turn->index], err);
-    key_set_close(&targets);
+    f->wanted[turn->index] = targets.total;
+    key_set_close(&targets.items);
+    mem_free(targets.weights);
     return st;
 }
 
 static void drop_choices(struct fitting *f)
 {
     for (size_t i = 0; i < f->queries.n; i++) {
-        mem_free(f->choices[i].terms);
-        f->choices[i] = (struct choice){0};
+        close_choice(&f->choices[i]);
+        f->wanted[i] = 0;
     }
 }
 
@@ -169,10 +230,12 @@ static enum status collect_choices(struct fitting *f, const struct list_queries 
     f->queries.n = 0;
     ARENA_ARRAY(&f->arena, f->queries.v, MOST_USERS);
     ARENA_ARRAY(&f->arena, f->choices, MOST_USERS);
-    TRY(find_times(f, err));
+    ARENA_ARRAY(&f->arena, f->wanted, MOST_USERS);
+    TRY(find_time_inputs(f, err));
+    TRY(sort_times(f, err));
     TRY(choose_queries(f, all, false, err));
     TRY(list_queries_ask(&f->queries, ask, f, err));
-    for (size_t i = 0; i < f->queries.n; i++) n_known += f->choices[i].weight > 0;
+    for (size_t i = 0; i < f->queries.n; i++) n_known += f->wanted[i] > 0;
     if ((double)n_known >= LEAST_KNOWN * (double)f->queries.n) return ST_OK;
     drop_choices(f);
     TRY(choose_queries(f, all, true, err));
@@ -192,7 +255,6 @@ static void add_user(const struct fitting *f, const struct choice *c,
     out->fitted += fitted.all;
     out->repeats += fitted.repeats;
     out->error += (fitted.all - configured) * (fitted.all - configured);
-    out->n_users += c->weight > 0;
 }
 
 static void cross_validate(const struct fitting *f, struct blend_fit *out)
@@ -207,11 +269,16 @@ static void cross_validate(const struct fitting *f, struct blend_fit *out)
         for (size_t i = cuts[half]; i < cuts[half + 1]; i++)
             add_user(f, &f->choices[i], weights, out);
     }
-    const double n = (double)out->n_users, gain = (out->fitted - out->configured) / n;
+    double wanted = 0;
+    for (size_t i = 0; i < f->queries.n; i++) {
+        wanted += f->wanted[i];
+        out->n_users += f->wanted[i] > 0;
+    }
+    const double gain = out->fitted - out->configured;
     out->repeats = out->fitted > 0 ? out->repeats / out->fitted : 0;
-    out->configured /= n;
-    out->fitted /= n;
-    out->error = sqrt(fmax(0, out->error / n - gain * gain) / (n - 1));
+    out->configured /= wanted;
+    out->fitted /= wanted;
+    out->error = sqrt(fmax(0, out->error - gain * gain / (double)out->n_users)) / wanted;
 }
 
 /* ---- the whole ---- */

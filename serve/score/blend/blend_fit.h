@@ -1,13 +1,13 @@
 /* Fits the weights of a blend (summands.h) on held-out rows, with the very candidates that a server ranks.
  *
  * Each user gives one list, however many rows the user has. It is asked for by the id alone, as of the
- * bundle's end, and its targets are all of the user's held-out items. So the counters are fresh, as those
- * of a served feed should be. Users whom the model does not know are left out. If most are new, as
- * sessions are, each is asked at one of its later times instead, with its earlier rows as events.
+ * bundle's end, and its targets are all of the user's held-out items. Early targets weigh more, because
+ * a feed is renewed long before a tenth of its log has passed. Users whom the model does not know are
+ * left out. If most are new, as sessions are, each is asked at one of its later times instead, with its
+ * earlier rows as events.
  *
- * A weight that is configured as 0
- * or more stays so, unless its term is about the pair of user and item. Demand at one half-life would
- * otherwise cancel that at another, which fits one period and one model, but not the next. */
+ * A weight that is configured as 0 or more stays so, unless its term is of the pair. Demand at one
+ * half-life would otherwise cancel that at another, which fits one period and one model, but not the next. */
 #ifndef MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
 #define MTPS_SERVE_SCORE_BLEND_BLEND_FIT_H
 
@@ -17,7 +17,7 @@
 struct blend_fit {
     double weights[CHOICE_MOST_TERMS];
     size_t n_users;
-    /* The recall of those lists at the first of metrics.top_k. For `fitted`, each half of the users gets
+    /* The weighted recall of those lists at the first of metrics.top_k. For `fitted`, each half of the users gets
      * weights that were fitted on the other half. `error` is the standard error of the difference. */
     double configured, fitted, error;
     double

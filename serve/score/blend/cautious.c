@@ -29,9 +29,9 @@ struct blend_recall blend_recall_of(const struct blend_problem *p, const struct 
             n_ahead++;
             n_new_ahead += !is_repeat(p, c->terms + other * d);
         }
-        if (n_ahead < p->top_k) r.all += c->weight;
-        if (n_ahead < p->top_k && repeats) r.repeats += c->weight;
-        if (n_new_ahead < p->top_k && !repeats) r.discovered += c->weight;
+        if (n_ahead < p->top_k) r.all += c->weights[i];
+        if (n_ahead < p->top_k && repeats) r.repeats += c->weights[i];
+        if (n_new_ahead < p->top_k && !repeats) r.discovered += c->weights[i];
     }
     return r;
 }
@@ -99,7 +99,7 @@ void cautious_fit(const struct blend_problem *p, double *weights)
     struct fitted f = {.problem = p->softmax};
     double n_choices = 0;
     for (size_t i = 0; i < f.problem.n; i++)
-        n_choices += f.problem.choices[i].weight * (double)f.problem.choices[i].n_chosen;
+        n_choices += choice_weight(&f.problem.choices[i]);
     memcpy(f.weights, f.problem.prior, sizeof f.weights);
     f.loss = choices_fit(&f.problem, f.weights);
     for (bool has_dropped = true; has_dropped;)

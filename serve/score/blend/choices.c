@@ -17,6 +17,13 @@ struct point {
     double hessian[N * N]; /* the lower triangle of [n_terms, n_terms] */
 };
 
+double choice_weight(const struct choice *c)
+{
+    double sum = 0;
+    for (size_t i = 0; i < c->n_chosen; i++) sum += c->weights[i];
+    return sum;
+}
+
 /* Sums over a choice's candidates, each weighted by exp(score - top). */
 struct moments {
     double top, total, first[N], second[N * N];
@@ -46,7 +53,7 @@ static void find_moments(const struct choice *c, const double *weights, size_t d
 
 static void add_choice(const struct choice *c, size_t d, struct point *at)
 {
-    const double weight = c->weight * (double)c->n_chosen;
+    const double weight = choice_weight(c);
     struct moments m;
     find_moments(c, at->weights, d, &m);
     at->loss += weight * (m.top + fmath_log(m.total));
@@ -57,9 +64,10 @@ static void add_choice(const struct choice *c, size_t d, struct point *at)
             at->hessian[j * d + k] +=
                 weight * (m.second[j * d + k] - mean * m.first[k]) / m.total;
     }
-    for (const float *x = c->terms; x < c->terms + c->n_chosen * d; x += d) {
-        at->loss -= c->weight * choice_score(x, at->weights, d);
-        for (size_t j = 0; j < d; j++) at->gradient[j] -= c->weight * (double)x[j];
+    for (size_t i = 0; i < c->n_chosen; i++) {
+        const float *x = c->terms + i * d;
+        at->loss -= c->weights[i] * choice_score(x, at->weights, d);
+        for (size_t j = 0; j < d; j++) at->gradient[j] -= c->weights[i] * (double)x[j];
     }
 }
 

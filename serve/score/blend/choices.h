@@ -13,8 +13,11 @@ struct choice {
     float *
         terms; /* [n, n_terms] of the candidates, the chosen ones first; all are finite */
     size_t n, n_chosen;
-    double weight; /* of each chosen candidate */
+    double *weights; /* [n_chosen] */
 };
+
+/* The sum of its weights. */
+double choice_weight(const struct choice *c);
 
 struct choice_problem {
     const struct choice *choices; /* [n] */
