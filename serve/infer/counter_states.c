@@ -12,6 +12,7 @@
 #include "serve/infer/loaded_impl.h"
 
 enum { BLOCK = 128 }; /* keys whose memory is asked for together */
+enum { WINDOW = 4 };  /* stored keys that find_key() compares at once */
 
 /* ---- finding ---- */
 
@@ -42,11 +43,12 @@ struct open_keys {
 static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
 {
     size_t first = k->directory[entry], end = k->directory[entry + 1];
-    if (end - first > 4 || first + 4 > k->n) return lookup_find_in(k, key, entry);
+    if (end - first > WINDOW || first + WINDOW > k->n)
+        return lookup_find_in(k, key, entry);
     const uint64_t *v = k->keys + first;
     unsigned equal = (unsigned)((v[0] == key) | (v[1] == key) << 1 | (v[2] == key) << 2 |
                                 (v[3] == key) << 3);
-    return (first + (size_t)__builtin_ctz(equal | 16)) | -(size_t)!equal;
+    return (first + (size_t)__builtin_ctz(equal | 1u << WINDOW)) | -(size_t)!equal;
 }
 
 /* Answers the keys that a layer has, and leaves the others open. Each loop asks for the memory
@@ -61,8 +63,12 @@ static void search_layer(const struct counter_states *layer, struct open_keys *o
         at[i] = lookup_entry(open->mixed[i], k.bits);
         PREFETCH(k.directory + at[i]);
     }
-    for (size_t i = 0; i < n; i++)
-        if (k.directory[at[i]] < k.n) PREFETCH(k.keys + k.directory[at[i]]);
+    for (size_t i = 0; i < n; i++) {
+        size_t first = k.directory[at[i]];
+        if (first + WINDOW > k.n) continue;
+        PREFETCH(k.keys + first);
+        PREFETCH(k.keys + first + WINDOW - 1);
+    }
     for (size_t i = 0; i < n; i++) at[i] = find_key(&k, open->keys[i], at[i]);
     for (size_t i = 0; i < n; i++) {
         size_t place = at[n_found] = at[i];

@@ -26,6 +26,7 @@ struct loaded_named {
     bool *is_column;        /* [columns of the schema] with those that lead to them */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
+    size_t first_own_column; /* from this one of the schema's on, no feature reads them */
     struct schema_expr *term_exprs; /* [ranking.n_terms] */
     /* The same scores with the same columns, by ranking_create_numeric(). It is NULL unless each
      * column is a counter of numbers whose states the bundle has. */

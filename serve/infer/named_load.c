@@ -30,6 +30,7 @@ static enum status add_columns(struct mtps_model *m, struct error *err)
 {
     const struct ranking *r = m->named.ranking;
     struct schema_plan *plan = m->schema->plan;
+    m->named.first_own_column = plan->n_columns;
     m->named.columns = arena_take(m->arena, r->n_columns + 1, sizeof *m->named.columns);
     m->named.is_column = arena_take(m->arena, plan->n_columns + r->n_columns + 1,
                                     sizeof *m->named.is_column);

@@ -118,11 +118,26 @@ static enum status see_feature(struct row_parser *s, size_t i, row_see *see, voi
     return ST_OK;
 }
 
+/* It leaves out the counters that only named scores read, whose texts cost more than all the rest. */
+static enum status read_for_features(struct row_parser *s,
+                                     const struct mtps_value *values, struct error *err)
+{
+    const struct mtps_model *m = s->model;
+    struct row_part part = {.columns = s->chosen};
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
+        bool is_for_scores =
+            c >= m->named.first_own_column && m->inputs.columns[c].counter;
+        if (!is_for_scores && !loaded_catalogue_is_unscored(&m->catalogue, c))
+            s->chosen[part.n_columns++] = c;
+    }
+    return row_parser_read_part(s, values, &part, err);
+}
+
 enum status row_parser_show(struct row_parser *s, const struct mtps_value *values,
                             row_see *see, void *arg, float *durations, struct error *err)
 {
     const struct mtps_model *m = s->model;
-    TRY(row_parser_read(s, values, NULL, err));
+    TRY(read_for_features(s, values, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         TRY(see_feature(s, i, see, arg, err));
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
