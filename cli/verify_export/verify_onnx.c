@@ -255,6 +255,7 @@ static enum status put_columns(struct verify_onnx *v, struct mtps_scorer *s, con
     size_t n_terms = v->m->named.ranking->n_terms;
     if (!n_terms) return ST_OK;
     TRY(ARRAY_NEED(v->terms, v->max_terms, (v->rows + 1) * n_terms, "comparison with ONNX Runtime", err));
+    TRY(row_parser_read(&s->parser, values, v->m->named.is_column, err));
     TRY(ranking_terms_of_file(s->named.work, named_texts(s), v->terms + v->rows * n_terms, err));
     v->is_comparable = mtps_make_score_columns(s, values, 1, v->row_columns, NULL) == MTPS_OK;
     for (size_t i = 0; v->is_comparable && i < v->m->named.n_number_columns; i++)

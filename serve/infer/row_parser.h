@@ -83,7 +83,8 @@ enum status row_parser_set_events(struct row_parser *s, const struct mtps_value 
  * missing). */
 typedef void row_see(void *arg, size_t feature, const uint64_t *keys, size_t n,
                      const float *numbers);
-/* Shows every feature, and durations[n_tasks], of a row. ST_DATA says what does not fit. */
+/* Shows every feature, and durations[n_tasks], of a row. ST_DATA says what does not fit. The fields
+ * of counters that only named scores read are stale afterwards. */
 enum status row_parser_show(struct row_parser *s, const struct mtps_value *values,
                             row_see *see, void *arg, float *durations,
                             struct error *err) MUST_USE;
