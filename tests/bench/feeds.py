@@ -1,24 +1,24 @@
 #!/usr/bin/env python3
 """Measures the feed of an unedited draft of `mtps init`. tests/bench/data.md describes the data.
 
-    tests/bench/feeds.py events FILE [SEEDS]   a CSV with user, item, time and event, beside simple methods
-    tests/bench/feeds.py kinds FILE [SEEDS]    the same, and the draft without its tasks for behaviours
+    tests/bench/feeds.py events FILE [SEEDS]   a CSV of events, beside simple methods
+    tests/bench/feeds.py draft FILE [SEEDS]    the same without them
+    tests/bench/feeds.py followed FILE [SEEDS] the draft, following the rows in 60 files
     tests/bench/feeds.py sessions FOLDER       Diginetica: the draft, and configs/diginetica.yaml
     tests/bench/feeds.py similar FOLDER        Diginetica: related items of configs/diginetica.yaml, beside item neighbours
     tests/bench/feeds.py pairs FOLDER          Gowalla: the draft, and a bare `retrieve`
     tests/bench/feeds.py last FOLDER           Amazon Beauty: the draft
 
-`events` hides the newest tenth of the rows, and asks once for 20 items for each of their users who has earlier
-rows. It prints the recall of the items that are new to the user, and of those that the user bought or liked,
-with standard errors over the users. Times are in seconds. The others use the test rows of their data sets.
+The first three hide the newest tenth of the rows, and ask once for 20 items for up to 5,000 of their users who have earlier
+rows. They print the recall of all of a user's items, of the new ones, and of the new ones that the user bought or liked,
+with standard errors over the users. ROLES names the columns (user,item,time). The others use the test rows of their data sets.
 `similar` asks for the 20 items that go with a session's last one, and prints how often the next item is among them.
 MTPS names the program, and RUN a run that `similar` need not train again. The script needs pandas and zstandard, and
-`events`, `kinds` and `similar` also need scipy and implicit.
+`events` and `similar` also need scipy and implicit.
 """
 
 import json
 import os
-import re
 import resource
 import subprocess
 import sys
@@ -33,7 +33,7 @@ TOP = Path(__file__).resolve().parents[2]
 MTPS = Path(os.environ.get("MTPS", TOP / "build/release/bin/mtps")).resolve()
 K = 20
 GOALS = ("buy", "like")
-PERIODS = {"an hour": 3600, "a day": 86400, "a week": 7 * 86400, "all time": float("inf")}
+USER, ITEM, TIME = os.environ.get("ROLES", "user,item,time").split(",")
 BARE = """version: 2
 data: {train: train.csv, eval: test.csv, user: user}
 features: [{names: [user, item]}]
@@ -41,6 +41,7 @@ tasks: {next: {retrieve: {item: item}}}
 """
 
 Lists = Mapping[Any, Iterable[Any]]
+Feed = Mapping[bool, Lists]  # with and without repeats
 
 
 def mtps(*words: str | Path) -> str:
@@ -61,78 +62,81 @@ def processor_seconds() -> float:
 
 
 class Split:
-    def __init__(self, log: pd.DataFrame) -> None:
-        self.now = int(log.time.quantile(0.9))
-        self.past, later = log[log.time < self.now], log[log.time >= self.now]
-        self.had = self.past.groupby("user").item.agg(set).to_dict()
-        pairs = zip(later.user, later.item, strict=True)
-        new = later[[user in self.had and item not in self.had[user] for user, item in pairs]]
-        self.targets = {"all": new.groupby("user").item.agg(set)}
-        if new.event.isin(GOALS).any():
-            self.targets["goal"] = new[new.event.isin(GOALS)].groupby("user").item.agg(set)
-        self.users = self.targets["all"].index
+    """Writes train.csv and users.csv."""
 
-    def show(self, name: str, runs: list[Lists]) -> None:
+    def __init__(self, file: Path) -> None:
+        rows = pd.read_csv(file, dtype=str, keep_default_na=False)
+        is_unix = rows[TIME].str.isdigit().all()
+        times = (rows[TIME] if is_unix else pd.to_datetime(rows[TIME]).dt.as_unit("s")).astype("int64")
+        self.now = times.quantile(0.9, interpolation="higher")
+        self.rows, self.times = rows[times < self.now], times[times < self.now]
+        log = pd.DataFrame({"user": rows[USER], "item": rows[ITEM], "time": times, "event": rows.get("event")}).query("user != ''")
+        self.past = log[log.time < self.now]
+        later = log[(log.time >= self.now) & log.user.isin(self.past.user)]
+        self.users = later.groupby("user").size().sample(frac=1, random_state=1).index[:5000]
+        later = later[later.user.isin(self.users)]
+        new = later[~later.set_index(["user", "item"]).index.isin(self.past.set_index(["user", "item"]).index)]
+        kinds = {"all": later, "new": new, "goal": new[new.event.isin(GOALS)]}
+        if len(new) == len(later):
+            del kinds["all"]
+        self.targets = {kind: part.groupby("user").item.agg(set) for kind, part in kinds.items() if len(part)}
+        self.rows.to_csv("train.csv", index=False)
+        pd.DataFrame({USER: self.users, TIME: rows[TIME][times == self.now].iloc[0]}).to_csv("users.csv", index=False)
+
+    def show(self, name: str, runs: list[Feed]) -> None:
         """A user's recall is the mean over the runs."""
         line = f"{name:24}"
         for kind, wanted in self.targets.items():
-            by_run = [[len(items.intersection(run.get(user, ()))) / len(items) for user, items in wanted.items()] for run in runs]
+            lists = [run[kind == "all"] for run in runs]
+            by_run = [[len(items.intersection(run.get(user, ()))) / len(items) for user, items in wanted.items()] for run in lists]
             recall = pd.DataFrame(by_run).mean()
             line += f"  {kind} {recall.mean():.4f} ± {recall.sem():.4f}"
         print(line, flush=True)
 
-    def popular(self, seconds: float) -> Lists:
-        best = list(self.past[self.past.time >= self.now - seconds].item.value_counts().index)
-        return {user: [item for item in best[: K + len(self.had[user])] if item not in self.had[user]][:K] for user in self.users}
 
-    def of_implicit(self, model: Any) -> Lists:
-        import scipy.sparse
-
-        pairs = self.past[["user", "item"]].drop_duplicates()
-        users, items = pd.Index(pairs.user.unique()), pd.Index(pairs.item.unique())
-        places = users.get_indexer(pairs.user), items.get_indexer(pairs.item)
-        matrix = scipy.sparse.csr_matrix(([1.0] * len(pairs), places), dtype="float64")
-        model.fit(matrix, show_progress=False)
-        asked = users.get_indexer(self.users)
-        found, _ = model.recommend(asked, matrix[asked], N=K)
-        return {user: items[row[row >= 0]] for user, row in zip(self.users, found, strict=True)}
-
-
-def lists_of(run: str) -> Lists:
-    mtps("recommend", run, "-i", "users.csv", "--top-k", str(K), "-o", f"{run}.csv")
-    lists: Lists = pd.read_csv(f"{run}.csv").groupby("user").item.agg(list).to_dict()
+def lists_of(model: str, option: str) -> Lists:
+    mtps("recommend", model, "-i", "users.csv", "--top-k", str(K), option, "-o", "lists.csv")
+    lists: Lists = pd.read_csv("lists.csv", dtype=str, keep_default_na=False).groupby(USER)[ITEM].agg(list).to_dict()
     return lists
 
 
-def without_holdout(run: str, seed: int, *keys: str) -> Lists:
-    """The first training gives only figures, so the model is the same without it."""
-    train("draft.yaml", f"{run}{seed}", f"seed={seed}", "data.holdout=null", *keys)
-    return lists_of(f"{run}{seed}")
+def feed_of(model: str) -> Feed:
+    return {True: lists_of(model, "--keep-seen"), False: lists_of(model, "--drop-seen")}
 
 
-def events(file: Path, seeds: int = 1) -> Split:
-    import implicit
-
-    split = Split(pd.read_csv(file))
-    split.past.to_csv("train.csv", index=False)
-    pd.DataFrame({"user": split.users, "time": split.now}).to_csv("users.csv", index=False)
-    for name, seconds in PERIODS.items():
-        split.show(f"popular in {name}", [split.popular(seconds)])
-    split.show("item neighbours", [split.of_implicit(implicit.nearest_neighbours.BM25Recommender(K=100))])
-    split.show("ALS", [split.of_implicit(implicit.als.AlternatingLeastSquares(64, 0.05, alpha=40, random_state=1))])
+def draft(file: Path, seeds: int = 1) -> Split:
+    split = Split(file)
     start = processor_seconds()
-    mtps("init", "--data", "train.csv", "-o", "draft.yaml")
-    train("draft.yaml", "draft", "seed=1")
+    mtps("init", "--data", "train.csv", "--user", USER, "-o", "draft.yaml")
+    train("draft.yaml", "run1", "seed=1")
     print(f"init and train took {processor_seconds() - start:.0f} processor seconds")
-    split.show("mtps", [lists_of("draft"), *(without_holdout("draft", seed) for seed in range(2, seeds + 1))])
+    # The first training gives only figures, so the model is the same without it.
+    for seed in range(2, seeds + 1):
+        train("draft.yaml", f"run{seed}", f"seed={seed}", "data.holdout=null")
+    split.show("mtps", [feed_of(f"run{seed}") for seed in range(1, seeds + 1)])
     return split
 
 
-def kinds(file: Path, seeds: int = 1) -> None:
-    split = events(file, seeds)
-    behaviours = re.findall(r"w_(\w+) \* \1", Path("draft.yaml").read_text())
-    keys = ["ranking=null", "model.blocks.goal_taste=null", *(f"tasks.{name}=null" for name in behaviours)]
-    split.show("mtps without behaviours", [without_holdout("plain", seed, *keys) for seed in range(1, seeds + 1)])
+def events(file: Path, seeds: int = 1) -> None:
+    from feed_rivals import Rivals
+
+    split = draft(file, seeds)
+    rivals = Rivals(split.past, split.now)
+    for name, scorer in rivals.each():
+        split.show(name, [rivals.lists(scorer, split.users, K)])
+
+
+def followed(file: Path, seeds: int = 1) -> None:
+    split = Split(file)
+    mtps("init", "--data", "train.csv", "--user", USER, "-o", "draft.yaml")
+    os.mkdir("files")
+    n_earlier = split.times.rank(method="min").astype(int) - 1
+    for number, rows in split.rows.groupby(60 * n_earlier // len(n_earlier)):
+        rows.to_csv(f"files/{number:02}.csv", index=False)
+    keys = ["--set=data.train.files=files", "--set=follow.stop_when_idle=0"]
+    for seed in range(1, seeds + 1):
+        mtps("train", "draft.yaml", f"--run-dir=run{seed}", f"--seed={seed}", "--follow", f"--publish=served{seed}", *keys)
+    split.show("mtps, followed", [feed_of(f"served{seed}") for seed in range(1, seeds + 1)])
 
 
 # ---- data sets with test rows of their own ----
@@ -233,7 +237,7 @@ def last(folder: Path) -> None:
 
 
 def main() -> None:
-    commands: dict[str, Any] = {command.__name__: command for command in (events, kinds, sessions, similar, pairs, last)}
+    commands: dict[str, Any] = {command.__name__: command for command in (events, draft, followed, sessions, similar, pairs, last)}
     if len(sys.argv) < 3 or sys.argv[1] not in commands:
         sys.exit(__doc__)
     os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as implicit asks
