@@ -4,6 +4,8 @@
 #include <string.h>
 
 static const double LEAST_GAIN_OF_TERM = 0.02; /* in nats for each choice */
+/* The model wins a close contest, because only its lists are personal. */
+static const double MARGIN = 1.03;
 
 /* ---- recall ---- */
 
@@ -84,7 +86,7 @@ static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f,
 /* The terms of the pair are then fitted again, so that repeats keep their share of a list. */
 static void halve_weaker_side(const struct blend_problem *p, struct fitted *f)
 {
-    const bool is_model_weaker = discovered_by(p, TERM_OF_MODEL, f->weights) <
+    const bool is_model_weaker = MARGIN * discovered_by(p, TERM_OF_MODEL, f->weights) <
                                  discovered_by(p, TERM_OF_ITEM, f->weights);
     const enum term_kind weaker = is_model_weaker ? TERM_OF_MODEL : TERM_OF_ITEM;
     for (size_t j = 0; j < f->problem.n_terms; j++) {
