@@ -17,7 +17,7 @@ static const struct {
                {"demand_longer", 1 / 2.0, 0.05},
                {"demand_longest", 3, 0}};
 static const double OFTEN_PERIODS = 2, LATELY_PERIODS = 1 / 6.0;
-static const double USUAL_OF_MODEL = 0.5;
+static const double USUAL_OF_MODEL = 0.5, LEAST_LARGE_WEIGHT = 0.3;
 /* From this share of repeats on, a request with keep_seen is worth the counters of pairs. */
 static const double LEAST_RETURNS = 0.03;
 
@@ -62,6 +62,7 @@ static void add_demand(struct guess *g, double period)
             add_term(g, (struct blend_term){.name = DEMANDS[i].name,
                                             .weight = weight,
                                             .counts = COUNTS_ITEM,
+                                            .stays = STAYS_IF_POSITIVE,
                                             .where = g->retrieval->positive,
                                             .half_life = fmax(half_life, shortest)});
         t->text = guess_print(g, "log1p(%s)", t->name);
@@ -97,6 +98,7 @@ static void add_ways(struct guess *g, double half_life)
     if (r->label)
         add_pair(g, (struct blend_term){
                         .name = "had_negative",
+                        .stays = STAYS_IF_NEGATIVE,
                         .about = "how often in rows that are not positive",
                         .weight = -1,
                         .where = guess_both(g, guess_print(g, "not (%s)", r->label),
@@ -115,6 +117,7 @@ static void add_own_items(struct guess *g, double period)
                                         .half_life = OFTEN_PERIODS * period});
     if (period > 0)
         add_pair(g, (struct blend_term){.name = "had_lately",
+                                        .stays = STAYS_IF_LARGE,
                                         .about = "how often of late",
                                         .weight = 0.2,
                                         .where = positive,
@@ -146,14 +149,26 @@ static bool is_longest_demand(const struct feed_blend *blend, size_t i)
            (i + 1 == blend->n || blend->terms[i + 1].counts != COUNTS_ITEM);
 }
 
+static bool is_worth_counting(const struct feed_blend *blend, size_t i)
+{
+    const struct blend_term *t = &blend->terms[i];
+    switch (t->stays) {
+    case STAYS_IF_POSITIVE:
+        return t->weight > 0 || is_longest_demand(blend, i);
+    case STAYS_IF_NEGATIVE:
+        return t->weight < 0;
+    case STAYS_IF_LARGE:
+        return fabs(t->weight) >= LEAST_LARGE_WEIGHT;
+    default:
+        return true;
+    }
+}
+
 void blend_prune(struct feed_blend *blend)
 {
     size_t n = 0;
-    for (size_t i = 0; i < blend->n; i++) {
-        const struct blend_term *t = &blend->terms[i];
-        if (t->counts != COUNTS_ITEM || t->weight > 0 || is_longest_demand(blend, i))
-            blend->terms[n++] = *t;
-    }
+    for (size_t i = 0; i < blend->n; i++)
+        if (is_worth_counting(blend, i)) blend->terms[n++] = blend->terms[i];
     blend->n = n;
 }
 
@@ -172,8 +187,8 @@ static void write_counter(struct guess *g, const struct blend_term *t, struct bu
         text_entry(b, ", of: [", user, "");
         text_entry(b, ", ", item, "]");
         if (r->file_order) text_entry(b, ", time: ", r->order, "");
-        if (r->is_real_time) buffer_printf(b, ", gap: %s", feed_memory(g));
     }
+    if (r->is_real_time) buffer_printf(b, ", gap: %s", feed_memory(g));
     if (t->half_life > 0)
         buffer_printf(b, ", half_life: %s", feed_duration(g, t->half_life));
     if (t->where) text_entry(b, ",\n       where: ", t->where, "");

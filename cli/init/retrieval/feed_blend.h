@@ -12,6 +12,7 @@ struct blend_term {
     const char *name; /* its weight is w_NAME */
     const char *text, *about;
     double weight;
+    enum { STAYS_ALWAYS, STAYS_IF_POSITIVE, STAYS_IF_NEGATIVE, STAYS_IF_LARGE } stays;
     /* The counter of the same name, if the term brings one. */
     enum { COUNTS_NOTHING, COUNTS_ITEM, COUNTS_PAIR } counts;
     const char *where; /* or NULL */
@@ -32,7 +33,8 @@ struct feed_blend {
 void blend_plan(struct guess *g);
 /* The name of the weight of a term or a task. */
 const char *blend_weight_name(struct guess *g, const char *of);
-/* Takes out the demand that has no weight. The longest half-life stays, for a bundle that grows old. */
+/* Takes out the terms whose fitted weights are not worth a counter. The longest demand
+ * stays, for a bundle that grows old. */
 void blend_prune(struct feed_blend *blend);
 
 /* These append the entries of data.counters, the key retrieve.candidates, and `ranking`. */
