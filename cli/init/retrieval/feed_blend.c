@@ -177,8 +177,7 @@ void blend_prune(struct feed_blend *blend)
 static void write_counter(struct guess *g, const struct blend_term *t, struct buffer *b)
 {
     const struct guess_retrieval *r = g->retrieval;
-    const char *user = guess_quoted(g, r->user.column->name),
-               *item = guess_quoted(g, r->item.column->name);
+    const char *user = r->user.column->name, *item = r->item.column->name;
     text_entry(b, "    - {name: ", t->name, "");
     if (t->counts == COUNTS_ITEM) {
         text_entry(b, ", of: ", item, "");

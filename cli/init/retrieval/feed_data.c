@@ -40,12 +40,12 @@ struct list_cfg feed_context(struct guess *g)
 
 /* ---- data ---- */
 
-/* Begins a counter of the user, which the caller ends. */
+/* Begins a counter of the user, which the caller ends. A column that stands alone needs no backquotes. */
 static void begin_counter(struct guess *g, const char *name, struct buffer *b)
 {
     const struct guess_retrieval *r = g->retrieval;
     text_entry(b, "    - {name: ", name, "");
-    text_entry(b, ", of: ", guess_quoted(g, r->user.column->name), "");
+    text_entry(b, ", of: ", r->user.column->name, "");
     if (r->file_order) text_entry(b, ", time: ", r->order, "");
 }
 
@@ -67,7 +67,7 @@ static void write_list(struct guess *g, struct user_list list, struct buffer *b)
     const struct guess_column *value =
         list.value ? list.value : g->retrieval->item.column;
     begin_counter(g, list.name, b);
-    text_entry(b, ", value: ", guess_quoted(g, value->name), "");
+    text_entry(b, ", value: ", value->name, "");
     buffer_printf(b, ", %s%s", list.size, strstr(list.size, "gap:") ? "" : idle_gap(g));
     if (list.where) text_entry(b, ", where: ", list.where, "");
     buffer_puts(b, "}\n");
