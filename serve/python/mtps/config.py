@@ -48,6 +48,7 @@ def init(
     join: Texts = (),
     quick: bool = False,
     each_class: bool = False,
+    dates: Optional[str] = None,
     progress: Optional[bool] = None,
 ) -> Config:
     """Drafts a configuration for the data with `mtps init`. Its comments explain each choice.
@@ -58,6 +59,7 @@ def init(
     join: side tables, each as "FILE:KEY"
     quick: choose layer sizes and learning rates by rule of thumb, without trial runs
     each_class: make one task for each class of a multi-class label
+    dates: "day_first" or "month_first", for dates such as 05/03/2026; by default the values decide
     progress: False shows only warnings"""
     words = ["init", *(f"--data={path}" for path in paths(data))]
     if eval is not None:
@@ -69,6 +71,8 @@ def init(
         labels = texts(label or ())
         words += [f"--ids={listed([name])}" for name in frames.categories(data) if name not in labels]
     words += [f"--join={text}" for text in texts(join)]
+    if dates is not None:
+        words.append(f"--dates={dates}")
     words += ["--quick"] * quick + ["--each-class"] * each_class
     return Config(call(words, progress))
 
