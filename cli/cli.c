@@ -56,6 +56,7 @@ void cli_verbosity(const struct common_args *args, struct settings *s)
 {
     if (args->verbosity < 0 && s->log.level > LOG_WARN) s->log.level = LOG_WARN;
     if (args->verbosity > 0 && s->log.level < LOG_DEBUG) s->log.level++;
+    if (s->holdout) s->holdout->log.level = s->log.level;
 }
 
 enum status cli_settings(const struct common_args *args, struct settings **out, struct error *err)

@@ -153,7 +153,7 @@ static enum status tell(struct step *s, struct error *err)
                 "no inspected event has %s and a request's id; the job will wait for such events",
                 where);
     }
-    if (seen_items(&s->feed->data))
+    if (seen_items(&s->feed->data) && !s->feed->retrieve->keep_seen)
         log_line(LOG_INFO, "init",
                  "lists will leave out every item that the user was shown; "
                  "to offer skipped items again, see `seen` in docs/retrieval.md");

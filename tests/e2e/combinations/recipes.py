@@ -95,7 +95,7 @@ RECIPES = {
     "TARGET_ONLY_WIDE": model("wide_deep", wide={"features": ["item"], "only": ["item"]}),
     "TARGET_IN_OTHER_TOWER": Recipe({"model.type": "two_tower", "model.user": {"features": ["user", "seen"], "layers": [4]}}),
     "EVICT_EACH_EPOCH": Recipe({"tables.default.evict.each_epoch": True}),
-    "EVICT_UNSEEN": Recipe({"tables.default.evict.unseen": 6000}),
+    "EVICT_UNSEEN": Recipe({"tables.default.evict.unseen": 6000}, "HOT_FROM"),
     "BCE": USUAL,
     "FUNNEL_STEP": Recipe({"tasks.@.label": "like", "model.funnel": ["click", "task_0"]}),
     "COMPLETION": task(loss="completion", label="play"),

@@ -45,6 +45,9 @@ same_count "  dead items leave their embeddings and the biases of all five tasks
 
 awk 'BEGIN { print "item_id,genre,price"; for (i = 0; i < 920; i++) print "i" i ",g" i % 6 "," i % 17 + 0.5 }' >items.csv
 drafts table shop --join items.csv:item_id
+check "  the training calls no key ignored" test "$(cat table.run/logs/* | grep -c 'is ignored')" = 0
+expect_exit 0 "  its weights can be fitted" "$MTPS" weights table.run -q
+check "  quietly" test ! -s "$err"
 drafts news_table news --join items.csv:item_id
 
 log shop >all.csv
@@ -52,6 +55,8 @@ head -n 2001 all.csv >apart.csv
 sed 2,2001d all.csv >later.csv
 expect_exit 0 "--eval: init" calmly "$MTPS" init --data apart.csv --eval later.csv -o apart.yaml
 works apart
+expect_exit 0 "  its bundle scores like the checkpoint" "$MTPS" verify-export apart.run --bundle apart.bundle
+expect_exit 0 "  it exports to ONNX" calmly "$MTPS" export apart.run -o apart.onnx --to onnx
 
 from_input() { "$@" <all.csv; }
 expect_exit 0 "standard input: init" from_input calmly "$MTPS" init --data - -o piped.yaml

@@ -72,7 +72,9 @@ def serve(clock):
 def step(labels, n_learnt):
     """`labels` has each task's expected label for every listed item."""
     Path("next").mkdir()
-    mtps("init", "--from-feed", "feed.yaml", "--data", "served/feed", "--actions", "actions", "-o", "next/step.yaml")
+    logs = ("--data", "served/feed", "--actions", "actions")
+    said = mtps("init", "--from-feed", "feed.yaml", *logs, "-o", "next/step.yaml").stderr
+    assert not ("keep_seen: true" in Path("feed.yaml").read_text() and "lists will leave out" in said), said
     head = mtps("data", "head", "-c", "next/step.yaml", "-n", "1000", "--json").stdout
     for task, want in labels.items():
         assert [row["tasks"][task] == 1 for row in json.loads(head)["rows"]] == want, task
