@@ -12,6 +12,7 @@
 #include "common/base/hash.h"
 #include "common/base/order.h"
 #include "common/base/smaller.h"
+#include "common/config/column_name.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 
@@ -459,7 +460,8 @@ struct erasing {
 static enum status list_keys(struct erasing *g, struct error *err)
 {
     uint64_t seed = counter_key_begin(g->cfg->name);
-    if (g->cfg->of.n != 1 || strcmp(g->cfg->of.v[0], g->erased.column) != 0) return ST_OK;
+    if (g->cfg->of.n != 1 || !spells_column(g->cfg->of.v[0], g->erased.column))
+        return ST_OK;
     for (size_t i = 0; i < g->erased.n; i++)
         if (key_set_add(&g->keys, counter_key_add_part(seed, g->erased.sorted[i])) ==
             SET_NONE)
@@ -472,7 +474,7 @@ static bool is_erased(const struct erasing *g, uint64_t key, struct text state)
     const struct erased_parts *e = &g->erased;
     const uint64_t *parts = counter_state_parts(g->cfg, state);
     for (size_t k = 0; parts && k < g->cfg->of.n; k++)
-        if (!strcmp(g->cfg->of.v[k], e->column) &&
+        if (spells_column(g->cfg->of.v[k], e->column) &&
             bsearch(&parts[k], e->sorted, e->n, sizeof *parts, order_u64))
             return true;
     return key_set_find(&g->keys, key) != SET_NONE;

@@ -9,6 +9,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_merge.h"
@@ -73,9 +74,10 @@ static bool is_keyed_by(const struct schema *s, size_t feature, const char *colu
 
 static bool keeps_ids_of(const struct counter_cfg *counter, const char *column)
 {
-    if (counter->once_per.text && !strcmp(counter->once_per.text, column)) return true;
+    if (counter->once_per.text && spells_column(counter->once_per.text, column))
+        return true;
     for (size_t i = 0; i < counter->of.n; i++)
-        if (!strcmp(counter->of.v[i], column)) return true;
+        if (spells_column(counter->of.v[i], column)) return true;
     return false;
 }
 
@@ -93,7 +95,7 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++)
         if (c->kind == COUNTER_LIST && !counter_is_untimed(c) &&
-            !strcmp(c->value.text, column))
+            spells_column(c->value.text, column))
             log_line(LOG_WARN, "forget",
                      "counter %s lists values of %s, and the lists of other groups keep "
                      "these ids until newer ones push them out",

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/config/column_name.h"
 #include "data/feature/values/side_table.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/retrieval/catalogue.h"
@@ -76,7 +77,7 @@ static bool is_erased_group(void *erasure, const struct counter_histories *c,
     const struct erasure *e = erasure;
     const struct list_cfg *of = &c->cfg->of;
     for (size_t k = 0; k < of->n; k++)
-        if (!strcmp(of->v[k], e->column) &&
+        if (spells_column(of->v[k], e->column) &&
             erased_has(e->hashes, e->n, c->parts[group * of->n + k]))
             return true;
     return false;
@@ -85,7 +86,7 @@ static bool is_erased_group(void *erasure, const struct counter_histories *c,
 static bool is_erased_value(void *erasure, const struct counter_histories *c, size_t code)
 {
     const struct erasure *e = erasure;
-    return !strcmp(c->cfg->value.text, e->column) &&
+    return spells_column(c->cfg->value.text, e->column) &&
            erased_has(e->hashes, e->n, c->keys[code].hash);
 }
 

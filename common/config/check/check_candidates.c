@@ -1,6 +1,7 @@
 /* Checks that each counter of retrieve.candidates can give items. */
 #include <string.h>
 
+#include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
 
@@ -14,8 +15,8 @@ bool counter_adds_candidates(const struct settings *s, const char *name)
 bool counter_lists_own_items(const struct settings *s, const struct counter_cfg *c)
 {
     if (c->kind != COUNTER_LIST || c->of.n != 1 || !s->data.user.text) return false;
-    return !strcmp(c->of.v[0], s->data.user.text) &&
-           !strcmp(c->value.text, s->retrieve->item_column);
+    return spells_column(c->of.v[0], s->data.user.text) &&
+           spells_column(c->value.text, s->retrieve->item_column);
 }
 
 static enum status refuse_unknown(const struct settings *s, const char *name,
@@ -50,7 +51,7 @@ static enum status check_counter(const struct settings *s, const struct counter_
             "name a list with value: %s, whose 'of' is the column of data.user",
             r->item_column);
     }
-    bool is_of_item = c->of.n == 1 && !strcmp(c->of.v[0], r->item_column);
+    bool is_of_item = c->of.n == 1 && spells_column(c->of.v[0], r->item_column);
     if (is_of_item && c->gives == COUNTER_ROWS) return ST_OK;
     config_fail(err, r->candidates.at,
                 "retrieve.candidates: '%s' is not a count, sum or mean of the item",

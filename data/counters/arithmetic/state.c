@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/column_name.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/layout.h"
 #include "data/counters/arithmetic/prior.h"
@@ -238,7 +239,7 @@ bool counter_state_erase(const struct counter_cfg *cfg, struct text state,
                          struct erased_parts erased, struct buffer *out)
 {
     if (!state.n || !cfg->once_per.text) return false;
-    if (strcmp(cfg->once_per.text, erased.column) != 0) return false;
+    if (!spells_column(cfg->once_per.text, erased.column)) return false;
     const struct counter_layout l = counter_layout_of(cfg, state);
     const struct counter_head head = head_without(cfg, &l, erased);
     if (head.n_folded == l.head->n_folded && head.n_pending == l.head->n_pending)

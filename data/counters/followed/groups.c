@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/notice.h"
 #include "common/base/order.h"
+#include "common/config/column_name.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
@@ -180,7 +181,7 @@ static enum status list_keys(const struct data_cfg *data, struct erasure *e,
 {
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *cfg = &data->counters[i];
-        if (cfg->of.n != 1 || strcmp(cfg->of.v[0], e->column) != 0) continue;
+        if (cfg->of.n != 1 || !spells_column(cfg->of.v[0], e->column)) continue;
         uint64_t seed = counter_key_begin(cfg->name);
         for (size_t k = 0; k < e->n; k++)
             if (key_set_add(&e->keys, counter_key_add_part(seed, e->sorted_parts[k])) ==
@@ -198,7 +199,7 @@ static bool is_erased(const struct followed_counts *c, const struct erasure *e,
     if (cfg->of.n == 1) return key_set_find(&e->keys, key) != SET_NONE;
     const uint64_t *parts = counter_state_parts(cfg, group_record_bytes(r));
     for (size_t k = 0; parts && k < cfg->of.n; k++)
-        if (!strcmp(cfg->of.v[k], e->column) &&
+        if (spells_column(cfg->of.v[k], e->column) &&
             bsearch(&parts[k], e->sorted_parts, e->n, sizeof *parts, order_u64))
             return true;
     return false;

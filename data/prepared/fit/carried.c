@@ -10,6 +10,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/prepared/fit/counted_files.h"
@@ -42,11 +43,26 @@ static bool skips_rows_until(const struct carried *c, double until)
     return !isnan(until) && !(c->is_followed && isinf(until));
 }
 
+/* An erasure names its column without the backquotes that a counter may have. */
+static uint64_t unquoted_fingerprint(const char *quoted, uint64_t part)
+{
+    char name[4096];
+    size_t n = 0;
+    for (const char *c = quoted + 1; c[0] && c[1] && n + 1 < sizeof name; c++) {
+        if (*c == '`') c++;
+        name[n++] = *c;
+    }
+    name[n] = '\0';
+    return erased_id_fingerprint(spells_column(quoted, name) ? name : quoted, part);
+}
+
 static bool is_skipped(const void *carried, const char *column, uint64_t part,
                        double time)
 {
     const struct carried *c = carried;
     double until = erased_until(&c->erased, erased_id_fingerprint(column, part));
+    if (isnan(until) && *column == '`')
+        until = erased_until(&c->erased, unquoted_fingerprint(column, part));
     return skips_rows_until(c, until) && !(time > until);
 }
 
