@@ -101,6 +101,17 @@ bool name_tells_reaction(const char *name)
     return has_word(name, reactions) && !has_word(name, earlier);
 }
 
+bool name_tells_period(const char *name)
+{
+    WORD_LIST(periods, "week", "wk", "month", "quarter", "year", "period", "yearmonth",
+              "yearweek", "yyyymm");
+    WORD_LIST(endings, "", "id", "no", "nr", "num", "number", "index", "idx");
+    static const struct role_words words = {periods, endings, 0};
+    struct words w;
+    words_split(name, &w);
+    return is_noun_with_ending(w.joined, &words);
+}
+
 bool name_tells_repeat(const char *name)
 {
     WORD_LIST(again, "reorder", "reordered", "repeat", "repeated", "rebuy", "repurchase");
@@ -194,7 +205,7 @@ WORD_LIST(mishaps, "fail", "failed", "failure", "error", "declined", "denied", "
           "unsuccessful", "outofstock", "unavailable");
 WORD_LIST(no_choice, "impression", "impressions", "imp", "exposure", "expose", "exposed",
           "show", "shown", "display", "displayed", "served", "skip", "skipped", "ignore",
-          "ignored", "no", "not", "noclick", "曝光");
+          "ignored", "no", "not", "noclick", "didn", "didnt", "dont", "don", "曝光");
 WORD_LIST(purchases, "purchase", "purchases", "purchased", "buy", "buys", "bought",
           "order", "orders", "ordered", "transaction", "pay", "paid", "payment", "sale",
           "conversion", "booking", "booked", "subscribe", "install", "apply", "购买");
@@ -270,7 +281,7 @@ enum verdict name_tells_verdict(const char *name)
     WORD_LIST(statuses, "status", "state", "result", "outcome", "reaction", "sentiment");
     WORD_LIST(failures, "cancelled", "canceled", "returned", "refunded", "failed",
               "voided", "isreturn", "isrefund", "iscancel", "returnflag", "dislike",
-              "disliked", "hate", "thumbsdown", "bot", "fraud");
+              "disliked", "hate", "thumbsdown", "skipped", "isskip", "bot", "fraud");
     if (has_word(name, summaries)) return VERDICT_NONE;
     if (has_word(name, failures)) return VERDICT_FAILED;
     if (has_word(name, ratings) && !name_says(name, ROLE_TIME)) return VERDICT_RATING;

@@ -25,6 +25,8 @@ enum name_match {
 enum name_match name_says(const char *name, enum column_role role);
 /* Whether the name speaks of later events, as from_end and next_page do. */
 bool name_tells_future(const char *name);
+/* Whether it is the name of a week, a month or a longer period, such as week_no. */
+bool name_tells_period(const char *name);
 /* Whether the name speaks of what the user did with a list, as read_time and next_page do. */
 bool name_tells_reaction(const char *name);
 /* Whether the name is that of a flag for items that the user had before. */

@@ -122,6 +122,7 @@ static enum status has_steps(struct log_reading *l, const struct event_column *c
     *has = false;
     if (guess_hints(c->column->name) & (HINT_NUMBER | HINT_AMOUNT | HINT_OUTCOME))
         return ST_OK;
+    if (name_tells_period(c->column->name)) return ST_OK;
     if (name_tells_repeat(c->column->name) || name_tells_future(c->column->name))
         return ST_OK;
     const struct guess_profile *p = c->column->profile;

@@ -4,6 +4,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
+#include "common/config/seen.h"
 
 /* A device may change within a visit, and an item's category now and then. */
 static const double NEARLY_ALWAYS = 0.9;
@@ -131,6 +132,8 @@ static const char *why_no_feature(struct log_reading *l, struct guess_retrieval 
     if (c == r->session.column)
         return "the id of a session or basket, which does not come again";
     if (c == r->event.column) return "the kind of event";
+    if (!strcmp(c->name, SEEN_ITEMS_NAME))
+        return "the built-in list of seen items has this name";
     if (c->join) return sort_joined(r, c);
     return c->kind == GUESS_OUT ? c->why : sort_column(l, r, c);
 }

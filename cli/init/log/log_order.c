@@ -139,6 +139,7 @@ bool log_numbers_sessions(struct log_reading *l, const struct event_column *user
 
 enum order_sign {
     ORDER_NONE,
+    ORDER_NAMED_PERIOD,
     ORDER_GROWS,
     ORDER_COUNTS,
     ORDER_NAMED_POSITION,
@@ -155,6 +156,15 @@ static bool grows_like_clock(const struct log_reading *l, const struct event_col
     return is_uneven && 2 * c->keys.n > c->present &&
            pattern_falls(&l->table, c) < 0.01 &&
            !pattern_is_contiguous(&l->table, l->user.c);
+}
+
+/* Weeks and months that begin again each year give no order, and a few periods give no test rows. */
+static bool numbers_periods(struct log_reading *l, const struct event_column *c,
+                            bool rises)
+{
+    enum { WEEKS_OF_YEAR = 53, FEWEST_PERIODS = 6 };
+    if (!name_tells_period(c->column->name) || c->keys.n < FEWEST_PERIODS) return false;
+    return (rises || c->column->profile->high > WEEKS_OF_YEAR) && is_of_event(l, c);
 }
 
 /* The strongest sign that the column orders a user's events. */
@@ -178,7 +188,8 @@ static enum order_sign sign_of_order(struct log_reading *l, const struct event_c
         return ORDER_NAMED_POSITION;
     /* A count from the end runs through the same numbers, but falls. */
     if (counts && steps.rising > 0.25) return ORDER_COUNTS;
-    return grows_like_clock(l, c) ? ORDER_GROWS : ORDER_NONE;
+    if (grows_like_clock(l, c)) return ORDER_GROWS;
+    return numbers_periods(l, c, rises) ? ORDER_NAMED_PERIOD : ORDER_NONE;
 }
 
 void log_find_order(struct log_reading *l)
@@ -246,6 +257,16 @@ static bool starts_again(struct log_reading *l)
     return 2 * n > users->n;
 }
 
+/* Regular users all appear in the first days or weeks, so these can look like positions. */
+static bool is_shared_by_users(struct log_reading *l)
+{
+    enum { FIRST_WITH_YEAR = 190001 };
+    const struct guess_column *c = l->time.c->column;
+    /* The jump from 202412 to 202501 would make all counts fade. */
+    if (name_tells_period(c->name)) return c->profile->low < FIRST_WITH_YEAR;
+    return guess_hints(c->name) & HINT_DAY || !starts_again(l);
+}
+
 void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
 {
     struct guess *g = l->g;
@@ -259,7 +280,7 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     r->order = guess_print(g, r->is_real_time ? "%s" : "%s + 0", times_expression(g, c));
     r->seconds = in_seconds(g, c);
     r->file_order = r->is_real_time ? find_file_order(l, r->user_is_session) : NULL;
-    r->log.is_interleaved = r->is_real_time || !starts_again(l);
+    r->log.is_interleaved = r->is_real_time || is_shared_by_users(l);
     if (r->log.is_interleaved) {
         g->when = c->name;
     } else {

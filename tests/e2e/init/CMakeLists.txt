@@ -1,6 +1,7 @@
 mtps_e2e(init init COST 30)
 mtps_e2e(init_roles roles)
 mtps_e2e(init_guests guests)
+mtps_e2e(init_names names)
 mtps_e2e(init_impressions impressions)
 mtps_e2e(init_times times)
 mtps_e2e(init_paddlerec init_paddlerec)
