@@ -41,7 +41,7 @@ odd=(--user "the user's id" --item 'item "id"')
 drafts odd_columns odd_columns "${odd[@]}"
 drafts odd_news odd_news "${odd[@]}"
 expect_exit 0 "  its tables are listed" "$MTPS" config show -c odd_news.yaml
-same_count "  dead items leave their embeddings and the biases of all five tasks" 6 "$(grep -cE '^ +unseen: [1-9]' "$out")"
+same_count "  dead items leave their embeddings and the biases of all five tasks" 6 "$(grep -cE '^ +unseen: [1-9][0-9]* h' "$out")"
 
 awk 'BEGIN { print "item_id,genre,price"; for (i = 0; i < 920; i++) print "i" i ",g" i % 6 "," i % 17 + 0.5 }' >items.csv
 drafts table shop --join items.csv:item_id
