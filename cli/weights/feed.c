@@ -126,6 +126,11 @@ static enum status fit(struct feed *f, const struct goal_args *goal, struct erro
 
 /* ---- the result ---- */
 
+static bool is_worse(const struct blend_fit *fit)
+{
+    return fit->fitted < fit->configured - 2 * fit->error;
+}
+
 static json_t *result_json(const struct feed *f)
 {
     const struct summands *b = &f->blend;
@@ -134,11 +139,11 @@ static json_t *result_json(const struct feed *f)
         if (b->params[j] != SIZE_MAX)
             json_object_set_new(params, b->ranking.params.key[b->params[j]],
                                 json_real(f->fit.weights[j]));
-    return json_pack("{s:s, s:o, s:I, s:{s:f, s:f, s:f}, s:f}", "score",
+    return json_pack("{s:s, s:o, s:I, s:{s:f, s:f, s:f}, s:f, s:b}", "score",
                      b->ranking.scores.key[b->score], "params", params, "users",
                      (json_int_t)f->fit.n_users, "recall", "configured",
                      f->fit.configured, "fitted", f->fit.fitted, "error", f->fit.error,
-                     "repeats", f->fit.repeats);
+                     "repeats", f->fit.repeats, "is_worse", is_worse(&f->fit));
 }
 
 static void print_result(const struct feed *f)
@@ -158,7 +163,9 @@ static void print_result(const struct feed *f)
         if (b->params[j] != SIZE_MAX)
             printf(" --set ranking.params.%s=%.3g", names[b->params[j]],
                    f->fit.weights[j]);
-    puts("\nThese weights know the test rows, so judge them on later rows.");
+    puts(is_worse(&f->fit)
+             ? "\nThe configured weights did better, so keep them."
+             : "\nThese weights know the test rows, so judge them on later rows.");
 }
 
 static enum status show(const struct feed *f, bool as_json, struct error *err)

@@ -65,14 +65,14 @@ static void add_demand(struct guess *g, double period)
                                             .stays = STAYS_IF_POSITIVE,
                                             .where = g->retrieval->positive,
                                             .half_life = fmax(half_life, shortest)});
-        t->text = guess_print(g, "log1p(%s)", t->name);
+        t->text = guess_print(g, "log1p(coalesce(%s, 0))", t->name);
         t->about = guess_print(g, "the item's demand, with a half-life of %s",
                                feed_duration(g, t->half_life));
         weight = 0;
     }
 }
 
-/* A request without a user has no counts. */
+/* Counts are missing without a user, and in a bundle without their states. */
 static const char *add_pair(struct guess *g, struct blend_term term)
 {
     struct blend_term *t = add_term(g, term);

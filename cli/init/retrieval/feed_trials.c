@@ -181,6 +181,11 @@ static void take_weights(struct guess *g, const json_t *fit)
 {
     struct feed_blend *blend = &g->feed->blend;
     const json_t *recall = json_object_get(fit, "recall");
+    if (json_is_true(json_object_get(fit, "is_worse"))) {
+        blend->note =
+            "These are usual weights, which did better in a trial run than fitted ones.";
+        return;
+    }
     blend->of_model = fmax(LEAST_OF_MODEL, weight_in(g, fit, g->tasks[0].name));
     for (size_t i = 0; i < blend->n; i++)
         blend->terms[i].weight = weight_in(g, fit, blend->terms[i].name);
@@ -190,10 +195,11 @@ static void take_weights(struct guess *g, const json_t *fit)
     blend_prune(blend);
     blend->note = guess_print(
         g,
-        "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f.",
+        "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f, with a standard error of %.4f.",
         json_number_value(json_object_get(fit, "users")),
         json_number_value(json_object_get(recall, "configured")),
-        json_number_value(json_object_get(recall, "fitted")));
+        json_number_value(json_object_get(recall, "fitted")),
+        json_number_value(json_object_get(recall, "error")));
     /* Repeats may be rare, and yet be most of what can be foreseen. */
     bool repeats_decide = json_number_value(json_object_get(fit, "repeats")) >= 2 / 3.0 &&
                           g->retrieval->log.return_share >= 0.05;

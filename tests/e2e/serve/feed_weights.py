@@ -119,6 +119,9 @@ def drafted():
     keys = ["--set=train.epochs=1", "--set=tables.default.dim=16", "--set=cluster.threads=1"]
     figures = json.loads(mtps("train", "draft.yaml", "--json", *keys).stdout)["eval"]["next"]
     assert figures["served.recall@20"] > max(0.6, 1.3 * figures["recall@20"]), figures
+    mtps("export", "runs/draft", "-o", "bare", "--without-counters")
+    Path("user.csv").write_text("user\nu1\n")
+    assert math.isfinite(float(mtps("recommend", "bare", "-i", "user.csv").stdout.split(",")[-1]))
 
 
 os.mkdir(sys.argv[1])
