@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/job/holdout.h"
+#include "common/base/log.h"
 #include "serve/export/export.h"
 #include "serve/score/blend/blend_fit.h"
 #include "worker/learnt/held_out.h"
@@ -10,6 +11,8 @@
 #include "worker/session/signals.h"
 
 enum { MOST_ROWS = 1 << 20 }; /* beyond these, a sample of the users is read */
+
+static const double MOST_EARLY = 0.1; /* the share of rows that may just have come late */
 
 struct feed {
     struct settings *settings;
@@ -29,7 +32,7 @@ static size_t task_of(const struct goal_args *goal, const struct settings *s)
 
 bool weights_are_of_feed(const struct goal_args *goal, const struct settings *s)
 {
-    return task_of(goal, s) != SIZE_MAX;
+    return !s->n_ranking_tasks || task_of(goal, s) != SIZE_MAX;
 }
 
 /* ---- before the fit ---- */
@@ -66,6 +69,12 @@ static enum status find_blend(struct feed *f, const struct goal_args *goal,
             "--minimize, --require, --range and --baseline do not apply to a retrieval task");
         return error_hint(err, ST_USAGE,
                           "to keep a weight as it is, write its number into the score");
+    }
+    if (task_of(goal, f->settings) == SIZE_MAX) {
+        error_set(err, ST_USAGE, "--maximize: '%s' is not a task", goal->goal);
+        return error_hint(err, ST_USAGE,
+                          "give a task's name without a metric, such as '%s'",
+                          f->settings->tasks[0].name);
     }
     TRY(goal_find_score(f->settings, goal->score, &score, err));
     return summands_open(f->settings, score, &f->blend, err);
@@ -108,6 +117,18 @@ static enum status goes_on(void *unused, struct error *err)
                               : ST_OK;
 }
 
+/* Rows that were cut out of a learnt file show only in their times. This is no error, since a split by
+ * users has such times too. */
+static void warn_of_early_rows(const struct feed *f)
+{
+    if (f->first_training || f->fit.early <= MOST_EARLY) return;
+    log_line(
+        LOG_WARN, "weights",
+        "data.eval: %.0f %% of the rows are older than the newest training row; if the "
+        "training files have them too, these weights are wrong, so fit them on later rows",
+        100 * f->fit.early);
+}
+
 static enum status fit(struct feed *f, const struct goal_args *goal, struct error *err)
 {
     struct settings with_terms = *f->settings;
@@ -120,6 +141,7 @@ static enum status fit(struct feed *f, const struct goal_args *goal, struct erro
     f->lists.goes_on = goes_on;
     enum status st = export_open_for_tests(&bundle, &f->lists.model, err);
     if (st == ST_OK) st = blend_fit(&f->lists, &f->blend, &f->fit, err);
+    if (st == ST_OK) warn_of_early_rows(f);
     mtps_close(f->lists.model);
     return st;
 }

@@ -6,7 +6,7 @@
 #include "cli/job/scoring.h"
 #include "cli/weights/goal.h"
 
-/* Whether the goal is a retrieval task. Without a goal, it is the first one. */
+/* Whether the goal is a retrieval task, or the model has no other kind. Without a goal, it is the first one. */
 bool weights_are_of_feed(const struct goal_args *goal, const struct settings *s);
 
 /* The rest of the command, which returns its exit code. `s` and `ckpt` are what scoring_settings() has found. */

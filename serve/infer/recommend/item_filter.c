@@ -117,6 +117,29 @@ static enum status hint_readable(const struct readable *r, struct error *err)
         all);
 }
 
+/* A counter of the user is no misspelt column, so the parser's guess would mislead. */
+static enum status explain_refusal(const struct mtps_model *m,
+                                   const struct text_cfg *text, const struct readable *r,
+                                   struct error *err)
+{
+    struct expr *e;
+    struct error ignored = {0};
+    if (expr_parse(text, NULL, 0, &e, &ignored) == ST_OK) {
+        for (size_t i = 0; i < expr_n_columns(e); i++) {
+            const struct loaded_counter *c =
+                loaded_history_counter(&m->history, expr_column(e, i));
+            if (c && !is_of_item(m, c))
+                error_hint(
+                    err, ST_USAGE,
+                    "the counter %s is not grouped by the item alone, so a filter cannot read it; "
+                    "for new items only, use drop_seen",
+                    c->cfg->name);
+        }
+        expr_destroy(e);
+    }
+    return *err->hint ? ST_USAGE : hint_readable(r, err);
+}
+
 /* ---- opening ---- */
 
 static enum status open_input(struct item_filter *f, const char *name,
@@ -165,7 +188,7 @@ enum status item_filter_open(struct item_filter *f, const struct item_index *ite
     enum status st = expr_parse_with_lists(&cfg, readable.names, readable.forms,
                                            readable.n, &f->expr, err);
     if (st != ST_OK)
-        return st == ST_USAGE && !*err->hint ? hint_readable(&readable, err) : st;
+        return st == ST_USAGE ? explain_refusal(items->model, &cfg, &readable, err) : st;
     TRY(expr_scratch_create(&f->scratch, err));
     TRY(open_inputs(f, err));
     f->text = own;

@@ -22,6 +22,8 @@ struct blend_fit {
     double configured, fitted, error;
     double
         repeats; /* the share of `fitted` that is due to items with a term of the pair */
+    /* The share of the rows whose timestamps are before the end of the bundle's counters. */
+    double early;
 };
 
 /* spec->model was opened with blend->ranking. ST_DATA if too few users have a target among their

@@ -50,6 +50,7 @@ def check_scores(url):
     assert all(scores["by_had"] is None and scores["by_rate"] is None for scores in compare(server, {}).values())
     compare(server, {"user": "u3", "visits": 7.5})
     compare(server, {"user": "u3"}, params={"w": -2})
+    server.refuses("had is not grouped by the item alone", "recommend", user="u1", filter="had == 0")
     compare_own_values(server, "demand", [None, 4, 0.5])
     compare_own_values(server, "time", [None, END + DAY, END + 3 * DAY])
 
