@@ -125,7 +125,7 @@ def drafted():
     figures = json.loads(mtps("train", "draft.yaml", "--json", *keys).stdout)["eval"]["next"]
     assert figures["served.recall@20"] > max(0.6, 1.3 * figures["recall@20"]), figures
     mtps("export", "runs/draft", "-o", "bare", "--without-counters")
-    Path("user.csv").write_text("user\nu1\n")
+    Path("user.csv").write_text("history,idle\ni1,5\n")
     assert math.isfinite(float(mtps("recommend", "bare", "-i", "user.csv").stdout.split(",")[-1]))
 
 
