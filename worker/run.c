@@ -273,7 +273,7 @@ static json_t *result_json(const struct train_run *r, uint64_t scored)
         json_object_set_new(doc, "version", json_integer((json_int_t)publisher_newest(r->spec->publisher)));
     if (doc) held_out_add_json(r->spec->session, doc);
     if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
-    if (doc && r->spec->session->eval) {
+    if (doc && r->spec->session->eval && !r->spec->skips_eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
         json_object_set_new(doc, "eval", report_scores_json(r->settings, r->results)); /* last, where scripts look for it */
     }
@@ -343,7 +343,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     TRY(validation_load_calibration(r, err));
     TRY(session_open_eval(r->spec->session, err));
     TRY(held_out_check(r->spec->session, err));
-    if (r->spec->session->eval) TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
+    if (r->spec->session->eval && !r->spec->skips_eval)
+        TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
     TRY(validation_compare(r, &r->calibrated, err));
     if (!leads(r)) return ST_OK;
     const struct session *s = r->spec->session;

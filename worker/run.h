@@ -31,6 +31,7 @@ struct run_spec {
     struct ckpt *start_ckpt; /* the same, open, its state read */
     json_t *held_out; /* leader: the result of the first training of data.holdout, or NULL */
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */
+    bool skips_eval; /* data.eval is held out, but not measured */
     int pause_fd;   /* wait there instead (pause.h), in a job of one process; 0: do not */
 };
 

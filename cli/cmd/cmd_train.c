@@ -43,6 +43,7 @@ struct args {
     const char *replay;
     uint64_t until; /* 0: the end */
     uint64_t pause_fd; /* 0: none */
+    bool skips_eval;
     bool is_earlier; /* a training before the run's own: it neither prints nor publishes */
     const char *resumed_run; /* in a first training of data.holdout: the run's directory, if the run resumes */
     bool *is_skipped; /* in such a training: it sets this if no rows are left for it */
@@ -90,6 +91,7 @@ static const struct cli_option options[] = {
     {"requests-only", AS_FLAG(requests_only),
      .sets = "follow.stop_when_idle=0"}, /* for mtps passes: end after the requests */
     {"restarted", AS_FLAG(is_restart)}, /* for mtps launch: see mirror_spec.yields */
+    {"without-eval", AS_FLAG(skips_eval)}, /* for mtps init: see run_spec.skips_eval */
     {"pause-fd", 0, "FD", AS_WHOLE(pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
     {"resume", 'r', "WHEN", AS_CHOICE(resume), .choices = "auto|require|never",
      .help = "whether to resume from the newest checkpoint in the run directory: auto resumes if there is "
@@ -324,6 +326,7 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
                             .start_ckpt = ckpt,
                             .held_out = p->held_out,
                             .until = a->until,
+                            .skips_eval = a->skips_eval && !a->is_earlier,
                             .pause_fd = j->net ? 0 : (int)a->pause_fd};
     json_t *result = NULL;
     enum status st = job_mirror_finish(p->mirror, run_train(&spec, &result, err), err);

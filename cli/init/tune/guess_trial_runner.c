@@ -157,7 +157,7 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
                           "--set=cluster.threads=1",
                           "--set=data.bad_rows.max=100%",
                           "--set=data.skip_empty_rows=true",
-                          validates ? once : NULL,
+                          validates ? once : "--without-eval",
                           NULL};
     return start_child(r, argv, "/dev/null", &run->pid, err);
 }
