@@ -12,8 +12,6 @@
 
 enum { MOST_ROWS = 1 << 20 }; /* beyond these, a sample of the users is read */
 
-static const double MOST_EARLY = 0.1; /* the share of rows that may just have come late */
-
 struct feed {
     struct settings *settings;
     const char *ckpt;
@@ -121,7 +119,7 @@ static enum status goes_on(void *unused, struct error *err)
  * users has such times too. */
 static void warn_of_early_rows(const struct feed *f)
 {
-    if (f->first_training || f->fit.early <= MOST_EARLY) return;
+    if (f->first_training || f->fit.early <= LIST_MOST_EARLY) return;
     log_line(
         LOG_WARN, "weights",
         "data.eval: %.0f %% of the rows are older than the newest training row; if the "

@@ -193,3 +193,13 @@ enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void
     }
     return ST_OK;
 }
+
+/* Positions are left out, since they may start again with each user. */
+double list_queries_early_share(const struct list_queries *q)
+{
+    const double earliest_timestamp = 1e8, end = q->spec->model->counters.until;
+    size_t n = 0;
+    for (size_t i = 0; i < q->rows.n; i++)
+        n += q->rows.v[i].time >= earliest_timestamp && q->rows.v[i].time < end;
+    return n ? (double)n / (double)q->rows.n : 0;
+}

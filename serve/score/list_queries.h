@@ -49,6 +49,9 @@ size_t list_queries_next_user(const struct list_queries *q, size_t i);
 /* Lends a scorer without events, until the queries are asked. */
 struct mtps_scorer *list_queries_scorer(const struct list_queries *q);
 
+/* The share of the rows whose timestamps are before the end of the bundle's counters. */
+double list_queries_early_share(const struct list_queries *q);
+
 /* One query, ready to be asked. */
 struct list_turn {
     const struct list_query *query;

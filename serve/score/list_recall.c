@@ -252,6 +252,7 @@ enum status list_recall_measure(const struct list_recall_spec *spec,
     *out = (struct list_recall){0};
     enum status st = list_queries_open(spec, &m.queries, err);
     if (st == ST_OK) st = measure(&m, out, err);
+    if (st == ST_OK) out->early = list_queries_early_share(&m.queries);
     user_pasts_destroy(m.pasts);
     list_queries_close(&m.queries);
     arena_close(&m.arena);

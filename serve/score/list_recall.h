@@ -20,6 +20,9 @@ enum { LIST_MOST_TASKS = 64 };
 /* From this share of the targets on, users repeat. With retrieve.keep_seen, any repeat is enough. */
 #define LIST_LEAST_REPEATS 0.05
 
+/* Up to this share, test rows that are older than training rows may just have come late. */
+#define LIST_MOST_EARLY 0.1
+
 struct list_recall_spec {
     struct mtps_model *model;
     /* How the files are read, the labels, retrieve.keep_seen and metrics.top_k. */
@@ -45,6 +48,7 @@ struct list_recall {
     struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
     double error; /* the standard error of the first of these recalls */
     struct metric_repeats repeats;
+    double early; /* list_queries_early_share() */
 };
 
 /* The result does not depend on the threads. */

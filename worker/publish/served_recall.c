@@ -113,6 +113,13 @@ static enum status measure_tasks(const struct session *s, struct list_recall_spe
     for (size_t i = 0; i < spec.n_later; i++)
         spec.later_one_in[i] = sampling_of(s, results, spec.task + 1 + i);
     TRY(list_recall_measure(&spec, &found, err));
+    if (spec.settings->retrieve->candidates.n && !spec.settings->split_by &&
+        found.early > LIST_MOST_EARLY)
+        log_line(
+            LOG_WARN, "eval",
+            "%.0f %% of the test rows are older than the newest training row, so the feed's "
+            "counts may include them and its figures may be too good; test on later rows",
+            100 * found.early);
     if (lacks_served(&results[spec.task]))
         results[spec.task].retrieval.served_error = found.error;
     for (size_t i = 0; i <= spec.n_later; i++) {

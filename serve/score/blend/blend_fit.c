@@ -62,17 +62,6 @@ static enum status sort_times(struct fitting *f, struct error *err)
     return ST_OK;
 }
 
-/* Positions are left out, since they may start again with each user. */
-static double share_of_early_rows(const struct fitting *f)
-{
-    const double earliest_timestamp = 1e8, end = f->spec->model->counters.until;
-    size_t n = 0;
-    if (!isfinite(end)) return 0;
-    for (size_t i = 0; i < f->queries.rows.n; i++)
-        n += f->times[i] >= earliest_timestamp && f->times[i] < end;
-    return (double)n / (double)f->queries.rows.n;
-}
-
 /* It halves with each quarter of the rows, and is about 1 in the mean. */
 static double weight_at(const struct fitting *f, double time)
 {
@@ -339,7 +328,7 @@ static enum status fit(struct fitting *f, struct list_queries *all, struct blend
     f->problem.softmax.n = f->queries.n;
     cautious_fit(&f->problem, out->weights);
     cross_validate(f, out);
-    out->early = share_of_early_rows(f);
+    out->early = list_queries_early_share(all);
     return ST_OK;
 }
 

@@ -21,9 +21,8 @@ struct blend_fit {
      * weights that were fitted on the other half. `error` is the standard error of the difference. */
     double configured, fitted, error;
     double
-        repeats; /* the share of `fitted` that is due to items with a term of the pair */
-    /* The share of the rows whose timestamps are before the end of the bundle's counters. */
-    double early;
+        repeats;  /* the share of `fitted` that is due to items with a term of the pair */
+    double early; /* list_queries_early_share() */
 };
 
 /* spec->model was opened with blend->ranking. ST_DATA if too few users have a target among their

@@ -124,6 +124,8 @@ def drafted():
     keys = ["--set=train.epochs=1", "--set=tables.default.dim=16", "--set=cluster.threads=1"]
     figures = json.loads(mtps("train", "draft.yaml", "--json", *keys).stdout)["eval"]["next"]
     assert figures["served.recall@20"] > max(0.6, 1.3 * figures["recall@20"]), figures
+    write_log(rows[5000:9000:20], "cut.csv")
+    assert "older than the newest training row" in mtps("eval", "runs/draft", "cut.csv").stderr
     mtps("export", "runs/draft", "-o", "bare", "--without-counters")
     Path("user.csv").write_text("history,idle\ni1,5\n")
     assert math.isfinite(float(mtps("recommend", "bare", "-i", "user.csv").stdout.split(",")[-1]))
