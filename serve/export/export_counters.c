@@ -16,6 +16,7 @@
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/counters/finished/finished_counts.h"
 #include "data/prepared/learnt/changed.h"
+#include "data/raw/same_stream.h"
 #include "serve/export/export_impl.h"
 
 /* Those of data.counters, and the one that retrieve.seen may add. */
@@ -232,6 +233,7 @@ static enum status list_final_state(void *file_listing, size_t counter, uint64_t
 static bool shares_files(const struct source_cfg *a, const struct source_cfg *b)
 {
     size_t n = 0;
+    if (raw_is_same_stream(a, b)) return true;
     return b->files.n && raw_common_files(a, b, &n, NULL) == ST_OK && n > 0;
 }
 

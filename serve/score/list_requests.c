@@ -11,6 +11,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
+#include "data/raw/same_stream.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/score_rows.h"
 
@@ -81,6 +82,7 @@ static enum status take_over_where(struct reading *r, struct error *err)
 {
     size_t n_common;
     if (!r->source.where.text) return ST_OK;
+    if (raw_is_same_stream(&r->spec->settings->data.train, &r->source)) return ST_OK;
     TRY(raw_common_files(&r->spec->settings->data.train, &r->source, &n_common, err));
     if (n_common) return ST_OK;
     TRY(expr_parse(&r->source.where, NULL, 0, &r->where, err));

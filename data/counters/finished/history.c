@@ -6,6 +6,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/same_stream.h"
 
 static bool lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
 {
@@ -14,7 +15,7 @@ static bool lists_same_files(const struct source_cfg *a, const struct source_cfg
         if (strcmp(a->files.v[i], b->files.v[i]) != 0) return false;
     /* Commands and standard input have no name to tell them apart. */
     bool is_stream = a->files.n && !strcmp(a->files.v[0], SOURCE_STREAM);
-    return !is_stream || a->command.v == b->command.v;
+    return !is_stream || raw_is_same_stream(a, b);
 }
 
 size_t counter_earlier_sources(const struct data_cfg *data,

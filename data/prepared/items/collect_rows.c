@@ -11,6 +11,7 @@
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/read/cursor.h"
 #include "data/raw/raw.h"
+#include "data/raw/same_stream.h"
 
 #define WHAT "collecting the catalogue"
 
@@ -380,7 +381,7 @@ static enum status find_apart(const struct dataset *train, const struct dataset 
     pack_u64(&message, n_common);
     st = team_tell(team, &message, err);
     struct unpacker u = unpacker_of(&message);
-    *out = !unpack_u64(&u);
+    *out = !unpack_u64(&u) && !raw_is_same_stream(train->spec.source, eval->spec.source);
     buffer_close(&message);
     return st;
 }
