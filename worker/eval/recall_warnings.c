@@ -20,11 +20,21 @@ static bool is_blended(const struct settings *s)
     return s->retrieve->candidates.n && s->ranking.params.n;
 }
 
+/* Whether the usual lists lose to the users' own items, and also to the lists with repeats. */
+static bool needs_repeats(const struct metric_retrieval *r)
+{
+    const struct metric_contest again = r->repeats.buy_again;
+    const struct metric_contest usual = {r->served[0].recall,
+                                         fmin(again.rival, again.feed),
+                                         fmax(r->served_error, again.error)};
+    return r->seen > 0 && r->repeats.share > 0 && loses(usual);
+}
+
 static void warn_of_targets(const struct settings *s, const struct metric_retrieval *r,
                             const char *what)
 {
     const char *task = s->tasks[s->n_ranking_tasks].name;
-    if (r->seen > MOST_SEEN)
+    if (r->seen > MOST_SEEN || needs_repeats(r))
         log_line(
             LOG_WARN, "eval",
             "%s: %.0f %% of the targets are items that their users have seen, which are "

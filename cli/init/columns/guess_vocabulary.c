@@ -17,12 +17,12 @@ WORD_LIST(position_endings, "", "no", "nr", "num", "number", "index", "idx");
 WORD_LIST(users, "user", "customer", "cust", "visitor", "member", "client", "account",
           "buyer", "shopper", "viewer", "reader", "listener", "player", "subscriber",
           "reviewer", "consumer", "household", "cookie", "student", "learner",
-          "userpseudo", "anonymous", "distinct");
+          "userpseudo", "anonymous", "distinct", "username");
 WORD_LIST(items, "item", "product", "prod", "sku", "article", "video", "movie", "film",
           "song", "track", "book", "news", "story", "post", "doc", "document", "content",
           "goods", "stock", "asin", "isbn", "ean", "upc", "listing", "offer", "game",
           "app", "course", "job", "recipe", "hotel", "venue", "place", "poi", "business",
-          "episode", "anime");
+          "episode", "anime", "trackuri");
 WORD_LIST(sessions, "session", "sess", "sid", "visit", "basket", "cart", "order",
           "invoice", "receipt", "transaction");
 WORD_LIST(times, "time", "timestamp", "ts", "datetime", "date", "day", "dt", "at", "when",
@@ -199,8 +199,9 @@ WORD_LIST(against, "remove", "removed", "removefromcart", "delete", "deleted", "
           "void", "voided", "chargeback", "fraud", "reversed", "returns", "refunds",
           "thumbdown", "votedown", "downvoted", "swipeleft", "unliked", "unsave",
           "unsaved", "unfollowed", "unsubscribed", "uninstall", "hidden", "blocked",
-          "reported", "dismissed", "mute", "spam", "complaint", "退款", "退货", "取消",
-          "已取消", "不喜欢");
+          "reported", "dismissed", "mute", "spam", "complaint", "unenroll", "unenrol",
+          "unenrolled", "dropped", "dropout", "withdrawn", "withdrew", "退款", "退货",
+          "取消", "已取消", "不喜欢");
 WORD_LIST(mishaps, "fail", "failed", "failure", "error", "declined", "denied", "expired",
           "unsuccessful", "outofstock", "unavailable");
 WORD_LIST(no_choice, "impression", "impressions", "imp", "exposure", "expose", "exposed",

@@ -217,6 +217,8 @@ static enum guess_time form_of_clock(const struct event_column *c)
     const struct guess_profile *p = c->column->profile;
     if (!guess_is_number(p) || p->times[TIME_DATE] || p->times[TIME_TEXT])
         return p->times[TIME_TEXT] ? TIME_TEXT : TIME_DATE;
+    /* Only as a text does each value get its own unit. */
+    if (p->times[TIME_SECONDS] && p->times[TIME_MILLIS]) return TIME_TEXT;
     if (p->usual_high < 1e11) return TIME_SECONDS;
     return p->usual_high < 1e13 && p->times[TIME_MILLIS] ? TIME_MILLIS : TIME_TEXT;
 }

@@ -83,6 +83,21 @@ static bool tell_unused(const struct guess *g, const struct guess_column *c)
     return true;
 }
 
+/* Dates of birth look the same, so this is said only of a log that has no other time. */
+static bool tell_far_dates(const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    uint64_t usable = p->times[TIME_DATE] + p->times[TIME_TEXT];
+    if (c->time != TIME_NONE || !usable || !name_says(c->name, ROLE_TIME)) return false;
+    if (guess_few(p->values - p->tokens - usable, p->values)) return false;
+    log_line(
+        LOG_WARN, "init",
+        NOT_USED
+        "many of its dates are not from 1980 to 2039; remove those rows, or leave their dates empty",
+        c->name);
+    return true;
+}
+
 /* A number such as 93005 may be 9:30:05, seconds since midnight, or a duration. */
 static bool tell_unused_clock(const struct guess_column *date,
                               const struct guess_column *c)
@@ -130,5 +145,6 @@ void times_tell(const struct guess *g)
             c->kind == GUESS_LABEL)
             continue;
         if ((has_dates && tell_unused_clock(used, c)) || tell_unused(g, c)) return;
+        if (!used && tell_far_dates(c)) return;
     }
 }
