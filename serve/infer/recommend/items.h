@@ -28,10 +28,10 @@ struct item_index {
     uint32_t **rows;     /* [catalogue.n_tables][n] in each table; UINT32_MAX: none */
     /* An item with a value that does not fit its feature is never recommended. */
     size_t n_unfit;
-    struct error unfit;          /* says so, and what is wrong with the first of them */
-    uint32_t *popular;           /* [n - n_unfit] the most popular lately first */
-    float *vectors;              /* [n, model_retrieval_width()] */
-    float *biases;               /* [retrieval tasks, n]; the first is NaN for an unfit item */
+    struct error unfit; /* says so, and what is wrong with the first of them */
+    uint32_t *popular;  /* [n - n_unfit] the most popular lately first */
+    float *vectors;     /* [n, model_retrieval_width()] */
+    float *biases;      /* [retrieval tasks, n]; the first is NaN for an unfit item */
     struct item_numbers *demand; /* [n_demand] the queues of counted.h */
     size_t n_demand;
     /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */

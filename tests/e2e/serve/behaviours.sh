@@ -31,7 +31,8 @@ lacks() { [ -s "$2" ] && ! grep -qE "$1" "$2"; } # PATTERN FILE
 
 # ---- what they learn
 expect_exit 0 "three tasks train" train run
-check "  and a score that favours purchases is no reason to warn" lacks " W w00 " "$err"
+same "  and a score that favours purchases is warned of only for losing to own items" \
+    "1 1" "$(grep -c ' W w00 ' "$err") $(grep -c ' W w00 .*own items' "$err")"
 expect_exit 0 "and are exported" "$MTPS" export run -o bundle
 expect_exit 0 "the first one alone trains" "$MTPS" train -c plain.yaml --run-dir plain
 expect_exit 0 "and is exported" "$MTPS" export plain -o plain-bundle
