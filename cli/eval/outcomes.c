@@ -8,6 +8,7 @@
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/funnel.h"
+#include "data/feature/values/values.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/list_queries.h"
 #include "serve/score/score_rows.h"
@@ -47,14 +48,13 @@ static enum status open_time(struct scoring *s, struct error *err)
 /* A position that starts again with each user says nothing about what the counters have. */
 static bool is_covered(const struct scoring *s, const struct text *cells)
 {
-    const double earliest_timestamp = 1e8;
     struct value v;
     struct error ignored;
     double time = NAN;
     if (expr_eval(s->time, cells, s->scratch, &v, &ignored) != ST_OK) return false;
     if (counter_time(&s->spec->settings->data.values, &v, &time, &ignored) != ST_OK)
         return false;
-    return time >= earliest_timestamp && time <= s->spec->model->counters.until;
+    return time >= VALUES_EARLIEST_TIME && time <= s->spec->model->counters.until;
 }
 
 static enum status take_block(void *scoring, const struct scored_block *b,

@@ -6,6 +6,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
+#include "data/feature/values/values.h"
 #include "serve/infer/recommend/items.h"
 
 #define WHAT "the queries of the evaluation"
@@ -197,9 +198,9 @@ enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void
 /* Positions are left out, since they may start again with each user. */
 double list_queries_early_share(const struct list_queries *q)
 {
-    const double earliest_timestamp = 1e8, end = q->spec->model->counters.until;
+    const double end = q->spec->model->counters.until;
     size_t n = 0;
     for (size_t i = 0; i < q->rows.n; i++)
-        n += q->rows.v[i].time >= earliest_timestamp && q->rows.v[i].time < end;
+        n += q->rows.v[i].time >= VALUES_EARLIEST_TIME && q->rows.v[i].time < end;
     return n ? (double)n / (double)q->rows.n : 0;
 }

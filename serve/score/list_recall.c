@@ -197,7 +197,8 @@ static void choose_requests(struct measuring *m)
         m->served_as = m->knows_all_seen ? DISCOVER : FIRST_SERVED;
 }
 
-/* Sets m->pasts and *share if users repeat. The served lists can be measured without the training files. */
+/* Sets m->pasts and *share if users repeat. Training files that cannot be read are no error,
+ * because only the comparison with own items needs them. */
 static enum status look_for_repeats(struct measuring *m, double *share, struct error *err)
 {
     const struct list_recall_spec *spec = m->queries.spec;

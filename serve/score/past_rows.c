@@ -115,7 +115,7 @@ static enum status answer(const struct past_reader *r, enum question question,
     return expr_eval(r->questions[question], r->inputs, r->scratch, out, err);
 }
 
-/* *out keeps its value if the question does not arise. */
+/* *out keeps its value if the configuration has no such expression. */
 static enum status decide(const struct past_reader *r, enum question question,
                           const struct raw_row *row, bool *out, struct error *err)
 {

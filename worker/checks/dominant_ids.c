@@ -255,7 +255,7 @@ static void warn_of_repeats(struct dominant_ids *d, uint32_t *repeats)
     }
 }
 
-/* Such an item is no placeholder, and the user gets the warning. */
+/* An item that one user has made frequent is no placeholder. The warning names that user instead. */
 static bool is_mostly_of_one_user(const struct dominant_ids *d, size_t item)
 {
     for (size_t i = 0; i < d->pair_keys.n; i++)

@@ -65,7 +65,7 @@ static enum status add_row_time(void *arg, const struct raw_row *row, struct err
     return ST_OK;
 }
 
-/* Samples the values of the expression `text`, which stands for the column while it is read. */
+/* Samples the rows' times, as the expression `text` computes them. */
 static enum status read_times(struct guess *g, const struct source_cfg *source, const char *text,
                               struct times *t, struct error *err)
 {

@@ -153,7 +153,8 @@ static double share_for_fitting(const struct guess *g)
     return fmax(share, 1.0 / GUESS_QUANTILES);
 }
 
-/* The rows that have judged the trials become test rows, which a bundle's counters leave out. */
+/* The rows for fitting become data.eval, not data.valid, because a bundle's counters would
+ * include validation rows. */
 static void split_for_fitting(const struct guess *g, struct search *s)
 {
     const struct guess_retrieval *r = g->retrieval;

@@ -177,7 +177,7 @@ static bool add_date(struct time_parts *t, struct guess_column *first)
            first->profile->usual_mean >= 1980 && add_unit(t, MONTH) && add_unit(t, DAY);
 }
 
-/* Returns whether the row's time begins with this column, and has further parts. */
+/* Returns whether this column and others form one time, as a date and a time of day do. */
 static bool find_parts(struct time_parts *t, struct guess_column *first)
 {
     if (!is_free(t, first) || !add_date(t, first)) return false;
@@ -202,7 +202,7 @@ static bool has_whole_time(const struct guess *g)
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_own; c++) {
         const struct guess_profile *p = c->profile;
         bool is_fine = 2 * p->times[TIME_TEXT] > p->rows ||
-                       (guess_is_number(p) && p->usual_mean > 1e8);
+                       (guess_is_number(p) && p->usual_mean > VALUES_EARLIEST_TIME);
         if (is_fine && name_says(c->name, ROLE_TIME) == NAME_PLAIN && !holds_dates(g, c))
             return true;
     }

@@ -168,6 +168,8 @@ bool values_duration(struct text t, double *seconds);
 /* Parses a time into seconds since 1970-01-01 00:00 UTC. The default zone is UTC. */
 enum values_result values_time(const struct values_cfg *cfg, struct text t,
                                double *seconds);
+/* In seconds since 1970. A smaller number is more likely a position than a time. */
+#define VALUES_EARLIEST_TIME 1e8
 /* Reads a number as a time: as the digits of a date (20260105, 20260105211000), or by
  * its magnitude as seconds, milliseconds, microseconds or nanoseconds. */
 enum values_result values_time_of_number(double number, double *seconds);

@@ -335,10 +335,11 @@ enum values_result values_time(const struct values_cfg *cfg, struct text t,
     if (is_number && value_number(&v, &number)) {
         /* 46027.38 is a day of 2026 in a spreadsheet, but 1970-01-01 as a Unix time. */
         bool date = number >= 19000101 && number <= 21001231;
-        if (number > 0 && number < 1e8 && !date) return VALUES_TOO_SMALL;
+        if (number > 0 && number < VALUES_EARLIEST_TIME && !date) return VALUES_TOO_SMALL;
         enum values_result result = values_time_of_number(number, seconds);
-        return number == *seconds && number > 0 && number < 1e8 ? VALUES_TOO_SMALL
-                                                                : result;
+        return number == *seconds && number > 0 && number < VALUES_EARLIEST_TIME
+                   ? VALUES_TOO_SMALL
+                   : result;
     }
     enum values_result result = take_date_time(cfg, t, &m);
     if (result != VALUES_OK) return result;

@@ -11,6 +11,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/fmath.h"
+#include "data/feature/values/values.h"
 
 #define WHAT "the popularity of the items"
 
@@ -26,7 +27,6 @@ enum {
 
 /* Each row adds this weight, so that old rows still order the items that have no newer ones. */
 static const double LEAST_WEIGHT = 1e-6;
-static const double EARLIEST_DATE = 1e8; /* seconds since 1970 */
 static const double JUDGED_SHARE = 0.1;  /* of the latest rows */
 static const double SLOWEST_PACE = 0.25; /* of the newest rows, as a share of the mean */
 /* In nats for each row. A smaller gain would only add noise to the biases. */
@@ -311,7 +311,7 @@ static bool is_clock(const struct catalogue *c)
     size_t n_times = 1;
     double n_rows = 0;
     if (!l->n) return false;
-    if (l->v[0].time >= EARLIEST_DATE) return true;
+    if (l->v[0].time >= VALUES_EARLIEST_TIME) return true;
     for (size_t i = 1; i < l->n; i++) n_times += l->v[i].time != l->v[i - 1].time;
     if (n_times < FEWEST_TICKS) return false;
     for (size_t i = 0; i < catalogue_size(c); i++)
