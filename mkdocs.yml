@@ -44,15 +44,15 @@ markdown_extensions:
 nav:
   - Home: index.md
   - Guide:
-      - Get started: [tutorial.md, essentials.md, install.md, init.md, python.md]
-      - Data: [data.md, joins.md, counters.md]
-      - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
-      - Training: [running.md, hot-start.md, tables.md, several-hosts.md, cluster.md]
-      - Serving: [ranking.md, recommend.md, impressions.md, deployment.md]
-      - Production: [every-day.md, follow.md, object-storage.md, erasing.md]
+      - Get started: [start/feed.md, start/essentials.md, start/install.md, reference/init.md, start/python.md]
+      - Data: [train/data.md, train/joins.md, train/counters.md]
+      - Models: [train/features.md, train/models.md, train/blocks.md, train/sequences.md, serve/retrieval.md, train/tuning.md, train/compare.md]
+      - Training: [train/running.md, train/hot-start.md, train/tables.md, train/several-hosts.md, train/cluster.md]
+      - Serving: [serve/ranking.md, serve/recommend.md, serve/impressions.md, serve/deployment.md]
+      - Production: [serve/every-day.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]
   - Reference:
-      - The program: [commands.md, configuration.md, block-kinds.md, combinations.md, configs.md, packages.md]
-      - Data: [values.md, expressions.md, counter-rules.md, storage-rules.md, synth.md]
-      - Training: [metrics.md, hot-start-rules.md, follow-rules.md, cluster-rules.md]
-      - Interfaces: [serving.md, python-api.md]
-      - When in doubt: [troubleshooting.md, limits.md, glossary.md, results.md, tree/CHANGELOG.md, tree/SECURITY.md]
+      - The program: [reference/commands.md, reference/configuration.md, reference/block-kinds.md, reference/combinations.md, reference/configs.md, reference/packages.md]
+      - Data: [reference/values.md, reference/expressions.md, reference/counter-rules.md, reference/storage-rules.md, reference/synth.md]
+      - Training: [reference/metrics.md, reference/hot-start-rules.md, reference/follow-rules.md, reference/cluster-rules.md]
+      - Interfaces: [reference/serving.md, reference/python-api.md]
+      - When in doubt: [troubleshooting.md, reference/limits.md, reference/glossary.md, results.md, tree/CHANGELOG.md, tree/SECURITY.md]

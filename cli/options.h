@@ -1,5 +1,5 @@
 /* The command line of a command, declared as a table. One parser stores, checks and documents
- * every option, and the manual page, the completions and docs/commands.md are made from its help.
+ * every option, and the manual page, the completions and docs/reference/commands.md are made from its help.
  *
  * A command keeps its values in a `struct args`, whose initialiser gives the defaults. An option
  * is one field of that struct and one row:

@@ -44,8 +44,10 @@ foreach(file IN LISTS files)
   string(REPLACE "](" "<link>" text "${text}")
   string(REGEX REPLACE "[][;\\]" " " text "${text}")
 
+  # A link to the manual's folder serve/ is no path from the top of the tree.
+  string(REGEX REPLACE "<link>serve/" " " unlinked "${text}")
   string(REGEX MATCHALL "(^|[^A-Za-z0-9_./$}*-])(${tops})/[A-Za-z0-9_./-]+\\.(${endings})([^A-Za-z0-9_*.-]|\\.[^a-z]|$)"
-         paths "${text}")
+         paths "${unlinked}")
   foreach(path IN LISTS paths)
     string(REGEX MATCH "(${tops})/[A-Za-z0-9_./-]+\\.(${endings})" path "${path}")
     if(path MATCHES "[A-Z][A-Z][A-Z]" AND NOT path MATCHES "README|MODEL_CARD")

@@ -111,7 +111,7 @@ endif()
 if(problems)
   list(JOIN problems "\n  - " problems)
   message(FATAL_ERROR "mtps cannot be built here:\n  - ${problems}\n"
-                      "launch/install.sh installs what is missing (docs/install.md).")
+                      "launch/install.sh installs what is missing (docs/start/install.md).")
 endif()
 
 # Later versions of HDF5 give the same names other arguments, unless they are asked for these.

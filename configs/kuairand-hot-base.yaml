@@ -1,5 +1,5 @@
 # Yesterday's model: click, long view and finish on the first six days of KuaiRand-Pure.
-# kuairand-hot.yaml hot-starts from it and adds a fourth task (docs/hot-start.md).
+# kuairand-hot.yaml hot-starts from it and adds a fourth task (docs/train/hot-start.md).
 #
 #   mtps train -c configs/kuairand-hot-base.yaml
 version: 2

@@ -1,4 +1,4 @@
-# One score to rank the videos of KuaiRand-Pure by (docs/ranking.md). It is the model of
+# One score to rank the videos of KuaiRand-Pure by (docs/serve/ranking.md). It is the model of
 # kuairand-mmoe.yaml, trained on seven days. The next two days are for choosing the weights,
 # and the last two for evaluation.
 #

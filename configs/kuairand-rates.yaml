@@ -1,7 +1,7 @@
 # Extends kuairand-best.yaml with features from the log itself: running rates of the user
-# and the video, and the user's latest outcomes (docs/counters.md). Nothing else differs.
+# and the video, and the user's latest outcomes (docs/train/counters.md). Nothing else differs.
 # Tuned on the last training day. Its GAUC by user is lower than that of kuairand-best,
-# which does not mean worse rankings (docs/metrics.md).
+# which does not mean worse rankings (docs/reference/metrics.md).
 #
 #   mtps train -c configs/kuairand-rates.yaml
 #   mtps export runs/kuairand-rates -o bundles/rates --with-joins --with-counters

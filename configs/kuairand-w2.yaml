@@ -51,7 +51,7 @@ tasks:
   finish: {label: "play_time_ms >= duration_ms", present: "duration_ms > 0"}
 
 model:
-  type: mmoe                      # lr | dnn | share_bottom | omoe | mmoe | cgc | ple (and others: docs/models.md)
+  type: mmoe                      # lr | dnn | share_bottom | omoe | mmoe | cgc | ple (and others: docs/train/models.md)
   # One file serves several types, and each type reads only its own keys. These sizes give
   # mmoe, cgc and share_bottom about the same number of parameters.
   experts: {count: 8, own: 1, shared: 4, levels: 1, layers: [64], activation: relu}

@@ -6,7 +6,7 @@ info:
   title: mtps serve
   description: >
     Scores examples with multi-task recommendation models. The server implements the Open Inference
-    Protocol (KServe V2) and the predict API of TensorFlow Serving. docs/deployment.md explains
+    Protocol (KServe V2) and the predict API of TensorFlow Serving. docs/serve/deployment.md explains
     input values, versions and limits.
 
 

@@ -138,7 +138,7 @@ provide_libraries() {
         conda_program >/dev/null || fail "something is missing (see above)" "$hint"
         if command -v mpicc >/dev/null; then
             echo "warning: mtps will use the Open MPI of conda-forge, not the MPI of $(command -v mpicc);" \
-                "docs/install.md says how to keep that one" >&2
+                "docs/start/install.md says how to keep that one" >&2
         fi
     fi
     mapfile -t packages < <(conda_packages)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: retrain.sh -c FILE --test FILE --publish DIR [OPTION...]
-# Trains a model, and publishes it unless it is worse than the served one (docs/every-day.md).
+# Trains a model, and publishes it unless it is worse than the served one (docs/serve/every-day.md).
 #
 #   -c FILE        the configuration; its data.eval and data.holdout are not used
 #   --test FILE    the newest rows, which data.train lacks: a file, a folder or a pattern

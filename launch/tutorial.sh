@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# docs/tutorial.md as one script: from a CSV of events to a feed over HTTP, and then to a feed that
+# docs/start/feed.md as one script: from a CSV of events to a feed over HTTP, and then to a feed that
 # keeps learning. It takes a minute or two on two cores.
 #
 #   launch/tutorial.sh [DIR]     everything goes into DIR (default: tutorial)
@@ -138,5 +138,5 @@ run report runs/live runs/narrow -o replay.html
 cat <<NEXT
 
 Results in $PWD: the draft feed.yaml, the report replay.html, and the models in bundles.
-docs/tutorial.md explains each step; docs/init.md explains how to draft a feed for your own log.
+docs/start/feed.md explains each step; docs/reference/init.md explains how to draft a feed for your own log.
 NEXT

@@ -1,4 +1,4 @@
-/* mtps forget: erases ids from a run (docs/erasing.md). The checkpoints of a finished run are
+/* mtps forget: erases ids from a run (docs/serve/erasing.md). The checkpoints of a finished run are
  * rewritten here. A followed job gets a request, which holds only the hashes of the ids. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -77,7 +77,7 @@ static const struct cli_syntax command_line = {
         "Erase ids, such as those of users, from a run: their embedding rows and the "
         "states of their counters. Later checkpoints, exports and versions do not "
         "have them. A followed job may be running or stopped. Raw logs, prepared "
-        "rows and earlier versions are not changed (docs/erasing.md).\v"
+        "rows and earlier versions are not changed (docs/serve/erasing.md).\v"
         "Examples:\n"
         "  mtps forget runs/my --id user_id=42\n"
         "  mtps forget runs/my --ids user_id=users.txt"};

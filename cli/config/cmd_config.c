@@ -157,7 +157,7 @@ static enum status schema(const struct args *a, struct error *err)
     return ST_OK;
 }
 
-/* docs/configuration.md; for this project's own upkeep, so help does not list it. */
+/* docs/reference/configuration.md; for this project's own upkeep, so help does not list it. */
 static enum status docs(const struct args *a, struct error *err)
 {
     (void)a;
@@ -166,7 +166,7 @@ static enum status docs(const struct args *a, struct error *err)
     return print_text(text, false, err);
 }
 
-/* docs/block-kinds.md, likewise. */
+/* docs/reference/block-kinds.md, likewise. */
 static enum status kinds(const struct args *a, struct error *err)
 {
     char *text;

@@ -68,7 +68,7 @@ static const struct setting settings[N_TARGETS] = {
     [TO_NOISE] = {"noise", "S", "mmoe: standard deviation of the noise (default: 0.1)",
                   MMOE, false},
     [TO_FUNCTION] = {"function", "N", "mmoe: selects which random label function is used (see "
-                                      "docs/synth.md)",
+                                      "docs/reference/synth.md)",
                      MMOE, true},
     [TO_TASKS] = {"tasks", "K", "tasks: number of tasks (default: 3)", TASKS, true},
     [TO_RATE] =

@@ -250,7 +250,7 @@ static void tell_of_log(const struct guess_retrieval *r)
     bool in_hours = r->log.lifetime >= 2 * 3600;
     log_line(LOG_INFO, "init",
              "items are short-lived: the item of a typical event is about %.0f %s old, so a model that is "
-             "trained once is soon out of date; keep it learning with mtps train --follow (docs/follow.md)",
+             "trained once is soon out of date; keep it learning with mtps train --follow (docs/serve/follow.md)",
              in_hours ? r->log.lifetime / 3600 : fmax(2, r->log.lifetime / 60), in_hours ? "hours" : "minutes");
 }
 

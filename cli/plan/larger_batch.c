@@ -182,7 +182,7 @@ void larger_batch_print(const struct larger_batch *b, uint64_t steps)
     printf(
         "%sOn two test logs with Adam and AdaGrad, "
         "AUC fell by less than 0.001 with these\n%ssettings, "
-        "and by up to 0.009 without them. Rare labels can lose more (docs/tuning.md).\n",
+        "and by up to 0.009 without them. Rare labels can lose more (docs/train/tuning.md).\n",
         INDENT, INDENT);
     if (b->raises_sgd)
         printf("%sSGD can diverge at the higher rate, so prefer another optimiser.\n",
@@ -194,7 +194,7 @@ void larger_batch_warn_of_few_steps(size_t batch, uint64_t steps)
     enum { USUAL_BATCH = 1024 };
     if (batch <= USUAL_BATCH || steps >= LARGER_BATCH_MIN_STEPS) return;
     printf("advice            the run has fewer than %d steps; on two test logs, "
-           "so few steps lowered AUC. Lower train.batch_size (docs/tuning.md)\n",
+           "so few steps lowered AUC. Lower train.batch_size (docs/train/tuning.md)\n",
            LARGER_BATCH_MIN_STEPS);
 }
 

@@ -1,4 +1,4 @@
-/* The result of a search, for people and for programs (docs/ranking.md). */
+/* The result of a search, for people and for programs (docs/serve/ranking.md). */
 #ifndef MTPS_CLI_WEIGHTS_RESULT_H
 #define MTPS_CLI_WEIGHTS_RESULT_H
 

@@ -237,7 +237,7 @@ struct slot_cfg {
     struct list_cfg fixed; /* names of leading plain columns */
 };
 
-/* Training rows without any positive label (docs/ranking.md). Both are shares above 0. */
+/* Training rows without any positive label (docs/serve/ranking.md). Both are shares above 0. */
 struct negatives_cfg {
     double keep;    /* of those in the files, which training uses */
     double sampled; /* of those in the log, which the files hold */
@@ -398,7 +398,7 @@ enum model_side { SIDE_USER, SIDE_ITEM, N_SIDES };
 
 enum catalogue_source { CATALOGUE_LOG, CATALOGUE_TABLE };
 
-/* Makes a task the retrieval task (docs/retrieval.md). */
+/* Makes a task the retrieval task (docs/serve/retrieval.md). */
 struct retrieve_cfg {
     bool given;
     struct text_cfg item;    /* name of the id feature that names an item */
@@ -460,7 +460,7 @@ struct side_cfg {
     struct mlp_cfg mlp;       /* its last layer is the vector */
 };
 
-/* How the losses of several tasks become one gradient (docs/models.md). */
+/* How the losses of several tasks become one gradient (docs/train/models.md). */
 enum balance_kind { BALANCE_FIXED, BALANCE_UNCERTAINTY, BALANCE_DWA, BALANCE_PCGRAD, BALANCE_MGDA };
 struct balance_cfg {
     enum balance_kind kind;
@@ -605,7 +605,7 @@ struct log_cfg {
     struct every_cfg every;
 };
 
-/* ---- following a log: docs/follow.md ---- */
+/* ---- following a log: docs/serve/follow.md ---- */
 
 enum guard_mode { GUARD_MODE_ENFORCE, GUARD_MODE_WARN, GUARD_MODE_OFF };
 
@@ -629,7 +629,7 @@ struct follow_cfg {
     double idle_s;
 };
 
-/* ---- hot start: docs/hot-start.md ---- */
+/* ---- hot start: docs/train/hot-start.md ---- */
 
 enum hot_mode { HOT_COLD, HOT_SPARSE, HOT_SPARSE_SHARED, HOT_ALL };
 const char *hot_mode_name(enum hot_mode mode); /* as in a configuration */
@@ -695,7 +695,7 @@ struct metrics_cfg {
     struct sizes_cfg top_k; /* at most MOST_TOP_K, all different */
 };
 
-/* ---- ranking: docs/ranking.md ---- */
+/* ---- ranking: docs/serve/ranking.md ---- */
 
 struct ranking_cfg {
     struct pairs_cfg scores; /* name: an expression over tasks, inputs and parameters */

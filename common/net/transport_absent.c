@@ -20,7 +20,7 @@ enum status transport_mpi_require(struct error *err)
     return error_hint(err, ST_USAGE,
                       "run 'mtps train' without mpirun, srun or launch to use all cores "
                       "of this host; for several hosts, build mtps with MPI "
-                      "(docs/install.md), which can resume the same run");
+                      "(docs/start/install.md), which can resume the same run");
 }
 
 enum status transport_mpi_open(double deadline UNUSED, struct transport **out,

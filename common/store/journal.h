@@ -1,4 +1,4 @@
-/* The journal of a job that follows a log (docs/follow.md): a write-ahead log of every
+/* The journal of a job that follows a log (docs/serve/follow.md): a write-ahead log of every
  * decision, so that training can be repeated bit for bit.
  *
  *   RUN_DIR/journal/000000000001.jsonl ...    each file is named by its first record

@@ -54,7 +54,7 @@ void feature_note_hex(const struct schema *s, struct feature_scratch *x, size_t 
     if (id.s != buf) return;
     snprintf(x->hex_note, sizeof x->hex_note,
              "column %.60s: the id '%.*s' is read as the number %.*s; if the ids are "
-             "hexadecimal, train with data.hex_ids: true (docs/values.md)",
+             "hexadecimal, train with data.hex_ids: true (docs/reference/values.md)",
              s->plan->columns[column].name, (int)t.n, t.s, (int)id.n, id.s);
 }
 
@@ -139,7 +139,7 @@ void feature_tell(const struct schema *s, const struct feature_scratch *x,
         warned |= x->notes[c].two_ids;
         snprintf(line, sizeof line,
                  "%s%s; to handle such values, train with data.values: normalized "
-                 "(docs/values.md)",
+                 "(docs/reference/values.md)",
                  x->notes[c].text, similar);
         tell(arg, line);
     }

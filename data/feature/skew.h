@@ -1,5 +1,5 @@
 /* What training and serving both measure of their rows, so that the two can be compared
- * (docs/serving.md). Both sides count with these functions, and therefore mean the same.
+ * (docs/reference/serving.md). Both sides count with these functions, and therefore mean the same.
  *
  * A *subject* is a feature or a task. A profile has a weighted mean for each measure of each
  * subject. Training stores its profile in checkpoints and bundles, and scoring never reads it. */

@@ -1,4 +1,4 @@
-/* The maps that calibrate a model's probabilities (docs/ranking.md), as checkpoints and
+/* The maps that calibrate a model's probabilities (docs/serve/ranking.md), as checkpoints and
  * bundles store them and as scoring applies them. worker/calibrate fits them.
  *
  * A *map* adds a shift to a logit z. It has one shift for each whole z from -16 to 16,

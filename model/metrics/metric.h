@@ -18,7 +18,7 @@
  *   lists    means of the groups' aucs and of 1 / the rank of their first positives, each
  *            group counted once; groups with one class are left out
  *   named    gauc, gxauc and nDCG@k again, with the rows in the order of each named score
- *            (docs/ranking.md) in place of that of the predictions
+ *            (docs/serve/ranking.md) in place of that of the predictions
  *   tenths   means of predictions and labels in each tenth of the rows, in order of their
  *            predictions: a calibrated model has equal ones
  *

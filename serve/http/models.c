@@ -259,7 +259,7 @@ static enum status open_version(struct models *m, struct models_item *item, uint
     bool as_written = (*out)->model->settings->data.values.reading == READ_AS_WRITTEN;
     if (!atomic_fetch_add(&item->opened, 1) && as_written)
         say(m, false, "%s: this model compares ids exactly as written, so 101.0 and 101 are different ids; train "
-                      "with data.values: normalized to treat them as the same (docs/values.md)", item->name);
+                      "with data.values: normalized to treat them as the same (docs/reference/values.md)", item->name);
     say(m, false, "%s: version %" PRIu64 " is open", item->name, (*out)->version);
     return ST_OK;
 }

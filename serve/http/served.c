@@ -386,7 +386,7 @@ static void watch_bare_ids(struct served *v, const struct mtps_request *q)
             n += (size_t)snprintf(names + n, sizeof names - n, "%s%s", n ? ", " : "", v->names.forms[i].name);
     log_line(LOG_WARN, "serve",
              "%s: candidates that have only %s were ranked without %s; if such a column describes the item, "
-             "send it with each candidate, or put it into a side table of the bundle (docs/joins.md)",
+             "send it with each candidate, or put it into a side table of the bundle (docs/train/joins.md)",
              v->info.path, v->names.forms[q->inputs[0]].name, names);
 }
 

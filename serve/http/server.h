@@ -14,7 +14,7 @@ struct server_numbers {
     uint64_t log_interval, log_memory;
 };
 
-/* The one table of them: options of `mtps serve`, and docs/serving.md. */
+/* The one table of them: options of `mtps serve`, and docs/reference/serving.md. */
 struct server_option {
     const char *name, *unit, *help;
     uint64_t least, most, usual;

@@ -1,6 +1,6 @@
 /* When do requests differ from training? The rules are meant to find mistakes of a client, and to
  * stay quiet on the usual differences: new users and items, candidates that are worse than shown
- * items, and the chance in a few requests. docs/serving.md states them. */
+ * items, and the chance in a few requests. docs/reference/serving.md states them. */
 #ifndef MTPS_SERVE_HTTP_SKEW_RULES_H
 #define MTPS_SERVE_HTTP_SKEW_RULES_H
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the corrections of docs/ranking.md on generated logs, whose truth is known.
+"""Measures the corrections of docs/serve/ranking.md on generated logs, whose truth is known.
 
   negatives   a log with 2 % clicks, trained on all rows and with a tenth of the negatives
   position    lists that an older ranker sorted, with and without an effect of the position

@@ -1,4 +1,4 @@
-"""data.counters as docs/counters.md defines them, computed row by row with pandas.
+"""data.counters as docs/train/counters.md defines them, computed row by row with pandas.
 
 Nothing here keeps a state: the value of a row comes from a filter over all rows of its group. A
 counter is the dictionary that the configuration has, with durations in seconds. Its expressions

@@ -1,4 +1,4 @@
-/* Erases ids from a checkpoint (docs/erasing.md): their embedding rows with the optimiser's state,
+/* Erases ids from a checkpoint (docs/serve/erasing.md): their embedding rows with the optimiser's state,
  * the states of the counters that are grouped by them, and their places in the catalogue and in
  * histories. Finished runs and followed jobs both
  * erase in this way, by rewriting a checkpoint that nothing is training from.

@@ -265,7 +265,7 @@ static void warn_of_first_loser(const struct baseline *b,
              "(list_auc %.3f against %.3f); %s",
              b->what, b->settings->scores[k].name, results[k].lists.auc,
              results[k].item_rate.lists.auc,
-             advice.failed ? "see docs/metrics.md" : advice.text);
+             advice.failed ? "see docs/reference/metrics.md" : advice.text);
     buffer_close(&advice);
 }
 

@@ -1,5 +1,5 @@
 /* A baseline for a log of impressions: each list of data.eval is sorted by its items' recent rates of
- * the task's label (docs/metrics.md).
+ * the task's label (docs/reference/metrics.md).
  *
  *   rate = (the item's positives + 10 * the mean label) / (the item's rows + 10)
  *

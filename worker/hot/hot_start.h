@@ -1,4 +1,4 @@
-/* A hot start from beginning to end (docs/hot-start.md):
+/* A hot start from beginning to end (docs/train/hot-start.md):
  *
  *   hot_start_find    leader: the checkpoint, before all else
  *   hot_start_open    other workers: the same one

@@ -1,5 +1,5 @@
 /* Checks that a session's validation and test rows are new to its model, and says so where they are
- * not (docs/metrics.md). The record of learnt files is a part of a run's state, whose start makes the
+ * not (docs/reference/metrics.md). The record of learnt files is a part of a run's state, whose start makes the
  * check for a training. */
 #ifndef MTPS_WORKER_LEARNT_HELD_OUT_H
 #define MTPS_WORKER_LEARNT_HELD_OUT_H

@@ -1,5 +1,5 @@
 /* Publishes the model of a running job as versions that `mtps serve` reads
- * (docs/follow.md). Between two steps, the leader copies the dense parameters from the servers,
+ * (docs/serve/follow.md). Between two steps, the leader copies the dense parameters from the servers,
  * and the changed embedding rows if they are few. Otherwise each server writes its own. A thread
  * then completes the version while training continues. No checkpoint is involved.
  *

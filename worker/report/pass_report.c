@@ -271,7 +271,7 @@ static void warn_of_losing(struct pass_report *r, const struct pass_summary *p)
         log_line(
             LOG_WARN, "metrics",
             "pass %" PRIu64
-            ": the model's lists have a lower recall than the items that are popular lately, as in the %d passes before; docs/retrieval.md says what helps",
+            ": the model's lists have a lower recall than the items that are popular lately, as in the %d passes before; docs/serve/retrieval.md says what helps",
             p->pass, PATIENCE - 1);
 }
 

@@ -75,7 +75,7 @@ char *report_members_line(const struct settings *s, const struct metric_result *
 /* {"click": [[mean prediction, mean label] of each tenth of the rows], ...} of probabilities, by
  * the order of predictions; result.json has it. New reference. */
 json_t *report_calibration_json(const struct settings *s, const struct metric_result *results);
-/* Health as keys of a line of metrics.jsonl (docs/metrics.md), and as a line for people;
+/* Health as keys of a line of metrics.jsonl (docs/reference/metrics.md), and as a line for people;
  * the text is empty when there is nothing to say. */
 void report_health_json(const struct settings *s, const struct health_result *h, json_t *line);
 void report_health_line(const struct settings *s, const struct health_result *h, char *out,

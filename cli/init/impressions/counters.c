@@ -293,7 +293,7 @@ static const char *freshness(struct guess *g)
     return guess_print(
         g,
         "should be renewed about every %s, and are stale after %s; "
-        "mtps train --follow --publish DIR renews them (docs/counters.md#keep-counters-fresh)",
+        "mtps train --follow --publish DIR renews them (docs/train/counters.md#keep-counters-fresh)",
         duration(g, fastest.half_life / 6), duration(g, counter_max_age(&fastest)));
 }
 
@@ -303,7 +303,7 @@ void drafted_counters_write(struct guess *g, struct buffer *b)
     if (!d.n) return;
     text_comment(
         b, 2,
-        "Counters are computed from the earlier rows (docs/counters.md). They %s. "
+        "Counters are computed from the earlier rows (docs/train/counters.md). They %s. "
         "Set each `delay` to the time that a label needs to arrive.",
         freshness(g));
     buffer_puts(b, "  eval_counters: continued\n  counters:\n");
@@ -398,7 +398,7 @@ void drafted_counters_write_publish(struct guess *g, struct buffer *b)
         b, 0, "Bundles hold the counters, so a request brings the time and no counts.%s",
         g->plan.counters == DRAFTED_ITEM
             ? ""
-            : " The users' counters are personal data (docs/erasing.md).");
+            : " The users' counters are personal data (docs/serve/erasing.md).");
     const char *needs = candidate_needs(g);
     if (needs) text_comment(b, 0, "Each candidate of a request %s.", needs);
     buffer_puts(b, "publish: {with_counters: always}\n");

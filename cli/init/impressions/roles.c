@@ -33,7 +33,7 @@ static enum status take_options(struct impression_reading *r, struct error *err)
     if (l->time.c && !l->time.c->is_clock && !guess_is_number(l->time.c->column->profile))
         return error_set(
             err, ST_USAGE,
-            "--time: column '%s' holds neither times nor numbers; docs/values.md lists the forms of times, and init takes those from 1980 to 2039",
+            "--time: column '%s' holds neither times nor numbers; docs/reference/values.md lists the forms of times, and init takes those from 1980 to 2039",
             q->time);
     if (!q->group || !l->user.c || guess_find(l->g, q->group) != l->user.c->column)
         return take_asked(l, "--group", q->group, &r->list, err);

@@ -39,7 +39,7 @@ enum status step_refuse_bare_lists(const struct guess *g, const struct guess_req
               q->files.v[0]);
     return error_hint(err, ST_USAGE,
                       "add --from-feed with the feed's configuration, "
-                      "and --actions with the users' events (docs/impressions.md)");
+                      "and --actions with the users' events (docs/serve/impressions.md)");
 }
 
 static enum status read_feed(struct step *s, struct error *err)
@@ -115,7 +115,7 @@ static enum status write_draft(struct step *s, struct buffer *b, struct error *e
     text_comment(
         b, 0,
         "Drafted by mtps init: the feed of %s learns from the lists that it has shown "
-        "(docs/impressions.md). Review it. Then stop the feed's job, and start it again with this file.",
+        "(docs/serve/impressions.md). Review it. Then stop the feed's job, and start it again with this file.",
         s->q->feed);
     buffer_printf(b, "version: %zu\n", s->feed->version);
     text_entry(b, "include: ", include, "\n");
@@ -156,7 +156,7 @@ static enum status tell(struct step *s, struct error *err)
     if (seen_items(&s->feed->data) && !s->feed->retrieve->keep_seen)
         log_line(LOG_INFO, "init",
                  "lists will leave out every item that the user was shown; "
-                 "to offer skipped items again, see `seen` in docs/retrieval.md");
+                 "to offer skipped items again, see `seen` in docs/serve/retrieval.md");
     if (!s->displayed)
         log_line(LOG_INFO, "init",
                  "no kind of event is called display or impression, "

@@ -1,5 +1,5 @@
 /* Drafts the step from a feed that learns from events to one that learns from the log of its own
- * lists (mtps init --from-feed, docs/impressions.md).
+ * lists (mtps init --from-feed, docs/serve/impressions.md).
  *
  * The draft includes the feed's file. A row used to be an event, and is now a listed item. So each
  * condition that the feed puts on an event becomes a join with the event log, and the flag of that

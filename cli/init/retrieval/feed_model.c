@@ -145,7 +145,7 @@ static void write_seen(struct guess *g, struct buffer *b)
     } else {
         text_comment(
             b, 6,
-            "Lists leave out the items of all earlier rows of the user. To offer some again, such as those in the cart, see `seen` in docs/retrieval.md.");
+            "Lists leave out the items of all earlier rows of the user. To offer some again, such as those in the cart, see `seen` in docs/serve/retrieval.md.");
     }
     if (g->feed->seen) text_entry(b, "      seen: ", feed_name(g, "seen"), "\n");
 }
@@ -155,7 +155,7 @@ static void write_search(struct guess *g, struct buffer *b)
     const struct guess_retrieval *r = g->retrieval;
     text_comment(
         b, 2,
-        "This task finds the candidates in the whole catalogue (docs/retrieval.md).");
+        "This task finds the candidates in the whole catalogue (docs/serve/retrieval.md).");
     text_entry(b, "  ", g->tasks[0].name, ":\n");
     if (r->label) text_entry(b, "    label: ", r->label, "\n");
     buffer_puts(b, "    retrieve:\n");
@@ -213,7 +213,7 @@ static void write_train(const struct guess *g, struct buffer *b)
     buffer_puts(b, "metrics: {top_k: [20]}\n\n");
     text_comment(
         b, 0,
-        "Bundles hold the users' histories, so a request needs only the user's id. They are personal data (docs/erasing.md).");
+        "Bundles hold the users' histories, so a request needs only the user's id. They are personal data (docs/serve/erasing.md).");
     buffer_puts(b, "publish: {with_counters: always}\n");
 }
 

@@ -146,7 +146,7 @@ static enum status choose_columns(struct log_reading *l, struct error *err)
     if (time && !time->is_clock && !guess_is_number(time->column->profile))
         return error_set(
             err, ST_USAGE,
-            "--time: column '%s' holds neither times nor numbers; docs/values.md lists the forms of times, and init takes those from 1980 to 2039",
+            "--time: column '%s' holds neither times nor numbers; docs/reference/values.md lists the forms of times, and init takes those from 1980 to 2039",
             q->time);
     return ST_OK;
 }

@@ -70,7 +70,7 @@ static bool tell_unused(const struct guess *g, const struct guess_column *c)
             LOG_WARN, "init",
             NOT_USED
             "it has values such as '%.60s'; write times from 1980 on in a form such as "
-            "2026-01-05T21:10:07+01:00, and leave unknown ones empty (docs/values.md#times)",
+            "2026-01-05T21:10:07+01:00, and leave unknown ones empty (docs/reference/values.md#times)",
             c->name, obstacle(c));
     else if (c->time != TIME_NONE && !c->doubt && !times_cover_rows(c))
         log_line(

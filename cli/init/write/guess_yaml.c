@@ -171,7 +171,7 @@ static void suggest_counters(const struct guess *g, struct buffer *b)
     if (!user || !item || !time || time->time == TIME_OTHER) return;
     if (!g->n_tasks || g->tasks[0].loss != LOSS_BCE) return;
     text_comment(b, 2,
-                 "An item's rate and a user's latest items often help (docs/counters.md). To try them, "
+                 "An item's rate and a user's latest items often help (docs/train/counters.md). To try them, "
                  "uncomment these lines and add the features {name: item_rate, kind: dense, default: mean} "
                  "and {name: latest_items, pool: mean}. Set `delay` to the time that a label needs to arrive.");
     if (!g->impressions || !g->impressions->time) text_entry(b, "  # time: ", times_setting(time), "\n");
@@ -293,7 +293,7 @@ static void write_tasks(const struct guess *g, struct buffer *b)
     if (g->plan.list_weight > 0)
         text_comment(b, 2,
                      "list_weight adds a loss for the order within each list. A smaller weight "
-                     "gives a better log loss (docs/ranking.md).");
+                     "gives a better log loss (docs/serve/ranking.md).");
     for (size_t k = 0; k < g->n_tasks; k++) write_task(g, &g->tasks[k], b);
     for (size_t k = 0; k < g->n_idle; k++)
         text_comment(b, 2, "No task for %.80s: this label is %g in every row.",

@@ -315,7 +315,7 @@ static void put_retrieval_section(struct buffer *out)
     buffer_puts(
         out,
         "\n## Defaults of retrieval\n\n"
-        "A model with a [retrieval task](retrieval.md) has its own defaults for these keys. The first row\n"
+        "A model with a [retrieval task](../serve/retrieval.md) has its own defaults for these keys. The first row\n"
         "whose conditions all hold gives the value. `ITEM_bias` is the table of the first retrieval task's\n"
         "biases, and `ITEM_bias_TASK` that of a later one's.\n\n"
         "If a file leaves one of these keys out, a resume, a replay, a hot start and scoring take it from\n"

@@ -14,10 +14,10 @@
 enum status docs_explain(const char *key, const struct option_group *kinds, char **out,
                          struct error *err) MUST_USE;
 
-/* docs/configuration.md. Caller frees with mem_free. */
+/* docs/reference/configuration.md. Caller frees with mem_free. */
 enum status docs_markdown(char **out, struct error *err) MUST_USE;
 
-/* docs/block-kinds.md. Caller frees with mem_free. */
+/* docs/reference/block-kinds.md. Caller frees with mem_free. */
 enum status docs_kinds(const struct option_group *kinds, char **out, struct error *err) MUST_USE;
 
 /* JSON Schema (draft 2020-12) for editors. Caller frees with mem_free. */

@@ -2,7 +2,7 @@
  *
  * A *trait* is something that a job or an export may have, such as a key, a kind of model or an option
  * (traits.def). A *rule* says that one trait excludes another, needs it, or has no effect with it
- * (rules.def). Loading, training, the compiler and exports apply these rules, and docs/combinations.md
+ * (rules.def). Loading, training, the compiler and exports apply these rules, and docs/reference/combinations.md
  * and the test e2e.pairs are made from them. */
 #ifndef MTPS_CONFIG_RULES_RULES_H
 #define MTPS_CONFIG_RULES_RULES_H

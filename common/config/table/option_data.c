@@ -18,7 +18,7 @@ static const char *const slot_orders[] = {"name_first", "value_first", NULL};
 static const struct option reading_rows[] = {
     {"format", OPTION_ENUM, .def = "csv", .names = formats, AT(source_cfg, format),
      .help =
-         "File format (docs/data.md). csv and tsv follow RFC 4180. "
+         "File format (docs/train/data.md). csv and tsv follow RFC 4180. "
          "slot is Paddle's sparse format; see data.slot. jsonl has one JSON "
          "object per line, and nested fields become columns named outer.inner. "
          "libsvm, libffm, vw and aliccp are the formats of those tools and data sets. "
@@ -75,7 +75,7 @@ static const struct option reading_rows[] = {
          "given as a list of arguments: [psql, -c, \"copy log to stdout csv header\"]. "
          "If an argument is \"{file}\", the command runs once for each file, "
          "with the file name in that place. A single string is split into arguments "
-         "by shell quoting rules, but no shell runs it (docs/data.md)."},
+         "by shell quoting rules, but no shell runs it (docs/train/data.md)."},
 };
 static const struct option_group reading = {ROWS(reading_rows)};
 
@@ -120,7 +120,7 @@ static const struct option source_rows[] = {
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items),
      FLAG(source_cfg, items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
-     .help = "Explodes a list column into one row per item (docs/hot-start.md). "
+     .help = "Explodes a list column into one row per item (docs/train/hot-start.md). "
              "With this key, any unreadable row is an error."},
 };
 const struct option_group option_source = {ROWS(source_rows), .shared = &reading,
@@ -201,18 +201,18 @@ static const struct option join_rows[] = {
      .help =
          "The time from which a row of the side table is valid: a column of that "
          "table, or an expression. A key may then have several rows, and is joined as "
-         "of data.time (docs/joins.md)."},
+         "of data.time (docs/train/joins.md)."},
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items),
      FLAG(join_cfg, source.items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
      .help =
          "Builds the side table by exploding a list column and aggregating by key: how often "
-         "each key occurs, and how often its item is also in other lists (docs/joins.md)."},
+         "each key occurs, and how often its item is also in other lists (docs/train/joins.md)."},
     {"events", OPTION_GROUP, .group = &events, FLAG(join_cfg, events.given),
      .def_text = "an ordinary side table", .unhashed = UNHASHED_ALWAYS,
      .help =
          "Makes the side table an event log, whose rows, such as likes, provide labels "
-         "some time after the impression. It needs data.time (docs/joins.md)."},
+         "some time after the impression. It needs data.time (docs/train/joins.md)."},
 };
 static const struct option_group join = {ROWS(join_rows),
                                          .shared = &reading,
@@ -237,7 +237,7 @@ static const struct option counter_rows[] = {
          "Columns or expressions to group by. "
          "For example, [user_id, date] counts a user's earlier rows on the same day."},
     {"time", OPTION_TEXT, AT(counter_cfg, time), .def_text = "as data.time",
-     .help = "Timestamp of a row: a column or an expression (docs/values.md). "
+     .help = "Timestamp of a row: a column or an expression (docs/reference/values.md). "
              "Only rows with an earlier timestamp are counted."},
     {"gap", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, gap),
@@ -357,7 +357,7 @@ static const struct option data_rows[] = {
      .since = "0.5.0",
      .help = "Chooses test rows of data.train, in place of data.eval. A first training "
              "leaves them out and is evaluated on them. The run's model then learns all "
-             "rows (docs/data.md). A missing value chooses no row."},
+             "rows (docs/train/data.md). A missing value chooses no row."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),
      FLAG(data_cfg, valid.given), .flags = OPTION_SOURCE | OPTION_REPLACED,
      .def_text = "no validation",
@@ -368,13 +368,13 @@ static const struct option data_rows[] = {
     {"joins", OPTION_LIST, .group = &join, AT(data_cfg, joins), N_AT(data_cfg, n_joins),
      .flags = OPTION_JOIN, .def_text = "none",
      .help =
-         "Side tables that are left-joined to every row by a key column (docs/joins.md). "
+         "Side tables that are left-joined to every row by a key column (docs/train/joins.md). "
          "With `include`, entries are merged if they have the same `files`; "
          "entries with `items` also need the same `key` and `items.of`."},
     {"counters", OPTION_LIST, .group = &counter, AT(data_cfg, counters),
      N_AT(data_cfg, n_counters), .def_text = "none",
      .help = "Columns that are computed from the earlier rows of a group: counts, sums, "
-             "rates and lists of the latest values (docs/counters.md)."},
+             "rates and lists of the latest values (docs/train/counters.md)."},
     {"eval_counters", OPTION_ENUM, .def = "separate", .names = eval_countings,
      AT(data_cfg, eval_counters), .flags = OPTION_RESUMABLE, SINCE_0_4,
      .help =
@@ -393,7 +393,7 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
      .help =
          "How values are interpreted in files, side tables, requests and expressions "
-         "(docs/values.md). normalized: different spellings of a value are equal, so 1005, "
+         "(docs/reference/values.md). normalized: different spellings of a value are equal, so 1005, "
          "1005.0 and 1.005e3 are one id, True equals 1, and NaN and NULL are missing. "
          "as_written: values are compared byte for byte. Changing this key requires retraining."},
     {"hex_ids", OPTION_BOOL, .def = "false", .def_v2 = "true",
@@ -427,27 +427,29 @@ static const struct option data_rows[] = {
      .flags = OPTION_COLUMNS,
      .help = "Groups the rows for GAUC and other per-group metrics: a column such as the "
              "user or the request, a list of columns, or an expression "
-             "(docs/metrics.md)."},
+             "(docs/reference/metrics.md)."},
     {"time", OPTION_TEXT, .def_text = "none", AT(data_cfg, time),
      .unhashed = UNHASHED_ALWAYS,
-     .help = "Timestamp of a row: a column or an expression (docs/values.md). Event logs "
-             "need it, and tables.TABLE.evict.unseen uses it instead of the clock."},
+     .help =
+         "Timestamp of a row: a column or an expression (docs/reference/values.md). Event logs "
+         "need it, and tables.TABLE.evict.unseen uses it instead of the clock."},
     {"negatives", OPTION_GROUP, .group = &negatives, AT(data_cfg, negatives),
      .shapes = SHAPES_DATA | SHAPES_TRAINING,
-     .help = "Training on a sample of the rows without a positive label. Each of them is "
-             "weighted by 1 / share, so all tasks stay calibrated (docs/ranking.md)."},
+     .help =
+         "Training on a sample of the rows without a positive label. Each of them is "
+         "weighted by 1 / share, so all tasks stay calibrated (docs/serve/ranking.md)."},
     {"bad_rows", OPTION_GROUP, .group = &bad_rows,
      .help = "Tolerance for unreadable rows."},
     {"cache", OPTION_STRING, .def = ".cache/mtps", AT(data_cfg, cache),
      .flags = OPTION_NOT_EMPTY | OPTION_RESUMABLE, .shapes = SHAPES_NOTHING,
      .help =
          "Directory that caches preprocessed data. Runs with the same input files and "
-         "features reuse it (docs/data.md)."},
+         "features reuse it (docs/train/data.md)."},
     {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify), OPERATIONAL,
      .unhashed = "false",
      .help = "Reads all input files in full at every start to detect changes. "
              "Otherwise a known file is recognised by its size, "
-             "its modification time and a sample of its bytes (docs/data.md)."},
+             "its modification time and a sample of its bytes (docs/train/data.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
      .help = "Memory limit for side tables. Counters may use the same amount, and use "
@@ -460,7 +462,7 @@ static const struct option data_rows[] = {
     {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle), .unhashed = "true",
      .help =
          "Shuffles the training rows. With false, every epoch reads them in file order, "
-         "which suits logs that are sorted by time (docs/models.md). "
+         "which suits logs that are sorted by time (docs/train/models.md). "
          "The rows of `pretrain` are always shuffled."},
     {"shuffle_window", OPTION_COUNT, .def = "65536", .min = 1, .max = 1e9, .unit = "rows",
      AT(data_cfg, shuffle_window),
@@ -471,7 +473,7 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
      .help = "Trains on each row once while the files are parsed. Training starts at "
              "once and nothing is cached, but the statistics come from a sample "
-             "(docs/data.md)."},
+             "(docs/train/data.md)."},
 };
 const struct option_group option_data = {ROWS(data_rows), .shared = &reading,
                                          .shared_offset =

@@ -58,7 +58,7 @@ static const struct option feature_rows[] = {
      .flags = OPTION_NOT_EMPTY, .help = "Input column."},
     {"expr", OPTION_TEXT, .def_text = "a column", AT(feature_cfg, expr),
      .help = "Computes the value from an expression instead of reading a column "
-             "(docs/expressions.md)."},
+             "(docs/reference/expressions.md)."},
     {"cross", OPTION_STRINGS, .def_text = "a column", AT(feature_cfg, cross), .kinds = ID,
      .flags = OPTION_NOT_EMPTY | OPTION_RANGES,
      .help =
@@ -77,7 +77,7 @@ static const struct option feature_rows[] = {
      .help =
          "Separator between id and weight in list items such as `id:weight`. Its last "
          "occurrence in an item counts. An item without it has weight 1 "
-         "(docs/models.md)."},
+         "(docs/train/models.md)."},
     {"keep", OPTION_ENUM, .def = "first", .names = keep_sides, AT(feature_cfg, keep),
      .kinds = ID,
      .help = "Which end of a list is kept when the list is longer than `max_len`."},
@@ -104,7 +104,7 @@ static const struct option feature_rows[] = {
     {"width", OPTION_COUNT, .def = "1", .min = 1, .max = 65536, .unit = "numbers",
      AT(feature_cfg, width), .kinds = DENSE,
      .help = "Length of a vector, such as a content embedding. Its column contains an "
-             "array or a list of exactly this many numbers (docs/values.md)."},
+             "array or a list of exactly this many numbers (docs/reference/values.md)."},
     {"transform", OPTION_TRANSFORMS, .def = "[]", .kinds = DENSE,
      .help = "Transforms, applied in order: log1p, standardize, minmax, {clip: "
              "[low, high]}. The statistics of standardize and minmax are fitted on the "
@@ -121,7 +121,7 @@ static const struct option feature_rows[] = {
      .help =
          "Marks a feature that is known only after the item was shown, such as its "
          "position. It feeds model.bias_tower alone, and evaluation files and requests "
-         "do not need it (docs/ranking.md). Its kind must be one_hot or dense."},
+         "do not need it (docs/serve/ranking.md). Its kind must be one_hot or dense."},
     {"missing", OPTION_STRINGS, .def_text = "the source's `missing`",
      AT(feature_cfg, missing), FLAG(feature_cfg, has_missing),
      .help = "Strings that count as a missing value of this feature. "
@@ -277,14 +277,14 @@ static const struct option evict_rows[] = {
          "Maximum number of embedding rows on all servers together. Above it the least "
          "recently used rows are evicted, 5 % at a time; an id that returns starts from "
          "its initial values. The limit is divided evenly among 1,024 hash buckets, "
-         "and it also limits the ids that await admission. 0: no limit (docs/tables.md)."},
+         "and it also limits the ids that await admission. 0: no limit (docs/train/tables.md)."},
     {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
      .unhashed = "false",
      .help = "Reinitialises the embeddings at the start of every epoch after the first. "
              "The dense layers keep their weights, "
              "so they can train for several epochs without overfitting on rare ids. "
              "A table that a hot start loads returns to its loaded values instead. "
-             "train.schedule does not apply to such a table (docs/models.md)."},
+             "train.schedule does not apply to such a table (docs/train/models.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};
 
@@ -294,10 +294,11 @@ static const struct option table_rows[] = {
      AT(table_cfg, dim), .help = "Embedding dimension."},
     {"dtype", OPTION_ENUM, .def = "f32", .names = row_dtypes, AT(table_cfg, dtype),
      .unhashed = "f32",
-     .help = "Storage type of the embeddings on the servers. bf16 halves their memory; "
-             "it has 8 significant bits and uses stochastic rounding, "
-             "so small updates count on average. Optimiser state, "
-             "checkpoints and the weights of the wide part stay f32 (docs/tables.md)."},
+     .help =
+         "Storage type of the embeddings on the servers. bf16 halves their memory; "
+         "it has 8 significant bits and uses stochastic rounding, "
+         "so small updates count on average. Optimiser state, "
+         "checkpoints and the weights of the wide part stay f32 (docs/train/tables.md)."},
     {"init", OPTION_CHOICE, .def = "{normal: 1e-4}", .group = &init,
      AT(table_cfg, init.kind), N_AT(table_cfg, init),
      .help = "Initialiser of the embeddings. The values depend only on the seed, "
@@ -311,9 +312,9 @@ static const struct option table_rows[] = {
              "Each update adds l2 * weight to the gradient of such a row once, "
              "however often its id occurs. The reported loss excludes this term."},
     {"admit", OPTION_GROUP, .group = &admit, .shapes = SHAPES_TRAINING,
-     .help = "Admission: which ids get an embedding row (docs/tables.md)."},
+     .help = "Admission: which ids get an embedding row (docs/train/tables.md)."},
     {"evict", OPTION_GROUP, .group = &evict, .shapes = SHAPES_TRAINING,
-     .help = "Eviction: when embedding rows are deleted (docs/tables.md)."},
+     .help = "Eviction: when embedding rows are deleted (docs/train/tables.md)."},
 };
 const struct option_group option_table = {ROWS(table_rows), ELEMENT(table_cfg),
                                           .max_elements = 4096, .element = "TABLE"};

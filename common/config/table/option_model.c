@@ -253,7 +253,7 @@ static const struct option model_rows[] = {
     {"type", OPTION_ENUM, .names = model_types, AT(model_cfg, type),
      .flags = OPTION_REQUIRED,
      .help =
-         "Model architecture (docs/models.md). lr: logistic regression. fm: "
+         "Model architecture (docs/train/models.md). lr: logistic regression. fm: "
          "factorisation machine. dnn: a separate network for each task. wide_deep: "
          "dnn plus a linear model of selected features. deepfm: fm and dnn on shared embeddings. "
          "share_bottom: a shared network and a tower for each task. omoe, mmoe: "
@@ -269,7 +269,7 @@ static const struct option model_rows[] = {
      .since = "0.4.0",
      .help =
          "The model as a graph of named blocks. Each entry has one more key, its kind, "
-         "whose value is a mapping of that kind's options (docs/block-kinds.md). "
+         "whose value is a mapping of that kind's options (docs/reference/block-kinds.md). "
          "With another model type, the bottom, experts, gates and towers can name "
          "these blocks in their key `of`."},
     {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS,
@@ -379,7 +379,7 @@ static const struct option task_rows[] = {
      .help =
          "Weight of a softmax loss within each list, which is added to the task's "
          "own loss. A list is a run of neighbouring rows with one data.group. A larger "
-         "weight favours the order within a list over the log loss (docs/ranking.md)."},
+         "weight favours the order within a list over the log loss (docs/serve/ranking.md)."},
     {"output", OPTION_STRINGS, AT(task_cfg, output), .models = BLOCKS,
      .flags = OPTION_INHERITS | OPTION_NOT_EMPTY, .def_text = "model.output",
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = "",
@@ -400,7 +400,7 @@ static const struct option task_rows[] = {
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,
      .help =
          "Makes this a retrieval task, which learns from positive rows to find their "
-         "item in the whole catalogue (docs/retrieval.md). The first such task finds the "
+         "item in the whole catalogue (docs/serve/retrieval.md). The first such task finds the "
          "candidates. Later ones take its keys, so {} is enough, and may have their own "
          "user_side and temperature. The scores come after those of the ranking tasks."},
 };

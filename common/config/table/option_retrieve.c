@@ -81,7 +81,7 @@ static const struct option rows[] = {
      .help =
          "The list counter with the items that evaluation and recommendations leave out "
          "for a user, or `none`. By default mtps adds the list seen_items, which does "
-         "not depend on the rows that training selects (docs/retrieval.md)."},
+         "not depend on the rows that training selects (docs/serve/retrieval.md)."},
     {"keep_seen", OPTION_BOOL, .def = "false", AT(retrieve_cfg, keep_seen), SERVING,
      .help =
          "Lets lists repeat the items that the user has seen. A request can still ask "
@@ -91,6 +91,6 @@ static const struct option rows[] = {
      .help =
          "Counters that add to the candidates which a named score ranks. A list of the "
          "user's items adds its latest items, and a counter of the item adds the items "
-         "with the largest values (docs/recommend.md)."},
+         "with the largest values (docs/serve/recommend.md)."},
 };
 const struct option_group option_retrieve = {ROWS(rows)};

@@ -119,7 +119,7 @@ static const struct option train_rows[] = {
      .flags = OPTION_RESUMABLE, .unhashed = "0",
      .help = "Memory limit for all embedding tables together, divided evenly among the servers. "
              "Above it the least recently used rows of any table are evicted. 0: no limit "
-             "(docs/tables.md)."},
+             "(docs/train/tables.md)."},
     {"form", OPTION_ENUM, .def = "auto", .names = forms, AT(train_cfg, form),
      .help = "How training computes the first layer for id features; only speed and rounding "
              "differ. gather: concatenates each example's embeddings, then multiplies. project: "
@@ -176,7 +176,7 @@ static const struct option checkpoint_rows[] = {
      .help =
          "Address, such as s3://bucket/runs/NAME, at which the job keeps a copy of its "
          "checkpoints and its journal. On an empty disk, the same command resumes from "
-         "that copy (docs/object-storage.md)."},
+         "that copy (docs/serve/object-storage.md)."},
 };
 static const struct option_group checkpoint = {ROWS(checkpoint_rows)};
 
@@ -198,7 +198,7 @@ static const struct option publish_rows[] = {
      .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_BUNDLED,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "Includes the states of data.counters, so that requests need only ids, context "
-             "and time. Such versions hold users' histories (docs/follow.md). "
+             "and time. Such versions hold users' histories (docs/serve/follow.md). "
              "always: `mtps export` includes the states too, unless --without-counters "
              "is given."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
@@ -340,33 +340,33 @@ static const struct option root_rows[] = {
      FLAG(settings, pretrain.given), .def_text = "no pretraining",
      .shapes = SHAPES_TRAINING, .unhashed = "not given",
      .help = "Pretrains the embeddings on other data at the start of the run "
-             "(docs/hot-start.md). It is skipped when hot_start.from is set or hot_start.mode "
+             "(docs/train/hot-start.md). It is skipped when hot_start.from is set or hot_start.mode "
              "is cold."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "train from scratch",
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
-     .help = "Initialises the model from a checkpoint of an earlier run (docs/hot-start.md). "
+     .help = "Initialises the model from a checkpoint of an earlier run (docs/train/hot-start.md). "
              "These keys are ignored when a run resumes from its own checkpoint."},
     {"guard", OPTION_GROUP, .group = &option_guard, AT(settings, guard),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
-     .help = "With --follow: the checks of each pass and of each new model (docs/follow.md)."},
+     .help = "With --follow: the checks of each pass and of each new model (docs/serve/follow.md)."},
     {"follow", OPTION_GROUP, .group = &option_follow, AT(settings, follow),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
-     .help = "Continuous training on a folder that receives new files (docs/follow.md)."},
+     .help = "Continuous training on a folder that receives new files (docs/serve/follow.md)."},
     {"metrics", OPTION_GROUP, .group = &metrics, AT(settings, metrics),
-     .def_text = "the usual metrics", .help = "Additional evaluation metrics (docs/metrics.md)."},
+     .def_text = "the usual metrics", .help = "Additional evaluation metrics (docs/reference/metrics.md)."},
     {"ranking", OPTION_GROUP, .group = &option_ranking, AT(settings, ranking),
      .def_text = "no named scores", .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE,
-     .help = "Named scores that combine the tasks into one number to rank by (docs/ranking.md)."},
+     .help = "Named scores that combine the tasks into one number to rank by (docs/serve/ranking.md)."},
     {"calibration", OPTION_GROUP, .group = &option_calibration, AT(settings, calibration),
      FLAG(settings, calibration.given), .def_text = "no calibration",
      .shapes = SHAPES_TRAINING, .unhashed = "not given",
      .help = "Calibrates the probabilities on data.valid, or with --follow on the passes "
-             "(docs/ranking.md). {} takes the defaults."},
+             "(docs/serve/ranking.md). {} takes the defaults."},
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),
      .help = "When checkpoints are saved, and how many are kept."},
     {"publish", OPTION_GROUP, .group = &publish, AT(settings, publish),
-     .help = "The versions that `mtps train --publish` writes (docs/follow.md)."},
+     .help = "The versions that `mtps train --publish` writes (docs/serve/follow.md)."},
     {"cluster", OPTION_GROUP, .group = &cluster, AT(settings, cluster),
      .help = "Processes, threads and timeouts. Only `wire` changes the trained model."},
     {"log", OPTION_GROUP, .group = &logging, AT(settings, log),

@@ -1,6 +1,6 @@
 /* The one table of everything a configuration may say. Each key has its type,
  * place in struct settings, default, range, unit and help; from it come parsing,
- * --set, range errors, `config explain`, docs/configuration.md and the JSON
+ * --set, range errors, `config explain`, docs/reference/configuration.md and the JSON
  * Schema. The rows are in the files option_*.c. */
 #ifndef MTPS_CONFIG_TABLE_OPTIONS_H
 #define MTPS_CONFIG_TABLE_OPTIONS_H

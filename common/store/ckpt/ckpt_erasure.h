@@ -1,4 +1,4 @@
-/* What a checkpoint says about the ids that `mtps forget` has erased from it (docs/erasing.md). It
+/* What a checkpoint says about the ids that `mtps forget` has erased from it (docs/serve/erasing.md). It
  * holds neither those ids nor their keys. The checkpoint's state must have been read. */
 #ifndef MTPS_STORE_CKPT_CKPT_ERASURE_H
 #define MTPS_STORE_CKPT_CKPT_ERASURE_H

@@ -1,5 +1,5 @@
 /* The expression language of labels, presence, weights, filters and derived
- * features (docs/expressions.md). Typed, without loops or assignment.
+ * features (docs/reference/expressions.md). Typed, without loops or assignment.
  *
  * Values are missing, 64-bit integers, doubles or strings. A column is read as
  * number or string by its use: expr_parse() decides it once. Arithmetic and

@@ -1,4 +1,4 @@
-/* The named scores of `ranking.scores` (docs/ranking.md): expressions over the scores of
+/* The named scores of `ranking.scores` (docs/serve/ranking.md): expressions over the scores of
  * tasks, parameters and input columns. A name means a task or a parameter if there is
  * one, and otherwise a column.
  *
@@ -12,7 +12,7 @@
  * Whatever orders rows uses that double, and only outputs are rounded by ranking_float().
  *
  * NaN stands for missing, in terms and in results, and follows the rules of
- * docs/expressions.md. Whatever is not finite is missing too, so no result is infinite.
+ * docs/reference/expressions.md. Whatever is not finite is missing too, so no result is infinite.
  * A row whose score is missing ranks last.
  *
  * A ranking is read-only and may be used by any thread, each with its own work. */

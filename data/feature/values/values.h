@@ -1,6 +1,6 @@
 /* Parsing of values. Every text, whether from a file, a side table, a request or an
  * expression, is interpreted here and nowhere else, so a row gets the same score
- * however it was saved or sent. docs/values.md describes the rules for users.
+ * however it was saved or sent. docs/reference/values.md describes the rules for users.
  *
  *   missing?        values_present  trims spaces; "", NaN, NULL, #N/A ... are missing
  *   an id           values_id       1005.0, 1.005e3 -> 1005; True -> 1

@@ -84,7 +84,7 @@ static enum status evaluate(struct row_expr *e, size_t row, struct value *out,
     if (unread)
         snprintf(e->warning, sizeof e->warning,
                  "%s: the time '%s' cannot be parsed and is treated as missing; set "
-                 "data.values: normalized to read this format (docs/values.md)",
+                 "data.values: normalized to read this format (docs/reference/values.md)",
                  e->what, unread);
     return st == ST_OK ? st : error_wrap(err, st, "%s", e->what);
 }

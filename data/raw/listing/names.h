@@ -1,5 +1,5 @@
 /* What the name of a file or folder says about it, by the habits of the programs that write
- * and copy logs. docs/values.md lists the names. */
+ * and copy logs. docs/reference/values.md lists the names. */
 #ifndef MTPS_DATA_RAW_LISTING_NAMES_H
 #define MTPS_DATA_RAW_LISTING_NAMES_H
 

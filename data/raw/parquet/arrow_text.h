@@ -1,5 +1,5 @@
 /* The text of a typed value: what a CSV or JSON Lines file of the same table would hold.
- * Ids are hashes of this text, so stored models depend on it (docs/values.md). */
+ * Ids are hashes of this text, so stored models depend on it (docs/reference/values.md). */
 #ifndef MTPS_DATA_RAW_PARQUET_ARROW_TEXT_H
 #define MTPS_DATA_RAW_PARQUET_ARROW_TEXT_H
 

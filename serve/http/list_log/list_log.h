@@ -1,4 +1,4 @@
-/* The log of the lists that a server has answered (docs/serving.md).
+/* The log of the lists that a server has answered (docs/reference/serving.md).
  *
  * A request only formats its rows and queues them. One thread writes the queues into files, and
  * tries a file again until it is written. Meanwhile the queues grow up to a limit on their memory,

@@ -9,7 +9,7 @@
     run.predict(rows)                 # one column per task
 
 Every data argument accepts a pandas, polars or pyarrow table, or the path of a file.
-docs/values.md explains how ids, numbers, times, lists and missing values are interpreted.
+docs/reference/values.md explains how ids, numbers, times, lists and missing values are interpreted.
 Tables are copied to .cache/mtps/frames, which you can delete when no run needs them.
 
 The package runs the program named by MTPS_PROGRAM, else the one that came with it in the wheel,

@@ -19,7 +19,7 @@ PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # o
 
 
 class Error(Exception):
-    """A failure of mtps, with its message (`text`), `hint` and exit `code` (docs/commands.md)."""
+    """A failure of mtps, with its message (`text`), `hint` and exit `code` (docs/reference/commands.md)."""
 
     def __init__(self, text: str, hint: str = "", code: int = 64) -> None:
         super().__init__(f"{text} ({hint})" if hint else text)

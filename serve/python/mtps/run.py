@@ -38,7 +38,7 @@ def train(
 ) -> Run:
     """Trains and evaluates a model.
 
-    config: a file, a dict of the keys in docs/configuration.md, or the result of init()
+    config: a file, a dict of the keys in docs/reference/configuration.md, or the result of init()
     train, eval, valid: data that replaces the configured files
     set: overrides of configuration keys, such as {"train.epochs": 3}
     run_dir: the run directory. The default is the first of runs/NAME, runs/NAME-2, ... that is unused
@@ -101,7 +101,7 @@ class Run:
         """One row per task: the metrics on the evaluation data, or else those of the validation of the kept model.
 
         With data.holdout, they are those of the first training on the held-out rows, which attrs["holdout"] names.
-        attrs["learnt"] is set if the model had learnt some of the rows (docs/metrics.md).
+        attrs["learnt"] is set if the model had learnt some of the rows (docs/reference/metrics.md).
         A run that `mtps calibrate` made without evaluation data has those of the rows that it was fitted on."""
         result = self._read("result.json") if self.status["state"] == "done" else {}
         tasks = result.get("eval")

@@ -1,4 +1,4 @@
-"""Trains and compares many settings and seeds (docs/compare.md)."""
+"""Trains and compares many settings and seeds (docs/train/compare.md)."""
 
 from __future__ import annotations
 

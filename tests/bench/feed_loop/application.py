@@ -1,6 +1,6 @@
 """An application that shows a feed to the users of world.py.
 
-It does what docs/impressions.md says, and reaches mtps only through commands, HTTP and files."""
+It does what docs/serve/impressions.md says, and reaches mtps only through commands, HTTP and files."""
 
 import copy
 import http.client
@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 from world import DAY, FIRST_DAY, PLACES
 
-PAGE = (Path(__file__).resolve().parents[3] / "docs" / "impressions.md").read_text()
+PAGE = (Path(__file__).resolve().parents[3] / "docs/serve/impressions.md").read_text()
 STEP = re.search(r"^mtps (init --from-feed .*)", PAGE, re.M)[1].split()
 EXPLORE = json.loads(re.search(r"```json\n(.*?)```", PAGE, re.S)[1])["explore"]
 COLUMNS = ("time", "user_id", "item_id", "event", "request_id")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the loop of docs/impressions.md in the world of world.py. MTPS names the program.
+"""Measures the loop of docs/serve/impressions.md in the world of world.py. MTPS names the program.
 
 A feed runs on events for two days. Four copies of it then go on for ten days, and the last five count."""
 

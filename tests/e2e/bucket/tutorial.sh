@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The followed job of docs/tutorial.md, with only addresses changed, gives the same digests and feeds as on
+# The followed job of docs/start/feed.md, with only addresses changed, gives the same digests and feeds as on
 # local files. The logs, the side table and the versions are all in the store. With the argument `whole`,
 # it takes all users instead of the active ones.
 # shellcheck disable=SC2016 # the texts are those of the page
@@ -12,10 +12,10 @@ store_start
 store_put "$TOP/datasets/kuairand-pure" "$STORE/kuairand-pure"
 export XDG_CACHE_HOME=$work/caches
 
-block() { awk -v head="\`\`\`yaml file=$1" '/^```/ { inside = $0 == head; next } inside' "$TOP/docs/tutorial.md"; }
+block() { awk -v head="\`\`\`yaml file=$1" '/^```/ { inside = $0 == head; next } inside' "$TOP/docs/start/feed.md"; }
 # page_command PATTERN: the page's command of mtps that matches, on one line, for the place $at.
 page_command() {
-    sed -e ':a' -e '/\\$/ { N; s/\\\n//; ba }' "$TOP/docs/tutorial.md" | grep -E "^mtps $1" |
+    sed -e ':a' -e '/\\$/ { N; s/\\\n//; ba }' "$TOP/docs/start/feed.md" | grep -E "^mtps $1" |
         sed -E "s,bundles/live,$at/bundle,g; s/ 2>.*//; s,^mtps,exec \"\$MTPS\","
 }
 arrive() { # FILE...

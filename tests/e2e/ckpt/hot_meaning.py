@@ -199,7 +199,7 @@ HARMLESS = {
     "they connect blocks, which hot_blocks.py tries": "tasks.TASK.output tasks.TASK.*.of",
     "they choose the negatives, and what a recommendation may have": "*.retrieve.negatives *.retrieve.sampling "
     "*.retrieve.catalogue *.retrieve.columns *.retrieve.seen *.retrieve.keep_seen *.retrieve.candidates",
-    "they change the sides of a retrieval task, whose weights load by name, as docs/retrieval.md warns": "*.retrieve.*_side.* "
+    "they change the sides of a retrieval task, whose weights load by name, as docs/serve/retrieval.md warns": "*.retrieve.*_side.* "
     "*.retrieve.item *.retrieve.temperature *.retrieve.normalize *.retrieve.bias",
     "they change no value": "data.group data.join_memory data.dictionary_limit data.shuffle* data.one_pass",
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A first job on Slurm, as docs/cluster.md has it: ranks started by srun, with PMI and without;
+# A first job on Slurm, as docs/train/cluster.md has it: ranks started by srun, with PMI and without;
 # a batch job that is stopped before its time limit, queued again and finished; a cancelled
 # one; a lost node.
 . "${TOP:?}/tests/lib/slurm.sh"

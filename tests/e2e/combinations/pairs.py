@@ -187,9 +187,9 @@ def check_case(rule, job, words):
 
 
 def check_rules():
-    page = pathlib.Path(os.environ["TOP"], "docs", "combinations.md").read_text()
+    page = pathlib.Path(os.environ["TOP"], "docs/reference/combinations.md").read_text()
     well = verdict(page == subprocess.check_output([sys.executable, table.__file__], text=True),
-                   "docs/combinations.md is what table.py prints")
+                   "docs/reference/combinations.md is what table.py prints")
     unused = table.LABELS.keys() - {trait for rule in table.RULES for trait in rule.subjects + rule.objects}
     well &= verdict(not unused, f"every trait has a rule {' '.join(unused)}")
     n = 0

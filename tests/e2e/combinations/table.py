@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""The table of rules (common/config/rules) as the build has it. As a program, it prints docs/combinations.md:
+"""The table of rules (common/config/rules) as the build has it. As a program, it prints docs/reference/combinations.md:
 
-    BUILD=build/tests tests/e2e/combinations/table.py > docs/combinations.md
+    BUILD=build/tests tests/e2e/combinations/table.py > docs/reference/combinations.md
 """
 
 import json

@@ -46,7 +46,7 @@ YAML
 expect_exit 0 "a training goes on from it, with a side table of the lists" "$MTPS" train -c log.yaml
 check "and has its rows" grep -qE 'loaded +table/item ' "$err"
 expect_exit 0 "scores of the checkpoint" "$MTPS" predict --ckpt runs/log --keep user,item,times,like_share -o want.csv
-# The same statistics by awk, of the definition in docs/values.md.
+# The same statistics by awk, of the definition in docs/reference/values.md.
 awk -F, 'NR > 1 { n = split($2, seen, " "); m = split($3, l, " "); split("", in_list)
         for (k = 1; k <= m; k++) in_list[l[k]] = 1
         for (k = 1; k <= n; k++) { all++; times[seen[k]]++; if (seen[k] in in_list) { likes++; liked[seen[k]]++ } } }

@@ -144,5 +144,5 @@ run "$MTPS" config explain model.blocks.hidden.mlp.out
 check "an option of a kind is explained" grep -q 'like NAME' "$out"
 run "$MTPS" config schema
 check "the schema has the kinds" grep -q '"mixture"' "$out"
-same "docs/block-kinds.md is what 'mtps config kinds' prints" "$("$MTPS" config kinds | checksum)" "$(checksum <"$TOP/docs/block-kinds.md")"
+same "docs/reference/block-kinds.md is what 'mtps config kinds' prints" "$("$MTPS" config kinds | checksum)" "$(checksum <"$TOP/docs/reference/block-kinds.md")"
 finish

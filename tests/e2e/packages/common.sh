@@ -45,9 +45,9 @@ reference_run() {
     needed "the build under test trains the reference" "$MTPS" train -c small.yaml --set run_dir=whole
 }
 
-# page.py, the example of docs/python.md, with the log.csv that it reads and use_python.py, which runs it.
+# page.py, the example of docs/start/python.md, with the log.csv that it reads and use_python.py, which runs it.
 python_example() {
     rows 1 4000 | sed '1s/like/buy/' | cut -d, -f2-7 >log.csv
-    awk '/^```/ && inside { exit } inside; /^```python/ { inside = 1 }' "$TOP/docs/python.md" >page.py
+    awk '/^```/ && inside { exit } inside; /^```python/ { inside = 1 }' "$TOP/docs/start/python.md" >page.py
     cp "$TOP/tests/e2e/packages/use_python.py" .
 }

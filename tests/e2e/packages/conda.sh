@@ -24,6 +24,6 @@ else
 fi
 same "to the digest of the build under test" "$(digest whole)" "$(digest runs/small)"
 python_example
-expect_exit 0 "docs/python.md trains; Python, the library, the command and the server give the same scores" \
+expect_exit 0 "docs/start/python.md trains; Python, the library, the command and the server give the same scores" \
     user python use_python.py
 finish

@@ -1,4 +1,4 @@
-"""Uses an installed package as docs/python.md does, and compares four ways of scoring.
+"""Uses an installed package as docs/start/python.md does, and compares four ways of scoring.
 
 It reads page.py (the page's example) and log.csv, and runs the `mtps` beside this Python.
 """

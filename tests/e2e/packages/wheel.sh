@@ -88,7 +88,7 @@ fi
 
 # ---- from a data frame to scores
 python_example
-expect_exit 0 "docs/python.md trains; Python, the library, the command and the server give the same scores" \
+expect_exit 0 "docs/start/python.md trains; Python, the library, the command and the server give the same scores" \
     user python use_python.py
 expect_exit 0 "an example configuration is found by its name" user mtps config check kuairand-mmoe.yaml
 check "with its data" grep -q ', 0 warnings' "$out"

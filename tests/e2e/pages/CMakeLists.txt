@@ -1,6 +1,6 @@
 # Pages, each by the commands it prints (readme.sh): e2e.readme, e2e.page_NAME.
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/*.md ${CMAKE_SOURCE_DIR}/docs/*.md
-     ${CMAKE_SOURCE_DIR}/docs/internals/*.md)
+     ${CMAKE_SOURCE_DIR}/docs/*/*.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${pages})
 foreach(page IN LISTS pages)
   file(STRINGS ${page} commands REGEX "^```sh")

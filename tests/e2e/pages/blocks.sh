@@ -1,4 +1,4 @@
-# docs/blocks.md: a new gate leaves the scores as they are, and the edit of the preset takes effect.
+# docs/train/blocks.md: a new gate leaves the scores as they are, and the edit of the preset takes effect.
 # shellcheck shell=bash
 before() { few_rows; }
 

@@ -1,4 +1,4 @@
-# docs/cluster.md plans and launches the reader's own job on this machine.
+# docs/train/cluster.md plans and launches the reader's own job on this machine.
 # shellcheck shell=bash
 before() {
     own_data

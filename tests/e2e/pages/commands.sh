@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # out: lib.sh
-# docs/commands.md: the examples get a small data set, and the page must match the help texts.
+# docs/reference/commands.md: the examples get a small data set, and the page must match the help texts.
 before() {
     mtps data synth funnel --rows 4000 --eval-rows 1000 -o . >"$out"
     { echo 'name: my' && grep -v '^name:' config.yaml; } >my.yaml
@@ -10,7 +10,7 @@ before() {
 
 after() {
     local code=0 difference
-    difference=$("$TOP/cli/install/commands_page.sh" "$MTPS" | diff "$TOP/docs/commands.md" -) || code=$?
-    verdict "$code" "docs/commands.md is up to date" \
-        "run: cli/install/commands_page.sh $MTPS >docs/commands.md"$'\n'"$difference"
+    difference=$("$TOP/cli/install/commands_page.sh" "$MTPS" | diff "$TOP/docs/reference/commands.md" -) || code=$?
+    verdict "$code" "docs/reference/commands.md is up to date" \
+        "run: cli/install/commands_page.sh $MTPS >docs/reference/commands.md"$'\n'"$difference"
 }

@@ -1,4 +1,4 @@
-# docs/compare.md compares on the reader's own data, with fewer seeds and draws than it prints.
+# docs/train/compare.md compares on the reader's own data, with fewer seeds and draws than it prints.
 # shellcheck shell=bash
 before() {
     own_data

@@ -1,4 +1,4 @@
-# docs/configs.md shows the quick start's configuration in one file.
+# docs/reference/configs.md shows the quick start's configuration in one file.
 # shellcheck shell=bash
 before() { few_rows; }
 

@@ -1,4 +1,4 @@
-# docs/counters.md reads a log.
+# docs/train/counters.md reads a log.
 # shellcheck shell=bash
 before() {
     log_and_users

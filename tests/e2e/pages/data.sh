@@ -1,4 +1,4 @@
-# docs/data.md reads a folder of compressed logs.
+# docs/train/data.md reads a folder of compressed logs.
 # shellcheck shell=bash
 before() {
     mkdir logs

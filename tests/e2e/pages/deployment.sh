@@ -1,4 +1,4 @@
-# docs/deployment.md begins where quickstart.sh ends.
+# docs/serve/deployment.md begins where quickstart.sh ends.
 # shellcheck shell=bash disable=SC2154 # out: lib.sh
 before() {
     few_rows

@@ -1,4 +1,4 @@
-# docs/every-day.md reads a log of events, and three later days.
+# docs/serve/every-day.md reads a log of events, and three later days.
 # shellcheck shell=bash
 before() {
     mkdir log

@@ -1,3 +1,3 @@
-# docs/features.md, on few rows.
+# docs/train/features.md, on few rows.
 # shellcheck shell=bash
 before() { few_rows; }

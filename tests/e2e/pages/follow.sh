@@ -1,4 +1,4 @@
-# docs/follow.md reads a folder of logs, and a file that arrives later.
+# docs/serve/follow.md reads a folder of logs, and a file that arrives later.
 # shellcheck shell=bash
 before() {
     mkdir logs

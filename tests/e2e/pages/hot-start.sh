@@ -1,4 +1,4 @@
-# docs/hot-start.md: old tasks keep their scores, to the byte.
+# docs/train/hot-start.md: old tasks keep their scores, to the byte.
 # shellcheck shell=bash disable=SC2154 # work: lib.sh
 before() {
     few_rows

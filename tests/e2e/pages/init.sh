@@ -1,4 +1,4 @@
-# docs/init.md drafts from the reader's own files. tests/e2e/init/init.sh runs the trial trainings.
+# docs/reference/init.md drafts from the reader's own files. tests/e2e/init/init.sh runs the trial trainings.
 # shellcheck shell=bash
 before() {
     own_data

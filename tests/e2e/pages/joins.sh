@@ -1,4 +1,4 @@
-# docs/joins.md reads a log, a table of users with lists, and folders of impressions and likes.
+# docs/train/joins.md reads a log, a table of users with lists, and folders of impressions and likes.
 # shellcheck shell=bash
 before() {
     log_and_users

@@ -1,4 +1,4 @@
-# docs/metrics.md evaluates a finished run.
+# docs/reference/metrics.md evaluates a finished run.
 # shellcheck shell=bash
 before() {
     own_data

@@ -1,4 +1,4 @@
-# docs/models.md compares types on the reader's own data.
+# docs/train/models.md compares types on the reader's own data.
 # shellcheck shell=bash
 before() {
     own_data

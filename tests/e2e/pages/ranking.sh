@@ -1,4 +1,4 @@
-# docs/ranking.md, on few rows.
+# docs/serve/ranking.md, on few rows.
 # shellcheck shell=bash
 before() {
     few_rows

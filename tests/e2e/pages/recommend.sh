@@ -1,4 +1,4 @@
-# docs/recommend.md: the file of lists has 20 items for each of its users.
+# docs/serve/recommend.md: the file of lists has 20 items for each of its users.
 # shellcheck shell=bash
 before() { few_rows; }
 

@@ -1,4 +1,4 @@
-# docs/retrieval.md: the hot start loads the ranking model and adds the task.
+# docs/serve/retrieval.md: the hot start loads the ranking model and adds the task.
 # shellcheck shell=bash
 before() { few_rows; }
 

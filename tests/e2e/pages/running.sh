@@ -1,4 +1,4 @@
-# docs/running.md: one process and three ranks give the same model.
+# docs/train/running.md: one process and three ranks give the same model.
 # shellcheck shell=bash
 before() { few_rows; }
 

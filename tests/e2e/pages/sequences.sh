@@ -1,4 +1,4 @@
-# docs/sequences.md: its three models train as they are printed, and so does its `pool: attention`.
+# docs/train/sequences.md: its three models train as they are printed, and so does its `pool: attention`.
 # shellcheck shell=bash
 before() {
     awk 'BEGIN {
@@ -10,7 +10,7 @@ before() {
 
 after() {
     local pool
-    pool=$(grep -o '{attention: {target: [a-z]*}}' "$TOP/docs/sequences.md")
+    pool=$(grep -o '{attention: {target: [a-z]*}}' "$TOP/docs/train/sequences.md")
     expect_exit 0 "the feature's own attention trains" "$MTPS" train -c base.yaml \
         --set "features.watched.pool=$pool" --set 'model={type: dnn, bottom: {layers: [8]}}'
 }

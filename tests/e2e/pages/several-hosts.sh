@@ -1,4 +1,4 @@
-# docs/several-hosts.md runs on three emulated hosts, whose addresses are in the reader's file `hosts`.
+# docs/train/several-hosts.md runs on three emulated hosts, whose addresses are in the reader's file `hosts`.
 # shellcheck shell=bash disable=SC2154,SC2317 # mpi: mpi.sh; the page's commands call the functions
 # shellcheck source=tests/lib/hosts.sh
 . "$TOP/tests/lib/hosts.sh"

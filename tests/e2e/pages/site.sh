@@ -14,19 +14,19 @@ lacks() { # PATTERN FOLDER: no page matches. grep exits with 2 if it cannot read
 }
 
 expect_exit 0 "the site builds without a warning" mkdocs build --config-file "$TOP/mkdocs.yml" --site-dir "$work/site"
-check "its search knows the guide" grep -q '"tuning.html#against-overfitting"' site/search/search_index.json
+check "its search knows the guide" grep -q '"train/tuning.html#against-overfitting"' site/search/search_index.json
 expect_exit 1 "but not the internals" grep -q '"location": *"internals/' site/search/search_index.json
 for page in "$TOP"/docs/internals/*.md; do
     name=${page##*/}
     [ "$name" = index.md ] || check "the index of the internals lists $name" grep -qF "]($name)" "$TOP/docs/internals/index.md"
 done
-check "a link that leaves docs/ leads to a page of the site" grep -q 'href="tree/configs/kuairand-w2.yaml.html"' site/configs.html
+check "a link that leaves docs/ leads to a page of the site" grep -q 'href="../tree/configs/kuairand-w2.yaml.html"' site/reference/configs.html
 check "which shows the file" grep -q 'is_click' site/tree/configs/kuairand-w2.yaml.html
 check "no block of code or table is shown as a paragraph" lacks '<p>(```|<code>sh |\| )' site
 check "no page loads a script or a style from another host" lacks '<(script|link)[^>]*(src|href)="(https?:)?//' site
 
 for config in "$TOP"/configs/*.yaml "$TOP"/configs/blocks/*.yaml; do
-    check "docs/configs.md lists ${config##*/}" test -f "site/tree/${config#"$TOP"/}.html"
+    check "docs/reference/configs.md lists ${config##*/}" test -f "site/tree/${config#"$TOP"/}.html"
 done
 
 # A manual of one page, with the real settings and hooks, is quick to build.

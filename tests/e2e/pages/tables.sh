@@ -1,3 +1,3 @@
-# docs/tables.md extends the reader's own configuration.
+# docs/train/tables.md extends the reader's own configuration.
 # shellcheck shell=bash
 before() { own_data; }

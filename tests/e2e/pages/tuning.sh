@@ -1,4 +1,4 @@
-# docs/tuning.md, on few rows.
+# docs/train/tuning.md, on few rows.
 # shellcheck shell=bash
 before() {
     few_rows

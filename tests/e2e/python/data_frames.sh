@@ -22,7 +22,7 @@ def read(table, column, **keys):
     done = subprocess.run([os.environ["MTPS_PROGRAM"], "data", "head", "-q", "-c", "head.yaml", "--json"], stdout=subprocess.PIPE, check=True)
     return [row["features"]["f"] for row in json.loads(done.stdout)["rows"]]
 
-# Each value as the text that docs/values.md gives it; None is missing.
+# Each value as the text that docs/reference/values.md gives it; None is missing.
 cases = {
     "64 bits": (pd.array([2**63 - 1, None, -(2**63)], dtype="Int64"), [str(2**63 - 1), None, str(-(2**63))]),
     "unsigned": (np.array([2**64 - 1, 0], dtype="uint64"), [str(2**64 - 1), "0"]),

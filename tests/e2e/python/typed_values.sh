@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The scoring library reads each typed value as the text that docs/values.md gives it.
+# The scoring library reads each typed value as the text that docs/reference/values.md gives it.
 . "${TOP:?}/tests/e2e/lib.sh"
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so

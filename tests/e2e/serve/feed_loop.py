@@ -1,4 +1,4 @@
-"""The loop of docs/impressions.md, for one seed of tests/bench/feed_loop."""
+"""The loop of docs/serve/impressions.md, for one seed of tests/bench/feed_loop."""
 
 import os
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# docs/impressions.md: simulated users with known tastes reach a feed only over HTTP and through files.
+# docs/serve/impressions.md: simulated users with known tastes reach a feed only over HTTP and through files.
 . "${TOP:?}/tests/e2e/lib.sh"
 need_server
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# docs/tutorial.md by its script: every step does what it says.
+# docs/start/feed.md by its script: every step does what it says.
 . "${TOP:?}/tests/e2e/lib.sh"
 need zstd
 need_server
@@ -18,7 +18,7 @@ same "the filtered feed has three short videos by three authors" 3 "$(sort -u au
 check "the broken file is set aside" grep -q '08-broken.csv) is set aside' log
 same "and no other" 1 "$(cat t/runs/live/journal/*.jsonl | grep -c '"aside":')"
 check "a page compares the replay" test -s t/replay.html
-check "what is documented is what is run" bash -c "grep -oE '^mtps (init|train|export|passes list|report|serve)' '$TOP/docs/tutorial.md' | sort -u | while read -r c; do grep -qF \"\$ \$c\" log || exit 1; done"
+check "what is documented is what is run" bash -c "grep -oE '^mtps (init|train|export|passes list|report|serve)' '$TOP/docs/start/feed.md' | sort -u | while read -r c; do grep -qF \"\$ \$c\" log || exit 1; done"
 expect_exit 0 "it runs again" "$TOP/launch/tutorial.sh" "$work/t"
 same "with the same feeds" "$(cat feeds)" "$(grep '^{"by"' "$out")"
 finish

@@ -76,7 +76,7 @@ static void an_unknown_key_is_an_error(void **state)
     assert_int_equal(docs_explain("model.type.x", &no_kinds, &text, &err), ST_USAGE);
 }
 
-/* docs/configuration.md is what the table gives. */
+/* docs/reference/configuration.md is what the table gives. */
 static void the_page_is_up_to_date(void **state)
 {
     (void)state;
@@ -84,12 +84,12 @@ static void the_page_is_up_to_date(void **state)
     struct error err;
     assert_int_equal(docs_markdown(&text, &err), ST_OK);
     static char page[256 * 1024];
-    FILE *f = fopen("docs/configuration.md", "rb");
+    FILE *f = fopen("docs/reference/configuration.md", "rb");
     assert_non_null(f);
     page[fread(page, 1, sizeof page - 1, f)] = '\0';
     fclose(f);
     if (strcmp(page, text) != 0)
-        fail_msg("docs/configuration.md is stale: mtps config docs > docs/configuration.md");
+        fail_msg("docs/reference/configuration.md is stale: mtps config docs > docs/reference/configuration.md");
     mem_free(text);
 }
 

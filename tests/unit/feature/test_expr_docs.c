@@ -1,4 +1,4 @@
-/* docs/expressions.md: every example gives what the page says. */
+/* docs/reference/expressions.md: every example gives what the page says. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -63,7 +63,7 @@ static void test_examples_hold(void **state)
 {
     (void)state;
     static struct page p;
-    FILE *f = fopen("docs/expressions.md", "r");
+    FILE *f = fopen("docs/reference/expressions.md", "r");
     assert_non_null(f);
     char line[1000];
     enum { NONE, COLUMNS, EXAMPLES } table = NONE;

@@ -1,4 +1,4 @@
-/* What texts mean: docs/values.md holds line by line, and what it leaves out. */
+/* What texts mean: docs/reference/values.md holds line by line, and what it leaves out. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -139,7 +139,7 @@ static size_t check_missing(char *cell)
 static void test_page_holds(void **state)
 {
     (void)state;
-    FILE *f = fopen("docs/values.md", "r");
+    FILE *f = fopen("docs/reference/values.md", "r");
     assert_non_null(f);
     char line[1000], table[1000] = "", cells[CELLS][CELL];
     size_t examples = 0, missing = 0;

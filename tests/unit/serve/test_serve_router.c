@@ -169,19 +169,19 @@ static void the_description_is_complete(void **state)
     arena_destroy(arena);
 }
 
-/* docs/serving.md explains every option of the server. */
+/* docs/reference/serving.md explains every option of the server. */
 static void every_option_is_explained(void **state)
 {
     (void)state;
     static char text[1 << 18];
-    FILE *f = fopen("docs/serving.md", "r");
+    FILE *f = fopen("docs/reference/serving.md", "r");
     assert_non_null(f);
     text[fread(text, 1, sizeof text - 1, f)] = 0;
     fclose(f);
     for (size_t i = 0; i < n_server_options; i++) {
         char name[64];
         snprintf(name, sizeof name, "`--%s", server_options[i].name);
-        if (!strstr(text, name)) fail_msg("docs/serving.md lacks %s", name);
+        if (!strstr(text, name)) fail_msg("docs/reference/serving.md lacks %s", name);
         assert_in_range(server_options[i].usual, server_options[i].least, server_options[i].most);
     }
 }

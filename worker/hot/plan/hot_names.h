@@ -1,4 +1,4 @@
-/* Names of tables and tensors taken apart, and patterns over them (docs/hot-start.md):
+/* Names of tables and tensors taken apart, and patterns over them (docs/train/hot-start.md):
  * table/NAME, tower/TASK/layer0/w, expert/level0/{shared|TASK}/2/layer0/w/FEATURE.
  * Tensors of members after the first have member1/ and so on in front; patterns and renames
  * pass over that, unless they begin with "member" themselves.
