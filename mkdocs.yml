@@ -42,17 +42,17 @@ markdown_extensions:
   - toc: {permalink: true, toc_depth: 3}
 
 nav:
-  - Home: index.md
-  - Guide:
-      - Get started: [start/feed.md, start/essentials.md, start/install.md, reference/init.md, start/python.md]
-      - Data: [train/data.md, train/joins.md, train/counters.md]
-      - Models: [train/features.md, train/models.md, train/blocks.md, train/sequences.md, serve/retrieval.md, train/tuning.md, train/compare.md]
-      - Training: [train/running.md, train/hot-start.md, train/tables.md, train/several-hosts.md, train/cluster.md]
-      - Serving: [serve/ranking.md, serve/recommend.md, serve/impressions.md, serve/deployment.md]
+  - Home: [index.md, results.md, troubleshooting.md, upgrading.md, tree/CHANGELOG.md, tree/SECURITY.md]
+  - Start: [start/install.md, start/feed.md, start/essentials.md, start/python.md]
+  - Train:
+      - Data: [train/data.md, train/joins.md, train/features.md, train/counters.md]
+      - Models: [train/models.md, train/blocks.md, train/sequences.md, train/tuning.md, train/compare.md]
+      - Jobs: [train/running.md, train/hot-start.md, train/tables.md, train/several-hosts.md, train/cluster.md]
+  - Serve:
+      - Scores and feeds: [serve/deployment.md, serve/ranking.md, serve/retrieval.md, serve/recommend.md, serve/impressions.md]
       - Production: [serve/every-day.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]
   - Reference:
-      - The program: [reference/commands.md, reference/configuration.md, reference/block-kinds.md, reference/combinations.md, reference/configs.md, reference/packages.md]
+      - The program: [reference/commands.md, reference/init.md, reference/configuration.md, reference/block-kinds.md, reference/combinations.md, reference/configs.md, reference/packages.md, reference/limits.md, reference/glossary.md]
       - Data: [reference/values.md, reference/expressions.md, reference/counter-rules.md, reference/storage-rules.md, reference/synth.md]
       - Training: [reference/metrics.md, reference/hot-start-rules.md, reference/follow-rules.md, reference/cluster-rules.md]
       - Interfaces: [reference/serving.md, reference/python-api.md]
-      - When in doubt: [troubleshooting.md, reference/limits.md, reference/glossary.md, results.md, tree/CHANGELOG.md, tree/SECURITY.md]
