@@ -26,6 +26,9 @@
 #include "common/config/settings.h"
 #include "data/feature/batch.h"
 
+/* The names of a task's own tables, inputs and tensors begin with this, the task and a slash. */
+#define MODEL_OWN_PREFIX "own_dim/"
+
 /* What a feature gives layer 1, in config order. */
 enum input_kind { INPUT_ID, INPUT_ONE_HOT, INPUT_DENSE };
 struct model_input {
@@ -39,6 +42,9 @@ struct model_input {
     bool project;   /* INPUT_ID: training uses project -> gather for it */
     bool
         direct; /* bypasses x; an id's rows have a weight per task. Ids of a linear block always do */
+    /* Of a task's own embeddings (plan/own_term.c): the feature's name, and the task. Else NULL. */
+    const char *own_feature;
+    size_t own_task;
 };
 
 /* Whether its value is the result of an op (net.attentions), and so is not gathered. */

@@ -432,6 +432,8 @@ struct task_cfg {
     struct mlp_cfg gate;
     size_t own; /* experts of its own (cgc, ple), filled in */
     bool has_own; /* 0 is a value of its own */
+    size_t own_dim;       /* of its own embeddings; 0: it has none */
+    bool own_dim_is_auto; /* a checkpoint decides (load/own_dim.h) */
     struct retrieve_cfg retrieve;
     struct origin at;
 };
