@@ -21,7 +21,7 @@ launch/local.sh 3 "$mtps" train -c "$config" --servers 1
 
 cat <<NEXT
 
-The model is in runs/kuairand-mmoe (config, metrics, checkpoints). Next:
+Open runs/kuairand-mmoe/report.html in a browser. Next:
   $mtps ckpt ls runs/kuairand-mmoe
   $mtps predict --ckpt runs/kuairand-mmoe --keep user_id,video_id -o scores.csv
   $mtps train -c $config --set model.type=cgc --run-dir runs/cgc

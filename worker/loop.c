@@ -143,7 +143,7 @@ static enum status say_messages(const struct train_run *r, struct error *err)
     if (!c->net) return ST_OK;
     TRY(crew_gather(c, &own, sizeof own, "message sizes", add_largest, &largest, err));
     if (leads(r))
-        log_line(LOG_INFO, "job",
+        log_line(LOG_DETAIL, "job",
                  "a worker sends up to %.3g MiB per step; "
                  "a server buffers the messages of %zu workers, up to %.3g MiB",
                  (double)largest / 0x1p20, c->n_workers,

@@ -3,12 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/eval/against.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/terminal.h"
 #include "data/feature/expr/expr.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/learnt/fitted_files.h"
@@ -19,6 +21,7 @@
 #include "worker/eval/recall_warnings.h"
 #include "worker/loss_warning.h"
 #include "worker/report/report.h"
+#include "worker/report/result_table.h"
 #include "worker/eval/slices.h"
 #include "worker/publish/served_recall.h"
 #include "worker/calibrate/applied/session_calibration.h"
@@ -94,6 +97,16 @@ static const struct cli_syntax command_line = {
              "  mtps eval runs/my\n"
              "  mtps eval runs/my new.csv --json"};
 
+static void print_slice_table(const struct settings *s, size_t score, const struct slice *slices, size_t n)
+{
+    json_t *values = json_object();
+    for (size_t i = 0; i < n; i++)
+        json_object_set_new_nocheck(values, slices[i].value, report_metric_json(&slices[i].results[score]));
+    putchar('\n');
+    result_table_print(values, s->scores[score].name, true);
+    json_decref(values);
+}
+
 static void print_text(const struct settings *s, const struct metric_result *results,
                        size_t n_members, const struct slice *slices, size_t n)
 {
@@ -103,8 +116,12 @@ static void print_text(const struct settings *s, const struct metric_result *res
     json_decref(tasks);
     for (size_t k = 0; n_members && k < s->n_scores; k++) {
         char *line = report_members_line(s, results, n_members, k);
-        if (line) printf("%s\n", line);
+        if (line) terminal_say("%s", line);
         mem_free(line);
+    }
+    if (n && terminal_is_watched(STDOUT_FILENO)) {
+        for (size_t k = 0; k < s->n_scores; k++) print_slice_table(s, k, slices, n);
+        return;
     }
     for (size_t i = 0; i < n; i++) {
         printf("%s\n", slices[i].value);
@@ -143,11 +160,13 @@ static enum status print(const struct args *a, const struct job *j, uint64_t row
                          const struct slice *slices, size_t n, json_t *calibrated, struct error *err)
 {
     struct health_result found;
-    char text[512];
+    char text[HEALTH_FAULTS_SIZE];
     size_t members = model_n_members(j->session->model);
     TRY(health_finalize(health, &found, err));
     report_health_line(j->settings, &found, text, sizeof text);
-    if (*text) log_line(LOG_INFO, a->on->name, "%s", text);
+    if (*text) log_line(LOG_DETAIL, a->on->name, "%s", text);
+    report_health_faults(j->settings, &found, results, text);
+    if (*text) log_line(LOG_INFO, "model", "%s", text);
     if (a->scoring.common.json)
         print_json(j->session, rows, results, members, &found, a->by != NULL, slices, n, calibrated);
     else

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "build_id.h"
 #include "cli/cli.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "serve/export/export.h"
@@ -136,14 +138,14 @@ static const struct cli_syntax command_line = {
              "Example:\n"
              "  mtps export runs/my -o models/my"};
 
-static void print_counters(const struct export_result *r)
+static void print_counters(const struct export_result *r, const char *before, const char *after)
 {
     char text[64];
     struct tm parts;
     const time_t until = isfinite(r->counters_until) ? (time_t)r->counters_until : 0;
     bool has_time = isfinite(r->counters_until) && gmtime_r(&until, &parts) &&
                     strftime(text, sizeof text, " up to %Y-%m-%d %H:%M:%S UTC", &parts);
-    printf("%llu states of counters%s, ", (unsigned long long)r->counter_states, has_time ? text : "");
+    printf("%s%llu states of counters%s%s", before, (unsigned long long)r->counter_states, has_time ? text : "", after);
 }
 
 /* For a user who has not asked for them on the command line. */
@@ -154,15 +156,21 @@ static void tell_of_histories(const struct args *a)
     if (a->common.json)
         log_line(LOG_WARN, "export", "%s", text);
     else
-        puts(text);
+        terminal_say("%s", text);
 }
 
 static void print_result(const struct args *a, const struct export_result *r)
 {
     if (r->has_counters && !a->spec.with_counters) tell_of_histories(a);
+    if (!a->common.json && terminal_is_watched(STDOUT_FILENO)) {
+        printf("embeddings    %llu of %llu rows\n", (unsigned long long)r->rows, (unsigned long long)r->rows_all);
+        if (r->has_counters) print_counters(r, "counters      ", "\n");
+        printf("bundle        %s (%.2f MB)\n", r->path, (double)r->bytes / 1e6);
+        return;
+    }
     if (!a->common.json) {
         printf("%llu of %llu embedding rows, ", (unsigned long long)r->rows, (unsigned long long)r->rows_all);
-        if (r->has_counters) print_counters(r);
+        if (r->has_counters) print_counters(r, "", ", ");
         printf("%llu bytes: %s\n", (unsigned long long)r->bytes, r->path);
         return;
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "build_id.h"
 #include "cli/cli.h"
@@ -20,6 +21,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/base/os/file.h"
+#include "common/base/os/terminal.h"
 #include "common/config/rules/rules.h"
 #include "common/remote/remote.h"
 #include "common/store/journal.h"
@@ -29,6 +31,7 @@
 #include "worker/report/model_file.h"
 #include "worker/report/report.h"
 #include "worker/report/report_repeats.h"
+#include "worker/report/result_table.h"
 #include "worker/run.h"
 #include "worker/session/signals.h"
 #include "worker/session/holdout_refusal.h"
@@ -182,7 +185,7 @@ static enum status log_unused_keys(const struct settings *s, struct error *err)
     char *keys;
     TRY(settings_unused_model_keys(s, &keys, err));
     if (*keys)
-        log_line(LOG_INFO, "config", "model type %s does not use %s", settings_model_name(s), keys);
+        log_line(LOG_DETAIL, "config", "model type %s does not use %s", settings_model_name(s), keys);
     mem_free(keys);
     return ST_OK;
 }
@@ -237,7 +240,7 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
  * anything: then it writes the status. */
 /* report.html, which the run does not need: trouble with it is a warning. Metrics that take
  * more than a second and 100 MB to read are left to `mtps report`. */
-static void write_page(const char *run_dir)
+static void write_page(const struct args *a, const char *run_dir)
 {
     enum { MAX_METRICS = 16 << 20 };
     char metrics[4096], page[4096];
@@ -253,9 +256,15 @@ static void write_page(const char *run_dir)
     }
     if (run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, &err) != ST_OK)
         log_line(LOG_WARN, "report", "report.html could not be written: %s", err.text);
+    else if (a->is_earlier)
+        return;
+    else if (!a->common.json && terminal_is_watched(STDOUT_FILENO))
+        printf("report        %s\n", page);
+    else /* programs know the lines of stdout */
+        log_line(LOG_INFO, "report", "the report is %s", page);
 }
 
-static void leave_place(const struct job *j, struct place *p, enum status st,
+static void leave_place(const struct args *a, const struct job *j, struct place *p, enum status st,
                         const struct error *err)
 {
     publisher_close(p->publisher);
@@ -263,7 +272,7 @@ static void leave_place(const struct job *j, struct place *p, enum status st,
     if (st != ST_OK) report_end(p->report, st, err->text);
     if (job_aborts(j, st) && !p->report && j->settings)
         report_failed(j->settings->run_dir, st, err->text);
-    if (st == ST_OK && p->report) write_page(j->settings->run_dir);
+    if (st == ST_OK && p->report) write_page(a, j->settings->run_dir);
     report_close(p->report);
     hot_start_close(&p->hot);
     if (p->lock) hot_start_discard_fetched(j->settings->run_dir);
@@ -272,26 +281,36 @@ static void leave_place(const struct job *j, struct place *p, enum status st,
     json_decref(p->held_out);
 }
 
-static void print_result(const struct args *a, json_t *result)
+static void print_task_lines(json_t *tasks)
 {
-    if (a->common.json) {
-        cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
-        return;
-    }
-    const char *task;
-    json_t *metrics, *value, *valid = json_object_get(result, "valid");
-    const char *held_out = json_string_value(json_object_get(json_object_get(result, "holdout"), "where"));
-    if (valid) puts("on data.valid:");
-    if (held_out) printf("on the rows where %s, from a first training that held them out:\n", held_out);
-    json_object_foreach(valid ? valid : json_object_get(result, "eval"), task, metrics)
+    const char *task, *name;
+    json_t *metrics, *value;
+    json_object_foreach(tasks, task, metrics)
     {
-        const char *name;
         printf("%-12s", task);
         json_object_foreach(metrics, name, value)
             if (!report_repeats_has(name))
                 printf(json_is_integer(value) ? "  %s %.0f" : "  %s %.5f", name, json_number_value(value));
         putchar('\n');
     }
+}
+
+static void print_result(const struct args *a, json_t *result)
+{
+    json_t *valid = json_object_get(result, "valid"), *tasks = valid ? valid : json_object_get(result, "eval");
+    log_progress_end();
+    if (a->common.json) {
+        result_table_log(tasks, valid ? "valid" : "eval");
+        cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
+        return;
+    }
+    const char *held_out = json_string_value(json_object_get(json_object_get(result, "holdout"), "where"));
+    bool is_watched = terminal_is_watched(STDOUT_FILENO);
+    if (is_watched) putchar('\n');
+    if (valid) puts("on data.valid:");
+    if (held_out) terminal_say("on the rows where %s, from a first training that held them out:", held_out);
+    if (is_watched) result_table_print(tasks, "task", log_shows_details());
+    else print_task_lines(tasks);
     report_repeats_print(json_object_get(result, "eval"), stdout);
     calibrator_print(json_object_get(result, "calibrated"), stdout);
     held_out_print(result);
@@ -406,7 +425,7 @@ static enum status train_earlier(const struct args *a, struct job *j, struct set
     j->settings = earlier;
     enum status st = job_outcome(j, train(&own, j, &place, err), err);
     st = job_reset(j, st, err);
-    leave_place(j, &place, st, err);
+    leave_place(&own, j, &place, st, err);
     j->settings = s;
     open_log_file(j);
     return st;
@@ -662,6 +681,7 @@ static enum status follow(const struct args *a, struct job *j, struct place *p, 
 {
     const char *run_dir = j->settings->run_dir;
     json_t *result = NULL;
+    log_show_times();
     TRY(job_agree(j, j->leader ? take_followed_place(a, j, p, err) : ST_OK, "run directory", err));
     TRY(inherit_share(j, p->mirror, err));
     TRY(start_check_clocks(j, err));
@@ -715,7 +735,7 @@ int cmd_train(int argc, char **argv)
     st = job_open(&job, settings, a.servers, st, &err);
     if (st == ST_OK) st = (settings->follow.enabled && !a.dry_run ? follow : train)(&a, &job, &place, &err);
     st = job_outcome(&job, st, &err);
-    leave_place(&job, &place, st, &err);
+    leave_place(&a, &job, &place, st, &err);
     int code = job_close(&job, st, &err);
     settings_destroy(place.stage_settings);
     settings_destroy(settings);

@@ -166,6 +166,11 @@ enum status layout_gather(struct job *j, struct error *err)
 
 /* ---- the log ---- */
 
+static const char *plural(size_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
 /* Lists the ranks on the host of rank `first`, with their roles and threads. *busy is
  * the number of cores that work at the same time. */
 static void describe_host(const struct job *j, int first, char *out, size_t size,
@@ -183,8 +188,9 @@ static void describe_host(const struct job *j, int first, char *out, size_t size
             threads[server] += j->resources[r].threads;
             if (at < size)
                 at += (size_t)snprintf(
-                    out + at, size - at, "%s%s %zu (rank %d, %u threads)", at ? ", " : "",
-                    server ? "server" : "worker", i, r, j->resources[r].threads);
+                    out + at, size - at, "%s%s %zu (rank %d, %u thread%s)", at ? ", " : "",
+                    server ? "server" : "worker", i, r, j->resources[r].threads,
+                    plural(j->resources[r].threads));
         }
     *busy = threads[0] > threads[1] ? threads[0] : threads[1];
 }
@@ -193,7 +199,7 @@ static void log_network(size_t hosts)
 {
     const struct mpi_network network = mpi_network_in_use();
     if (!*network.name) return;
-    log_line(LOG_INFO, "job", "the transport between hosts is %s%s", network.name,
+    log_line(hosts > 1 ? LOG_INFO : LOG_DETAIL, "job", "the transport between hosts is %s%s", network.name,
              hosts == 1 ? ", but all ranks are on one host" : "");
     if (hosts > 1 && network.ignores_rdma)
         log_line(LOG_WARN, "job",
@@ -203,12 +209,15 @@ static void log_network(size_t hosts)
 static void log_hosts(const struct job *j)
 {
     size_t hosts = 0;
+    enum log_level level = LOG_DETAIL;
+    for (int r = 1; r < j->topology.size && level == LOG_DETAIL; r++)
+        if (layout_first_on_host(j->net, r) > 0) level = LOG_PIPED;
     for (int r = 0; r < j->topology.size; r++) {
         char text[600];
         uint32_t busy;
         if (layout_first_on_host(j->net, r) < r || ++hosts > MAX_LOGGED_HOSTS) continue;
         describe_host(j, r, text, sizeof text, &busy);
-        log_line(LOG_INFO, "job", "%s  %u cores: %s", transport_host(j->net, r),
+        log_line(level, "job", "%s  %u cores: %s", transport_host(j->net, r),
                  j->resources[r].cores, text);
         if (j->settings->cluster.threads) continue;
         if (j->resources[r].withheld)
@@ -218,7 +227,7 @@ static void log_hosts(const struct job *j)
                      transport_host(j->net, r), j->resources[r].withheld,
                      launcher_kind() == LAUNCHER_SRUN ? "srun --cpu-bind=none"
                                                       : "mpirun --bind-to none");
-        else if (busy < j->resources[r].cores)
+        else if (busy + (busy > 1) < j->resources[r].cores) /* an odd core is no fault */
             log_line(
                 LOG_WARN, "job",
                 "%s: %u of %u cores are idle; start a worker and a server on each host",
@@ -226,7 +235,7 @@ static void log_hosts(const struct job *j)
                 j->resources[r].cores);
     }
     if (hosts > MAX_LOGGED_HOSTS)
-        log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MAX_LOGGED_HOSTS);
+        log_line(level, "job", "and %zu more hosts", hosts - MAX_LOGGED_HOSTS);
     log_network(hosts);
 }
 
@@ -235,16 +244,18 @@ void layout_log(const struct job *j, bool trains)
     size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
     const char *products = gemm_is_blas() ? blas_describe() : gemm_name();
     if (!j->leader) return;
-    if (!j->net) {
-        log_line(LOG_INFO, "job", "one process, %zu threads, %zu lane%s  %s",
-                 j->all_threads, lanes, lanes == 1 ? "" : "s", products);
-    } else {
-        log_line(LOG_INFO, "job",
-                 "%zu servers, %zu workers with %zu threads, %zu lane%s  %s",
-                 j->topology.n_servers, workers, j->all_threads, lanes,
-                 lanes == 1 ? "" : "s", products);
-        log_hosts(j);
-    }
+    char ranks[128];
+    if (j->net)
+        snprintf(ranks, sizeof ranks, "%zu server%s, %zu worker%s with", j->topology.n_servers,
+                 plural(j->topology.n_servers), workers, plural(workers));
+    else
+        snprintf(ranks, sizeof ranks, "one process,");
+    log_line(LOG_DETAIL, "job", "%s %zu thread%s, %zu lane%s  %s", ranks, j->all_threads,
+             plural(j->all_threads), lanes, plural(lanes), products);
+    if (trains && !j->settings->split_by)
+        log_line(LOG_BRIEF, "job", "training %s: %s %zu thread%s", j->settings->run_dir, ranks,
+                 j->all_threads, plural(j->all_threads));
+    if (j->net) log_hosts(j);
     if (!trains) return; /* scoring has neither lanes nor batches */
     size_t batch = j->settings->train.batch_size;
     size_t busy = (batch + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS;
@@ -252,13 +263,13 @@ void layout_log(const struct job *j, bool trains)
         log_line(
             LOG_WARN, "job",
             "%zu workers share %zu lane%s (train.lanes), so some workers are idle; %s",
-            workers, lanes, lanes == 1 ? "" : "s",
+            workers, lanes, plural(lanes),
             j->settings->follow.enabled
                 ? "with train.lanes: auto, stop and restart the job, "
                   "and it adds lanes once it has caught up"
                 : "a run keeps the lanes that it began with");
     else if (j->all_threads > busy)
-        log_line(LOG_INFO, "job",
+        log_line(LOG_DETAIL, "job",
                  "a batch of %zu rows keeps only %zu of %zu threads fully busy; "
                  "raise train.batch_size to use more",
                  batch, busy, j->all_threads);

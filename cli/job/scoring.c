@@ -2,9 +2,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/launcher.h"
 #include "common/config/load/retrieval_defaults.h"
@@ -15,6 +17,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
+#include "worker/report/result_table.h"
 #include "worker/calibrate/applied/session_calibration.h"
 
 static enum status check_model(const struct settings *then, const struct settings *now,
@@ -217,6 +220,13 @@ enum status scoring_load(struct job *j, const char *path, const char *given, str
 
 void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent)
 {
+    log_progress_end();
+    if (terminal_is_watched(STDOUT_FILENO)) {
+        json_t *tasks = report_scores_json(s, results);
+        result_table_print(tasks, "task", true);
+        json_decref(tasks);
+        return;
+    }
     for (size_t k = 0; k < s->n_scores; k++) {
         char *line = report_metric_line(s->scores[k].name, &results[k]);
         if (line) printf("%s%s\n", indent, line);

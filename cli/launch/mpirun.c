@@ -14,6 +14,7 @@
 #include "cli/launch/remote_shell.h"
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
+#include "common/base/os/terminal.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/full_io.h"
 
@@ -289,6 +290,7 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
 {
     size_t words = 0;
     while (job->command[words]) words++;
+    terminal_tell_ranks();
     if (job->remote && m->kind != LAUNCHER_HYDRA) TRY(rank_variables_send(err));
     struct command_line line = {0};
     ARENA_ARRAY(&line.arena, line.argv, words + MAX_OPTIONS);

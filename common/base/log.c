@@ -1,26 +1,28 @@
 #include "common/base/log.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/os/append_file.h"
 #include "common/base/os/terminal.h"
+#include "common/base/text/utf8.h"
 
 #define ERASE_LAST_LINE "\r\033[1A\033[2K"
 
 static struct {
     pthread_mutex_t lock;
     char who[16];
-    enum log_level level;
-    int quiet_terminal;
+    _Atomic enum log_level level;
+    atomic_int quiet_terminal;
+    atomic_bool shows_times;
     atomic_int moving; /* the last line on the terminal is one of progress */
     int unfinished;    /* it says a time left, so a newer one will come */
     struct append_file file;
@@ -29,6 +31,7 @@ static struct {
 
 void log_setup(const char *role, int rank, enum log_level level)
 {
+    assert(level <= LOG_DEBUG);
     pthread_mutex_lock(&sink.lock);
     if (*role)
         snprintf(sink.who, sizeof sink.who, "%s%02d", role, rank);
@@ -68,41 +71,90 @@ void log_quiet_terminal(int quiet)
     pthread_mutex_unlock(&sink.lock);
 }
 
+void log_show_times(void)
+{
+    sink.shows_times = true;
+}
+
+bool log_shows_details(void)
+{
+    const char *verbose = getenv(LOG_VERBOSE_VARIABLE);
+    if (sink.level != LOG_INFO) return sink.level == LOG_DEBUG;
+    return verbose && *verbose && strcmp(verbose, "0") != 0;
+}
+
+static enum log_level severity(enum log_level level)
+{
+    return level > LOG_DEBUG ? LOG_INFO : level;
+}
+
+/* Whether stderr gets texts without their prefixes. */
+static bool is_plain(void)
+{
+    return !log_shows_details() && terminal_is_watched(STDERR_FILENO);
+}
+
+static bool goes_to_stderr(enum log_level level)
+{
+    if (level <= LOG_WARN) return true;
+    if (sink.quiet_terminal) return false;
+    if (level == LOG_DETAIL) return log_shows_details();
+    if (level == LOG_BRIEF) return !log_shows_details();
+    return level != LOG_PIPED || !is_plain();
+}
+
 enum { LINE = 2048 };
 
-/* The whole line, with its end. */
-static void form_line(enum log_level level, const char *topic, const char *raw, char out[LINE + 64])
+/* The whole line, without its end. */
+static void form_line(enum log_level level, const char *topic, const char *raw, bool plain,
+                      char out[LINE + 64])
 {
-    char text[LINE];
+    static const char *const names[] = {"error: ", "warning: ", "", ""};
+    char text[LINE], time[16] = "";
     terminal_escape(raw, text, sizeof text);
     if (!sink.who[0]) {
-        static const char *const names[] = {"error: ", "warning: ", "", ""};
-        snprintf(out, LINE + 64, "%s%s\n", names[level], text);
+        snprintf(out, LINE + 64, "%s%s", names[severity(level)], text);
         return;
     }
     const int64_t ms = (int64_t)(1000 * clock_unix_seconds());
     const time_t now = ms / 1000;
     struct tm tm;
     localtime_r(&now, &tm);
-    snprintf(out, LINE + 64, "%02d:%02d:%02d.%03ld %c %s %-8s %s\n", tm.tm_hour, tm.tm_min,
-             tm.tm_sec, (long)(ms % 1000), "EWID"[level], sink.who, topic, text);
+    if (!plain || sink.shows_times) strftime(time, sizeof time, plain ? "%T " : "%T", &tm);
+    if (plain)
+        snprintf(out, LINE + 64, "%s%s%s%s%s", time, names[severity(level)],
+                 sink.quiet_terminal ? sink.who : "", sink.quiet_terminal ? ": " : "", text);
+    else
+        snprintf(out, LINE + 64, "%s.%03d %c %s %-8s %s", time, (int)(ms % 1000),
+                 "EWID"[severity(level)], sink.who, topic, text);
+}
+
+/* Puts a line end in place of the final 0, and gives the length. */
+static size_t end_line(char *line)
+{
+    size_t n = strlen(line);
+    line[n] = '\n';
+    return n + 1;
 }
 
 /* A disk that is full or away loses the line: there is nothing left to say it to. */
 static void write_line(enum log_level level, const char *topic, const char *text)
 {
-    char line[LINE + 64];
-    form_line(level, topic, text, line);
-    ssize_t written = write(STDERR_FILENO, line, strlen(line));
+    char line[LINE + 64], wrapped[2 * sizeof line];
+    bool plain = is_plain(), wraps = plain && level != LOG_ERROR; /* mtps launch reads errors */
+    form_line(level, topic, text, plain, line);
+    if (wraps) terminal_wrap(line, terminal_text_columns(STDERR_FILENO), wrapped, sizeof wrapped);
+    char *shown = wraps ? wrapped : line;
+    ssize_t written = write(STDERR_FILENO, shown, end_line(shown));
     (void)written;
 }
 
 static void append_line(enum log_level level, const char *topic, const char *text)
 {
     char line[LINE + 64];
-    if (!sink.file.is_open) return;
-    form_line(level, topic, text, line);
-    append_file_add(&sink.file, line, strlen(line));
+    if (!sink.file.is_open || level == LOG_BRIEF) return;
+    form_line(level, topic, text, false, line);
+    append_file_add(&sink.file, line, end_line(line));
 }
 
 void log_apart(enum log_level level, const char *topic, const char *text)
@@ -121,8 +173,8 @@ void log_line(enum log_level level, const char *topic, const char *fmt, ...)
     for (char *s = text; *s; s++)
         if (*s == '\n') *s = ' ';
     pthread_mutex_lock(&sink.lock);
-    if (level <= sink.level) {
-        if (!sink.quiet_terminal || level <= LOG_WARN) {
+    if (severity(level) <= sink.level) {
+        if (goes_to_stderr(level)) {
             if (sink.moving && sink.unfinished) terminal_control(STDERR_FILENO, ERASE_LAST_LINE);
             write_line(level, topic, text);
             sink.moving = 0;
@@ -132,70 +184,66 @@ void log_line(enum log_level level, const char *topic, const char *fmt, ...)
     pthread_mutex_unlock(&sink.lock);
 }
 
-/* Columns of the terminal that stderr is; 0 when it is none that can move its cursor. */
-static size_t terminal_columns(void)
+bool log_progress_is_in_place(void)
 {
     const char *kind = getenv("TERM");
-    struct winsize size;
-    if (!isatty(STDERR_FILENO) || !kind || !strcmp(kind, "dumb")) return 0;
-    return ioctl(STDERR_FILENO, TIOCGWINSZ, &size) || !size.ws_col ? 80 : size.ws_col;
+    return isatty(STDERR_FILENO) && kind && strcmp(kind, "dumb") != 0 &&
+           terminal_is_watched(STDERR_FILENO);
 }
 
-/* Cut UTF-8 text to so many characters. */
-static void cut(char *text, size_t columns)
+/* Two spaces separate the fields of progress. Half a number would mislead. */
+static void cut_between_fields(char *line, size_t columns)
 {
-    for (size_t n = 0; *text; text++) {
-        if ((*text & 0xc0) == 0x80) continue;
-        if (n++ == columns) break;
-    }
-    *text = '\0';
+    size_t fit = utf8_fit(line, columns), end = fit;
+    if (!line[fit]) return;
+    while (end && strncmp(line + end, "  ", 2) != 0) end--;
+    if (end < fit / 2)
+        for (end = fit; end && line[end] != ' ';) end--;
+    line[end ? end : fit] = '\0';
 }
 
-/* Up to the last line of progress, and over it. The caller has the lock. */
-static void show_in_place(const char *left, const char *said, const char *text, size_t columns)
+/* On a terminal, and over the last line of progress if it can. The caller has the lock. */
+static void show_progress(const char *left, const char *said, const char *text)
 {
     char joined[1024], line[1024], shown[1024 + sizeof ERASE_LAST_LINE];
     if (sink.level < LOG_INFO || sink.quiet_terminal) return;
     snprintf(joined, sizeof joined, "%s%s%s%s%s", left, *left ? "  " : "", said, *said ? "  " : "", text);
     terminal_escape(joined, line, sizeof line);
-    cut(line, columns - 1); /* a line that wraps would leave its head behind */
+    /* A line that wraps would leave its head behind. */
+    cut_between_fields(line, terminal_columns(STDERR_FILENO) - 1);
     snprintf(shown, sizeof shown, "%s%s\n", sink.moving ? ERASE_LAST_LINE : "", line);
     terminal_control(STDERR_FILENO, shown);
-    sink.moving = 1;
+    sink.moving = log_progress_is_in_place();
     sink.unfinished = *left != '\0';
 }
 
 void log_progress_again(const char *left, const char *said, const char *text)
 {
-    size_t columns = terminal_columns();
-    if (!columns) return;
+    if (!log_progress_is_in_place()) return;
     pthread_mutex_lock(&sink.lock);
-    show_in_place(left, said, text, columns);
-    pthread_mutex_unlock(&sink.lock);
-}
-
-void log_aside(const char *topic, const char *text)
-{
-    if (!terminal_columns()) {
-        log_line(LOG_INFO, topic, "%s", text);
-        return;
-    }
-    pthread_mutex_lock(&sink.lock);
-    if (sink.level >= LOG_INFO) append_line(LOG_INFO, topic, text);
+    show_progress(left, said, text);
     pthread_mutex_unlock(&sink.lock);
 }
 
 void log_progress(const char *topic, const char *left, const char *said, const char *text)
 {
     char line[LINE];
-    size_t columns = terminal_columns();
+    bool in_place = log_progress_is_in_place();
     snprintf(line, sizeof line, "%s%s%s", text, *left ? "  " : "", left);
-    if (!columns) {
+    if (!in_place && !is_plain()) {
         log_line(LOG_INFO, topic, "%s", line);
         return;
     }
     pthread_mutex_lock(&sink.lock);
     if (sink.level >= LOG_INFO) append_line(LOG_INFO, topic, line);
-    show_in_place(left, said, text, columns);
+    show_progress(left, in_place ? said : "", text);
+    pthread_mutex_unlock(&sink.lock);
+}
+
+void log_progress_end(void)
+{
+    pthread_mutex_lock(&sink.lock);
+    if (sink.moving && sink.unfinished) terminal_control(STDERR_FILENO, ERASE_LAST_LINE);
+    sink.moving = 0;
     pthread_mutex_unlock(&sink.lock);
 }

@@ -4,6 +4,8 @@
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
+# Cases look for details in $err. Those that test what a user sees set this to 0.
+export MTPS_VERBOSE=1
 : "${MTPS:?the program under test}" "${TOP:?top of the tree}"
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/mtps-e2e-XXXXXX")

@@ -127,7 +127,7 @@ class Job:
 
     def _environment(self):
         own = {"HOME": self.root, "TMPDIR": self.root, "XDG_CACHE_HOME": self.root, "TZ": "UTC"}
-        return os.environ | own | {"OPENBLAS_NUM_THREADS": "1"}
+        return os.environ | own | {"OPENBLAS_NUM_THREADS": "1", "MTPS_VERBOSE": "1"}
 
     def _start(self, arguments, ranks=False):
         command, environment = [self.program.mtps, *arguments], self._environment()

@@ -397,7 +397,7 @@ enum status saver_end(struct saving *g, char **path, struct error *err)
     *path = g->path;
     for (size_t i = 0; i < g->n_sparse + 2; i++) bytes += g->files[i].bytes;
     if (g->path)
-        log_line(LOG_INFO, "ckpt", "committed step=%llu bytes=%llu secs=%.2f paused=%.3f %s%s%s",
+        log_line(LOG_PIPED, "ckpt", "committed step=%llu bytes=%llu secs=%.2f paused=%.3f %s%s%s",
                  (unsigned long long)g->state.step, (unsigned long long)bytes, now - g->begun,
                  g->paused_s + now - start, g->path, g->changes ? " since " : "",
                  g->changes ? g->base.name : "");

@@ -195,7 +195,7 @@ static enum status measure_task(struct baseline *b, size_t score,
     TRY(measure_rates(b, score, SIZE_MAX, &found, err));
     model->item_rate.lists = found.lists;
     for (size_t i = 0; i < found.n_top; i++) model->item_rate.ndcg[i] = found.top[i].ndcg;
-    log_line(LOG_INFO, "baseline",
+    log_line(LOG_DETAIL, "baseline",
              "item_rate sorts each list by the recent rate of %s for each %s "
              "(half-life %s, labels known %.0f s after %s)",
              b->settings->scores[score].name, b->shown.item.column,

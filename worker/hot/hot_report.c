@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "model/blocks/block.h"
@@ -251,6 +252,45 @@ static void warn_of_notes(const struct hot_note *notes, size_t n_notes)
                      n->action, n->reason);
 }
 
+static size_t count_loaded(const struct hot_target *targets, size_t n)
+{
+    size_t loaded = 0;
+    for (size_t i = 0; i < n; i++) loaded += targets[i].action == HOT_LOADED;
+    return loaded;
+}
+
+static double found_share(const struct hot_share *s)
+{
+    return (double)s->lookups_found / (double)s->lookups;
+}
+
+static void log_lowest_coverage(const struct hot_plan *p, const struct hot_coverage *c)
+{
+    const struct hot_share *lowest = NULL;
+    for (const struct hot_share *s = c->features; s < c->features + c->n_features; s++) {
+        if (s->table == SIZE_MAX || !s->lookups || p->targets[s->table].action != HOT_LOADED) continue;
+        if (!lowest || found_share(s) < found_share(lowest)) lowest = s;
+    }
+    if (lowest && found_share(lowest) < 1)
+        log_line(LOG_BRIEF, "hot", "the loaded embeddings cover %s least: %.1f %% of its lookups",
+                 lowest->name, 100 * found_share(lowest));
+}
+
+static void log_summary(const struct hot_start *h, const struct hot_coverage *coverage, const char *run_dir)
+{
+    const struct hot_plan *p = h->plan;
+    struct buffer tasks = {0};
+    for (size_t k = 0; p->n_loaded && p->new_task && k < p->settings->n_tasks; k++)
+        if (p->new_task[k]) buffer_printf(&tasks, "%s%s", tasks.n ? ", " : "; new tasks: ", p->settings->tasks[k].name);
+    log_line(LOG_BRIEF, "hot", "hot_start.mode=%s loads %zu of %zu tables and %zu of %zu dense tensors%s", mode_name(h),
+             count_loaded(p->targets, p->n_tables), p->n_tables,
+             count_loaded(p->targets + p->n_tables, p->n_tensors), p->n_tensors, tasks.n ? tasks.text : "");
+    buffer_close(&tasks);
+    if (p->advice) log_line(LOG_BRIEF, "hot", "%s", p->advice);
+    if (coverage) log_lowest_coverage(p, coverage);
+    log_line(LOG_BRIEF, "hot", "the whole plan is in %s/logs, and `mtps hotstart plan` prints it", run_dir);
+}
+
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
                            const char *run_dir, struct error *err)
 {
@@ -258,8 +298,9 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     TRY(hot_report_text(h, coverage, &text, err));
     char *rest = text;
     for (char *line; (line = strsep(&rest, "\n")) && *line;)
-        log_line(LOG_INFO, "hot", "%s", line);
+        log_line(LOG_DETAIL, "hot", "%s", line);
     mem_free(text);
+    log_summary(h, coverage, run_dir);
     warn_of_notes(h->plan->notes, h->plan->n_notes);
     warn_of_notes(h->state.v, h->state.n);
     write_file(h, coverage, run_dir);

@@ -23,8 +23,8 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
 /* Lines; tensors of one unit with one fate share a line. mem_free. */
 enum status hot_report_text(const struct hot_start *h, const struct hot_coverage *coverage,
                             char **out, struct error *err) MUST_USE;
-/* The start of a training: RUN/hot_start.json, and the lines into the log. Problems with the
- * file are warnings, as with all reports. */
+/* The start of a training: RUN/hot_start.json, and the lines as details of the log, and their summary.
+ * Problems with the file are warnings, as with all reports. */
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
                            const char *run_dir, struct error *err) MUST_USE;
 

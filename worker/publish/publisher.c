@@ -185,7 +185,7 @@ static void *write_version(void *arg)
         if (v->counters.n)
             snprintf(states, sizeof states, " counter_states=%" PRIu64,
                      state_lists_groups(&v->counters));
-        log_line(LOG_INFO, "publish",
+        log_line(LOG_PIPED, "publish",
                  "version=%" PRIu64 " step=%" PRIu64 " %s=%" PRIu64 "%s bytes=%" PRIu64
                  " secs=%.3f",
                  c->number, c->step, c->has_all ? "all_rows" : "changed_rows", v->n_rows,

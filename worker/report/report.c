@@ -37,6 +37,7 @@ struct report {
     double epoch_steps, drawn_s;
     char measured[1024]; /* speed, losses and times of the latest report */
     char valid[256];     /* the latest validation, for terminals */
+    char faults[HEALTH_FAULTS_SIZE]; /* in the latest evaluation; earlier ones may pass */
     bool warned[N_FILES];
 };
 
@@ -190,6 +191,8 @@ void report_state(struct report *r, const char *state, uint64_t step, const char
 
 void report_end(struct report *r, enum status st, const char *message)
 {
+    if (r && *r->valid && log_progress_is_in_place()) log_line(LOG_BRIEF, "valid", "%s", r->valid);
+    log_progress_end();
     if (r) put_state(r, st == ST_STOPPED ? "stopped" : "failed", r->step, message, st);
 }
 
@@ -468,21 +471,23 @@ char *report_metric_line(const char *task, const struct metric_result *m)
     return buffer_take(&line, &text, NULL) == ST_OK ? text : NULL;
 }
 
-/* "valid auc click 0.7221 like 0.6440" in the line of progress, where that stays in place. */
-static void show_valid(struct report *r, const struct metric_result *results)
+/* "valid auc click 0.7221 like 0.6440" in the line of progress, where that stays in place,
+ * and else in a line of its own. */
+static void show_valid(struct report *r, uint64_t step, const struct metric_result *results)
 {
     size_t n = (size_t)snprintf(r->valid, sizeof r->valid,
                                 r->settings->n_ranking_tasks ? "valid auc" : "valid");
     for (size_t k = 0; k < r->settings->n_scores && n < sizeof r->valid; k++) {
         double auc = isfinite(results[k].auc) ? results[k].auc : results[k].xauc;
         if (results[k].retrieval.users)
-            n += (size_t)snprintf(r->valid + n, sizeof r->valid - n, " recall@%zu %.4f",
-                                  results[k].top[0].k, results[k].top[0].recall);
-        if (!isfinite(auc)) continue;
+            n += (size_t)snprintf(r->valid + n, sizeof r->valid - n, " %s recall@%zu %.4f",
+                                  r->settings->scores[k].name, results[k].top[0].k, results[k].top[0].recall);
+        if (!isfinite(auc) || n >= sizeof r->valid) continue;
         n += (size_t)snprintf(r->valid + n, sizeof r->valid - n, " %s %.4f",
                               r->settings->scores[k].name, auc);
     }
-    redraw_progress(r);
+    if (log_progress_is_in_place()) redraw_progress(r);
+    else log_line(LOG_BRIEF, "valid", "step %llu  %s", (unsigned long long)step, r->valid);
 }
 
 void report_metrics(struct report *r, struct measured_rows rows, uint64_t step,
@@ -498,11 +503,10 @@ void report_metrics(struct report *r, struct measured_rows rows, uint64_t step,
         json_object_set_new(tasks, task, report_metric_json(&results[k]));
         tensorboard_add_histogram(r->tensorboard, &results[k], kind, task, step, clock_unix_seconds());
         char *text = report_metric_line(task, &results[k]);
-        if (valid) log_aside(kind, text ? text : task);
-        else log_line(LOG_INFO, kind, "%s", text ? text : task);
+        log_line(LOG_DETAIL, kind, "%s", text ? text : task);
         mem_free(text);
         text = n_members ? report_members_line(r->settings, results, n_members, k) : NULL;
-        if (text) log_line(LOG_INFO, kind, "%s", text);
+        if (text) log_line(LOG_DETAIL, kind, "%s", text);
         mem_free(text);
     }
     json_object_set_new(line, "tasks", tasks);
@@ -511,9 +515,9 @@ void report_metrics(struct report *r, struct measured_rows rows, uint64_t step,
     report_health_json(r->settings, health, line);
     char text[512];
     report_health_line(r->settings, health, text, sizeof text);
-    if (*text && valid) log_aside(kind, text);
-    else if (*text) log_line(LOG_INFO, kind, "%s", text);
-    if (valid) show_valid(r, results);
+    if (*text) log_line(LOG_DETAIL, kind, "%s", text);
+    report_health_faults(r->settings, health, results, r->faults);
+    if (valid) show_valid(r, step, results);
     append_metrics(r, kind, step, line);
 }
 
@@ -560,6 +564,7 @@ void report_trim(struct report *r, uint64_t max_bytes)
 enum status report_result(struct report *r, const json_t *result, struct error *err)
 {
     char path[4096];
+    if (r && *r->faults) log_line(LOG_INFO, "model", "%s", r->faults);
     enum status st = r ? put_json(r->dir, "result.json", result, false, err) : ST_OK;
     if (st == ST_OK) return ST_OK;
     snprintf(path, sizeof path, "%s/result.json", r->dir);

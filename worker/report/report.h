@@ -80,6 +80,11 @@ json_t *report_calibration_json(const struct settings *s, const struct metric_re
 void report_health_json(const struct settings *s, const struct health_result *h, json_t *line);
 void report_health_line(const struct settings *s, const struct health_result *h, char *out,
                         size_t size);
+/* A sentence about the values that are bad, with what to try; empty for a healthy model, and if the
+ * rows of results[n_scores] are too few to tell. */
+enum { HEALTH_FAULTS_SIZE = 1024 };
+void report_health_faults(const struct settings *s, const struct health_result *h,
+                          const struct metric_result *results, char out[HEALTH_FAULTS_SIZE]);
 /* One line per task for people: "click  auc 0.7481  logloss ...". Caller frees (mem_free). */
 char *report_metric_line(const char *task, const struct metric_result *m);
 /* Keep the final JSON in result.json, read it back (NULL when there is none). */

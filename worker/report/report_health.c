@@ -86,11 +86,17 @@ static void say_gates(struct health_line *t, const struct health_result *h)
             low->entropy, low->name, top->load[expert], top->name, expert);
 }
 
-static void say_stacks(struct health_line *t, const struct health_result *h)
+static const struct health_stack *deadest(const struct health_result *h)
 {
     const struct health_stack *worst = NULL;
     for (size_t i = 0; i < h->n_stacks; i++)
         if (h->stacks[i].dead > (worst ? worst->dead : 0)) worst = &h->stacks[i];
+    return worst;
+}
+
+static void say_stacks(struct health_line *t, const struct health_result *h)
+{
+    const struct health_stack *worst = deadest(h);
     if (worst) SAY(t, "  highest share of dead units %.0f%% (%s)", 100 * worst->dead, worst->name);
 }
 
@@ -123,4 +129,44 @@ void report_health_line(const struct settings *s, const struct health_result *h,
     char all[512];
     snprintf(all, sizeof all, "health%s", out);
     snprintf(out, size, "%s", all);
+}
+
+/* ---- for people: what is bad ---- */
+
+/* The limits are far from the values of sound models. They decide only what is said. */
+enum { MIN_ROWS = 1000 };
+static const double MAX_DEAD = 0.9, MAX_LOAD = 0.99;
+
+static bool has_collapsed(const struct health_gate *g)
+{
+    for (size_t e = 0; e < g->n; e++)
+        if (g->load[e] > MAX_LOAD) return true;
+    return false;
+}
+
+/* One task may well prefer one expert. The mixture is lost when no gate mixes. */
+static bool all_gates_have_collapsed(const struct health_result *h)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < h->n_gates; i++) {
+        if (!has_collapsed(&h->gates[i])) return false;
+        n += h->gates[i].n > 1;
+    }
+    return n > 0;
+}
+
+void report_health_faults(const struct settings *s, const struct health_result *h,
+                          const struct metric_result *results, char out[HEALTH_FAULTS_SIZE])
+{
+    struct health_line t = {out, 0, HEALTH_FAULTS_SIZE};
+    const struct health_stack *worst = deadest(h);
+    bool has_rows = false;
+    *out = 0;
+    for (size_t k = 0; k < s->n_scores; k++) has_rows |= results[k].rows >= MIN_ROWS;
+    bool is_dead = worst && worst->dead > MAX_DEAD, is_collapsed = all_gates_have_collapsed(h);
+    if (!has_rows || !(is_dead || is_collapsed)) return;
+    SAY(&t, "the model's health is bad: ");
+    if (is_dead) SAY(&t, "%.0f%% of the units of %s are dead, so they learn nothing; ", 100 * worst->dead, worst->name);
+    if (is_collapsed) SAY(&t, "every gate has collapsed onto one expert; ");
+    SAY(&t, "try a lower learning rate in train.optimizer, and standardize large dense features");
 }

@@ -289,7 +289,9 @@ void wait_times_log(struct wait_times *w, bool last)
     w->before = cause;
     if (!due) return;
     wait_times_line(w, line);
-    log_line(LOG_INFO, "job", "%s", line);
+    /* Whoever starts several ranks on one host tries them out, and does not do it for speed. */
+    bool needs_action = cause == WAIT_READING || (cause != WAIT_NOTHING && !on_one_host(w->crew->net));
+    log_line(needs_action ? LOG_INFO : LOG_DETAIL, "job", "%s", line);
     w->logged = cause;
     w->logged_at = w->ended;
 }

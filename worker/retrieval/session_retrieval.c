@@ -88,7 +88,7 @@ static enum status check_catalogue(const struct session *s, struct error *err)
     size_t n = catalogue_size(s->catalogue), n_positive = 0;
     for (size_t i = 0; i < n; i++) n_positive += catalogue_count(s->catalogue, i) > 0;
     if (n_positive && !team_self(s->team))
-        log_line(LOG_INFO, "data",
+        log_line(LOG_DETAIL, "data",
                  "the catalogue has %zu items, %zu of them with positive rows", n,
                  n_positive);
     if (n_positive) return ST_OK;

@@ -66,7 +66,7 @@ static void log_half_life(double half_life)
     } units[] = {{"d", 86400}, {"h", 3600}, {"min", 60}, {"s", 1}}, *u = units;
     while (u->seconds > 1 && half_life < 2 * u->seconds) u++;
     log_line(
-        LOG_INFO, "data",
+        LOG_DETAIL, "data",
         "the items' popularity fades with a half-life of about %.0f %s, so the model learns that of the newest rows",
         half_life / u->seconds, u->name);
 }

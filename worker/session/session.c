@@ -97,8 +97,11 @@ void session_log_model(const struct session *s)
     char *text;
     struct error err;
     if (model_describe(s->model, &text, &err) != ST_OK) return;
+    const char *last = strrchr(text, '\n'); /* it has the totals */
+    if (!s->spec.settings->split_by)
+        log_line(LOG_BRIEF, "model", "model %s: %s", settings_model_name(s->spec.settings), last ? last + 1 : text);
     for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
-        log_line(LOG_INFO, "model", "%s", line);
+        log_line(LOG_DETAIL, "model", "%s", line);
     mem_free(text);
 }
 

@@ -70,7 +70,12 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
     if (done && done < total)
         snprintf(left, sizeof left, "%s left",
                  duration_text(took * (1 - part) / part, time));
-    log_progress("prepare", left, "", text);
+    if (done < total || log_shows_details()) {
+        log_progress("prepare", left, "", text);
+        return;
+    }
+    log_line(LOG_DETAIL, "prepare", "%s", text);
+    log_progress_end();
 }
 
 static bool on_stop(UNUSED void *arg)

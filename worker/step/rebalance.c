@@ -125,7 +125,7 @@ enum status rebalance_move(struct client *c, const struct crew *crew,
     assert(r->moves);
     uint8_t moved = 1;
     if (crew->worker == 0) {
-        log_line(LOG_INFO, "job",
+        log_line(LOG_DETAIL, "job",
                  "rebalancing embedding rows between servers: "
                  "the busiest server goes from %.2f to %.2f times the mean load",
                  r->before, r->after);

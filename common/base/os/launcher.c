@@ -58,15 +58,42 @@ long launcher_strangers(void)
     return n > 1 ? n : 0;
 }
 
+/* Reads the beginning of /proc/PID/NAME, ends it with 0, and gives its length. */
+static size_t read_of_process(long pid, const char *name, char *out, size_t size)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%ld/%s", pid, name);
+    FILE *f = fopen(path, "re");
+    size_t n = f ? fread(out, 1, size - 1, f) : 0;
+    if (f) fclose(f);
+    out[n] = '\0';
+    return n;
+}
+
+long launcher_forwarder(void)
+{
+    static const char *const names[] = {"(mpirun", "(mpiexec", "(orte", "(prte"};
+    char line[4096];
+    long pid = getppid();
+    read_of_process(pid, "stat", line, sizeof line); /* PID (NAME) STATE PARENT */
+    const char *proxy = strstr(line, "(hydra_pmi_proxy) ");
+    bool is_launcher = proxy != NULL;
+    if (proxy) pid = strtol(proxy + strlen("(hydra_pmi_proxy) S"), NULL, 10);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        is_launcher |= strstr(line, names[i]) != NULL;
+    if (!is_launcher) return 0;
+    size_t n = read_of_process(pid, "cmdline", line, sizeof line);
+    for (const char *word = line; word < line + n; word += strlen(word) + 1)
+        if (*word == '-' && (strstr(word, "-output") || strstr(word, "-pattern"))) return 0;
+    return pid;
+}
+
 /* Whether the parent's command line has an option that places ranks. */
 static bool parent_places_ranks(void)
 {
     static const char *const options[] = {"-bind-to", "-map-by", "-rankfile", "-cpu-"};
-    char path[64], line[4096];
-    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)getppid());
-    FILE *f = fopen(path, "re");
-    size_t n = f ? fread(line, 1, sizeof line, f) : 0;
-    if (f) fclose(f);
+    char line[4096];
+    size_t n = read_of_process(getppid(), "cmdline", line, sizeof line);
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (memmem(line, n, options[i], strlen(options[i]))) return true;
     return false;

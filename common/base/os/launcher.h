@@ -31,4 +31,8 @@ long launcher_strangers(void);
  * user did not ask for it. */
 bool launcher_bound_unasked(void);
 
+/* The last process on this host that passes this rank's output on unchanged: mpirun or its daemon.
+ * It is 0 if a script stands between them, or if mpirun tags or stores the output. */
+long launcher_forwarder(void);
+
 #endif

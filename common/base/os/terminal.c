@@ -2,13 +2,19 @@
 #include "common/base/os/terminal.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/os/full_io.h"
+#include "common/base/os/launcher.h"
+#include "common/base/text/utf8.h"
 
 enum {
     MOST_PER_BYTE = 10, /* bytes that filter_byte() writes, with the final zero */
@@ -125,4 +131,102 @@ void terminal_control(int fd, const char *sequence)
 {
     fflush(fd == STDOUT_FILENO ? stdout : stderr);
     write_all(fd, sequence, strlen(sequence));
+}
+
+/* ---- who reads ---- */
+
+static size_t own_columns(int fd)
+{
+    struct winsize size;
+    if (!isatty(fd)) return 0;
+    return ioctl(fd, TIOCGWINSZ, &size) || !size.ws_col ? TERMINAL_TEXT_COLUMNS : size.ws_col;
+}
+
+static size_t columns_of_process(long pid, int fd)
+{
+    char path[64];
+    struct stat s;
+    snprintf(path, sizeof path, "/proc/%ld/fd/%d", pid, fd);
+    if (stat(path, &s) || !S_ISCHR(s.st_mode)) return 0;
+    int device = open(path, O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+    if (device < 0) return 0;
+    size_t columns = own_columns(device);
+    close(device);
+    return columns;
+}
+
+static const char *variable_of(int fd)
+{
+    return fd == STDOUT_FILENO ? TERMINAL_VARIABLES "STDOUT" : TERMINAL_VARIABLES "STDERR";
+}
+
+size_t terminal_columns(int fd)
+{
+    enum launcher_kind kind = launcher_kind();
+    if (kind == LAUNCHER_NONE || kind == LAUNCHER_SRUN) return own_columns(fd);
+    /* mpirun gives a rank pipes or a pseudo-terminal, wherever its own output goes. */
+    struct stat s;
+    bool is_forwarded = isatty(fd) || (!fstat(fd, &s) && S_ISFIFO(s.st_mode));
+    long forwarder = is_forwarded ? launcher_forwarder() : 0;
+    if (!forwarder) return 0;
+    const char *told = getenv(variable_of(fd));
+    return told ? strtoul(told, NULL, 10) : columns_of_process(forwarder, fd);
+}
+
+bool terminal_is_watched(int fd)
+{
+    return terminal_columns(fd) > 0;
+}
+
+size_t terminal_text_columns(int fd)
+{
+    size_t columns = terminal_columns(fd);
+    return columns && columns < TERMINAL_TEXT_COLUMNS ? columns : TERMINAL_TEXT_COLUMNS;
+}
+
+void terminal_tell_ranks(void)
+{
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        char text[32];
+        snprintf(text, sizeof text, "%zu", terminal_columns(fd));
+        setenv(variable_of(fd), text, 1);
+    }
+}
+
+/* The bytes before the last space that fits, or else before the first one that does not. */
+static size_t first_line(const char *text, size_t columns)
+{
+    size_t fit = utf8_fit(text, columns), end = 0, i = 0;
+    if (!text[fit]) return fit;
+    for (bool is_quoted = false; text[i] && (i <= fit || !end); i++) {
+        is_quoted ^= text[i] == '`';
+        if (i && text[i] == ' ' && text[i - 1] != ' ' && !is_quoted) end = i;
+    }
+    return end ? end : i;
+}
+
+void terminal_wrap(const char *text, size_t columns, char *out, size_t size)
+{
+    *out = '\0';
+    for (size_t at = 0; *text && at < size;) {
+        size_t n = first_line(text, at && columns > 2 ? columns - 2 : columns);
+        at += (size_t)snprintf(out + at, size - at, "%s%.*s", at ? "\n  " : "", (int)n, text);
+        text += n + strspn(text + n, " ");
+    }
+}
+
+void terminal_say(const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    if (terminal_is_watched(STDOUT_FILENO)) {
+        char text[BLOCK], lines[2 * BLOCK];
+        vsnprintf(text, sizeof text, fmt, args);
+        terminal_wrap(text, terminal_text_columns(STDOUT_FILENO), lines, sizeof lines);
+        fputs(lines, stdout);
+    } else {
+        vprintf(fmt, args);
+    }
+    va_end(args);
+    putchar('\n');
 }

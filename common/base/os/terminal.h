@@ -12,6 +12,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/base/compiler.h"
+
 /* Copies the escaped text to `out`, truncated to size - 1 bytes. */
 void terminal_escape(const char *text, char *out, size_t size);
 
@@ -24,5 +26,27 @@ void terminal_carry_data(bool data);
 
 /* Writes an escape sequence of mtps itself to STDOUT_FILENO or STDERR_FILENO. */
 void terminal_control(int fd, const char *sequence);
+
+/* ---- who reads ---- */
+
+/* The columns of the terminal that shows STDOUT_FILENO or STDERR_FILENO; 0 if a file or a program
+ * gets the stream. For a rank, it is the terminal of `mtps launch`, or of an mpirun on its host. */
+size_t terminal_columns(int fd);
+/* Whether a person reads the stream, so that it need not keep the form that programs expect. */
+bool terminal_is_watched(int fd);
+
+enum { TERMINAL_TEXT_COLUMNS = 100 };
+/* The width for tables and sentences: that constant, or less on a narrower terminal. */
+size_t terminal_text_columns(int fd);
+
+#define TERMINAL_VARIABLES "MTPS_COLUMNS_OF_"
+/* Sets variables with that prefix, which tell the ranks that this process starts of its terminal. */
+void terminal_tell_ranks(void);
+
+/* Copies a line of text, broken between words so that it fits the columns. Later lines are
+ * indented. A longer word, and a `command` that may be copied, stay whole. */
+void terminal_wrap(const char *text, size_t columns, char *out, size_t size);
+/* Prints a sentence and a line end on stdout, wrapped if a person reads it. */
+void terminal_say(const char *fmt, ...) PRINTF_LIKE(1, 2);
 
 #endif

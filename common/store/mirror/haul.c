@@ -107,7 +107,7 @@ static enum status upload(struct haul *h, struct error *err)
     TRY(verify_upload(h, err));
     TRY(transfer_upload(&h->transfer, &h->upload, err));
     for (size_t i = 0; i < h->upload.n; i++) bytes += h->upload.v[i].bytes;
-    log_line(LOG_INFO, "mirror", "uploaded %s bytes=%" PRIu64 " secs=%.2f",
+    log_line(LOG_PIPED, "mirror", "uploaded %s bytes=%" PRIu64 " secs=%.2f",
              mirror_file_checkpoint(h->upload.v).text, bytes, clock_seconds() - begun);
     return ST_OK;
 }

@@ -474,7 +474,7 @@ static void log_reuse(const struct preparation *p)
     if (!n_parsed) return;
     parse_report_log_notes(&p->d->report);
     if (n_parsed < in->n_files)
-        log_line(LOG_INFO, "prepare",
+        log_line(LOG_PIPED, "prepare",
                  "reusing %zu of %zu files from the cache; %.1f MB of text need not be "
                  "parsed again",
                  in->n_files - n_parsed, in->n_files, (double)cached_bytes / 1e6);

@@ -40,14 +40,14 @@ expect_exit 0 "lanes: auto, in words, under mpirun" \
     "${mpirun[@]}" -n 2 "$MTPS" train "${common[@]}" --set train.lanes=auto --run-dir runs/two
 cores=$(nproc --all)
 check "the log says who does what, with how many threads" \
-    grep -qE "job +$(hostname) +$cores cores: worker 0 \(rank 0, $cores threads\), server 0 \(rank 1" "$err"
+    grep -qE "job +$(hostname) +$cores cores: worker 0 \(rank 0, $cores threads?\), server 0 \(rank 1" "$err"
 check "and warns of no binding" test "$(grep -c 'CPU binding' "$err")" = 0
 if [ "$cores" -gt 1 ]; then
     binding=numa
     [ "$mpi" = mpich ] || binding+=:overload-allowed
     expect_exit 0 "workers that mpirun binds to the same cores" \
         "${mpirun[@]}" --bind-to "$binding" -n 4 "$MTPS" train "${common[@]}" --servers 2 --run-dir runs/shared
-    check "share them" grep -qE "worker 1 \(rank 1, $((cores / 2)) threads\)" "$err"
+    check "share them" grep -qE "worker 1 \(rank 1, $((cores / 2)) threads?\)" "$err"
 fi
 expect_error 64 'servers_on: the listed hosts have too few ranks' "servers on hosts that are not there" \
     "${mpirun[@]}" -n 2 "$MTPS" train "${common[@]}" --servers-on nowhere --run-dir runs/nowhere

@@ -25,6 +25,7 @@ page=${1:?the page, from the top of the tree}
 
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
+unset MTPS_VERBOSE
 if grep -q '^```sh background' "$TOP/$page"; then need_server; fi
 
 # Only the sources are linked. What a reader of the pages has left at the top of the tree, such as my.yaml

@@ -15,7 +15,7 @@ moved=$(grep -cF $'\e[1A\e[2K' screen.txt || true)
 check "lines of progress take the place of the last one" test "$moved" -ge 70
 check "and say how long it takes" grep -qE $'\e\\[2K[0-9]+ (s|min) left.*  step [0-9]+/640' screen.txt
 check "none is wider than the terminal" bash -c "! grep -F 'step ' screen.txt | sed 's/\x1b\[[0-9]*[A-Z]//g' | tr -d '\r' | grep -vE ' I w00 ' | grep -qE '^.{60}'"
-check "other lines are as ever" grep -qE '^[0-9:.]{12} I w00 eval +click' screen.txt
+check "with details, other lines are those of the log" grep -qE '^[0-9:.]{12} I w00 eval +click' screen.txt
 
 eval "run '$MTPS' train $options --run-dir runs/pipe"
 same "a pipe has every line" 80 "$(lines "$err" | wc -l)"
@@ -27,12 +27,13 @@ same "status.json has the steps of the run" 640 "$(json total_steps <runs/pipe/s
 
 valid="$options --set 'data.valid={fraction: 0.2}' --set 'train.eval_every=20 steps' --set data.eval=null"
 valid+=" --set 'checkpoint.every=200 steps'"
-TERM=xterm run script -qec "stty cols 120; '$MTPS' train $valid --run-dir runs/valid" screen.txt
+MTPS_VERBOSE=0 TERM=xterm run script -qec "stty cols 120; '$MTPS' train $valid --run-dir runs/valid" screen.txt
 check "evaluations during training show in the line of progress" \
     grep -qE $'\e\\[2K.* left  valid auc click 0[.][0-9]{4} like 0[.][0-9]{4} .*  step [0-9]+/' screen.txt
 check "with their own step, also between two reports" grep -qE 'valid auc .*  step 20/' screen.txt
+TERM=xterm run script -qec "stty cols 120; '$MTPS' train $valid --run-dir runs/details" details.txt
 same "lines of checkpoints leave no outdated progress behind" 0 \
-    "$(awk 'left && !/\033\[1A/ { n++ } { left = / left.* step / } END { print n + 0 }' screen.txt)"
-check "evaluations are not in lines of their own" bash -c "! grep -qE ' I w00 valid ' screen.txt"
+    "$(awk 'left && !/\033\[1A/ { n++ } { left = / left.* step / } END { print n + 0 }' screen.txt details.txt)"
+check "evaluations are not in lines of their own" bash -c "! grep -qE ' I w00 valid |  auc 0|step [0-9]+  valid' screen.txt"
 check "which the log file has" grep -qE ' I w00 valid +click +auc 0' runs/valid/logs/rank-000.worker.log
 finish

@@ -1,0 +1,93 @@
+#include "worker/report/result_table.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/text/raw_text.h"
+#include "common/base/text/text_table.h"
+#include "worker/report/report_repeats.h"
+
+enum row_kind { ROW_PROBABILITY, ROW_REGRESSION, ROW_RETRIEVAL, N_ROW_KINDS };
+
+static enum row_kind kind_of(const json_t *metrics)
+{
+    if (json_object_get(metrics, "users")) return ROW_RETRIEVAL;
+    return json_object_get(metrics, "mae") ? ROW_REGRESSION : ROW_PROBABILITY;
+}
+
+static bool is_shown(const char *metric, enum row_kind kind, bool all)
+{
+    if (report_repeats_has(metric)) return false;
+    if (all || kind != ROW_RETRIEVAL) return true;
+    return strstr(metric, "recall@") || raw_text_begins_with(metric, "ndcg@") ||
+           !strcmp(metric, "users");
+}
+
+/* Adds the shown metrics of a JSON type as keys. A metric may be undefined in some rows. */
+static void add_columns(json_t *columns, json_t *rows, enum row_kind kind, bool all, json_type type)
+{
+    const char *name, *metric;
+    json_t *metrics, *value;
+    json_object_foreach (rows, name, metrics) {
+        if (kind_of(metrics) != kind) continue;
+        json_object_foreach (metrics, metric, value) {
+            if (json_typeof(value) == type && is_shown(metric, kind, all))
+                json_object_set_new(columns, metric, json_null());
+        }
+    }
+}
+
+static void add_value(struct text_table *t, const json_t *value)
+{
+    double v = json_number_value(value);
+    if (!value)
+        text_table_cell(t, "-");
+    else if (json_is_integer(value))
+        text_table_cell(t, "%.0f", v);
+    else
+        text_table_cell(t, fabs(v) < 1e4 ? "%.5f" : "%.7g", v);
+}
+
+/* False if no row is of that kind. */
+static bool fill(struct text_table *t, json_t *rows, enum row_kind kind, const char *heading, bool all)
+{
+    const char *name, *metric;
+    json_t *columns = json_object(), *metrics, *unused;
+    add_columns(columns, rows, kind, all, JSON_REAL);
+    add_columns(columns, rows, kind, all, JSON_INTEGER);
+    text_table_row(t);
+    text_table_cell(t, "%s", heading);
+    json_object_foreach (columns, metric, unused) text_table_cell(t, "%s", metric);
+    bool has_rows = false;
+    json_object_foreach (rows, name, metrics) {
+        if (kind_of(metrics) != kind) continue;
+        has_rows = true;
+        text_table_row(t);
+        text_table_cell(t, "%s", name);
+        json_object_foreach (columns, metric, unused) add_value(t, json_object_get(metrics, metric));
+    }
+    json_decref(columns);
+    return has_rows;
+}
+
+void result_table_print(json_t *rows, const char *heading, bool all)
+{
+    size_t n_printed = 0;
+    for (enum row_kind kind = 0; kind < N_ROW_KINDS; kind++) {
+        struct text_table t = {0};
+        if (fill(&t, rows, kind, heading, all)) {
+            if (n_printed++) putchar('\n');
+            text_table_print(&t, stdout);
+        }
+        text_table_free(&t);
+    }
+}
+
+void result_table_log(json_t *rows, const char *topic)
+{
+    for (enum row_kind kind = 0; kind < N_ROW_KINDS; kind++) {
+        struct text_table t = {0};
+        if (fill(&t, rows, kind, "task", false)) text_table_log(&t, LOG_BRIEF, topic);
+        text_table_free(&t);
+    }
+}

@@ -1,0 +1,18 @@
+/* Metrics as tables for people. `rows` is {NAME: {METRIC: value}}, as report_scores_json()
+ * gives it, or NULL. Probabilities, regressions and retrieval tasks share few metrics, so
+ * each kind gets its own table. */
+#ifndef MTPS_WORKER_REPORT_RESULT_TABLE_H
+#define MTPS_WORKER_REPORT_RESULT_TABLE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* Prints on stdout, with `heading` above the names. Without `all`, a retrieval task shows
+ * only its recalls, its ndcg and its users. */
+void result_table_print(json_t *rows, const char *heading, bool all);
+
+/* Logs the short tables in place of the details, for the person behind a program that
+ * takes stdout, such as the Python package. */
+void result_table_log(json_t *rows, const char *topic);
+
+#endif
