@@ -1,12 +1,18 @@
+# What the first rows say about the keys that a short file leaves open.
+mtps_library(from_rows
+  SOURCES config/from_rows.c config/row_sample.c
+  PUBLIC mtps::base mtps::config
+  PRIVATE mtps::init mtps::raw)
+
 # What commands share, apart from main, so that tests can link it.
 mtps_library(cli
   SOURCES
     cli.c options.c
-    cmd/cmd_version.c config/cmd_config.c config/model_views.c config/train_check.c
+    cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_views.c config/train_check.c
     plan/larger_batch.c plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
-  PRIVATE mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
+  PRIVATE mtps::from_rows mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
 add_dependencies(mtps_cli mtps_build_id)
 
 # "./" tells data/ and launch/ here from the folders at the top of the tree.

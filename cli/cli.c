@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/config/from_rows.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/text/nearest.h"
@@ -68,6 +69,7 @@ enum status cli_settings(const struct common_args *args, struct settings **out, 
     struct settings *s;
     TRY(settings_load(args->config, args->sets, args->n_sets, &s, err));
     enum status st = settings_check_paths(s, err);
+    if (st == ST_OK) st = from_rows_settle(s, is_first_rank(), err);
     if (st == ST_OK) st = assemble_check(s, err);
     if (st == ST_OK) st = ranking_warn_of_lists(s, err);
     if (st != ST_OK) {

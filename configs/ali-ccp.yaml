@@ -42,7 +42,7 @@ tasks:
 model:
   type: mmoe
   # Includes sizes for other types: --set model.type=cgc --run-dir runs/cgc
-  experts: {count: 4, own: 1, shared: 2, levels: 1, layers: [128, 64]}
+  experts: {count: 4, own: 1, shared: 2, levels: 2, layers: [128, 64]}
   gates: {layers: []}
   towers: {layers: [32]}
   bottom: {layers: [256, 64]}

@@ -1,6 +1,6 @@
 # The article's comparison of share_bottom, MMoE and PLE in its own form: Census-Income
 # as about 500 numbers, one column per level of each category and seven numbers, in
-# the article's sizes and batches of 32.
+# the article's sizes and batches of 32, except that PLE has two levels.
 #
 #   mtps compare -c configs/census-article.yaml --vary model.type=share_bottom,mmoe,ple --on eval,train --seeds 5
 version: 2
@@ -36,7 +36,7 @@ tasks:
 model:
   type: mmoe                      # share_bottom | mmoe | ple
   bottom: {layers: [117]}         # the article's sizes
-  experts: {count: 8, own: 3, shared: 2, levels: 1, layers: [16], activation: relu}
+  experts: {count: 8, own: 3, shared: 2, levels: 2, layers: [16], activation: relu}
   gates: {layers: []}
   towers: {layers: [8]}
 

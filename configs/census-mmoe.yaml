@@ -48,7 +48,7 @@ tasks:
 
 model:
   type: mmoe                      # lr | fm | dnn | deepfm | share_bottom | omoe | mmoe | cgc | ple
-  experts: {count: 8, own: 3, shared: 2, levels: 1, layers: [16], activation: relu}
+  experts: {count: 8, own: 3, shared: 2, levels: 2, layers: [16], activation: relu}
   gates: {layers: []}
   towers: {layers: [8]}
   bottom: {layers: [136]}         # for share_bottom and dnn; as many parameters as mmoe

@@ -54,7 +54,7 @@ model:
   type: mmoe                      # lr | dnn | share_bottom | omoe | mmoe | cgc | ple (and others: docs/train/models.md)
   # One file serves several types, and each type reads only its own keys. These sizes give
   # mmoe, cgc and share_bottom about the same number of parameters.
-  experts: {count: 8, own: 1, shared: 4, levels: 1, layers: [64], activation: relu}
+  experts: {count: 8, own: 1, shared: 4, levels: 2, layers: [64], activation: relu}
   gates: {layers: []}             # one linear layer
   towers: {layers: [32]}
   bottom: {layers: [459]}         # share_bottom, dnn, wide_deep, deepfm

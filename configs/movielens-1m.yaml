@@ -52,7 +52,7 @@ model:
   bottom: {layers: [32]}
   wide: {optimizer: {adagrad: {lr: 0.05}}}
   # Includes sizes for other types: --set model.type=cgc --run-dir runs/cgc
-  experts: {count: 6, own: 1, shared: 3, levels: 1, layers: [64]}
+  experts: {count: 6, own: 1, shared: 3, levels: 2, layers: [64]}
   gates: {layers: []}
   towers: {layers: [32]}
 

@@ -7,6 +7,7 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/config/all_errors.h"
 #include "cli/config/train_check.h"
 #include "cli/plan/estimate.h"
 #include "cli/job/follow_job.h"
@@ -735,6 +736,7 @@ int cmd_train(int argc, char **argv)
     st = job_open(&job, settings, a.servers, st, &err);
     if (st == ST_OK) st = (settings->follow.enabled && !a.dry_run ? follow : train)(&a, &job, &place, &err);
     st = job_outcome(&job, st, &err);
+    if (job.leader) all_errors_tell(&a.common, st, &err);
     leave_place(&a, &job, &place, st, &err);
     int code = job_close(&job, st, &err);
     settings_destroy(place.stage_settings);

@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_write.h"
+#include "cli/config/all_errors.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
@@ -205,6 +206,7 @@ int cmd_compare(int argc, char **argv)
         a.compare.sets = a.common.sets;
         a.compare.n_sets = a.common.n_sets;
         st = compare_plan(&a.compare, &c, &err);
+        all_errors_tell(&a.common, st, &err);
     }
     if (st == ST_OK)
         st = a.compare.dry_run ? dry_run(&c, a.common.json, &err)

@@ -4,6 +4,7 @@
 
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_vary.h"
+#include "cli/config/from_rows.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/config/load/retrieval_defaults.h"
@@ -122,7 +123,8 @@ enum status compare_inherit(struct settings *s, struct error *err)
     struct error ignored;
     struct ckpt *c = NULL;
     char *path = NULL;
-    if (!s->retrieve || !h->from || h->mode == HOT_COLD) return ST_OK;
+    TRY(from_rows_settle(s, false, err));
+    if (!settings_can_inherit(s) || !h->from || h->mode == HOT_COLD) return ST_OK;
     enum status st = ckpt_resolve_to_load(h->from, NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
     mem_free(path);

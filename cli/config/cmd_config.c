@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/config/all_errors.h"
 #include "cli/config/model_views.h"
 #include "cli/config/train_check.h"
 #include "common/base/mem.h"
@@ -198,6 +199,7 @@ int cmd_config(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = model_view_kinds(&arena, &a.kinds, &err);
     if (st == ST_OK) st = run(&a, &err);
+    all_errors_tell(&a.common, st, &err);
     arena_close(&arena);
     mem_free(a.common.sets);
     return cli_finish(st, &err);

@@ -10,7 +10,7 @@ enum status inherit_from_checkpoint(struct settings *s, const char *resume,
                                     const struct hot_start *hot, struct error *err)
 {
     struct ckpt *ckpt;
-    if (!s->retrieve) return ST_OK;
+    if (!settings_can_inherit(s)) return ST_OK;
     if (!resume) {
         if (!hot->ckpt || s->hot_start.mode == HOT_COLD) return ST_OK;
         return settings_inherit(s, ckpt_meta(hot->ckpt)->config, INHERIT_WEIGHTS, err);
@@ -50,7 +50,7 @@ enum status inherit_from_journal(struct settings *s, const char *replay,
                                  struct hot_start *hot, struct error *err)
 {
     bool found;
-    if (!s->retrieve) return ST_OK;
+    if (!settings_can_inherit(s)) return ST_OK;
     TRY(inherit_from_run(s, s->run_dir, &found, err));
     if (!found && replay) TRY(inherit_from_run(s, replay, &found, err));
     if (found || replay || !s->hot_start.from) return ST_OK;
@@ -62,7 +62,7 @@ enum status inherit_share(struct job *j, struct mirror *mirror, struct error *er
 {
     const char *what = "the configuration";
     char *config = NULL;
-    if (!j->settings->retrieve) return ST_OK;
+    if (!settings_can_inherit(j->settings)) return ST_OK;
     enum status st = j->leader ? settings_print(j->settings, false, &config, err) : ST_OK;
     if (st == ST_OK && j->leader) st = mirror_set_config(mirror, config, err);
     st = job_agree(j, st, what, err);

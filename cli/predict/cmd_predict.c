@@ -7,6 +7,7 @@
 #include "cli/predict/from_checkpoint.h"
 #include "common/base/mem.h"
 #include "common/config/config.h"
+#include "common/config/unquoted_date.h"
 #include "common/store/output.h"
 #include "worker/eval/named_scores.h"
 
@@ -104,6 +105,7 @@ static enum status check_vectors(const struct args *a, const struct model *m,
 static enum status plan_file(struct args *a, const struct settings *s, const struct source_cfg *input,
                              const char *model, bool writes, struct score_file_spec *file, struct error *err)
 {
+    TRY(unquoted_date_refuse(a->where, (struct origin){"--where", 0, 0}, err));
     /* Of a row that cannot be read, nobody knows whether a condition would have selected it. */
     bool selects = a->n_input ? a->where : s->data.eval.where.text;
     *file = (struct score_file_spec){.settings = s,

@@ -1,7 +1,7 @@
 # The typed settings without a YAML library: what scoring needs.
 mtps_library(config_core
   SOURCES
-    auto_epochs.c name_match.c names.c same_meaning.c settings.c
+    auto_epochs.c name_match.c names.c problems.c same_meaning.c settings.c unquoted_date.c
     check/check_calibration.c table/option_calibration.c
     check/check.c check/check_bias.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
     check/check_metrics.c check/check_unused.c check/check_values.c check/check_blocks.c check/command.c
@@ -16,6 +16,7 @@ mtps_library(config_core
 mtps_library(config
   SOURCES
     load/derived.c load/dims.c load/elements.c load/holdout.c load/include.c load/merge.c load/pretrain.c
+    load/constants.c load/open_keys.c load/short_forms.c presets/model_sizes.c
     load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/yaml.c
     print/diff.c print/docs.c print/docs_schema.c print/flat.c print/print.c
   PUBLIC mtps::base mtps::config_core

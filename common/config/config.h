@@ -1,6 +1,7 @@
 /* What the stages of loading share. Inside common/config only.
  *
- *   yaml -> tree -> vars -> merge (include) -> set (--set) -> ranges -> retrieval_defaults -> bind -> check
+ *   yaml -> tree -> vars -> short_forms -> merge (include) -> set (--set) -> ranges -> model_sizes
+ *        -> open_keys -> retrieval_defaults -> bind -> check
  *
  * bind fills struct settings and the effective tree: the written keys with the
  * defaults of all others, in table order. */
@@ -14,6 +15,8 @@
 struct config {
     struct node *root; /* effective tree */
     struct node *written; /* what a file and --set say, or NULL; for settings_inherit() */
+    struct node *found;   /* what the rows say about its open keys, or NULL (load/open_keys.h) */
+    struct problems *problems; /* NULL: loading stops at the first error (problems.h) */
     struct list_cfg warnings;
     size_t warning_capacity;
 };
@@ -222,6 +225,9 @@ enum status holdout_derive(struct settings *s, const struct node *written,
                            struct error *err) MUST_USE;
 enum status holdout_replace(struct settings **s, struct node *written,
                             struct error *err) MUST_USE;
+/* Makes data.eval of the rows of data.train for which `chosen` holds, and leaves it the others. */
+enum status holdout_split(struct arena *a, struct node *data, const struct text_cfg *chosen,
+                          struct error *err) MUST_USE;
 
 /* pretrain.c. Before binding: a tree with `pretrain` gets a `hot_start`, which loads the
  * pretrained tables. After checking: fills s->pretrain.settings. */

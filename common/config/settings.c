@@ -38,11 +38,12 @@ enum status config_unknown_key(struct error *err, struct origin at, const char *
                 top ? "" : where, top ? "" : "'");
     struct key_search found;
     char list[KEYS_NAMED * KEY_PATH];
-    key_search(where, key, &found);
+    const char *nearest = key_search_meant(where, key, group, &found);
+    if (found.n == 1 && !strcmp(found.path[0], key))
+        return error_hint(err, ST_USAGE, "'%s' belongs at the top level, without indentation", key);
     if (found.n)
         return error_hint(err, ST_USAGE, "did you mean %s?",
                           key_search_text(&found, list, sizeof list));
-    const char *nearest = option_nearest(group, key);
     size_t used = 0;
     for (size_t i = 0; !nearest && i < option_count(group) && used < sizeof list; i++)
         used += (size_t)snprintf(list + used, sizeof list - used, "%s%s", i ? ", " : "",

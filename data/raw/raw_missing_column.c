@@ -143,6 +143,17 @@ static enum status describe(const struct raw_form *form, const char *path, size_
     return st;
 }
 
+/* The columns are not those of the file, and its first lines say nothing about them. */
+static void describe_items(const struct items_cfg *items, const char *path, struct raw_columns *c)
+{
+    char subject[sizeof c->found / 2];
+    size_t at = (size_t)snprintf(subject, sizeof subject, "`items` drops the list%s %s", items->in.n ? "s" : "", items->of);
+    for (size_t i = 0; i < items->in.n && at < sizeof subject; i++)
+        at += (size_t)snprintf(subject + at, sizeof subject - at, ", %s", items->in.value[i]);
+    if (at < sizeof subject) snprintf(subject + at, sizeof subject - at, " of %s, and each new row", path);
+    list_names(subject, c, c->found, sizeof c->found);
+}
+
 enum status raw_missing_column_describe(const struct source_cfg *source,
                                         struct raw_columns *c, struct error *err)
 {
@@ -152,7 +163,10 @@ enum status raw_missing_column_describe(const struct source_cfg *source,
     enum status st = raw_expand(source, &files, &n, err);
     struct raw_form form;
     if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
-    if (st == ST_OK && n) st = describe(&form, files[0], n, c, err);
+    if (st == ST_OK && n && source->items.given)
+        describe_items(&source->items, files[0], c);
+    else if (st == ST_OK && n)
+        st = describe(&form, files[0], n, c, err);
     mem_free(files);
     return st == ST_NOMEM ? st : ST_OK;
 }

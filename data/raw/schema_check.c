@@ -31,8 +31,7 @@ static bool may_be_column(const char *text)
            !strstr(text, "==") && !strstr(text, " = ");
 }
 
-/* Checks a text without the columns of the data, any of which it could name as a whole. */
-static enum status check_syntax(const struct text_cfg *text, struct error *err)
+enum status schema_check_syntax(const struct text_cfg *text, struct error *err)
 {
     return text->text && !may_be_column(text->text) ? check_text(text, NULL, err) : ST_OK;
 }
@@ -40,13 +39,13 @@ static enum status check_syntax(const struct text_cfg *text, struct error *err)
 /* All expressions alone, when there is no header line to check them against. */
 static enum status check_words(const struct settings *s, struct error *err)
 {
-    for (size_t i = 0; i < s->n_features; i++) TRY(check_syntax(&s->features[i].expr, err));
+    for (size_t i = 0; i < s->n_features; i++) TRY(schema_check_syntax(&s->features[i].expr, err));
     for (size_t i = 0; i < s->n_tasks; i++) {
         const struct task_cfg *t = &s->tasks[i];
-        TRY(check_syntax(&t->label, err));
-        TRY(check_syntax(&t->present, err));
-        TRY(check_syntax(&t->row_weight, err));
-        TRY(check_syntax(&t->duration, err));
+        TRY(schema_check_syntax(&t->label, err));
+        TRY(schema_check_syntax(&t->present, err));
+        TRY(schema_check_syntax(&t->row_weight, err));
+        TRY(schema_check_syntax(&t->duration, err));
     }
     return ST_OK;
 }
@@ -55,7 +54,7 @@ static enum status check_unread(const struct settings *s, const struct source_cf
                                 struct error *err)
 {
     if (source == &s->data.train) TRY(check_words(s, err));
-    return check_syntax(&source->where, err);
+    return schema_check_syntax(&source->where, err);
 }
 
 enum status schema_check_pretrain(const struct schema *schema, struct error *err)
@@ -151,7 +150,7 @@ enum status schema_check(const struct settings *s, char **unread, struct error *
         enum status st = schema_check(s->pretrain.settings, unread, err);
         if (st != ST_OK) return error_wrap(err, st, "pretrain");
     }
-    for (size_t i = 0; i < d->n_joins; i++) TRY(check_syntax(&d->joins[i].source.where, err));
+    for (size_t i = 0; i < d->n_joins; i++) TRY(schema_check_syntax(&d->joins[i].source.where, err));
     TRY(check_source(s, &d->train, unread, err));
     TRY(check_source(s, &d->eval, unread, err));
     if (s->holdout) TRY(check_source(s->holdout, &s->holdout->data.eval, unread, err));

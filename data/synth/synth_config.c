@@ -50,7 +50,7 @@ static void put_mmoe(const struct synth_options *o, FILE *f)
         "# With these sizes all model types have about the same number of parameters.\n"
         "model:\n"
         "  type: mmoe\n"
-        "  experts: {count: 8, own: 3, shared: 2, levels: 1, layers: [16]}\n"
+        "  experts: {count: 8, own: 3, shared: 2, levels: 2, layers: [16]}\n"
         "  gates: {layers: []}\n"
         "  towers: {layers: [8]}\n"
         "  bottom: {layers: [%zu]}\n\n",
@@ -117,7 +117,7 @@ static void put_tasks(const struct synth_options *o, FILE *f)
     fprintf(f, "\nmodel:\n  type: %s\n%s", funnel ? "esmm" : "mmoe",
             funnel ? "  funnel: [click, buy]            # buy follows a click\n" : "");
     fprintf(f,
-            "  experts: {count: %zu, own: 1, shared: 2, levels: 1, layers: [64]}\n"
+            "  experts: {count: %zu, own: 1, shared: 2, levels: 2, layers: [64]}\n"
             "  gates: {layers: []}\n"
             "  towers: {layers: [32]}\n"
             "  bottom: {layers: [128]}\n\n"

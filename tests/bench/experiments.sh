@@ -9,7 +9,7 @@
 
 # The one-hot form, without embeddings; what the article printed stands below it.
 article() {
-    compare article auc -c configs/census-article.yaml --vary model.type=share_bottom,mmoe,ple --on eval,train
+    compare article auc -c configs/census-article.yaml --set model.experts.levels=1 --vary model.type=share_bottom,mmoe,ple --on eval,train
     cat <<'TABLE'
 | published auc | income | never_married |
 | --- | --- | --- |
@@ -18,7 +18,7 @@ article() {
 | ple | 0.966 | 0.997 |
 TABLE
 }
-article_embedded() { compare article_embedded auc -c configs/census-mmoe.yaml --vary model.type=share_bottom,mmoe,ple --on eval,train; }
+article_embedded() { compare article_embedded auc -c configs/census-mmoe.yaml --set model.experts.levels=1 --vary model.type=share_bottom,mmoe,ple --on eval,train; }
 road() { compare road auc -c configs/kuairand-road.yaml --equal-params --vary model.type=mmoe,lr,two_tower,dnn,fm,wide_deep,deepfm,share_bottom,cgc,ple; }
 # Squares of vectors want smaller steps of the tables than the other types.
 road_fm() {

@@ -24,7 +24,7 @@ step() { # NAME CONFIG option...
 echo "| model | samples/s | bound, samples/s | ratio |"
 echo "| --- | --- | --- | --- |"
 for type in lr fm dnn wide_deep deepfm share_bottom omoe mmoe cgc ple; do
-    step "$type" kuairand-w2 --set "model.type=$type" --set 'model.wide={features: [user_id, video_id, author_id, tab]}'
+    step "$type" kuairand-w2 --set "model.type=$type" --set model.experts.levels=1 --set 'model.wide={features: [user_id, video_id, author_id, tab]}'
 done
 step two_tower kuairand-two-tower
 for type in esmm aitm; do

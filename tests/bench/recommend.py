@@ -35,7 +35,7 @@ tasks:
   click: {label: click}
   like: {label: like}
   next: {retrieve: {item: item, catalogue: table, item_side: {of: [item, author]}, negatives: 64}}
-model: {type: ple, experts: {own: 2, shared: 2, layers: [64]}, towers: {layers: [32]}}
+model: {type: ple, experts: {own: 2, shared: 2, levels: 1, layers: [64]}, towers: {layers: [32]}}
 ranking: {scores: {feed: "click + 4 * like"}}
 """
 FORMS = {

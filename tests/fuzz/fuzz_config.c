@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/load/unsaved.h"
 #include "common/config/settings.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -51,6 +52,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     if (settings_parse(text, "fuzz.yaml", NULL, 0, &s, &err) == ST_OK) {
         check_yaml(s);
         check_flow(s);
+        settings_destroy(s);
+    }
+    /* A file has short forms too. The target must not read files, and an escape could spell `include`. */
+    if (!strstr(text, "include") && !strchr(text, '\\') &&
+        settings_load_unsaved(text, "fuzz.yaml", &s, &err) == ST_OK) {
+        check_yaml(s);
         settings_destroy(s);
     }
     if (settings_parse_flow(text, n, "fuzz", &s, &err) == ST_OK) settings_destroy(s);

@@ -7,6 +7,7 @@
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
 #include "common/config/lists.h"
+#include "common/config/problems.h"
 #include "common/config/rules/rules.h"
 #include "common/base/text/nearest.h"
 #include "common/config/seen.h"
@@ -84,17 +85,27 @@ static enum status check_key(struct settings *s, struct join_cfg *join, struct e
     return ST_OK;
 }
 
-static enum status check_data(struct settings *s, struct error *err)
+static enum status check_joins(struct settings *s, struct error *err)
 {
     struct data_cfg *d = &s->data;
-    TRY(check_layout(&d->train, settings_train_key(s), err));
-    TRY(check_layout(&d->eval, "data.eval", err));
     for (size_t i = 0; i < d->n_joins; i++) {
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
         TRY(check_key(s, &d->joins[i], err));
         struct events_cfg *events = &d->joins[i].events;
         if (events->given && !events->time.text) events->time = d->time;
     }
+    return ST_OK;
+}
+
+static enum status check_sources(struct settings *s, struct error *err)
+{
+    TRY(check_layout(&s->data.train, settings_train_key(s), err));
+    if (!problems_touch(s->tree->problems, "data.eval")) TRY(check_layout(&s->data.eval, "data.eval", err));
+    return check_joins(s, err);
+}
+
+static enum status check_data(struct settings *s, struct error *err)
+{
     TRY(check_counters(s, err));
     return check_valid(s, err);
 }
@@ -320,35 +331,63 @@ static enum status check_metric(const struct settings *s, struct error *err)
 
 static enum status check_train(struct settings *s, struct error *err)
 {
-    TRY(check_lanes(s, err));
     if (!config_given(s, "train.eval_every") && s->data.valid.given) s->train.eval_every.epochs = 1;
     if (!s->train.early_stop) return ST_OK;
     TRY(choose_metric(s, err));
     return check_metric(s, err);
 }
 
+/* ---- all of them ---- */
+
+/* Whether no problem touches any of these keys, which are separated by spaces. */
+static bool are_sound(const struct problems *p, const char *keys)
+{
+    while (p && *keys) {
+        char key[PROBLEMS_PATH];
+        size_t n = strcspn(keys, " ");
+        snprintf(key, sizeof key, "%.*s", (int)n, keys);
+        if (problems_touch(p, strcmp(key, "*") ? key : "")) return false;
+        keys += n + (keys[n] == ' ');
+    }
+    return true;
+}
+
+/* With a list of problems, a check runs only if all that it needs is sound: keys, or * for everything.
+ * A check that fails or is skipped spoils its own name, so later ones can name it among their needs. */
+#define CHECK(function, needs)                                                           \
+    do {                                                                                 \
+        if (are_sound(p, needs))                                                         \
+            TRY(problems_note(p, function(s, err), #function, err));                     \
+        else                                                                             \
+            problems_spoil(p, #function);                                                \
+    } while (0)
+
 enum status check_settings(struct settings *s, struct error *err)
 {
-    TRY(check_retrieve_task(s, err));
-    if (auto_epochs_is_set(s)) s->train.epochs = auto_epochs_most(s);
-    TRY(check_data(s, err));
-    TRY(check_features(s, err));
-    TRY(check_retrieve(s, err));
-    TRY(check_seen(s, err));
-    TRY(check_candidates(s, err));
-    TRY(rules_check_settings(s, err));
+    struct problems *p = s->tree->problems;
+    CHECK(check_retrieve_task, "tasks");
+    if (are_sound(p, "train") && auto_epochs_is_set(s)) s->train.epochs = auto_epochs_most(s);
+    CHECK(check_sources, "data.train data.joins data.columns data.header data.format data.command");
+    CHECK(check_data, "data features publish check_sources");
+    CHECK(check_features, "features tables");
+    CHECK(check_retrieve, "check_retrieve_task check_data check_features");
+    CHECK(check_seen, "check_retrieve");
+    CHECK(check_candidates, "check_seen");
+    CHECK(rules_check_settings, "*");
     check_values(s);
-    TRY(check_tables(s, err));
-    TRY(check_tasks(s, err));
-    TRY(check_blocks(s, err));
-    TRY(check_funnel(s, err));
-    TRY(preset_check(s, err));
-    TRY(check_sequences(s, err));
-    TRY(check_bias(s, err));
-    TRY(check_metrics(s, err));
-    TRY(check_calibration(s, err));
-    TRY(check_ranking(s, err));
-    TRY(check_train(s, err));
-    TRY(check_hot_start(s, err));
-    return check_columns(s, err);
+    CHECK(check_tables, "tables model train");
+    CHECK(check_tasks, "tasks model");
+    CHECK(check_blocks, "model check_retrieve_task");
+    CHECK(check_funnel, "model check_retrieve_task");
+    CHECK(preset_check, "check_blocks check_funnel check_features");
+    CHECK(check_sequences, "*");
+    CHECK(check_bias, "check_retrieve");
+    CHECK(check_metrics, "metrics check_retrieve");
+    CHECK(check_calibration, "calibration check_funnel");
+    CHECK(check_ranking, "ranking check_retrieve_task");
+    CHECK(check_lanes, "train");
+    CHECK(check_train, "train check_funnel check_metrics");
+    CHECK(check_hot_start, "hot_start pretrain follow check_retrieve_task");
+    CHECK(check_columns, "*");
+    return ST_OK;
 }

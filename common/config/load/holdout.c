@@ -6,31 +6,27 @@
 static const char *const no_outputs[] = {"follow=", "checkpoint.mirror="};
 
 /* Gives the source a `where` that holds if both its own and `condition` do. */
-static enum status narrow(const struct settings *s, struct node *source,
-                          const char *condition, struct error *err)
+static enum status narrow(struct arena *a, struct node *source, const char *condition,
+                          struct origin at, struct error *err)
 {
-    const char *own = s->data.train.where.text;
-    if (own && condition)
-        condition = arena_printf(s->arena, "(%s) and (%s)", own, condition);
-    return derived_put_text(s->arena, source, "where", condition, s->data.holdout.at,
-                            err);
+    const struct node *own = node_given(source, "where");
+    if (own && own->kind != NODE_SCALAR) return ST_OK; /* binding reports it */
+    if (own && condition) condition = arena_printf(a, "(%s) and (%s)", own->text, condition);
+    return derived_put_text(a, source, "where", condition, at, err);
 }
 
-static enum status split_rows(const struct settings *s, struct node *root,
-                              struct error *err)
+enum status holdout_split(struct arena *a, struct node *data, const struct text_cfg *chosen,
+                          struct error *err)
 {
-    struct arena *a = s->arena;
-    const char *chosen = s->data.holdout.text;
-    struct node *data = node_get(root, "data"), *train = node_get(data, "train");
+    struct node *train = node_get(data, "train");
     TRY(bind_long_source(a, option_find(&option_data, "train"), &train, err));
     struct node *eval = node_copy(a, train);
-    node_take(data, "holdout");
     if (!eval || !node_put(a, data, "train", train->at, train) ||
         !node_put(a, data, "eval", train->at, eval))
         return config_no_memory(err);
-    TRY(narrow(s, eval, chosen, err));
-    return narrow(s, train, arena_printf(a, "is_missing(%s) or not (%s)", chosen, chosen),
-                  err);
+    TRY(narrow(a, eval, chosen->text, chosen->at, err));
+    const char *others = arena_printf(a, "is_missing(%s) or not (%s)", chosen->text, chosen->text);
+    return narrow(a, train, others, chosen->at, err);
 }
 
 /* With data.eval, training refuses the key. Other commands set data.eval to name their input. */
@@ -44,7 +40,9 @@ static enum status derive(const struct settings *s, struct node *root, const cha
                           struct settings **out, struct error *err)
 {
     const struct settings start = {.arena = s->arena, .split_by = &s->data.holdout};
-    TRY(split_rows(s, root, err));
+    struct node *data = node_get(root, "data");
+    node_take(data, "holdout");
+    TRY(holdout_split(s->arena, data, &s->data.holdout, err));
     TRY(derived_put_text(s->arena, root, "run_dir", dir, s->data.holdout.at, err));
     TRY(derived_bind(&start, root, out, err));
     (*out)->pretrain = s->pretrain; /* one pretraining serves both */

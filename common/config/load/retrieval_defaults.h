@@ -18,13 +18,16 @@ enum inheritance {
 };
 
 /* Makes the settings anew, with the values of the stored configuration `config` for the keys of
- * retrieval_defaults[] that the file leaves out. A NULL `config` gives the defaults back.
+ * retrieval_defaults[] that the file leaves out, and for its open keys (open_keys.h).
+ * A NULL `config` gives the defaults back.
  *
  * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier
- * settings stay valid. Nothing happens after a failure, without a retrieval task, or to settings
+ * settings stay valid. Nothing happens after a failure, without such keys, or to settings
  * that were not loaded from a file. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
                              struct error *err) MUST_USE;
+/* Whether there may be such keys, so that opening a checkpoint is worth it. */
+bool settings_can_inherit(const struct settings *s);
 
 /* ---- inside common/config ---- */
 

@@ -2,9 +2,12 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/config/load/short_forms.h"
 #include "common/config/load/unsaved.h"
 #include "common/config/load/yaml.h"
+#include "common/config/problems.h"
 
 /* configs/kuairand-w2.yaml -> name: kuairand-w2 */
 static enum status default_name(struct arena *a, struct node *root, const char *file,
@@ -23,6 +26,8 @@ static enum status default_name(struct arena *a, struct node *root, const char *
 
 /* The files and the assignments, which are layers: each overrides those before it. */
 struct layers {
+    struct settings *settings;
+    struct node *tasks; /* the names of those in the files so far; NULL in a stored text */
     struct arena *arena;
     struct included file;
     struct assignment *sets;
@@ -74,15 +79,31 @@ static enum status next_layer(void *context, struct node *written, struct node *
     return ST_OK;
 }
 
+static enum status next_file(void *context, struct node *written, struct node **out)
+{
+    struct layers *l = context;
+    if (!l->tasks) return next_layer(l, written, out);
+    TRY(short_forms_keep_bare_tasks(l->settings, written, l->tasks, l->err));
+    TRY(next_layer(l, written, out));
+    TRY(short_forms_expand(l->arena, *out, l->err));
+    const struct node *tasks = node_get(*out, "tasks");
+    for (size_t k = 0; tasks && k < tasks->n; k++)
+        if (!node_put(l->arena, l->tasks, tasks->keys[k]->text, tasks->at, tasks->items[k]))
+            return config_no_memory(l->err);
+    return ST_OK;
+}
+
 /* One tree for all layers, as if a single file without variables and nulls had said it. */
 static enum status merge_layers(struct layers *l, struct node **root)
 {
     TRY(define_vars(l));
-    TRY(include_merge(l->arena, &l->file, next_layer, l, root, l->err));
+    TRY(include_merge(l->arena, &l->file, next_file, l, root, l->err));
     for (struct assignment *set = l->sets; set < l->sets + l->n_sets; set++) {
         if (is_under(set, "vars")) continue;
         TRY(next_layer(l, set->value, &set->value));
-        TRY(set_apply(l->arena, *root, set, l->err));
+        enum status st = set_apply(l->arena, *root, set, l->err);
+        TRY(problems_note(l->settings->tree->problems, st, set->key, l->err));
+        if (l->tasks) TRY(short_forms_expand(l->arena, *root, l->err));
     }
     TRY(vars_check(&l->vars, *root));
     merge_drop_nulls(&option_root, *root);
@@ -93,17 +114,18 @@ static enum status merge_layers(struct layers *l, struct node **root)
 static enum status settle(struct settings *s, const struct node *root, struct error *err)
 {
     TRY(bind_settings(s, root, err));
-    if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name);
+    if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name ? s->name : "");
     if (!s->run_dir) return config_no_memory(err);
     TRY(check_settings(s, err));
-    return pretrain_derive(s, root, err);
+    return s->tree->problems ? ST_OK : pretrain_derive(s, root, err);
 }
 
 /* *tree becomes the merged tree. */
 static enum status fill(struct settings *s, struct node **tree, const char *file, bool is_file,
                         const char *const *sets, size_t n_sets, struct error *err)
 {
-    struct layers l = {.arena = s->arena, .n_sets = n_sets, .err = err};
+    struct layers l = {.settings = s, .arena = s->arena, .n_sets = n_sets, .err = err};
+    if (is_file && !(l.tasks = node_map(s->arena, (*tree)->at))) return config_no_memory(err);
     TRY(include_read(s->arena, is_file ? file : NULL, *tree, &l.file, err));
     l.sets = arena_take(s->arena, n_sets + 1, sizeof *l.sets);
     if (!l.sets) return config_no_memory(err);
@@ -111,17 +133,21 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     TRY(merge_layers(&l, tree));
     struct node *root = *tree;
     TRY(ranges_expand(s->arena, root, is_file ? NULL : file, err));
+    TRY(constants_check(s, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
     if (is_file) {
+        TRY(short_forms_complete(s->arena, root, err));
+        TRY(model_sizes_add(s, root, err));
         s->tree->written = node_copy(s->arena, root);
         if (!s->tree->written) return config_no_memory(err);
+        TRY(open_keys_fill(s, root, NULL, err));
         TRY(retrieval_defaults_add(s->arena, root, NULL, INHERIT_RUN, err));
     }
     return settle(s, root, err);
 }
 
-/* A stored text is complete: it includes no files, and gets no defaults of retrieval. */
+/* A stored text is complete: it includes no files, has no short forms, and gets no defaults of retrieval. */
 enum loading { LOAD_FILE, LOAD_FILE_TO_MEASURE, LOAD_STORED };
 
 static enum status load(const char *file, const char *text, const char *const *sets,
@@ -173,6 +199,22 @@ enum status settings_load_unsaved(const char *text, const char *file, struct set
     return load(file, text, NULL, 0, LOAD_FILE, out, err);
 }
 
+enum status settings_load_with_problems(const char *file, const char *const *sets, size_t n_sets,
+                                        struct problems *p, struct settings **out, struct error *err)
+{
+    struct settings *s = NULL;
+    struct node *root;
+    TRY(config_create(&s, err));
+    s->tree->problems = p;
+    enum status st = yaml_read(s->arena, file, &root, err);
+    if (st == ST_OK) st = fill(s, &root, file, true, sets, n_sets, err);
+    if (st == ST_OK)
+        *out = s;
+    else
+        settings_destroy(s);
+    return st;
+}
+
 /* Settings point into themselves, so they are made anew in their place. */
 static enum status settle_again(struct settings *s, struct node *root, struct error *err)
 {
@@ -196,20 +238,28 @@ static enum status settle_to_measure(struct settings *s, struct node *root, stru
     return ST_OK;
 }
 
+bool settings_can_inherit(const struct settings *s)
+{
+    return s->retrieve || open_keys_exist(s);
+}
+
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
                              struct error *err)
 {
-    if (!s->retrieve || !s->tree->written) return ST_OK;
+    if (!settings_can_inherit(s) || !s->tree->written) return ST_OK;
     const struct settings before = *s;
     struct node *earlier = NULL, *root = node_copy(s->arena, s->tree->written);
     if (!root) return config_no_memory(err);
     if (config)
         TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
                        &earlier, err));
+    TRY(open_keys_fill(s, root, earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
     if (st != ST_OK) *s = before;
-    s->tree->written = before.tree->written;
+    struct node *effective = s->tree->root;
+    *s->tree = *before.tree; /* the file is the same, and so are its warnings */
+    s->tree->root = effective;
     s->log = before.log;
     return st;
 }

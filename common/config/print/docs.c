@@ -1,5 +1,6 @@
 #include "common/config/print/docs.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -56,13 +57,13 @@ static const char *value_text(const struct option *o, char *out, size_t size)
 
 static const char *default_text(const struct option *o, bool inherits, char *out, size_t size)
 {
-    if (o->flags & OPTION_REQUIRED)
+    if (o->flags & OPTION_REQUIRED && !o->def_text)
         snprintf(out, size, "required");
     else if (inherits && !(o->flags & OPTION_INHERITS))
         snprintf(out, size, "the value of the general key that this one overrides");
     else if (o->def_v2)
         snprintf(out, size, "%s; in version 1: %s", o->def_v2, o->def);
-    else if (o->def)
+    else if (o->def && !o->def_text)
         snprintf(out, size, "%s", o->def);
     else
         snprintf(out, size, "%s", o->def_text ? o->def_text : "");
@@ -261,50 +262,151 @@ static void put_cell(struct buffer *out, const char *text, bool code)
     if (code && *text) buffer_puts(out, "`");
 }
 
-static void put_row(struct buffer *out, const struct option_place *place)
+/* The pages explain units and forms once, so their types have shorter names. */
+static const char *page_type(const struct option *o)
+{
+    static const char *const names[OPTION_NAMED + 1] = {
+        [OPTION_BOOL] = "boolean",     [OPTION_COUNT] = "integer",   [OPTION_SHARE] = "fraction",
+        [OPTION_SECONDS] = "duration", [OPTION_BYTES] = "bytes",     [OPTION_PERIOD] = "period",
+        [OPTION_TEXT] = "expression",  [OPTION_STRINGS] = "strings", [OPTION_SIZES] = "integers",
+        [OPTION_PAIRS] = "mapping",    [OPTION_CHOICE] = "choice",   [OPTION_VERSION] = "integer"};
+    return names[o->type] ? names[o->type] : option_type_text(o);
+}
+
+static void put_value(struct buffer *out, const struct option *o)
+{
+    char text[MAX_TEXT];
+    if (o->type == OPTION_ENUM || o->role != OPTION_ROLE_VALUE) {
+        buffer_puts(out, o->names ? words_text(~0u, o->names, text, sizeof text) : value_text(o, text, sizeof text));
+        return;
+    }
+    buffer_puts(out, page_type(o));
+    if (*option_range_text(o, text, sizeof text)) buffer_printf(out, ", %s", text);
+    if (*text && o->unit && o->type != OPTION_BYTES) buffer_printf(out, " %s", o->unit);
+    if (o->word) buffer_printf(out, ", or %s", o->word);
+}
+
+enum { MAX_ROWS = 1024, MAX_DEPTH = 12 };
+
+/* Many mappings have the same keys, such as those of an optimiser. Only the first one lists them. */
+struct page {
+    struct buffer out;
+    struct listed_row {
+        const struct option *o;
+        char mapping[KEY_PATH];
+    } rows[MAX_ROWS];
+    size_t n_rows;
+    struct outer_mapping {
+        struct option_effect effect;
+        const char *since;
+        size_t n_rows; /* before its own keys */
+        bool is_listed;
+    } outer[MAX_DEPTH + 1]; /* of the keys of each depth */
+};
+
+static bool same_text(const char *a, const char *b)
+{
+    return a && b ? !strcmp(a, b) : a == b;
+}
+
+static bool same_entry(const struct option *a, const struct option *b)
+{
+    return same_text(a->key, b->key) && same_text(a->help, b->help) && same_text(a->def, b->def) &&
+           same_text(a->def_text, b->def_text) && same_text(a->since, b->since) && a->type == b->type &&
+           a->min == b->min && a->max == b->max && a->flags == b->flags && a->shapes == b->shapes &&
+           a->models == b->models && a->group == b->group;
+}
+
+/* The mapping under which one of the first n rows says the same, or NULL. */
+static const char *listed_under(const struct page *p, size_t n, const struct option *o)
+{
+    for (size_t i = 0; i < n; i++)
+        if (same_entry(p->rows[i].o, o)) return p->rows[i].mapping;
+    return NULL;
+}
+
+/* Tells the keys of a mapping that get no rows of their own. */
+static void put_unlisted_keys(struct page *p, const struct option_group *group)
+{
+    const char *open = NULL;
+    for (size_t i = 0; i < option_count(group); i++) {
+        const struct option_row row = option_row(group, i);
+        if (row.o->type == OPTION_NOTHING) buffer_printf(&p->out, " `%s`: %s", row.o->key, row.o->help);
+        const char *under = row.inherits ? NULL : listed_under(p, p->n_rows, row.o);
+        if (!under) continue;
+        if (open && !same_text(open, under))
+            buffer_printf(&p->out, " as in `%s`, and", open);
+        else
+            buffer_puts(&p->out, open ? "," : " Takes");
+        buffer_printf(&p->out, " `%s`", row.o->key);
+        open = under;
+    }
+    if (open) buffer_printf(&p->out, " as in `%s`.", open);
+    if (group->shared && group->shared_inherits)
+        buffer_puts(&p->out, " Also takes the keys `data.format` to `data.command`.");
+}
+
+/* The marks in which a key differs from the mapping around it. */
+static void put_marks(struct page *p, const struct option_place *place)
+{
+    const struct outer_mapping *outer = &p->outer[place->depth];
+    const struct option *o = place->o;
+    struct buffer *out = &p->out;
+    char text[MAX_TEXT];
+    const struct retrieval_default *row = retrieval_defaults;
+    while (row->key && !has_retrieval_default(o, row)) row++;
+    if (row->key) buffer_puts(out, " Retrieval has [another default](#defaults-of-retrieval).");
+    if (o->models) buffer_printf(out, " *For %s.*", set_text(o->models, "model.type", text, sizeof text));
+    if (o->kinds) buffer_printf(out, " *For kind %s.*", set_text(o->kinds, "features.kind", text, sizeof text));
+    if (place->effect.decided && (!outer->effect.decided || place->effect.shapes != outer->effect.shapes))
+        buffer_printf(out, " *Shapes %s.*", shapes_text(place->effect, text, sizeof text));
+    if (place->effect.resumable && !outer->effect.resumable) buffer_puts(out, " *Changeable.*");
+    if (o->since && !same_text(o->since, outer->since)) buffer_printf(out, " *Since %s.*", o->since);
+}
+
+static void put_row(struct page *p, const struct option_place *place)
 {
     const struct option *o = place->o;
+    struct buffer *out = &p->out;
     char text[MAX_TEXT];
-    bool code = o->def && !o->def_v2 && !(o->flags & OPTION_REQUIRED) && !place->inherits;
-    buffer_puts(out, "| ");
-    put_cell(out, place->path, true);
-    buffer_puts(out, " | ");
-    put_cell(out, value_text(o, text, sizeof text), false);
+    bool code = o->def && !o->def_v2 && !o->def_text && !(o->flags & OPTION_REQUIRED) && !place->inherits;
+    buffer_printf(out, "| `%s` | ", place->path);
+    put_value(out, o);
     buffer_puts(out, " | ");
     if (!o->group || o->flags & OPTION_REQUIRED || o->def_text || o->def)
         put_cell(out, default_text(o, place->inherits, text, sizeof text), code);
-    buffer_printf(out, " | %s | %s | ", shapes_text(place->effect, text, sizeof text),
-                  place->effect.resumable ? "may change" : "");
+    buffer_puts(out, " | ");
     put_cell(out, o->help, false);
-    const struct retrieval_default *row = retrieval_defaults;
-    while (row->key && !has_retrieval_default(o, row)) row++;
-    if (row->key) buffer_puts(out, " Retrieval has [its own default](#defaults-of-retrieval).");
-    if (o->group && o->group->shared && o->group->shared_inherits)
-        buffer_puts(out, " Also accepts the file format keys, `data.format` to `data.command`.");
-    if (o->models)
-        buffer_printf(out, " *Used by %s.*",
-                      set_text(o->models, "model.type", text, sizeof text));
-    if (o->kinds)
-        buffer_printf(out, " *Only for kind %s.*",
-                      set_text(o->kinds, "features.kind", text, sizeof text));
-    if (o->since) buffer_printf(out, " *Since %s.*", o->since);
+    if (o->group) put_unlisted_keys(p, o->group);
+    put_marks(p, place);
     buffer_puts(out, " |\n");
 }
 
 /* Sections: one for the plain keys at the top, one per mapping below it. */
 static bool visit_markdown(void *context, const struct option_place *place)
 {
-    struct buffer *out = context;
-    static const char head[] = "| key | value | default | shapes | on resume | description |\n"
-                               "| --- | --- | --- | --- | --- | --- |\n";
-    if (place->shared) return true; /* put_row has said so */
-    if (place->depth == 0 && place->o->group) {
-        buffer_printf(out, "\n## %s\n\n%s\n\n%s", place->o->key, place->o->help, head);
+    static const char head[] = "| key | value | default | description |\n| --- | --- | --- | --- |\n";
+    struct page *p = context;
+    const struct option *o = place->o;
+    assert(place->depth < MAX_DEPTH && p->n_rows < MAX_ROWS);
+    const struct outer_mapping *outer = &p->outer[place->depth];
+    bool is_listed = outer->is_listed && !place->shared && o->type != OPTION_NOTHING &&
+                     !listed_under(p, outer->n_rows, o);
+    p->outer[place->depth + 1] = (struct outer_mapping){place->effect, o->since ? o->since : outer->since,
+                                                        place->depth ? p->n_rows : 0, is_listed};
+    if (!is_listed) return true;
+    if (place->depth == 0 && o->group) {
+        buffer_printf(&p->out, "\n## %s\n\n%s", o->key, o->help);
+        put_marks(p, place);
+        buffer_printf(&p->out, "\n\n%s", head);
         return true;
     }
-    if (place->depth == 0 && !strcmp(place->path, option_root.options[0].key))
-        buffer_puts(out, head);
-    put_row(out, place);
+    if (o == option_root.options) buffer_puts(&p->out, head);
+    put_row(p, place);
+    if (place->depth == 0) return true;
+    struct listed_row *row = &p->rows[p->n_rows++];
+    row->o = o;
+    snprintf(row->mapping, sizeof row->mapping, "%.*s", (int)(strlen(place->path) - strlen(o->key) - 1), place->path);
     return true;
 }
 
@@ -330,45 +432,62 @@ static void put_retrieval_section(struct buffer *out)
         buffer_printf(out, "| %s | %s |\n", t->name, t->meaning);
 }
 
+static const char introduction[] =
+    "<!-- Generated by `mtps config docs` from the option table; do not edit. -->\n"
+    "# Configuration\n\n"
+    "A configuration is one YAML file, with at most 1 MiB, 64 KiB per line and 16 levels of nesting.\n"
+    "An unknown key is an error. [Short forms](../train/features.md#short-forms) save most of the writing.\n\n"
+    "- `mtps config check FILE` reports up to 20 independent errors at once, as `train` does.\n"
+    "- `mtps config show FILE` prints every value and where it was set.\n"
+    "- `mtps config explain KEY` describes one key in full.\n\n"
+    "`--set` overrides any value, as in `--set tasks.like.weight=0.5` or `--set 'data.train={files: a.csv}'`,\n"
+    "and `--set KEY=null` removes a key. Elements of `features` and `model.blocks` are addressed by name,\n"
+    "and those of `joins` by their index from 0. `TABLE`, `TASK` and `PATTERN` stand for your own names.\n\n"
+    "| value | written as |\n| --- | --- |\n"
+    "| integer | It may end in k, M or G (powers of 1000). |\n"
+    "| bytes | It may end in KiB, MiB, GiB, k, M or G (powers of 1024). |\n"
+    "| fraction | `0.1` or `10%` |\n"
+    "| duration | `500 ms`, `120 s`, `10 min`, `2 h` or `1 d` |\n"
+    "| period | `2000 steps`, `1 epoch`, a duration, a list of these, or `never` |\n"
+    "| strings, integers | a list |\n"
+    "| expression | a column or an [expression](expressions.md) |\n"
+    "| choice | one of its keys: `adam` or `{adam: {lr: 0.01}}` |\n\n"
+    "A mark on a section or a mapping holds for all keys inside, unless they have their own.\n\n"
+    "| mark | meaning |\n| --- | --- |\n"
+    "| *Shapes data* | The key changes the rows that are read, their values or their statistics. |\n"
+    "| *Shapes model* | It changes the inputs or the architecture, so scoring needs the checkpoint's value. |\n"
+    "| *Shapes training* | It changes the learned weights, but not how scoring uses them. |\n"
+    "| *Shapes metrics* | It changes only the reported metrics. |\n"
+    "| *Shapes nothing* | Only such keys may differ when `mtps compare` reuses a finished run. |\n"
+    "| *Changeable* | Only such keys may differ when a run resumes. |\n"
+    "| *For* | Only these model types or kinds of features use the key. |\n\n";
+
 enum status docs_markdown(char **out, struct error *err)
 {
-    struct buffer b = {0};
-    buffer_puts(
-        &b,
-        "<!-- Generated by `mtps config docs` from the option table; do not edit. -->\n"
-        "# Configuration\n\n"
-        "A configuration is one YAML file, and an unknown key in it is an error.\n\n"
-        "| command | purpose |\n| --- | --- |\n"
-        "| `mtps config check -c FILE` | Validates the file. |\n"
-        "| `mtps config show -c FILE` | Prints every value and where it was set. |\n"
-        "| `mtps config explain KEY` | Prints this page's entry for a key. |\n\n"
-        "`--set` overrides any value on the command line: `--set train.batch_size=2048`, `--set\n"
-        "tasks.like.weight=0.5`, `--set 'data.train={files: [a.csv], where: \"x == 1\"}'`. Elements\n"
-        "of `features` and `model.blocks` are addressed by name, and elements of `joins` by their index from 0.\n"
-        "`--set KEY=null` removes a key.\n\n"
-        "Whole numbers may end in k, M or G (powers of 1000). Sizes in bytes may end in KiB, MiB, GiB,\n"
-        "or k, M, G (all powers of 1024). Durations are written `500 ms`, `120 s`, `10 min`, `2 h` or\n"
-        "`1 d`. `TABLE`, `TASK` and `PATTERN` below are placeholders for your own names. For\n"
-        "expressions see [Expressions](expressions.md). A file may have at most 1 MiB, 64 KiB per line\n"
-        "and 16 levels of nesting.\n\n"
-        "The column *shapes* says what changes with a key's value:\n\n"
-        "| shapes | meaning |\n| --- | --- |\n"
-        "| data | The rows that are read, their values or their statistics. |\n"
-        "| model | The inputs or the architecture. `mtps eval` and `mtps predict` need the checkpoint's value. |\n"
-        "| training | The weights that are learned, but not how they are used for scoring. |\n"
-        "| metrics | Only the metrics that are reported. |\n"
-        "| nothing | Neither the model nor its metrics. |\n\n"
-        "`mtps compare` reuses a finished run only if all keys match, except those that shape nothing.\n"
-        "`mtps train` resumes from a checkpoint only if all keys match, except those marked *may change*\n"
-        "in the column *on resume*.\n\n");
-    option_walk(visit_markdown, &b);
-    put_retrieval_section(&b);
-    return buffer_take(&b, out, err);
+    struct page *p = mem_zeroed(1, sizeof *p);
+    if (!p) return config_no_memory(err);
+    p->outer[0].is_listed = true;
+    buffer_puts(&p->out, introduction);
+    option_walk(visit_markdown, p);
+    put_retrieval_section(&p->out);
+    enum status st = buffer_take(&p->out, out, err);
+    mem_free(p);
+    return st;
 }
 
 /* ---- kinds of blocks ---- */
 
-static void put_kind(struct buffer *out, const struct option *kind)
+/* An earlier kind that has the same option, or NULL. */
+static const struct option *kind_with(const struct option *first, const struct option *kind, const struct option *o)
+{
+    for (; first < kind; first++) {
+        const struct option *other = option_find(first->group, o->key);
+        if (other && same_entry(other, o)) return first;
+    }
+    return NULL;
+}
+
+static void put_kind(struct buffer *out, const struct option *first, const struct option *kind)
 {
     buffer_printf(out, "\n## %s\n\n%s\n\n```yaml\n- %s\n```\n", kind->key, kind->help, kind->def_text);
     for (size_t i = 0; i < option_count(kind->group); i++) {
@@ -377,11 +496,15 @@ static void put_kind(struct buffer *out, const struct option *kind)
         if (i == 0)
             buffer_puts(out, "\n| option | value | default | description |\n| --- | --- | --- | --- |\n");
         buffer_printf(out, "| `%s` | ", o->key);
-        put_cell(out, value_text(o, text, sizeof text), false);
+        put_value(out, o);
         buffer_puts(out, " | ");
         put_cell(out, default_text(o, false, text, sizeof text), o->def != NULL);
         buffer_puts(out, " | ");
-        put_cell(out, o->help, false);
+        const struct option *earlier = kind_with(first, kind, o);
+        if (earlier)
+            buffer_printf(out, "As in [%s](#%s).", earlier->key, earlier->key);
+        else
+            put_cell(out, o->help, false);
         buffer_puts(out, " |\n");
     }
 }
@@ -406,6 +529,6 @@ enum status docs_kinds(const struct option_group *kinds, char **out, struct erro
         "- `--set model.blocks.NAME.KIND.OPTION=VALUE` changes one option. A file that includes another\n"
         "  overrides blocks by name in the same way. A new block in that file is inserted before the next\n"
         "  overridden block. If none follows, it is added at the end.\n");
-    for (size_t i = 0; i < kinds->n; i++) put_kind(&b, &kinds->options[i]);
+    for (size_t i = 0; i < kinds->n; i++) put_kind(&b, kinds->options, &kinds->options[i]);
     return buffer_take(&b, out, err);
 }

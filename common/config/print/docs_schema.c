@@ -180,11 +180,31 @@ static bool add_kinds(json_t *root, const struct option_group *kinds)
     return true;
 }
 
+/* Adds a choice to those of a key, and takes it over. */
+static bool allow(json_t *mapping, const char *key, json_t *choice)
+{
+    json_t *choices = json_object_get(json_object_get(mapping, "properties"), key);
+    return !json_array_append_new(json_object_get(choices, "anyOf"), choice);
+}
+
+static bool add_short_forms(json_t *root)
+{
+    json_t *features = value_of(root, "features");
+    json_t *task = json_object_get(value_of(root, "tasks"), "additionalProperties");
+    json_t *feature = any_of(json_incref(json_object_get(features, "items")), schema_text());
+    const struct option *type = option_find(option_find(&option_root, "model")->group, "type");
+    return !json_object_set_new(features, "items", feature) &&
+           !json_array_append_new(json_object_get(task, "anyOf"), typed("string")) &&
+           allow(root, "features", typed("string")) && allow(root, "model", schema_words(type)) &&
+           allow(root, "tasks", any_of(typed("string"), typed("array"))) &&
+           allow(value_of(root, "data"), "valid", any_of(schema_text(), list_of(schema_text(), true)));
+}
+
 enum status docs_schema(const struct option_group *kinds, char **out, struct error *err)
 {
     json_t *schema = schema_group(&option_root);
     char *text = NULL;
-    if (schema && add_kinds(schema, kinds) &&
+    if (schema && add_kinds(schema, kinds) && add_short_forms(schema) &&
         !json_object_set_new(schema, "$schema",
                                        json_string("https://json-schema.org/draft/2020-12/schema")) &&
         !json_object_set_new(schema, "title", json_string("mtps configuration")))

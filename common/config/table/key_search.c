@@ -88,6 +88,80 @@ void key_search(const char *where, const char *word, struct key_search *out)
         out->n--;
 }
 
+/* What other tools call a key. A key without a dot holds in each mapping that has it, and a whole path
+ * in the sections and at the top level. The first row that holds is taken. */
+static const struct {
+    const char *key, *words;
+} other_words[] = {
+    {"eval", " test testing evaluation test_data test_file test_files "},
+    {"valid", " val dev validation validate validation_split "},
+    {"holdout", " split test_size test_split test_ratio test_fraction "},
+    {"files", " file path paths input "},
+    {"data", " dataset input "},
+    {"data.train", " file files path paths input train_data train_file train_files "},
+    {"train", " training trainer "},
+    {"features", " columns inputs fields "},
+    {"tasks", " label labels target targets objectives "},
+    {"label", " target column expr "},
+    {"loss", " type kind objective "},
+    {"kind", " type dtype "},
+    {"type", " name kind architecture "},
+    {"where", " filter condition "},
+    {"delimiter", " sep separator "},
+    {"split", " sep separator delimiter "},
+    {"key", " on "},
+    {"time", " timestamp "},
+    {"expr", " expression "},
+    {"bucketize", " buckets bins "},
+    {"fraction", " share ratio size "},
+    {"layers", " hidden hidden_units units sizes "},
+    {"count", " n num number num_experts "},
+    {"dim", " embedding_dim embedding_size emb_dim "},
+    {"batch_size", " batch "},
+    {"epochs", " num_epochs n_epochs max_epochs "},
+    {"early_stop", " early_stopping "},
+    {"tables.default.dim", " embedding_dim embedding_size emb_dim "},
+    {"model.experts.count", " num_experts n_experts expert_num "},
+    {"data.eval", " eval test "},
+    {"data.valid", " valid val validation "},
+    {"data.joins", " joins "},
+    {"data.counters", " counters "},
+};
+
+static const char *find_other_word(const char *where, const char *word, const struct option_group *group)
+{
+    char spaced[KEY_PATH];
+    snprintf(spaced, sizeof spaced, " %.200s ", word);
+    bool is_section = !where || !strchr(where, '.');
+    for (size_t i = 0; i < sizeof other_words / sizeof *other_words; i++) {
+        const char *key = other_words[i].key;
+        bool holds = strchr(key, '.') ? is_section : option_find(group, key) != NULL;
+        if (holds && strstr(other_words[i].words, spaced)) return key;
+    }
+    return NULL;
+}
+
+const char *key_search_meant(const char *where, const char *word, const struct option_group *group,
+                             struct key_search *elsewhere)
+{
+    const char *meant = find_other_word(where, word, group);
+    elsewhere->n = 0;
+    if (meant && !strchr(meant, '.')) return meant;
+    if (meant)
+        add_match(elsewhere, meant);
+    else
+        key_search(where, word, elsewhere);
+    if (elsewhere->n) return NULL;
+    meant = option_nearest(group, word);
+    if (meant) return meant;
+    /* The key may be indented too far, or stand in the wrong section. */
+    if (group != &option_root && option_find(&option_root, word))
+        add_match(elsewhere, word);
+    else if (where && !strchr(where, '.'))
+        key_search(NULL, word, elsewhere);
+    return NULL;
+}
+
 const char *key_search_text(const struct key_search *found, char *out, size_t size)
 {
     size_t used = 0;

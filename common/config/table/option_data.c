@@ -351,11 +351,12 @@ static const struct option data_rows[] = {
     {"eval", OPTION_GROUP, .group = &option_source, AT(data_cfg, eval),
      .flags = OPTION_SOURCE | OPTION_RESUMABLE, .def_text = "no evaluation",
      .help = "The test data for the final metrics. It never influences training: "
-             "early stopping uses data.valid."},
+             "early stopping uses data.valid. A number holds out that share of data.train."},
     {"holdout", OPTION_TEXT, .def_text = "none", AT(data_cfg, holdout),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
      .since = "0.5.0",
-     .help = "Chooses test rows of data.train, in place of data.eval. A first training "
+     .help = "Chooses test rows of data.train by a condition or a share, such as 0.2, "
+             "in place of data.eval. A first training "
              "leaves them out and is evaluated on them. The run's model then learns all "
              "rows (docs/train/data.md). A missing value chooses no row."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),
@@ -364,7 +365,8 @@ static const struct option data_rows[] = {
      .help =
          "The validation data, used for early stopping and for choosing the best checkpoint. "
          "Give a `fraction` of the training rows, a `where` condition on them, "
-         "or separate `files`. Validation rows are not trained on."},
+         "or separate `files`. Validation rows are not trained on. "
+         "A number is short for `fraction`, and a name for `files`."},
     {"joins", OPTION_LIST, .group = &join, AT(data_cfg, joins), N_AT(data_cfg, n_joins),
      .flags = OPTION_JOIN, .def_text = "none",
      .help =

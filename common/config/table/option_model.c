@@ -34,14 +34,14 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
                                                           [MODEL_AITM] = "aitm",
                                                           [MODEL_BLOCKS] = "blocks"};
 
-/* The keys for what lies between the layers of a stack; `where` says after which of them. */
-#define BETWEEN_LAYERS(where)                                                            \
+/* The keys for what lies between the layers of a stack. */
+#define BETWEEN_LAYERS                                                                   \
     {"activation",                                                                       \
      OPTION_ENUM,                                                                        \
      .def = "relu",                                                                      \
      .names = option_activations,                                                        \
      AT(mlp_cfg, activation),                                                            \
-     .help = "Activation after every " where ". gelu uses the tanh approximation."},     \
+     .help = "Activation after every hidden layer. gelu uses the tanh approximation."},  \
         {"norm",                                                                         \
          OPTION_ENUM,                                                                    \
          .def = "none",                                                                  \
@@ -49,11 +49,11 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
          AT(mlp_cfg, norm),                                                              \
          .help =                                                                         \
              "Normalisation. layer: LayerNorm, with a learned gain and bias, before "    \
-             "the activation of every " where "."},                                      \
+             "the activation of every hidden layer."},                                   \
     {                                                                                    \
         "dropout", OPTION_REAL, .def = "0", .min = 0, .max = 0.95, AT(mlp_cfg, dropout), \
                                 .shapes = SHAPES_TRAINING,                               \
-                                .help = "Dropout probability after every " where         \
+                                .help = "Dropout probability after every hidden layer"   \
                                         ". It applies only in training."                 \
     }
 
@@ -70,7 +70,7 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
 static const struct option stack_rows[] = {
     {"layers", OPTION_SIZES, .def = "[]", .min = 1, .max = 65536, .unit = "units",
      AT(mlp_cfg, layers), .help = "Hidden layer widths."},
-    BETWEEN_LAYERS("hidden layer"),
+    BETWEEN_LAYERS,
 };
 const struct option_group option_stack = {ROWS(stack_rows),
                                           .size = sizeof(struct mlp_cfg)};
@@ -107,9 +107,9 @@ const struct option_group option_block = {ROWS(block_rows), ELEMENT(block_cfg),
 
 static const struct option mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
-     .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
+     .def_text = "[128, 64] in a bottom, [32] in towers", AT(mlp_cfg, layers),
      FLAG(mlp_cfg, given), .help = "Hidden layer widths. [] means no hidden layer."},
-    BETWEEN_LAYERS("hidden layer"),
+    BETWEEN_LAYERS,
     OWN_INPUTS("Inputs of the first layer"),
 };
 static const struct option_group mlp = {ROWS(mlp_rows)};
@@ -125,30 +125,31 @@ static const struct option_group bias_tower = {ROWS(bias_tower_rows)};
 
 static const struct option expert_mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
-     .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
+     .def_text = "[64]", AT(mlp_cfg, layers),
      FLAG(mlp_cfg, given),
-     .help = "Layer widths of each expert. At least one layer is required."},
-    BETWEEN_LAYERS("layer"),
+     .help = "Layer widths of each expert. At least one is required, and all count as hidden layers."},
+    BETWEEN_LAYERS,
     OWN_INPUTS("Inputs of the experts of the first level"),
 };
 static const struct option_group expert_mlp = {ROWS(expert_mlp_rows)};
 
 static const struct option expert_rows[] = {
     {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "experts",
-     .def_text = "none; required by the model types that use it",
+     .def_text = "4",
      AT(model_cfg, expert_count), .models = ONE_POOL,
      .help = "Number of experts, which all tasks share."},
     {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
-     .def_text = "none; required by the model types that use it",
+     .def_text = "1",
      AT(model_cfg, expert_own), FLAG(model_cfg, has_expert_own), .models = OWN_EXPERTS,
      .help = "Number of task-specific experts for each task, per level."},
     {"shared", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
-     .def_text = "none; required by the model types that use it",
+     .def_text = "2",
      AT(model_cfg, expert_shared), FLAG(model_cfg, has_expert_shared),
      .models = OWN_EXPERTS, .help = "Number of shared experts per level."},
-    {"levels", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "levels",
+    {"levels", OPTION_COUNT, .def = "1", .def_text = "2; 1 if the file sets own, shared, layers and towers",
+     .min = 1, .max = 64, .unit = "levels",
      AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
-     .help = "Number of stacked extraction levels."},
+     .help = "Number of stacked extraction levels. With 1, ple is cgc."},
 };
 static const struct option_group experts = {ROWS(expert_rows), .shared = &expert_mlp,
                                             .shared_offset =
@@ -158,7 +159,7 @@ static const struct option gate_rows[] = {
     {"layers", OPTION_SIZES, .def = "[]", .min = 1, .max = 65536, .unit = "units",
      AT(mlp_cfg, layers), FLAG(mlp_cfg, given),
      .help = "Hidden layer widths. With [] the gate is a single linear layer."},
-    BETWEEN_LAYERS("hidden layer"),
+    BETWEEN_LAYERS,
     OWN_INPUTS("Inputs of the gate, on every level"),
 };
 static const struct option_group gates = {ROWS(gate_rows)};
@@ -200,18 +201,18 @@ static const struct option_group balance = {ROWS(balance_rows)};
 
 static const struct option side_mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
-     .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
+     .def_text = "[64, 32]", AT(mlp_cfg, layers),
      FLAG(mlp_cfg, given),
      .help = "Layer widths of this tower. The last layer is linear and gives "
              "the output vector; it must have the same width in both towers. "
              "Each task has its own last layer and shares the others."},
-    BETWEEN_LAYERS("layer but the last"),
+    BETWEEN_LAYERS,
 };
 static const struct option_group side_mlp = {ROWS(side_mlp_rows)};
 
 static const struct option side_rows[] = {
     {"features", OPTION_STRINGS,
-     .def_text = "none; required by the model types that use it", AT(side_cfg, features),
+     .def_text = "none; required by two_tower", AT(side_cfg, features),
      .flags = OPTION_NOT_EMPTY,
      .help = "Features of this tower: names, ranges (a0..17), or patterns with * and ?. "
              "Every feature must belong to exactly one tower."},
@@ -231,7 +232,7 @@ static const struct option aitm_rows[] = {
 static const struct option_group aitm = {ROWS(aitm_rows)};
 
 static const struct option wide_rows[] = {
-    {"features", OPTION_STRINGS, .def_text = "none; required by wide_deep",
+    {"features", OPTION_STRINGS, .def_text = "all features",
      AT(model_cfg, wide_features), .models = FOR(MODEL_WIDE_DEEP),
      .flags = OPTION_NOT_EMPTY,
      .help = "Features of the wide part: names, ranges (a0..17) or patterns (user_*)."},
@@ -282,7 +283,7 @@ static const struct option model_rows[] = {
      .help =
          "The shared bottom network of share_bottom, esmm and aitm, or each task's "
          "own network in dnn, wide_deep and deepfm. With no layers the towers read the "
-         "inputs directly, and dnn is linear. It is optional for esmm and aitm."},
+         "inputs directly, and dnn is linear. By default, esmm and aitm have none."},
     {"wide", OPTION_GROUP, .group = &wide, .models = WIDE | BLOCKS,
      .help =
          "The linear part, which is added to each task's logit. "
@@ -320,7 +321,7 @@ static const struct option model_rows[] = {
              "train on the same batches in one run, and their scores are averaged. "
              "Embeddings and dense parameters grow by this factor."},
     {"funnel", OPTION_STRINGS,
-     .def_text = "none; required by the model types that use it", AT(model_cfg, funnel),
+     .def_text = "none", AT(model_cfg, funnel),
      .flags = OPTION_NOT_EMPTY, .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help =
          "Two or more bce tasks in the order in which they can happen, "
@@ -335,7 +336,7 @@ const struct option_group option_model = {ROWS(model_rows)};
 
 static const struct option task_rows[] = {
     {"label", OPTION_TEXT, AT(task_cfg, label), .flags = OPTION_REQUIRED,
-     .shapes = SHAPES_DATA,
+     .def_text = "the task's name", .shapes = SHAPES_DATA,
      .help =
          "The label: a column or an expression. Labels of a bce task are between 0 and 1. "
          "A row with a missing label is skipped for this task only. A task with `retrieve` "
@@ -349,7 +350,8 @@ static const struct option task_rows[] = {
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA,
      .help = "Sample weight in this task's loss: a column or an expression, at least 0."},
-    {"loss", OPTION_ENUM, .def = "bce", .names = losses, AT(task_cfg, loss),
+    {"loss", OPTION_ENUM, .def = "bce", .def_text = "bce; by the values, if the key `label` is left out",
+     .names = losses, AT(task_cfg, loss),
      .help =
          "Loss function. bce: binary cross-entropy; predicts a probability. mse, huber: "
          "regression. The next three predict a watch time from labels of at least 0. "

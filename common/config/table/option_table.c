@@ -285,7 +285,8 @@ static const struct option metrics_rows[] = {
 static const struct option_group metrics = {ROWS(metrics_rows)};
 
 static const struct option root_rows[] = {
-    {"version", OPTION_VERSION, .def = "1", .min = 1, .max = SETTINGS_VERSION,
+    {"version", OPTION_VERSION, .def = "1", .def_text = "1; 2 if `features` has a plain column",
+     .min = 1, .max = SETTINGS_VERSION,
      AT(settings, version),
      .help = "Version of the configuration format. Write 2 in new files. The versions differ "
              "only in the defaults of data.values, data.hex_ids and data.typed_values. The "
@@ -320,18 +321,18 @@ static const struct option root_rows[] = {
     {"features", OPTION_LIST, .group = &option_feature, AT(settings, features),
      N_AT(settings, n_features), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help = "The input features of the model."},
+     .help = "The inputs of the model. An entry is a column's name, or has these keys."},
     {"tables", OPTION_NAMED, .group = &option_table, AT(settings, tables), N_AT(settings, n_tables),
      .shapes = SHAPES_MODEL,
      .help = "Settings of the embedding tables, by name. `default` applies to every table, and "
              "the other entries override it."},
     {"model", OPTION_GROUP, .group = &option_model, AT(settings, model),
      .flags = OPTION_REQUIRED, .shapes = SHAPES_MODEL,
-     .help = "The model's architecture. A retrieval task alone needs none."},
+     .help = "The model's architecture, or only the name of its type. A retrieval task alone needs none."},
     {"tasks", OPTION_NAMED, .group = &option_task, AT(settings, tasks),
      N_AT(settings, n_tasks), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help = "The prediction tasks, by name. A task's keys override the corresponding keys of "
+     .help = "The prediction tasks by name, or a list of label columns. A task's keys override those of "
              "`model`."},
     {"train", OPTION_GROUP, .group = &train, AT(settings, train),
      .shapes = SHAPES_TRAINING,

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/problems.h"
+#include "common/config/table/key_search.h"
 #include "common/config/table/option_rows.h"
 #include "common/config/tree/flow.h"
 #include "common/config/tree/read.h"
@@ -27,6 +29,7 @@ struct bind {
     bool data_header; /* `data` itself says header */
     const struct node *first_retrieve; /* as written in the first retrieval task, or NULL */
     bool only_retrieves; /* every task has `retrieve`, so the model needs no type */
+    struct problems *problems; /* or NULL */
     struct error *err;
 };
 
@@ -53,6 +56,27 @@ static size_t push(struct bind *b, const char *part)
 static void pop(struct bind *b, size_t old)
 {
     b->path[old] = '\0';
+}
+
+/* With a list of problems, binding goes on after an error in the key at hand. An error is left out if
+ * a misspelt key has spoilt this one, which is then missing. `old` is the length of the path to go on with. */
+static enum status go_on(struct bind *b, enum status st, bool is_written, size_t old)
+{
+    if (st != ST_USAGE || !b->problems) return st;
+    if (is_written || !problems_touch(b->problems, b->path))
+        TRY(problems_note(b->problems, st, b->path, b->err));
+    b->choice = NULL;
+    pop(b, old);
+    return ST_OK;
+}
+
+static bool is_spoilt(struct bind *b, const char *key)
+{
+    if (!b->problems) return false;
+    size_t old = push(b, key);
+    bool spoilt = problems_touch(b->problems, b->path);
+    pop(b, old);
+    return spoilt;
 }
 
 /* ---- the effective tree ---- */
@@ -172,12 +196,21 @@ static enum status bind_source(struct bind *b, const struct option *o, const str
     if (!source->key) return config_no_memory(b->err);
     bool part = !strcmp(o->key, "valid");
     take_command(source, !part || node_get(value, "command"));
-    if (!source->files.n && !part) {
+    if (!source->files.n && !part && !is_spoilt(b, "files") && !is_spoilt(b, "command")) {
         push(b, "files");
         return missing_key(b, &t, "files");
     }
     source_finish(b, source, value, false);
     return ST_OK;
+}
+
+static enum status not_a_mapping(struct bind *b, const struct option *o, const struct node *value)
+{
+    read_wrong_type(o, b->path, value, b->err);
+    if (value->kind == NODE_LIST && option_find(o->group, "layers"))
+        return error_hint(b->err, ST_USAGE, "write the widths as %s: {layers: [...]}", o->key);
+    if (strcmp(b->path, "train") != 0) return ST_USAGE;
+    return error_hint(b->err, ST_USAGE, "the training files belong under `data`, as in data: {train: log.csv}");
 }
 
 static enum status bind_mapping(struct bind *b, const struct option *o,
@@ -187,7 +220,7 @@ static enum status bind_mapping(struct bind *b, const struct option *o,
     struct node *long_one = (struct node *)value;
     TRY(bind_long_source(b->arena, o, &long_one, b->err));
     value = long_one;
-    if (value && value->kind != NODE_MAP) return read_wrong_type(o, b->path, value, b->err);
+    if (value && value->kind != NODE_MAP) return not_a_mapping(b, o, value);
     struct node *effective;
     TRY(child_map(b, value, &effective));
     if (o->flags & OPTION_SOURCE)
@@ -265,7 +298,7 @@ static enum status finish_join(struct bind *b, const struct target *t, struct so
     if (!source->key) return config_no_memory(b->err);
     take_command(source, true);
     source_finish(b, source, t->written, true);
-    if (source->files.n) return ST_OK;
+    if (source->files.n || is_spoilt(b, "files") || is_spoilt(b, "command")) return ST_OK;
     push(b, "files");
     return missing_key(b, t, "files");
 }
@@ -302,8 +335,10 @@ static enum status bind_list(struct bind *b, const struct option *o, const struc
         char *element = elements + i * o->group->size, name[128];
         element_name(one, i, name, sizeof name);
         size_t old = push(b, name);
-        if (one->kind != NODE_MAP)
-            return config_fail(b->err, one->at, "%s: expected a mapping", b->path);
+        if (one->kind != NODE_MAP) {
+            TRY(go_on(b, config_fail(b->err, one->at, "%s: expected a mapping", b->path), true, old));
+            continue;
+        }
         bool join = (o->flags & OPTION_JOIN) != 0;
         if (join) *source_of(o, element) = source_start(b, true);
         struct target t = {o->group, one, element, false, NULL};
@@ -345,12 +380,14 @@ static enum status bind_element(struct bind *b, const struct option *o, char *ba
     memcpy(&element, base + o->offset, sizeof element);
     element += i * o->group->size;
     size_t old = push(b, name);
-    if (written && written->kind != NODE_MAP)
-        return config_fail(b->err, written->at, "%s: expected a mapping", b->path);
     bool inherits = prefill(b, o, element, i);
     const char *own_name = arena_strdup(b->arena, name);
     if (!own_name) return config_no_memory(b->err);
     memcpy(element, &own_name, sizeof own_name);
+    if (written && written->kind != NODE_MAP) {
+        config_fail(b->err, written->at, "%s: expected a mapping", b->path);
+        return go_on(b, error_hint(b->err, ST_USAGE, "see 'mtps config explain %s'", o->key), true, old);
+    }
     struct target t = {o->group, written, element, inherits, NULL};
     TRY(child_map(b, written, &t.effective));
     *(struct origin *)(void *)(element + o->group->at - 1) = t.effective->at;
@@ -536,18 +573,33 @@ static enum status bind_kind(struct bind *b, const struct target *t)
 
 /* ---- all keys of a mapping ---- */
 
+/* An unknown key spoils the key that was meant. If there is no guess, it may be any key of a small
+ * mapping, but it is unlikely to explain other errors in a whole section. */
+static enum status unknown_key(struct bind *b, const struct target *t, const struct node *key)
+{
+    config_unknown_key(b->err, key->at, key->text, b->path, t->group);
+    TRY(problems_note(b->problems, ST_USAGE, NULL, b->err));
+    struct key_search found;
+    const char *meant = key_search_meant(b->path, key->text, t->group, &found);
+    size_t old = strlen(b->path);
+    if (meant || !strchr(b->path, '.')) push(b, meant ? meant : key->text);
+    problems_spoil(b->problems, found.n ? found.path[0] : b->path);
+    pop(b, old);
+    return ST_OK;
+}
+
 static enum status bind_group(struct bind *b, const struct target *t)
 {
     const struct node *written = t->written;
+    const size_t here = strlen(b->path);
     for (size_t i = 0; written && !t->group->open && i < written->n; i++)
-        if (!option_find(t->group, written->keys[i]->text))
-            return config_unknown_key(b->err, written->keys[i]->at, written->keys[i]->text,
-                                      b->path, t->group);
+        if (!option_find(t->group, written->keys[i]->text)) TRY(unknown_key(b, t, written->keys[i]));
     for (size_t i = 0; i < option_count(t->group); i++) {
         struct option_row row = option_row(t->group, i);
         const struct node *value = written ? node_get(written, row.o->key) : NULL;
         if (value && node_is_null(value)) value = NULL;
-        TRY(bind_option(b, t, &row, value));
+        if (row.o->kinds && is_spoilt(b, "kind")) continue;
+        TRY(go_on(b, bind_option(b, t, &row, value), value != NULL, here));
     }
     return written && t->group->open ? bind_kind(b, t) : ST_OK;
 }
@@ -583,7 +635,7 @@ static const struct node *first_retrieve(const struct node *tasks)
 
 enum status bind_settings(struct settings *s, const struct node *written, struct error *err)
 {
-    struct bind b = {.s = s, .arena = s->arena, .err = err};
+    struct bind b = {.s = s, .arena = s->arena, .problems = s->tree->problems, .err = err};
     struct config *tree = s->tree;
     if (written->kind != NODE_MAP)
         return config_fail(err, written->at, "expected a mapping of keys at the top level");
@@ -593,6 +645,12 @@ enum status bind_settings(struct settings *s, const struct node *written, struct
     b.data_header = data && data->kind == NODE_MAP && node_get(data, "header");
     b.only_retrieves = only_retrieves(node_get(written, "tasks"));
     b.first_retrieve = first_retrieve(node_get(written, "tasks"));
+    const struct node *train = node_given(written, "train");
+    if (!data && train && train->kind != NODE_MAP) { /* this explains the missing `data` */
+        push(&b, "train");
+        TRY(problems_note(b.problems, not_a_mapping(&b, option_find(&option_root, "train"), train), "data", err));
+        pop(&b, 0);
+    }
     struct target t = {&option_root, written, (char *)s, false, tree->root};
     return bind_group(&b, &t);
 }

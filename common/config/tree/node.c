@@ -39,6 +39,7 @@ struct node *node_copy(struct arena *a, const struct node *from)
     if (!copy) return NULL;
     copy->plain = from->plain;
     copy->unresolved = from->unresolved;
+    copy->is_open = from->is_open;
     copy->layer = from->layer;
     copy->text = from->text;
     for (size_t i = 0; i < from->n; i++) {

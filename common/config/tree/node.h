@@ -16,6 +16,7 @@ struct node {
     enum node_kind kind;
     bool plain;       /* scalar without quotes: may be a number, true or null */
     bool unresolved;  /* scalar whose variables could not be replaced (load/vars.c) */
+    bool is_open;     /* the rows or a checkpoint may complete it (load/open_keys.h) */
     unsigned layer;   /* the file or --set that wrote it; a higher one overrides a lower one */
     const char *text; /* scalar */
     struct origin at; /* a scalar's first character, behind its quote */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/smaller.h"
+#include "common/config/unquoted_date.h"
 
 enum {
     COUNTER_STEPS = 300, /* for the meter: finding a state, and computing its value */
@@ -185,6 +186,7 @@ enum status item_filter_open(struct item_filter *f, const struct item_index *ite
     TRY(find_readable(f, text, &readable, err));
     const struct text_cfg cfg = {
         own, {member, 0, 0}, &items->model->settings->data.values};
+    TRY(unquoted_date_refuse(text, cfg.at, err));
     enum status st = expr_parse_with_lists(&cfg, readable.names, readable.forms,
                                            readable.n, &f->expr, err);
     if (st != ST_OK)

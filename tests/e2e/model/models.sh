@@ -87,8 +87,8 @@ done
 expect_error 64 "model.wide.features: there is no feature 'usr'" "a name in the wide part that is no feature's" \
     "$MTPS" config check -c wide.yaml --set model.type=wide_deep --set 'model.wide.features=[usr]'
 check "and the nearest one is offered" grep -q "did you mean 'user'" "$err"
-expect_error 64 "needs 'model.wide.features'" "wide_deep without wide features" \
-    "$MTPS" config check -c small.yaml --set model.type=wide_deep
+same "the wide part has all features by default" "$("$MTPS" config blocks small.yaml --set model.type=wide_deep)" \
+    "$("$MTPS" config blocks small.yaml --set model.type=wide_deep --set 'model.wide.features=[user, item, "tags*", day, price]')"
 expect_error 64 "item has dim 4 and day has dim 8" "fields with vectors of two lengths" \
     "$MTPS" train -c wide.yaml --set model.type=fm --set 'tables.item={dim: 4}' --run-dir runs/dims
 expect_exit 0 "config show" "$MTPS" config show -c wide.yaml --set model.type=fm

@@ -24,7 +24,7 @@ expect_error 64 "model.item.features: there is no feature 'prise'" "a name that 
 check "has the nearest in the hint" grep -q "did you mean 'price'" "$err"
 expect_error 64 "there is no feature 'x\*'" "a pattern that matches none" config --set 'model.item.features=[item, "tags*", price, "x*"]'
 expect_error 64 'the last layer has width 9, but that of model.user.layers has width 8' "vectors of two widths" config --set 'model.item.layers=[9]'
-expect_error 64 "needs 'model.item.layers'" "a side without layers" config --set model.item.layers=null
+expect_error 64 "8.* 32|32.* 8" "a side whose default layers do not fit the other" config --set model.item.layers=null
 expect_error 64 "needs 'model.user.features'" "a side without features" config --set model.user=null
 expect_error 64 'temperature: 0 is out of range' "a temperature of 0" config --set model.temperature=0
 expect_error 64 "cannot be combined with a target in the other tower" "attention over the sides" config \

@@ -6,7 +6,7 @@ after() {
     local keys key
     # shellcheck disable=SC2016 # the backquotes are Markdown's
     mapfile -t keys < <(sed -n 's/^| `\([^`]*\)` |.*/\1/p' "$TOP/docs/start/essentials.md" | sort -u)
-    same "the page has as many keys as it says" 30 "${#keys[@]}"
+    same "the page has as many keys as it says" 31 "${#keys[@]}"
     for key in "${keys[@]}"; do
         expect_exit 0 "$key is a key" "$MTPS" config explain "$key"
     done

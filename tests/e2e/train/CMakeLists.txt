@@ -1,6 +1,8 @@
 mtps_e2e(configs configs COST 30 ROOMS common/config)
 mtps_e2e(train train ROOMS cli worker)
 mtps_e2e(holdout holdout COST 10 ROOMS cli common/config worker)
+mtps_e2e(short_files short_files COST 5 ROOMS cli common/config)
+mtps_e2e(all_errors all_errors ROOMS cli common/config)
 mtps_e2e(each_epoch each_epoch)
 mtps_e2e(changed_files changed_files ROOMS cli data/prepared worker)
 mtps_e2e(learnt_rows learnt_rows ROOMS cli data/prepared worker)

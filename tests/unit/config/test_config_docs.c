@@ -42,8 +42,8 @@ static void a_key_is_explained(void **state)
 static void elements_names_may_be_left_out(void **state)
 {
     (void)state;
-    explains("tasks.click.label", "default:  required");
-    explains("tasks.label", "default:  required");
+    explains("tasks.click.label", "default:  the task's name");
+    explains("tasks.label", "default:  the task's name");
     explains("features[].kind", "id | dense | one_hot");
     explains("features.user_id.kind", "id | dense | one_hot");
     explains("tables.default.optimizer.adam.lr", "default:  0.001");

@@ -1,0 +1,228 @@
+#include "cli/config/all_errors.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/cli.h"
+#include "common/base/text/nearest.h"
+#include "common/base/text/number.h"
+#include "common/config/config.h"
+#include "common/config/load/open_keys.h"
+#include "common/config/problems.h"
+#include "common/config/unquoted_date.h"
+#include "data/feature/expr/expr.h"
+#include "data/raw/raw.h"
+#include "data/raw/schema_check.h"
+
+struct error_search {
+    const struct settings *s;
+    struct problems problems;
+    struct raw_columns columns; /* of data.train; none if they are unknown */
+    size_t n_absent;            /* columns that were asked for in vain */
+    struct error why;
+};
+
+/* The length of "FILE:LINE:COLUMN:" at the start of a message, or 0. */
+static size_t place_length(const char *text)
+{
+    const char *end = strstr(text, ": ");
+    return end && end > text && strchr("0123456789", end[-1]) ? (size_t)(end - text) + 1
+                                                              : 0;
+}
+
+/* Whether an error has this text or its place. Checks differ in their words for one mistake. */
+static bool is_listed(const struct problems *p, const char *text)
+{
+    for (const struct error *e = p->errors; e < p->errors + p->n; e++) {
+        size_t n = place_length(e->text);
+        if (memmem(text, strlen(text), e->text, n ? n : strlen(e->text))) return true;
+    }
+    return false;
+}
+
+static bool is_spoilt(const struct error_search *x, const char *section, const char *name,
+                      const char *key)
+{
+    char path[PROBLEMS_PATH];
+    snprintf(path, sizeof path, "%s.%.100s%s%s", section, name, *key ? "." : "", key);
+    return problems_touch(&x->problems, path);
+}
+
+/* ---- files ---- */
+
+static bool can_read(const struct error_search *x, const char *key,
+                     const struct source_cfg *source)
+{
+    const struct option_group *format = option_data.shared;
+    for (size_t i = 0; i < format->n; i++)
+        if (is_spoilt(x, "data", format->options[i].key, "")) return false;
+    return !is_spoilt(x, "data", key, "") && !is_spoilt(x, "data", "slot", "") &&
+           !problems_touch(&x->problems, "check_sources") &&
+           !is_spoilt(x, "data", "counters", "") && !is_spoilt(x, "data", "cache", "") &&
+           schema_can_read_header(x->s, source);
+}
+
+static enum status check_files(struct error_search *x, const char *key,
+                               const struct source_cfg *source)
+{
+    const char **files = NULL;
+    size_t n;
+    if (x->s->follow.enabled || !can_read(x, key, source)) return ST_OK;
+    enum status st = raw_expand(source, &files, &n, &x->why);
+    mem_free(files);
+    return st == ST_NOINPUT ? problems_note(&x->problems, ST_USAGE, NULL, &x->why)
+                            : ST_OK;
+}
+
+/* ---- columns and expressions ---- */
+
+/* The file's columns are listed once. A wrong delimiter hides them all, which is one error. */
+static enum status note_absent(struct error_search *x)
+{
+    if (x->n_absent++ == 0)
+        raw_columns_tell(x->columns.found, x->columns.cause, &x->why);
+    else if (*x->columns.cause)
+        return ST_OK;
+    return problems_note(&x->problems, ST_USAGE, NULL, &x->why);
+}
+
+static enum status check_column(struct error_search *x, const struct feature_cfg *f,
+                                const char *name)
+{
+    const struct raw_columns *c = &x->columns;
+    const char *column = f->column ? f->column : name;
+    if (!c->n || names_is_pattern(column) || names_is_range(column)) return ST_OK;
+    for (size_t i = 0; i < c->n; i++)
+        if (!strcmp(c->names[i], column)) return ST_OK;
+    config_fail(&x->why, f->at, "feature %s: column \"%s\" is not in the data", name,
+                column);
+    const char *near = nearest_word(column, c->names, c->n);
+    if (near) error_hint(&x->why, ST_USAGE, "did you mean \"%s\"?", near);
+    return note_absent(x);
+}
+
+static enum status parse_only(const struct text_cfg *text,
+                              const struct raw_columns *columns, struct error *err)
+{
+    struct expr *e;
+    TRY(expr_parse(text, columns->names, columns->n, &e, err));
+    expr_destroy(e);
+    return ST_OK;
+}
+
+/* Whether loading has reported the expression. */
+static bool is_refused(const struct text_cfg *text)
+{
+    return unquoted_date_refuse(text->text, text->at, NULL) != ST_OK;
+}
+
+static enum status check_syntax(struct error_search *x, const struct text_cfg *text)
+{
+    if (is_refused(text)) return ST_OK;
+    return problems_note(&x->problems, schema_check_syntax(text, &x->why), NULL, &x->why);
+}
+
+static enum status check_expression(struct error_search *x, const struct text_cfg *text)
+{
+    if (!text->text || !x->columns.n) return check_syntax(x, text);
+    enum status st = parse_only(text, &x->columns, &x->why);
+    if (st != ST_USAGE) return st;
+    if (is_refused(text)) return ST_OK;
+    if (parse_only(text, &(struct raw_columns){0}, NULL) == ST_OK) return note_absent(x);
+    return problems_note(&x->problems, st, NULL, &x->why);
+}
+
+static enum status check_feature(struct error_search *x, const struct feature_cfg *f)
+{
+    static const char *const sources[] = {"column", "expr", "cross", "except"};
+    if (f->expr.text) return check_expression(x, &f->expr);
+    if (!f->names.n || f->cross.n || f->except.n || f->is_item_bias) return ST_OK;
+    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
+        if (is_spoilt(x, "features", f->names.v[0], sources[i])) return ST_OK;
+    for (size_t k = 0; k < f->names.n; k++) TRY(check_column(x, f, f->names.v[k]));
+    return ST_OK;
+}
+
+static enum status check_task(struct error_search *x, const struct task_cfg *t)
+{
+    /* If one of these keys is misspelt, the label is wrongly the task's name. */
+    if (!is_spoilt(x, "tasks", t->name, "label") &&
+        !is_spoilt(x, "tasks", t->name, "retrieve"))
+        TRY(check_expression(x, &t->label));
+    TRY(check_expression(x, &t->present));
+    TRY(check_expression(x, &t->row_weight));
+    return check_expression(x, &t->duration);
+}
+
+static enum status check_filters(struct error_search *x)
+{
+    const struct data_cfg *d = &x->s->data;
+    const struct text_cfg *texts[] = {&d->train.where, &d->valid.by, &d->group,
+                                      &d->user,        &d->time,     NULL};
+    for (size_t i = 0; texts[i]; i++) TRY(check_expression(x, texts[i]));
+    double share;
+    bool percent;
+    if (d->holdout.text && !number_share(d->holdout.text, &share, &percent))
+        TRY(check_expression(x, &d->holdout));
+    /* Other files may have other columns. */
+    bool has_own_files = !d->eval.files.n || !d->train.files.n ||
+                         strcmp(d->eval.files.v[0], d->train.files.v[0]) != 0;
+    TRY((has_own_files ? check_syntax : check_expression)(x, &d->eval.where));
+    TRY((d->valid.source.files.n ? check_syntax : check_expression)(x, &d->valid.where));
+    for (size_t j = 0; j < d->n_joins; j++)
+        TRY(check_syntax(x, &d->joins[j].source.where));
+    return ST_OK;
+}
+
+static enum status check_against_data(struct error_search *x)
+{
+    const struct settings *s = x->s;
+    const struct data_cfg *d = &s->data;
+    TRY(check_files(x, "train", &d->train));
+    TRY(check_files(x, "valid", &d->valid.source));
+    if (!open_keys_hashed_share(s)) TRY(check_files(x, "eval", &d->eval));
+    /* A sparse format has no header, and any name may still come. */
+    if (can_read(x, "train", &d->train) && !source_is_sparse(d->train.format) &&
+        raw_columns_read(d, &d->train, &x->columns, &x->why) != ST_OK)
+        x->columns = (struct raw_columns){0};
+    for (size_t k = 0; k < s->n_tasks; k++) TRY(check_task(x, &s->tasks[k]));
+    for (size_t i = 0; i < s->n_features; i++) TRY(check_feature(x, &s->features[i]));
+    return check_filters(x);
+}
+
+/* ---- telling ---- */
+
+static int by_place(const void *a, const void *b)
+{
+    return strverscmp(((const struct error *)a)->text, ((const struct error *)b)->text);
+}
+
+static void tell(struct problems *p, struct error *err)
+{
+    bool is_known = is_listed(p, err->text);
+    /* An error without a place may be the only other one in other words. */
+    if (p->n == 1 && (is_known || !place_length(err->text))) return;
+    qsort(p->errors, p->n, sizeof *p->errors, by_place);
+    if (is_known) *err = p->errors[--p->n];
+    for (size_t i = 0; i < p->n; i++) cli_finish(ST_USAGE, &p->errors[i]);
+}
+
+void all_errors_tell(const struct common_args *args, enum status st, struct error *err)
+{
+    struct stat file;
+    struct settings *s = NULL;
+    if ((st != ST_USAGE && st != ST_NOINPUT) || !args->config) return;
+    if (stat(args->config, &file) != 0 || !S_ISREG(file.st_mode))
+        return; /* a pipe is used up */
+    struct error_search *x = mem_zeroed(1, sizeof *x);
+    if (!x) return;
+    st = settings_load_with_problems(args->config, args->sets, args->n_sets, &x->problems,
+                                     &s, &x->why);
+    x->s = s;
+    if (st == ST_OK && check_against_data(x) == ST_OK) tell(&x->problems, err);
+    raw_columns_close(&x->columns);
+    settings_destroy(s);
+    mem_free(x);
+}

@@ -1,0 +1,12 @@
+/* Tells all independent errors of a configuration, once a command has met the first. A command that
+ * succeeds pays nothing for this. */
+#ifndef MTPS_CLI_CONFIG_ALL_ERRORS_H
+#define MTPS_CLI_CONFIG_ALL_ERRORS_H
+
+#include "cli/options.h"
+
+/* `st` and *err are a command's outcome. If its configuration has further errors, all but the last
+ * are printed in the order of their lines, and *err becomes the last one, for cli_finish(). */
+void all_errors_tell(const struct common_args *args, enum status st, struct error *err);
+
+#endif

@@ -1,0 +1,13 @@
+/* Settles the keys that a short file leaves open (common/config/load/open_keys.h), by the first
+ * rows of data.train. */
+#ifndef MTPS_CLI_CONFIG_FROM_ROWS_H
+#define MTPS_CLI_CONFIG_FROM_ROWS_H
+
+#include "common/config/settings.h"
+
+/* Takes settings that were just loaded, and reads nothing if they have no open keys. With `tells`,
+ * it logs what it has found and where it is unsure. A missing file or column leaves the keys open,
+ * and is reported by whatever reads the data next. */
+enum status from_rows_settle(struct settings *s, bool tells, struct error *err) MUST_USE;
+
+#endif

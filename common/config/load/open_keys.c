@@ -1,0 +1,304 @@
+/* The findings have the form of a stored configuration, so one code reads both. */
+#include "common/config/load/open_keys.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "common/base/text/number.h"
+#include "common/base/text/text.h"
+#include "common/config/config.h"
+#include "common/config/tree/flow.h"
+
+#define HASH_BEGIN "hash(concat("
+#define HASH_END ")) % 1000000 < "
+enum { HASH_PARTS = 1000000 };
+
+static struct node *child(const struct node *map, const char *key)
+{
+    return map ? node_get(map, key) : NULL;
+}
+
+static const char *text_of(const struct node *node)
+{
+    return node && node->kind == NODE_SCALAR ? node->text : NULL;
+}
+
+/* ---- what is open ---- */
+
+bool open_keys_among(const struct node *entries)
+{
+    for (size_t i = 0; entries && i < entries->n; i++)
+        if (entries->items[i]->is_open) return true;
+    return false;
+}
+
+double open_keys_share_of(const struct node *value)
+{
+    double x;
+    bool percent;
+    /* Merging takes `eval: 0.2` for the name of a file. */
+    if (value && value->kind == NODE_MAP && value->n == 1)
+        value = node_get(value, "files");
+    return text_of(value) && number_share(value->text, &x, &percent) && x > 0 && x < 1
+               ? x
+               : 0;
+}
+
+static const struct node *find_share(const struct node *root)
+{
+    const struct node *data = child(root, "data"), *eval = child(data, "eval");
+    const struct node *value = eval ? eval : child(data, "holdout");
+    return open_keys_share_of(value) > 0 && child(data, "train") ? value : NULL;
+}
+
+static bool is_computed(const struct node *feature)
+{
+    return node_get(feature, "expr") || node_get(feature, "cross") ||
+           node_get(feature, "column");
+}
+
+/* A higher layer may have said what a plain column is. */
+static bool is_open_feature(const struct node *entry)
+{
+    return entry->is_open && !is_computed(entry) && !node_get(entry, "kind") &&
+           !node_get(entry, "bucketize") && !node_get(entry, "split") &&
+           !node_get(entry, "table");
+}
+
+static bool is_open_task(const struct node *task)
+{
+    return task && task->is_open && !node_get(task, "loss") &&
+           !node_get(task, "retrieve");
+}
+
+bool open_keys_exist(const struct settings *s)
+{
+    const struct node *root = s->tree->written;
+    return open_keys_among(child(root, "features")) ||
+           open_keys_among(child(root, "tasks")) || find_share(root);
+}
+
+bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f)
+{
+    const struct node *features = child(s->tree->written, "features");
+    size_t i = (size_t)(f - s->features);
+    return features && i < features->n && is_open_feature(features->items[i]);
+}
+
+bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t)
+{
+    return is_open_task(child(child(s->tree->written, "tasks"), t->name));
+}
+
+const struct origin *open_keys_hashed_share(const struct settings *s)
+{
+    const struct node *share = find_share(s->tree->written);
+    bool is_ignored = s->follow.enabled && !s->data.eval.files.n;
+    return share && !is_ignored ? &share->at : NULL;
+}
+
+/* ---- findings ---- */
+
+static enum status parse_finding(struct settings *s, const char *text, struct node **out,
+                                 struct error *err)
+{
+    return flow_parse(s->arena, text, strlen(text), "the data", out, err);
+}
+
+static enum status find_section(struct settings *s, const char *key, struct node **out,
+                                struct error *err)
+{
+    if (!s->tree->found)
+        TRY(parse_finding(s, "{data: {}, features: [], tasks: {}}", &s->tree->found,
+                          err));
+    *out = node_get(s->tree->found, key);
+    return ST_OK;
+}
+
+enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys,
+                                   struct error *err)
+{
+    struct node *features, *entry;
+    TRY(find_section(s, "features", &features, err));
+    TRY(parse_finding(s, keys, &entry, err));
+    TRY(derived_put_text(s->arena, entry, "name", name, entry->at, err));
+    return node_append(s->arena, features, NULL, entry) ? ST_OK : config_no_memory(err);
+}
+
+enum status open_keys_note_task(struct settings *s, const char *name, const char *keys,
+                                struct error *err)
+{
+    struct node *tasks, *task;
+    TRY(find_section(s, "tasks", &tasks, err));
+    TRY(parse_finding(s, keys, &task, err));
+    return node_put(s->arena, tasks, name, task->at, task) ? ST_OK
+                                                           : config_no_memory(err);
+}
+
+enum status open_keys_note_hash(struct settings *s, const char *values, struct error *err)
+{
+    struct node *data;
+    TRY(find_section(s, "data", &data, err));
+    const char *text = arena_printf(s->arena, "%s%s%s", HASH_BEGIN, values, HASH_END);
+    return derived_put_text(s->arena, data, "holdout", text, data->at, err);
+}
+
+/* ---- filling in ---- */
+
+struct filling {
+    struct arena *arena;
+    const struct node *earlier, *found; /* each may be NULL */
+    struct error *err;
+};
+
+/* `keys` ends with NULL, and `from` may be NULL. */
+static enum status copy_missing(const struct filling *f, const struct node *from,
+                                const char *const *keys, struct node *to)
+{
+    for (; *keys; keys++) {
+        struct node *value = child(from, *keys);
+        if (value && !node_get(to, *keys) &&
+            !node_put(f->arena, to, *keys, to->at, value))
+            return config_no_memory(f->err);
+    }
+    return ST_OK;
+}
+
+/* A mapping from the name of each feature of a tree, which may be NULL, to its entry. */
+static enum status index_features(const struct filling *f, const struct node *root,
+                                  struct node **out)
+{
+    const struct node *features = child(root, "features");
+    *out = node_map(f->arena, (struct origin){0});
+    if (!*out) return config_no_memory(f->err);
+    for (size_t i = 0; features && i < features->n; i++) {
+        struct node *entry = features->items[i];
+        struct name_list names = {0};
+        TRY(element_names(f->arena, entry, &names, f->err));
+        for (size_t k = 0; k < names.n; k++)
+            if (!node_put(f->arena, *out, names.v[k], entry->at, entry))
+                return config_no_memory(f->err);
+    }
+    return ST_OK;
+}
+
+/* Appends an entry for each of the `known` features that an open pattern matches and that is not
+ * `taken` yet. Any other entry is appended as it is. */
+static enum status expand_pattern(const struct filling *f, struct node *entry,
+                                  const struct node *known, struct node *taken,
+                                  struct node *list)
+{
+    const char *pattern =
+        is_open_feature(entry) ? text_of(node_get(entry, "names")) : NULL;
+    size_t before = list->n;
+    for (size_t i = 0; pattern && i < known->n; i++) {
+        const char *name = known->keys[i]->text;
+        if (fnmatch(pattern, name, 0) || node_get(taken, name) ||
+            is_computed(known->items[i]))
+            continue;
+        struct node *one = node_copy(f->arena, entry);
+        if (!one || !node_append(f->arena, list, NULL, one) ||
+            !node_put(f->arena, taken, name, one->at, one))
+            return config_no_memory(f->err);
+        node_take(one, "names");
+        node_take(one, "except");
+        TRY(derived_put_text(f->arena, one, "name", name, one->at, f->err));
+    }
+    if (list->n > before) return ST_OK;
+    return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
+}
+
+static enum status fill_features(const struct filling *f, struct node *root)
+{
+    static const char *const keys[] = {"kind", "bucketize", "split",     "weight_split",
+                                       "pool", "width",     "transform", NULL};
+    const struct node *written = node_get(root, "features");
+    struct node *earlier, *found, *taken;
+    if (!open_keys_among(written) || (!f->earlier && !f->found)) return ST_OK;
+    TRY(index_features(f, f->earlier, &earlier));
+    TRY(index_features(f, f->found, &found));
+    TRY(index_features(f, root, &taken));
+    struct node *list = node_list(f->arena, written->at);
+    if (!list || !node_put(f->arena, root, "features", list->at, list))
+        return config_no_memory(f->err);
+    for (size_t i = 0; i < written->n; i++)
+        TRY(expand_pattern(f, written->items[i], found->n ? found : earlier, taken,
+                           list));
+    for (size_t i = 0; i < list->n; i++) {
+        const char *name = text_of(node_get(list->items[i], "name"));
+        if (!name || !is_open_feature(list->items[i])) continue;
+        const struct node *from = node_get(earlier, name);
+        if (!from || is_computed(from)) from = node_get(found, name);
+        TRY(copy_missing(f, from, keys, list->items[i]));
+    }
+    return ST_OK;
+}
+
+static enum status fill_losses(const struct filling *f, struct node *tasks)
+{
+    static const char *const keys[] = {"loss", NULL};
+    for (size_t k = 0; tasks && k < tasks->n; k++) {
+        struct node *task = tasks->items[k];
+        if (!is_open_task(task)) continue;
+        const char *name = tasks->keys[k]->text;
+        const struct node *from = child(child(f->earlier, "tasks"), name);
+        if (!node_equal(node_get(task, "label"), child(from, "label")) ||
+            child(from, "retrieve"))
+            from = child(child(f->found, "tasks"), name);
+        TRY(copy_missing(f, from, keys, task));
+    }
+    return ST_OK;
+}
+
+/* The condition of a tree's share without its limit. Its `s` is NULL if there is none. */
+static struct text find_hash(const struct node *root)
+{
+    const struct node *data = child(root, "data");
+    const char *text = text_of(child(data, "holdout"));
+    if (!text) text = text_of(child(child(data, "eval"), "where"));
+    const char *end = text ? strstr(text, HASH_END) : NULL;
+    /* The source's own filter, which may have a hash too, comes first. */
+    for (size_t i = end ? (size_t)(end - text) : 0; i-- > 0;)
+        if (!strncmp(text + i, HASH_BEGIN, strlen(HASH_BEGIN)))
+            return (struct text){text + i, (size_t)(end - text) - i + strlen(HASH_END)};
+    return (struct text){0};
+}
+
+/* *out stays NULL while nothing is known about the rows. */
+static enum status share_condition(const struct filling *f, double share,
+                                   const char **out)
+{
+    struct text hash = find_hash(f->earlier);
+    if (!hash.s) hash = find_hash(f->found);
+    if (!hash.s) return ST_OK;
+    *out = arena_printf(f->arena, "%.*s%.0f", (int)hash.n, hash.s, share * HASH_PARTS);
+    return *out ? ST_OK : config_no_memory(f->err);
+}
+
+static enum status fill_share(const struct filling *f, struct node *root)
+{
+    const struct node *share = find_share(root);
+    struct node *data = node_get(root, "data");
+    struct text_cfg chosen = {0};
+    if (share) TRY(share_condition(f, open_keys_share_of(share), &chosen.text));
+    if (!chosen.text) return ST_OK;
+    chosen.at = share->at;
+    if (share == node_get(data, "eval"))
+        return holdout_split(f->arena, data, &chosen, f->err);
+    return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
+}
+
+enum status open_keys_fill(const struct settings *s, struct node *root,
+                           const struct node *earlier, struct error *err)
+{
+    const struct filling f = {s->arena, earlier, s->tree->found, err};
+    const struct node *version = node_get(root, "version");
+    /* A plain column that is added to a file without `version` must not change the other ids. */
+    if (earlier && version && version->is_open) {
+        node_take(root, "version");
+        TRY(copy_missing(&f, earlier, (const char *const[]){"version", NULL}, root));
+    }
+    TRY(fill_features(&f, root));
+    TRY(fill_losses(&f, node_get(root, "tasks")));
+    return fill_share(&f, root);
+}

@@ -1,0 +1,45 @@
+/* The keys that a short file leaves open, because only its rows can settle them:
+ *
+ *   features: [price]     whether the column has ids, numbers or lists
+ *   tasks: [watch_time]   the loss
+ *   holdout: 0.2          the columns whose hash chooses the rows; the same for `eval: 0.2`
+ *
+ * Loading reads no rows, so these have the defaults of the option table at first. A command then
+ * notes what it finds in the rows (cli/config/from_rows.h), and settings_inherit() fills it in. The
+ * values of a checkpoint come before the findings, so that other rows never change a model. */
+#ifndef MTPS_CONFIG_LOAD_OPEN_KEYS_H
+#define MTPS_CONFIG_LOAD_OPEN_KEYS_H
+
+#include "common/config/settings.h"
+
+/* ---- for commands ---- */
+
+/* Whether the file of these settings has such keys, filled in or not. */
+bool open_keys_exist(const struct settings *s);
+/* These two hold until the keys are filled in, which expands patterns. */
+bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
+bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
+/* Where the file asks for a share that a hash must choose, or NULL. */
+const struct origin *open_keys_hashed_share(const struct settings *s);
+
+/* `keys` is a mapping as flow text, such as {bucketize: 32}. */
+enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys,
+                                   struct error *err) MUST_USE;
+enum status open_keys_note_task(struct settings *s, const char *name, const char *keys,
+                                struct error *err) MUST_USE;
+/* `values` are arguments of concat(). Rows with the same values stay together. */
+enum status open_keys_note_hash(struct settings *s, const char *values,
+                                struct error *err) MUST_USE;
+
+/* ---- inside common/config ---- */
+
+struct node;
+/* Whether an entry of `features` or `tasks`, which may be NULL, was written in its short form. */
+bool open_keys_among(const struct node *entries);
+/* The number if it is between 0 and 1, and otherwise 0. `value` may be NULL. */
+double open_keys_share_of(const struct node *value);
+/* Fills in a copy of the written tree. `earlier` is the tree of a stored configuration, or NULL. */
+enum status open_keys_fill(const struct settings *s, struct node *root,
+                           const struct node *earlier, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,38 @@
+/* All errors of a configuration, for a user who would otherwise meet one in each run.
+ *
+ * Loading normally stops at the first error. With a list of problems it notes the error, marks the
+ * key as spoilt, and goes on. Whatever reads a spoilt key is then skipped, so that no error is a
+ * mere consequence of another. */
+#ifndef MTPS_CONFIG_PROBLEMS_H
+#define MTPS_CONFIG_PROBLEMS_H
+
+#include "common/config/settings.h"
+
+enum { PROBLEMS_MAX = 20, PROBLEMS_PATHS = 4 * PROBLEMS_MAX, PROBLEMS_PATH = 256 };
+
+/* A zeroed struct is empty. Once it is full, every key counts as spoilt. */
+struct problems {
+    struct error errors[PROBLEMS_MAX];
+    size_t n;
+    char spoilt[PROBLEMS_PATHS][PROBLEMS_PATH]; /* such as features.price.kind */
+    size_t n_spoilt;
+};
+
+/* Notes an ST_USAGE and gives ST_OK. Any other status is given back, and so is every status if `p`
+ * is NULL. `key` is what the error spoils, or NULL. */
+enum status problems_note(struct problems *p, enum status st, const char *key,
+                          const struct error *err) MUST_USE;
+/* The key "" is the whole configuration. */
+void problems_spoil(struct problems *p, const char *key);
+/* Whether the key, a key inside it or a mapping around it is spoilt. `p` may be NULL. */
+bool problems_touch(const struct problems *p, const char *key);
+
+/* Loads a file as settings_load() does, and fills `p`. Both are borrowed.
+ * In *out, only the keys that no problem
+ * touches have a meaning, and members that checking fills in may be empty. */
+enum status settings_load_with_problems(const char *file, const char *const *sets,
+                                        size_t n_sets, struct problems *p,
+                                        struct settings **out,
+                                        struct error *err) MUST_USE;
+
+#endif

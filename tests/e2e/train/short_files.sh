@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# A short file is the same as the long one that a user would write for it, and a checkpoint keeps what
+# the rows have settled.
+. "${TOP:?}/tests/e2e/lib.sh"
+rows 1 2000 >log.csv
+cat >short.yaml <<'YAML'
+data: {train: log.csv, eval: 0.2}
+features: [user, item, tags, price]
+tasks: [click, play]
+model: ple
+cluster: {threads: 1}
+YAML
+cat >long.yaml <<'YAML'
+version: 2
+data: {train: log.csv, eval: 20%}
+features: [{name: user}, {name: item}, {name: tags, split: " ", pool: mean}, {name: price, bucketize: 32}]
+tasks: {click: {label: click}, play: {label: play, loss: log_mse}}
+model: {type: ple, experts: {own: 1, shared: 2, levels: 2, layers: [64]}, towers: {layers: [32]}}
+cluster: {threads: 1}
+YAML
+shown() { "$MTPS" config show "$@" --set name=x 2>"$err" | sed 's/ *#.*//; s/"//g'; }
+value_of() { local key=$1 && shift && shown "$@" | sed -n "s/^[ -]*$key: //p" | paste -sd ' '; }
+task_names() { shown "$@" | sed -n '/^tasks:/,/^[a-z]/s/^  \([a-z]*\):.*/\1/p' | xargs; }
+
+expect_exit 0 "a short file trains" "$MTPS" train short.yaml
+check "  and names its column of numbers" grep -q 'hold numbers: price$' "$err"
+expect_exit 0 "the long file trains" "$MTPS" train long.yaml
+same "  the same model" "$(digest runs/long)" "$(digest runs/short)"
+expect_exit 0 "three ranks train the short file" ranks 3 "$MTPS" train short.yaml --run-dir ranks --set train.lanes=1
+same "  to the same model" "$(digest runs/long)" "$(digest ranks)"
+expect_exit 0 "the run resumes" "$MTPS" train short.yaml --resume require --set train.epochs=2
+
+# ---- shares
+"$MTPS" predict runs/short -c short.yaml -o held.csv 2>"$err" >"$out"
+held=$(($(wc -l <held.csv) - 1))
+check "a fifth of 2000 rows is held out ($held)" test "$held" -gt 340 -a "$held" -lt 460
+expect_exit 0 "data.holdout takes a share" "$MTPS" train short.yaml --run-dir all --set data.eval= --set data.holdout=0.2
+check "  and gives metrics" grep -q '^click .*auc' "$out"
+same "  of the model that data.eval gives" "$(digest runs/long)" "$(digest all/holdout)"
+same "the rows do not depend on the features or tasks" "$(value_of where short.yaml)" \
+    "$(value_of where short.yaml --set 'features=[item]' --set 'tasks=[like]')"
+same "a user's rows are divided" "$(value_of where short.yaml)" "$(value_of where short.yaml --set data.group=user)"
+check "another group stays whole" grep -qE "concat\(coalesce\(.day., ''\)\)" <(shown short.yaml --set data.group=day)
+same "data.valid takes a share" 0.1 "$(value_of fraction short.yaml --set data.valid=0.1)"
+expect_error 64 'between 0 and 1, not 20' "20 is no share" "$MTPS" train short.yaml --set data.eval= --set data.holdout=20
+expect_error 64 'true for every row' "a share is no filter" "$MTPS" train short.yaml --set data.train.where=0.8
+expect_error 64 'cannot be read before' "a pipe has no share" "$MTPS" train short.yaml --set data.train=-
+
+# ---- a checkpoint comes before the rows
+rows 2001 2600 | awk -F, -v OFS=, 'NR > 1 { $5 = NR % 3; $8 = NR % 2 } 1' >next.csv
+same "other rows would give other losses" "bce bce" "$(value_of loss short.yaml --set data.train=next.csv)"
+expect_exit 0 "a hot start on them" "$MTPS" train short.yaml --run-dir next --set data.train=next.csv \
+    --set 'hot_start={from: runs/short, mode: all}'
+same "  keeps the losses and the buckets" "bce log_mse 32" "$(value_of loss next/config.yaml) $(value_of bucketize next/config.yaml)"
+expect_exit 0 "a file without a version trains" "$MTPS" train long.yaml --set version= --run-dir old
+expect_exit 0 "a hot start adds plain columns to it" "$MTPS" train short.yaml --run-dir new --set hot_start.from=old
+same "  and reads values as before" as_written "$(value_of values new/config.yaml)"
+
+# ---- columns
+awk 'BEGIN { print "shop_id\tx\tcount\tv1\tv2\tclick"
+    for (i = 1; i <= 300; i++) printf "%d\t%d\t%d\t[0.%d, 1.5]\t%d.5\t%d\n", i, 7 * i, i, i, i, i % 2 }' >kinds.tsv
+printf 'data: {train: kinds.tsv}\nfeatures: "*"\ntasks: click\nmodel: lr\n' >kinds.yaml
+same "each column of a pattern gets its own kind" "$(shown kinds.yaml --set version=2 --set data.train.format=tsv --set 'features=[{name: shop_id},
+    {name: x}, {name: count, bucketize: 32}, {name: v1, kind: dense, width: 2}, {name: v2, bucketize: 32}]')" "$(shown kinds.yaml)"
+check "  and the doubtful one a warning" grep -q 'rarely repeat in the first rows: x;' "$err"
+same "so does each of a range" "dense id" "$(value_of kind kinds.yaml --set 'features=[v1..2]')"
+same "--set overrides a kind" "id id id dense" "$(value_of kind short.yaml --set features.price.kind=dense)"
+
+# ---- tasks
+with_tasks() { grep -v ^tasks short.yaml && printf 'tasks:%b\n' "$1"; }
+want=$(shown short.yaml)
+for form in '\n  click:\n  play:' ' {click: {}, play: play}' '\n  - click:\n  - name: play'; do
+    with_tasks "$form" >form.yaml
+    same "tasks:$form is the same" "$want" "$(shown form.yaml)"
+done
+printf 'include: short.yaml\ntasks:\n  play: null\n  absent: null\n  like:\n' >over.yaml
+same "null removes a task, and a bare name adds one" "click like" "$(task_names over.yaml)"
+printf 'tasks:\n  play:\n' >drop.yaml
+echo 'include: [short.yaml, drop.yaml]' >over.yaml
+same "a bare name removes an included task" click "$(task_names over.yaml)"
+check "  with a warning" grep -q 'removes the included task' "$err"
+same "so does --set" click "$(task_names short.yaml --set tasks.play=)"
+
+# ---- models
+for model in lr fm dnn wide_deep deepfm share_bottom omoe mmoe cgc '{type: '{esmm,aitm}', funnel: [click, like]}' \
+    '{type: two_tower, user: {features: user}, item: {features: [item, tags, price]}}'; do
+    expect_exit 0 "$model needs no sizes" "$MTPS" config check short.yaml --set "model=$model" --set 'tasks=[click, like]'
+done
+same "a file with all sizes keeps one level" 1 "$(value_of levels long.yaml --set model.experts.levels=)"
+check "  with a warning" grep -q 'same model as cgc' "$err"
+check "no shipped file has one level" test -z "$(grep -rlw 'levels: 1' "$TOP/configs")"
+expect_exit 0 "a short file is compared" "$MTPS" compare short.yaml --vary model.type=cgc,ple --seeds 1 --jobs 1
+same "  and only ple is the long file's model" 1 "$(find runs -mindepth 3 -name checkpoints -printf '%h\n' |
+    while read -r dir; do digest "$dir"; done | grep -c "$(digest runs/long)")"
+finish
