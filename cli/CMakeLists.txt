@@ -24,7 +24,7 @@ add_executable(mtps
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
   eval/against.c eval/outcomes.c
-  job/follow_job.c job/holdout.c job/inherit.c job/job.c job/job_mirror.c job/layout.c
+  job/follow_job.c job/fresh.c job/holdout.c job/inherit.c job/input_format.c job/job.c job/job_mirror.c job/layout.c
   job/scoring.c job/start_check.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/step_trial.c

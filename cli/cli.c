@@ -138,7 +138,7 @@ int cli_finish(enum status st, const struct error *err)
     if (st == ST_OK && (st = cli_flush(st, &own)) != ST_OK) err = &own;
     if (st != ST_OK) {
         fflush(stdout);
-        fprintf(stderr, "error: %s\n", err->text[0] ? err->text : status_text(st));
+        fprintf(stderr, "%s%s\n", st == ST_STOPPED ? "" : "error: ", err->text[0] ? err->text : status_text(st));
         if (err->hint[0]) fprintf(stderr, "hint: %s\n", err->hint);
     }
     return status_exit_code(st);

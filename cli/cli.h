@@ -38,7 +38,8 @@ enum status cli_flush(enum status st, struct error *err) MUST_USE;
 /* What a call that failed to write there makes of errno: ST_IO. */
 enum status cli_not_written(struct error *err) MUST_USE;
 
-/* cli_flush, then print "error: text" and "hint: ..." when st is not ST_OK; gives the exit code. */
+/* cli_flush, then print "error: text" and "hint: ..." when st is not ST_OK; gives the exit code.
+ * A stop on request is no error, so its text stands alone. */
 int cli_finish(enum status st, const struct error *err);
 
 /* argv[0] is the subcommand's name ("mtps train" in messages). */
@@ -69,7 +70,10 @@ int cmd_top(int argc, char **argv);
 int cmd_plan(int argc, char **argv);
 
 /* What a `mtps train` with these arguments would run by; for commands that start one. */
-enum status train_settings(int argc, char **argv, struct settings **out, bool *dry_run,
+struct train_flags {
+    bool dry_run, fresh, until;
+};
+enum status train_settings(int argc, char **argv, struct settings **out, struct train_flags *flags,
                            struct error *err) MUST_USE;
 
 /* The next of names that are separated by commas, cut out of *list; NULL after the last. One in double

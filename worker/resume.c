@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/store/earlier_run.h"
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
@@ -27,8 +28,8 @@ static enum status none_usable(const char *dir, size_t n, struct error *err)
 {
     error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
     return error_hint(err, ST_NOINPUT,
-                      "restore a checkpoint from a backup, or start from scratch "
-                      "with --run-dir NEW");
+                      "restore a checkpoint from a backup, or add --fresh to start "
+                      "anew and move the old run aside");
 }
 
 enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
@@ -45,7 +46,7 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
     if ((*path || skipped) && mode == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: %s already contains checkpoints",
                   dir);
-        return error_hint(err, ST_CANTCREATE, "name another folder with --run-dir");
+        return earlier_run_hint(err, ST_CANTCREATE, "name another folder with --run-dir", run_dir);
     }
     if (!*path && skipped) return none_usable(dir, skipped, err);
     if (!*path && mode == RESUME_REQUIRE)
@@ -87,13 +88,10 @@ enum status resume_check_settings(const struct settings *now, const char *path,
     if (st == ST_OK && n_diff) {
         st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path,
                        diff);
-        error_hint(err, st,
-                   "use a new run directory (--run-dir NEW), or undo the change");
+        char remedy[256] = "undo the change";
         if (!strncmp(diff, "calibration", strlen("calibration")))
-            error_hint(
-                err, st,
-                "undo the change; `mtps calibrate %s -o NEW` calibrates a trained model",
-                now->run_dir);
+            snprintf(remedy, sizeof remedy, "undo the change and run `mtps calibrate %.150s -o NEW`", now->run_dir);
+        earlier_run_hint(err, st, remedy, now->run_dir);
     }
     mem_free(diff);
     settings_destroy(then);

@@ -34,7 +34,7 @@ static void log_length(const struct train_run *r, const struct settings *then)
             LOG_WARN, "train",
             "the checkpoint of step %" PRIu64 " is already past the last step, %" PRIu64
             ", that train.epochs and train.max_steps allow, so the model stays as it is; "
-            "use a new run directory (--run-dir NEW) for a shorter training",
+            "add --fresh for a shorter training",
             step, r->total_steps);
     bool goes_on = step && step < r->total_steps && !r->state.stopped_early;
     if (!goes_on || r->settings->train.schedule.decay != DECAY_COSINE) return;
@@ -42,7 +42,7 @@ static void log_length(const struct train_run *r, const struct settings *then)
         log_line(LOG_WARN, "train",
                  "the cosine decay had finished at step %" PRIu64
                  " and now ends at step %" PRIu64 ", so the learning rates rise again; "
-                 "use a new run directory (--run-dir NEW) for a single decay",
+                 "add --fresh for a single decay",
                  planned, r->expected_end);
     else if (planned != resume_last_step(r->settings, r->spec->start_ckpt))
         log_line(LOG_INFO, "train",
@@ -61,7 +61,7 @@ static void log_changes(const struct train_run *r, const struct settings *then,
         log_line(
             LOG_WARN, "train",
             "hot_start.from is ignored, because the run resumes from its own checkpoint; "
-            "use a new run directory (--run-dir NEW) to start from %s",
+            "add --fresh to start from %s",
             from);
     if (stored->has_best && stored->best_step != stored->step && !now->train.early_stop)
         log_line(LOG_WARN, "train",

@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/text/number.h"
 #include "common/base/text/raw_text.h"
+#include "common/store/earlier_run.h"
 #include "common/store/lock.h"
 #include "common/store/mirror/mirror.h"
 #include "worker/erase/erasure.h"
@@ -344,6 +345,15 @@ static void warn_of_earlier_training(const char *run_dir, const char *name)
             run_dir, name);
 }
 
+static void warn_of_moved_run(const char *run_dir)
+{
+    char place[PATH_MAX];
+    if (!earlier_run_find(run_dir, run_dir, place)) return;
+    log_line(LOG_WARN, "forget",
+             "the runs that --fresh has moved aside, such as %s, may still have the ids; "
+             "delete them and their mirrors", place);
+}
+
 static void warn_of_no_match(const struct forgetting *f)
 {
     if (!f->is_counted || f->done.rows || f->done.groups) return;
@@ -366,6 +376,7 @@ static enum status run(struct forgetting *f, struct error *err)
     TRY(erasure_check(&f->model, f->args->column, err));
     TRY(read_ids(f, err));
     warn_of_earlier_training(run_dir, "pretrain");
+    warn_of_moved_run(run_dir);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
     TRY(holdout_drop_checkpoints(run_dir, err));
     warn_of_no_match(f);

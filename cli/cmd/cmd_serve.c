@@ -1,5 +1,6 @@
 /* mtps serve: bundles behind HTTP until a signal says stop. */
 #include <jansson.h>
+#include <limits.h>
 #include <pthread.h>
 #include <assert.h>
 #include <signal.h>
@@ -9,9 +10,12 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/predict/from_bundle.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
+#include "common/base/os/file.h"
+#include "common/store/ckpt/ckpt.h"
 #include "serve/http/server.h"
 
 enum { MAX_PLACES = 256, MAX_NUMBERS = 40 };
@@ -24,6 +28,32 @@ struct args {
     const char *cache;
     bool skip_big_checks, mmap;
 };
+
+/* Whether the folder has versions, or belongs to a job that publishes there. */
+static bool gets_versions(const char *run_dir)
+{
+    char config[PATH_MAX];
+    struct settings *s;
+    struct error ignored;
+    if (from_bundle_exists(run_dir)) return true;
+    snprintf(config, sizeof config, "%s/config.yaml", run_dir);
+    if (settings_load(config, NULL, 0, &s, &ignored) != ST_OK) return false;
+    bool publishes = s->follow.publish && file_is_same(s->follow.publish, run_dir);
+    settings_destroy(s);
+    return publishes;
+}
+
+/* The server would wait for ever for a version to appear among checkpoints. */
+static enum status refuse_run(const char *path, struct error *err)
+{
+    char checkpoints[PATH_MAX], itself[PATH_MAX];
+    snprintf(checkpoints, sizeof checkpoints, "%s/checkpoints", path);
+    snprintf(itself, sizeof itself, "%s/../checkpoints", path);
+    bool is_run = file_is_dir(checkpoints) || file_is_same(path, itself) || ckpt_is(path);
+    if (!is_run || gets_versions(path)) return ST_OK;
+    error_set(err, ST_NOINPUT, "%s: this is a run or a checkpoint, but the server needs a bundle", path);
+    return error_hint(err, ST_NOINPUT, "export it first: mtps export %s -o DIR, and then mtps serve DIR", path);
+}
 
 /* [NAME=]PATH; a path with '=' in its first part needs "./" in front. */
 static enum status split_place(char *given, struct server_place *out, struct error *err)
@@ -47,14 +77,14 @@ static enum status split_place(char *given, struct server_place *out, struct err
     }
     if (equals) *equals = 0;
     *out = (struct server_place){.name = equals ? given : NULL, .path = path};
-    return ST_OK;
+    return address_is(path) ? ST_OK : refuse_run(path, err);
 }
 
 static const struct cli_option plain_options[] = {
     {"bundle", 'b', "[NAME=]PATH", AS_LIST(given, spec.n_places, "bundles"), .address = true,
      .missing = "--bundle is missing: name a bundle or a folder of versions",
      .help = "bundle, or folder of versions, to serve, as a path or an address such as s3://bucket/models/my; "
-             "may be repeated (default NAME: the name in the model's configuration)"},
+             "may be repeated; a PATH argument works without '--bundle' (default NAME: the name in the model's configuration)"},
     {"cache", 0, "DIR", AS_TEXT(cache),
      .help = "folder for the versions that are fetched from addresses; with it, the server can restart while "
              "the store is down (default: mtps/bundles in $XDG_CACHE_HOME or ~/.cache)"},
@@ -92,13 +122,15 @@ static void fill_options(void)
 
 static const struct cli_syntax command_line = {
     .options = options,
+    .words = WORDS({AS_LIST(given, spec.n_places, "bundles"), .address = true}),
     .common = WITH_JSON,
+    .usage = "[NAME=]PATH...",
     .about = "Serve scores over HTTP with the Open Inference Protocol (KServe V2) and TensorFlow Serving's "
              "':predict' API. A web page is at / and metrics are at /metrics. New model versions are loaded "
              "when they appear, or on SIGHUP. SIGTERM stops the server after it has answered all pending "
              "requests.\v"
              "Example:\n"
-             "  mtps serve --bundle models/my"};
+             "  mtps serve models/my"};
 
 static enum status parse_all(int argc, char **argv, struct args *a, struct error *err)
 {

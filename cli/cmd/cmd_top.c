@@ -1,15 +1,20 @@
 /* mtps top RUN: shows the progress of a job, read from the files of its run
  * directory. */
 #include <jansson.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
 #include "common/base/clock.h"
+#include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
 #include "cli/launch/attempt.h"
 #include "common/base/text/duration.h"
+#include "common/store/lock.h"
 #include "common/store/run_log.h"
 
 enum { TAIL_BYTES = 256 * 1024 }; /* read from the end of each log */
@@ -33,7 +38,7 @@ static const struct cli_syntax command_line = {
     .usage = "RUN",
     .about = "Show the live status of a training run: state, speed, losses, metrics, "
              "latest checkpoint and restarts. For a job that follows a log, also the "
-             "latest pass, the lag and the published version.\v"
+             "latest pass, the lag and the published version. Press q to quit.\v"
              "Example:\n"
              "  mtps top runs/my --once"};
 
@@ -83,7 +88,7 @@ static void show_values(const char *title, const json_t *values)
     putchar('\n');
 }
 
-static void show_progress(const json_t *train, double step)
+static void show_progress(const json_t *train, double step, bool is_at_work)
 {
     char left[DURATION_SIZE];
     double total = number(train, "total_steps");
@@ -91,8 +96,8 @@ static void show_progress(const json_t *train, double step)
     printf("progress     step %.0f", step);
     if (total > 0) printf(" of %.0f (%.0f%%)", total, 100 * step / total);
     if (epoch > 0) printf("  epoch %.2f", epoch);
-    printf("  %.3gk rows/s", speed / 1e3);
-    if (total > step && speed > 0)
+    if (is_at_work || step >= total) printf("  %.3gk rows/s", speed / 1e3);
+    if (is_at_work && total > step && speed > 0)
         printf("  %s left",
                duration_text((total - step) * number(train, "batch_size") / speed, left));
     putchar('\n');
@@ -169,7 +174,38 @@ static enum status read_status(const char *dir, json_t **status, struct error *e
     return error_hint(err, ST_NOINPUT, "name a run directory, such as runs/NAME");
 }
 
-static void show_text(const json_t *status, const struct latest_lines *latest,
+static bool has_ended(const json_t *status)
+{
+    const char *state = json_string_value(json_object_get(status, "state"));
+    return state && (!strcmp(state, "done") || !strcmp(state, "stopped") || !strcmp(state, "failed"));
+}
+
+/* A killed job could not say so, but has lost its lock. The status is read again, because the job
+ * may have ended in good order meanwhile. */
+static enum status read_true_status(const char *dir, json_t **status, struct error *err)
+{
+    TRY(read_status(dir, status, err));
+    if (has_ended(*status) || lock_is_held(dir)) return ST_OK;
+    json_decref(*status);
+    TRY(read_status(dir, status, err));
+    if (has_ended(*status)) return ST_OK;
+    json_object_set_new(*status, "state", json_string("failed"));
+    json_object_set_new(*status, "message",
+                        json_string("the job is gone: it was killed, or its host was lost; start it again to resume"));
+    return ST_OK;
+}
+
+static void show_checkpoint(const char *dir, uint64_t step)
+{
+    char first[4096];
+    snprintf(first, sizeof first, "%s/checkpoints/step-%012d", dir, 0);
+    if (step || file_exists(first))
+        printf("%-11s  step %llu\n", "checkpoint", (unsigned long long)step);
+    else
+        printf("%-11s  none\n", "checkpoint");
+}
+
+static void show_text(const char *dir, const json_t *status, const struct latest_lines *latest,
                       uint64_t checkpoint)
 {
     char age[DURATION_SIZE], text[1024];
@@ -180,9 +216,9 @@ static void show_text(const json_t *status, const struct latest_lines *latest,
            duration_text(now - number(status, "time"), age));
     if (message && *message) printf("%-11s  %s\n", "", printable(message, text));
     /* An idle job has made steps since its last line of progress. */
-    const json_t *newest = state && !strcmp(state, "idle") ? status : latest->train;
-    if (latest->train) show_progress(latest->train, number(newest, "step"));
-    printf("%-11s  step %llu\n", "checkpoint", (unsigned long long)checkpoint);
+    const json_t *newest = number(status, "step") > number(latest->train, "step") || (state && !strcmp(state, "idle")) ? status : latest->train;
+    if (latest->train) show_progress(latest->train, number(newest, "step"), !has_ended(status));
+    show_checkpoint(dir, checkpoint);
     const json_t *attempt = latest->attempt;
     const char *why = json_string_value(json_object_get(attempt, "message"));
     if (attempt)
@@ -206,10 +242,11 @@ static enum status show_json(json_t *status, const struct latest_lines *latest,
     return cli_print_json(doc, JSON_REAL_PRECISION(15), err);
 }
 
-static enum status show(const struct args *a, struct error *err)
+static enum status show(const struct args *a, bool clears, struct error *err)
 {
     json_t *status;
-    TRY(read_status(a->run_dir, &status, err));
+    TRY(read_true_status(a->run_dir, &status, err));
+    if (clears) terminal_control(STDOUT_FILENO, "\033[H\033[2J");
     struct latest_lines latest = {0};
     run_log_read(a->run_dir, RUN_LOG_METRICS, TAIL_BYTES, visit_metrics, &latest);
     run_log_read(a->run_dir, RUN_LOG_ATTEMPTS, TAIL_BYTES, visit_attempt, &latest);
@@ -218,11 +255,49 @@ static enum status show(const struct args *a, struct error *err)
     if (a->common.json)
         st = show_json(status, &latest, checkpoint, err);
     else
-        show_text(status, &latest, checkpoint);
+        show_text(a->run_dir, status, &latest, checkpoint);
     json_decref(status);
     json_t *lines[] = {latest.train, latest.valid,  latest.eval,  latest.attempt,
                        latest.pass,  latest.learnt, latest.aside, latest.version};
     for (size_t i = 0; i < sizeof lines / sizeof(json_t *); i++) json_decref(lines[i]);
+    return st;
+}
+
+/* ---- on a terminal ---- */
+
+static struct termios usual_mode;
+
+static void restore_and_end(int sig)
+{
+    tcsetattr(STDIN_FILENO, TCSANOW, &usual_mode);
+    signal(sig, SIG_DFL);
+    raise(sig);
+}
+
+/* Waits a second, or for a key. The mode is set each time, since a shell resets it after Ctrl-Z. */
+static bool is_quit_pressed(void)
+{
+    struct termios single_keys = usual_mode;
+    single_keys.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+    single_keys.c_cc[VMIN] = 1;
+    tcsetattr(STDIN_FILENO, TCSANOW, &single_keys);
+    char key;
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 1000) <= 0) return false;
+    return read(STDIN_FILENO, &key, 1) != 1 || key == 'q' || key == 'Q';
+}
+
+static enum status watch(const struct args *a, struct error *err)
+{
+    static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+    bool has_keys = tcgetpgrp(STDIN_FILENO) == getpgrp() && !tcgetattr(STDIN_FILENO, &usual_mode);
+    for (size_t i = 0; has_keys && i < sizeof endings / sizeof *endings; i++) signal(endings[i], restore_and_end);
+    enum status st;
+    while ((st = show(a, true, err)) == ST_OK) {
+        if (has_keys) puts("\nPress q to quit.");
+        if (fflush(stdout) || (has_keys && is_quit_pressed())) break;
+        if (!has_keys) sleep(1);
+    }
+    if (has_keys) tcsetattr(STDIN_FILENO, TCSANOW, &usual_mode);
     return st;
 }
 
@@ -232,11 +307,6 @@ int cmd_top(int argc, char **argv)
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     bool live = !a.once && !a.common.json && isatty(STDOUT_FILENO);
-    while (st == ST_OK) {
-        if (live) terminal_control(STDOUT_FILENO, "\033[H\033[2J"); /* clear the screen */
-        st = show(&a, &err);
-        if (!live || st != ST_OK || fflush(stdout)) break;
-        sleep(1);
-    }
+    if (st == ST_OK) st = live ? watch(&a, &err) : show(&a, false, &err);
     return cli_finish(st, &err);
 }

@@ -11,6 +11,7 @@
 #include "cli/config/train_check.h"
 #include "cli/plan/estimate.h"
 #include "cli/job/follow_job.h"
+#include "cli/job/fresh.h"
 #include "cli/job/holdout.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job.h"
@@ -25,6 +26,7 @@
 #include "common/base/os/terminal.h"
 #include "common/config/rules/rules.h"
 #include "common/remote/remote.h"
+#include "common/store/earlier_run.h"
 #include "common/store/journal.h"
 #include "common/store/lock.h"
 #include "worker/calibrate/calibrator.h"
@@ -44,7 +46,8 @@ struct args {
     size_t servers; /* SIZE_MAX: as configured */
     enum resume_mode resume;
     bool dry_run, requests_only, follow, is_restart;
-    const char *replay;
+    bool fresh, is_vacated; /* --fresh, and whether mtps launch has carried it out */
+    const char *replay, *servers_on;
     uint64_t until; /* 0: the end */
     uint64_t pause_fd; /* 0: none */
     bool skips_eval;
@@ -65,6 +68,7 @@ static void ignore_outputs_in_file(struct common_args *c)
 
 static enum status read_servers_on(struct cli_parser *p, char *hosts)
 {
+    ((struct args *)p->args)->servers_on = hosts;
     cli_assign(p, "cluster.servers_on=[%s]", hosts);
     return ST_OK;
 }
@@ -72,6 +76,8 @@ static enum status read_servers_on(struct cli_parser *p, char *hosts)
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
+    if (a->fresh && a->resume == RESUME_REQUIRE)
+        return cli_refuse(p, "--fresh cannot be combined with --resume require");
     if (a->replay) ignore_outputs_in_file(&a->common);
     return ST_OK;
 }
@@ -87,6 +93,10 @@ static const struct cli_option options[] = {
              "the command again without --until to resume"},
     {"follow", AS_FLAG(follow), .sets = "follow.enabled=true",
      .help = "train on the files of data.train as they arrive, until the job is stopped"},
+    {"f", AS_ALIAS},
+    {"fresh", AS_FLAG(fresh),
+     .help = "start anew, and move the run that is in the run directory to RUN.1, RUN.2 and so on"},
+    {"old-run-moved", AS_FLAG(is_vacated)}, /* for mtps launch */
     {"replay", 0, "RUN", AS_TEXT(replay), .sets = "follow.enabled=true",
      .help = "train on the passes in the journal of another run directory, and end there unless --follow is "
              "given too"},
@@ -196,6 +206,8 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
     const struct settings *s = j->settings;
     TRY(file_mkdirs(s->run_dir, err));
     TRY(lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err));
+    TRY(earlier_run_finish_move(s->run_dir, err));
+    if (a->fresh && !a->is_vacated && !a->is_earlier && !a->dry_run) TRY(fresh_start(j->settings, j, err));
     char logs[4096];
     snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
     TRY(file_mkdirs(logs, err));
@@ -204,7 +216,7 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
         log_line(LOG_WARN, "job", "%s: the file system has no locks; if this job freezes for "
                                   "%d s, a job on another host may take the run directory over",
                  s->run_dir, LOCK_SILENCE_S);
-    p->hot.in_run_dir = true;
+    p->hot.in_run_dir = !(a->fresh && a->dry_run); /* which leaves the old run where it is */
     const struct job_mirror_spec mirror = {p->lock, a->resume, a->is_restart};
     if (!a->dry_run) TRY(job_mirror_open(j, mirror, &p->mirror, err));
     if (s->follow.publish && !p->publisher && !a->dry_run && !a->is_earlier)
@@ -222,10 +234,11 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     TRY(lock_run_dir(a, j, p, err));
     if (!a->dry_run && journal_exists(s->run_dir)) {
         error_set(err, ST_MISMATCH, "%s belongs to a job that follows a log", s->run_dir);
-        return error_hint(err, ST_MISMATCH, "add --follow, or name another folder with --run-dir");
+        return earlier_run_hint(err, ST_MISMATCH, "add --follow", s->run_dir);
     }
     bool has_begun = a->resume == RESUME_REQUIRE && s->holdout && holdout_has_begun(s);
-    TRY(resume_find(s->run_dir, has_begun ? RESUME_AUTO : a->resume, &p->resume, err));
+    if (!(a->fresh && a->dry_run))
+        TRY(resume_find(s->run_dir, has_begun ? RESUME_AUTO : a->resume, &p->resume, err));
     if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
     if (a->resumed_run) TRY(holdout_start_like_run(a->resumed_run, &p->hot, err));
     TRY(inherit_from_checkpoint(j->settings, p->resume, &p->hot, err));
@@ -671,8 +684,10 @@ static enum status take_followed_place(const struct args *a, struct job *j, stru
         return error_hint(err, ST_USAGE, "name another folder with --run-dir");
     }
     TRY(lock_run_dir(a, j, p, err));
-    if (a->resume == RESUME_NEVER && journal_exists(dir))
-        return error_set(err, ST_CANTCREATE, "--resume never: %s already contains a journal", dir);
+    if (a->resume == RESUME_NEVER && journal_exists(dir)) {
+        error_set(err, ST_CANTCREATE, "--resume never: %s already contains a journal", dir);
+        return earlier_run_hint(err, ST_CANTCREATE, "name another folder with --run-dir", dir);
+    }
     if (a->resume == RESUME_REQUIRE && !journal_exists(dir))
         return error_set(err, ST_NOINPUT, "--resume require: no journal in %s", dir);
     return inherit_from_journal(j->settings, a->replay, &p->hot, err);
@@ -711,15 +726,23 @@ static enum status follow(const struct args *a, struct job *j, struct place *p, 
     return st;
 }
 
-enum status train_settings(int argc, char **argv, struct settings **out, bool *dry_run,
+enum status train_settings(int argc, char **argv, struct settings **out, struct train_flags *flags,
                            struct error *err)
 {
     struct args a = {.servers = SIZE_MAX};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, err);
     if (st == ST_OK) st = cli_settings(&a.common, out, err);
-    *dry_run = a.dry_run;
+    *flags = (struct train_flags){a.dry_run, a.fresh, a.until != 0};
     mem_free(a.common.sets);
     return st;
+}
+
+/* In other commands, -o names the output. */
+static void warn_of_servers_on(const struct args *a, const struct job *j)
+{
+    if (!a->servers_on || j->net) return;
+    log_line(LOG_WARN, "job", "-o is short for --servers-on, which one process ignores; the run is in %s, "
+                              "and --run-dir %s would put it there", j->settings->run_dir, a->servers_on);
 }
 
 int cmd_train(int argc, char **argv)
@@ -734,9 +757,11 @@ int cmd_train(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     st = job_open(&job, settings, a.servers, st, &err);
+    if (st == ST_OK) warn_of_servers_on(&a, &job);
     if (st == ST_OK) st = (settings->follow.enabled && !a.dry_run ? follow : train)(&a, &job, &place, &err);
     st = job_outcome(&job, st, &err);
     if (job.leader) all_errors_tell(&a.common, st, &err);
+    if (st == ST_STOPPED && *place.uuid) fresh_hint_resume(a.fresh, a.until, &err);
     leave_place(&a, &job, &place, st, &err);
     int code = job_close(&job, st, &err);
     settings_destroy(place.stage_settings);

@@ -11,6 +11,7 @@
 #include "common/base/os/file.h"
 #include "common/config/print/flat.h"
 #include "common/config/table/options.h"
+#include "common/store/earlier_run.h"
 #include "worker/report/report.h"
 #include "worker/resume_changes.h"
 
@@ -188,8 +189,7 @@ enum status holdout_check_resume(const struct settings *s, const char *resume,
               ", that train.epochs and train.max_steps allow, "
               "so the metrics of data.holdout would describe another model",
               run.step, run.last);
-    return error_hint(err, ST_MISMATCH,
-                      "use a new run directory (--run-dir NEW), or undo the change");
+    return earlier_run_hint(err, ST_MISMATCH, "undo the change", s->run_dir);
 }
 
 enum status holdout_find(const struct settings *s, const char *resume, json_t **result,

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/remote/remote.h"
+#include "common/store/mirror/retire.h"
 #include "worker/session/signals.h"
 
 struct claimant {
@@ -54,7 +56,7 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     struct settings *then;
     if (c->resume == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: the mirror already holds a run");
-        return error_hint(err, ST_CANTCREATE, "name another address");
+        return error_hint(err, ST_CANTCREATE, "name another address, or use --fresh instead");
     }
     TRY(parse_mirrored(config, &then, err));
     enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
@@ -64,11 +66,30 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);
     if (st != ST_MISMATCH) return st;
-    return error_hint(err, st, "give this job its own checkpoint.mirror, or %s",
+    return error_hint(err, st,
+                      "%s, or add --fresh to start anew and move the old run aside; for a hot "
+                      "start from it, give this job its own checkpoint.mirror, and set "
+                      "hot_start.from to this one",
                       may_change
                           ? "add --set hot_start.mode=all to continue the mirrored job "
                             "with the new configuration"
                           : "undo the change");
+}
+
+/* An address that was copied from another job's file must not end that job. */
+static enum status accept_retiring(void *settings, const char *config, struct error *err)
+{
+    const struct settings *now = settings;
+    struct settings *then;
+    enum status st = ST_OK;
+    TRY(parse_mirrored(config, &then, err));
+    if (strcmp(then->name, now->name) != 0) {
+        st = error_set(err, ST_MISMATCH, "this is the mirror of the job '%s', not of '%s'",
+                       then->name, now->name);
+        error_hint(err, st, "give this job its own checkpoint.mirror");
+    }
+    settings_destroy(then);
+    return st;
 }
 
 /* The other ranks wait for the leader as long as it makes progress. */
@@ -82,17 +103,35 @@ static enum status beat(void *job, struct error *err)
 }
 
 /* A pretraining is a run of its own, in a folder of the mirror as in the run directory. */
+static void find_address(const struct settings *s, char out[PATH_MAX])
+{
+    const char *given = s->checkpoint.mirror;
+    size_t n = strlen(given);
+    while (n && given[n - 1] == '/') n--;
+    snprintf(out, PATH_MAX, "%.*s%s", (int)n, given, s->made_of ? "/pretrain" : "");
+}
+
+enum status job_mirror_retire(struct settings *s, struct job *j, struct error *err)
+{
+    char address[PATH_MAX];
+    if (!s->checkpoint.mirror) return ST_OK;
+    find_address(s, address);
+    TRY(file_mkdirs(s->run_dir, err));
+    const struct mirror_spec mirror = {.address = address,
+                                       .run_dir = s->run_dir,
+                                       .accepts = accept_retiring,
+                                       .arg = s,
+                                       .pulse = {j ? beat : NULL, j}};
+    return mirror_retire(&mirror, err);
+}
+
 enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
                             struct mirror **out, struct error *err)
 {
     const struct settings *s = j->settings;
-    const char *given = s->checkpoint.mirror;
     char address[PATH_MAX], *config;
-    if (!given) return ST_OK;
-    size_t n = strlen(given);
-    while (n && given[n - 1] == '/') n--;
-    snprintf(address, sizeof address, "%.*s%s", (int)n, given,
-             s->made_of ? "/pretrain" : "");
+    if (!s->checkpoint.mirror) return ST_OK;
+    find_address(s, address);
     TRY(settings_print(s, false, &config, err));
     const struct mirror_spec mirror = {.address = address,
                                        .run_dir = s->run_dir,
@@ -117,6 +156,6 @@ enum status job_mirror_finish(struct mirror *m, enum status outcome, struct erro
     *err = why;
     if (st != ST_IO) return st;
     return error_hint(err, st,
-                      "the training is saved in the run directory; run the same command "
-                      "again there to complete the mirror");
+                      "the training is saved in the run directory; resume it "
+                      "there to complete the mirror");
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/job/input_format.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
@@ -118,6 +119,7 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
     source.files = (struct list_cfg){files, n, source.at};
     source.where = (struct text_cfg){.values = source.values};
     if (!source_command_takes_file(&source)) source.command = (struct list_cfg){0};
+    input_format_adapt(&source);
     return source;
 }
 

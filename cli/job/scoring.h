@@ -42,8 +42,8 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
 enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
                                   struct lists_source lists, struct settings **out, struct error *err) MUST_USE;
 
-/* Other files than data.eval's (or data.train's where that is not given), read like them:
- * every row. option: what gave them, for messages. */
+/* Other files than data.eval's (or data.train's where that is not given), read like them
+ * (input_format.h): every row. option: what gave them, for messages. */
 struct source_cfg scoring_files(const struct settings *s, const char **files, size_t n,
                                 const char *option);
 

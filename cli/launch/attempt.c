@@ -275,6 +275,8 @@ static void conclude(struct attempt *a, const struct job_status *s,
     else if (a->st == ST_BUSY)
         snprintf(a->message, sizeof a->message, "%s: in use by another job (%s)",
                  a->run_dir, s->owner);
+    else if (a->st == ST_STOPPED)
+        snprintf(a->message, sizeof a->message, "stopped on request");
     else if (cut_off)
         snprintf(a->message, sizeof a->message, "the connection to a host was lost");
     else if (a->code > 128 && a->code < 128 + 65)

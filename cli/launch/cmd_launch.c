@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/job/fresh.h"
 #include "cli/launch/attempt.h"
 #include "cli/launch/daemon_guard.h"
 #include "cli/launch/hosts.h"
@@ -22,6 +23,7 @@
 #include "common/base/mem.h"
 #include "common/net/transport.h"
 #include "common/base/os/file.h"
+#include "common/store/lock.h"
 #include "common/store/run_log.h"
 #include "worker/report/report.h"
 
@@ -56,7 +58,7 @@ static const struct cli_option options[] = {
      .help = "before the first attempt, wait up to this long for hosts, and try those "
              "again that fail (default: three tries within 120 s, or 600 s under Slurm)"},
     {"local", 0, "N", AS_WHOLE(local, 1, MAX_RANKS),
-     .help = "run the command line that follows, such as 'mtps predict ...', on N ranks "
+     .help = "run the command that follows, such as 'train ...' or any program, on N ranks "
              "of this host, without restarts"},
     {"print-mpirun", AS_FLAG(print_mpirun),
      .help = "print the path of the mpirun that belongs to this build (MTPS_MPIRUN "
@@ -80,7 +82,7 @@ struct launch {
     struct mpirun mpirun;
     char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
-    bool dry_run;
+    struct train_flags train;
     struct hosts hosts;
     struct restart_policy policy;
     struct long_wait storage; /* for the run directory; every loop renews it */
@@ -96,11 +98,21 @@ struct launch {
 static enum status make_command(struct launch *l, int argc, char **argv,
                                 struct error *err)
 {
-    l->command = mem_zeroed((size_t)argc + 3, sizeof *l->command);
+    l->command = mem_zeroed((size_t)argc + 4, sizeof *l->command);
     if (!l->command) return mem_error(err, "command", (size_t)argc * sizeof *argv);
     l->command[0] = l->mpirun.self;
     memcpy(l->command + 1, argv, (size_t)argc * sizeof *argv);
     return ST_OK;
+}
+
+/* Puts an option after "train", unless it is there. The command has room for two. */
+static void add_option(struct launch *l, char *option)
+{
+    if (l->command[2] == option) return;
+    size_t n = 2;
+    while (l->command[n]) n++;
+    memmove(l->command + 3, l->command + 2, (n - 2) * sizeof *l->command);
+    l->command[2] = option;
 }
 
 /* The job may have been given up for dead and started elsewhere. Its restart must then not take the
@@ -108,11 +120,19 @@ static enum status make_command(struct launch *l, int argc, char **argv,
 static void mark_as_restart(struct launch *l)
 {
     static char option[] = "--restarted";
-    if (l->command[2] == option) return;
-    size_t n = 2;
-    while (l->command[n]) n++;
-    memmove(l->command + 3, l->command + 2, (n - 2) * sizeof *l->command);
-    l->command[2] = option;
+    add_option(l, option);
+}
+
+/* No attempt could tell whether an earlier one has moved the old run, so that is done here. */
+static enum status start_fresh(struct launch *l, struct error *err)
+{
+    static char option[] = "--old-run-moved";
+    struct lock *lock;
+    TRY(lock_take(l->settings->run_dir, LOST_RANKS_PAUSE_S, &lock, err));
+    enum status st = fresh_start(l->settings, NULL, err);
+    lock_release(lock);
+    add_option(l, option);
+    return st;
 }
 
 /* Appends a line to attempts.jsonl. */
@@ -212,7 +232,7 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
                           .n_ranks = n * l->args.per_host,
                           .command = l->command,
                           .run_dir = l->settings->run_dir,
-                          .dry_run = l->dry_run,
+                          .dry_run = l->train.dry_run,
                           .storage = &l->storage,
                           .deadline_s = l->settings->cluster.deadline_s};
     l->n++;
@@ -302,11 +322,16 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
         return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
     TRY(make_command(l, argc, argv, err));
-    TRY(train_settings(argc, argv, &l->settings, &l->dry_run, err));
+    TRY(train_settings(argc, argv, &l->settings, &l->train, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     if (l->args.use > l->hosts.n) l->args.use = l->hosts.n;
     long_wait_begin(&l->storage, "the file system of %s to answer", l->settings->run_dir);
     TRY(file_mkdirs(l->settings->run_dir, err));
+    if (l->train.fresh && !l->train.dry_run) {
+        long_wait_end(&l->storage); /* a large mirror takes its time */
+        TRY(start_fresh(l, err));
+        long_wait_begin(&l->storage, "the file system of %s to answer", l->settings->run_dir);
+    }
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
     l->policy = (struct restart_policy){.retries = l->args.retries,
                                         .step = progress_of(l, &none)};
@@ -315,13 +340,26 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     return run_attempts(l, err);
 }
 
-static enum status run_local(struct launch *l, char **command, int *code,
+/* Whether the word is a command of mtps that runs on ranks. A program of such a name needs its path. */
+static bool lacks_program(const char *word)
+{
+    static const char *const commands[] = {"train", "eval", "predict", "importance", "calibrate", "weights", "bench", "data", "verify-export"};
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        if (!strcmp(word, commands[i])) return true;
+    return false;
+}
+
+static enum status run_local(struct launch *l, int argc, char **command, int *code,
                              struct error *err)
 {
     if (!*command) {
         error_set(err, ST_USAGE, "--local: the command is missing");
         return error_hint(err, ST_USAGE,
-                          "usage: mtps launch --local 3 mtps train -c FILE");
+                          "usage: mtps launch --local 3 train FILE");
+    }
+    if (lacks_program(*command)) {
+        TRY(make_command(l, argc, command, err));
+        command = l->command;
     }
     attempt_signals();
     return attempt_run_local(&l->mpirun, l->args.local, command, code, err);
@@ -338,7 +376,7 @@ static enum status run(struct launch *l, int argc, char **argv, int *code,
         return ST_OK;
     }
     TRY(check_single_instance(err));
-    return l->args.local ? run_local(l, argv, code, err) : start(l, argc, argv, err);
+    return l->args.local ? run_local(l, argc, argv, code, err) : start(l, argc, argv, err);
 }
 
 /* Launch's own arguments end before "train", or after the value of --local. */
@@ -363,6 +401,7 @@ int cmd_launch(int argc, char **argv)
     int n_own = count_own_args(argc, argv), code = 0;
     enum status st = cli_parse(&command_line, n_own, argv, &l.args, &l.args.common, &err);
     if (st == ST_OK) st = run(&l, argc - n_own, argv + n_own, &code, &err);
+    if (st == ST_STOPPED) fresh_hint_resume(l.train.fresh, l.train.until, &err);
     long_wait_end(&l.storage);
     hosts_close(&l.hosts);
     settings_destroy(l.settings);

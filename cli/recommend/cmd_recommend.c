@@ -9,7 +9,6 @@
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/recommend/list_file.h"
-#include "common/base/text/raw_text.h"
 #include "common/base/log.h"
 #include "common/config/seen.h"
 #include "common/store/output.h"
@@ -255,17 +254,6 @@ static void print_result(const struct args *a, const struct list_counts *c)
                (unsigned long long)c->users, rows, a->file.path);
 }
 
-/* A feed that has gone over to its log of lists trains on JSON Lines, but its users stay in CSV files. */
-static void allow_csv(struct source_cfg *users)
-{
-    if (users->format != SOURCE_JSONL || users->command.n) return;
-    for (size_t i = 0; i < users->files.n; i++)
-        if (!raw_text_ends_with(users->files.v[i], ".csv")) return;
-    users->format = SOURCE_CSV;
-    users->header = true;
-    users->columns = (struct list_cfg){0};
-}
-
 static void warn_of_partial_lists(const struct mtps_model *m)
 {
     if (!m->catalogue.n_lists) return; /* the query is refused */
@@ -288,7 +276,6 @@ static enum status write_lists(struct args *a, const struct settings *s, const c
     struct source_cfg users = scoring_files(s, a->input, a->n_input, "--input");
     struct list_counts counts;
     users.as_listed = true;
-    allow_csv(&users);
     TRY(loaded_catalogue_check(m, err));
     if (!ckpt) TRY(from_bundle_check_commands(m, s, &users, err));
     TRY(scoring_check_output(a->file.path, &a->scoring.common, s, &users,

@@ -115,7 +115,7 @@ enum status topology_make(int size, int rank, const int *host, size_t n_servers,
                   n_servers);
         return error_hint(err, ST_USAGE,
                           "list more hosts, or start more ranks on them (rank 0 is always a "
-                          "worker)");
+                          "worker); in `mtps train`, -o lists these hosts and --run-dir names the output");
     }
     for (int r = 0; r < size; r++) {
         if (server[r])

@@ -18,6 +18,7 @@
 #include "common/base/os/append_file.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
+#include "common/store/earlier_run.h"
 
 #define CHECK_FORMAT ",\"check\":\"%016" PRIx64 "\"}"
 enum {
@@ -119,9 +120,7 @@ static enum status damaged(const struct reading *r, const char *why, struct erro
 {
     error_set(err, ST_NOINPUT, "%s: journal record %" PRIu64 " is damaged%s%s", r->path,
               r->next, why ? ": " : " or missing", why ? why : "");
-    return error_hint(err, ST_NOINPUT,
-                      "restore the journal from a backup, or start in a new run "
-                      "directory with hot_start.from set to this one");
+    return earlier_run_hint(err, ST_NOINPUT, "restore the journal from a backup", "RUN");
 }
 
 static enum status visit_line(struct reading *r, struct text line, struct error *err)

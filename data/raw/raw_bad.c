@@ -77,6 +77,17 @@ enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more, struc
     return bad_rows_check(b, false, err);
 }
 
+/* Whether the message quotes a value such as '0,5' that is not a number. */
+static bool has_decimal_comma(const char *message)
+{
+    if (!strstr(message, "not a number")) return false;
+    for (const char *at = message; (at = strchr(at, '\'')); at++) {
+        int end = 0;
+        if (sscanf(at, "'%*[-0-9.],%*[0-9]'%n", &end) == 0 && end) return true;
+    }
+    return false;
+}
+
 /* A higher limit would drop the rows for all tasks, although only one label is at fault. */
 static const char *remedy(const char *first)
 {
@@ -85,6 +96,8 @@ static const char *remedy(const char *first)
                "for other classes or for counts, write `label: \"COLUMN > 0\"`";
     if (strstr(first, FEATURE_NEGATIVE_TIME))
         return "if a negative label means that it is unknown, give the task `present: \"COLUMN >= 0\"`";
+    if (has_decimal_comma(first))
+        return "if the comma is a decimal sign, set data.values: normalized and data.decimal: comma";
     return "fix the data or raise data.bad_rows.max";
 }
 

@@ -35,6 +35,9 @@ static enum status add_source(const struct data_cfg *data,
     struct raw_wanted want = {.source = source, .slot = &data->slot};
     struct raw_names own = {0};
     enum status st = raw_reader_names(&want, &own, err);
+    struct raw_columns none = {0};
+    if (st == ST_DATA && !source->command.n && raw_missing_column_describe(source, &none, NULL) == ST_OK && *none.cause)
+        error_hint(err, st, "%s", none.cause);
     if (st == ST_OK && key) st = check_side_table(source, key, &own, err);
     size_t place;
     for (size_t i = 0; st == ST_OK && i < own.n; i++)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/text/jsonin.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
@@ -38,7 +39,7 @@ static enum status read_first_lines(const struct raw_form *form, const char *fil
     enum status st = ST_OK;
     while (h->n < LINES && st == ST_OK && kind == LINE_OK) {
         st = source_lines_next(lines, &kind, &t, err);
-        if (st != ST_OK || kind != LINE_OK) break;
+        if (st != ST_OK || (kind != LINE_OK && kind != LINE_TOO_LONG)) break;
         int n = (int)(t.n < LINE_BYTES ? t.n : LINE_BYTES - 1);
         snprintf(h->line[h->n++], LINE_BYTES, "%.*s", n, t.s);
     }
@@ -73,14 +74,40 @@ static size_t count_titles(const struct file_start *h, const char *separator)
     return n + 1 < h->n ? n : 0;
 }
 
-static void find_cause(const struct source_cfg *source, const struct file_start *h,
+static bool is_json_array(const struct file_start *h)
+{
+    const char *at = h->line[0] + strspn(h->line[0], " \t");
+    if (*at++ != '[') return false;
+    if (!at[strspn(at, " \t")]) at = h->line[1];
+    return at[strspn(at, " \t")] == '{';
+}
+
+/* The names of JSON Lines are collected only up to the first fault of each row. */
+static void find_json_fault(char *line, char *out, size_t size)
+{
+    struct jsonin r;
+    size_t n = strlen(line);
+    jsonin_open(&r, line, n);
+    jsonin_skip(&r);
+    bool may_be_cut = n == LINE_BYTES - 1;
+    if (n && r.why && (!may_be_cut || r.depth == JSONIN_DEPTH))
+        snprintf(out, size, "the first line cannot be read as JSON (%s): write one object on each "
+                            "line, and flatten deep ones", r.why);
+}
+
+static void find_cause(const struct source_cfg *source, struct file_start *h,
                        char *out, size_t size)
 {
     const char *separator = source->delimiter ? source->delimiter : ",";
     const char *other = other_separator(h, separator);
     size_t titles = count_titles(h, separator);
     if (!h->n) return;
-    if (!strncmp(h->line[0], "sep=", 4))
+    if (is_json_array(h))
+        snprintf(out, size, "the file is one JSON array: write one object on each line, as "
+                            "jq -c '.[]' does, and read that with format: jsonl");
+    else if (source->format == SOURCE_JSONL)
+        find_json_fault(h->line[source->skip_lines < h->n ? source->skip_lines : 0], out, size);
+    else if (!strncmp(h->line[0], "sep=", 4))
         snprintf(out, size,
                  "the file's first line is a spreadsheet's sep= line: set skip_lines: 1 "
                  "and delimiter: \"%.1s\" next to `files`",
@@ -104,6 +131,10 @@ static void find_cause(const struct source_cfg *source, const struct file_start 
             out, size,
             "the file's first line looks like a title: set skip_lines: %zu next to `files`",
             titles);
+    /* The files may come from the command line, where there is no `files`. */
+    size_t n = strlen(out);
+    if (source->key && raw_text_ends_with(out, "`files`"))
+        snprintf(out + n, size - n, ", or with --set %s.KEY=VALUE", source->key);
 }
 
 static void list_names(const char *path, const struct raw_columns *c, char *out,
@@ -134,7 +165,7 @@ static enum status describe(const struct raw_form *form, const char *path, size_
     if (form->source.format == SOURCE_JSONL)
         snprintf(c->found + strlen(c->found), sizeof c->found - strlen(c->found),
                  " (list fields that the first rows lack in data.columns)");
-    if (source_names_values(form->source.format)) return ST_OK;
+    if (source_names_values(form->source.format) && form->source.format != SOURCE_JSONL) return ST_OK;
     struct file_start *h = mem_zeroed(1, sizeof *h);
     if (!h) return mem_error(err, path, sizeof *h);
     enum status st = read_first_lines(form, path, h, err);

@@ -83,6 +83,12 @@ expect_error() {
     fi
 }
 
+# expect_stop PATTERN SENTENCE command...: a stop on request, which says so and is no error.
+expect_stop() {
+    expect_exit 75 "${@:2}"
+    check "  with its message, and without an error" awk -v want="^$1" '$0 ~ want { n++ } /^error: / { n = 2 } END { exit n != 1 }' "$err"
+}
+
 # check SENTENCE command...: the command succeeds.
 check() {
     local sentence=$1

@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/store/earlier_run.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
 #include "worker/erase/erasure.h"
@@ -371,31 +372,24 @@ static enum status check_refusal(const struct planning *p, struct error *err)
     case START_REFUSE_UNFOLLOWED:
         error_set(err, ST_MISMATCH, "%s was not trained with --follow",
                   p->stage->checkpoint);
-        return error_hint(
-            err, ST_MISMATCH,
-            "use a new run directory (--run-dir NEW), and start it from this "
-            "one with hot_start.from");
+        return earlier_run_hint(err, ST_MISMATCH, "leave --follow out", run_dir);
     case START_REFUSE_GAP:
         error_set(err, ST_NOINPUT, "%s: the journal does not match any usable checkpoint",
                   run_dir);
-        return error_hint(
-            err, ST_NOINPUT,
-            "restore journal/ and checkpoints/ from a backup, or start in a new "
-            "run directory with hot_start.from set to this one");
+        return earlier_run_hint(err, ST_NOINPUT, "restore journal/ and checkpoints/ from a backup", run_dir);
     case START_REFUSE_CHANGE:
         assert(p->differences);
         error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", run_dir,
                   p->differences);
-        return error_hint(err, ST_MISMATCH, "%s",
-                          p->facts.follows
-                              ? "add --set hot_start.mode=all to continue with the "
-                                "change, or undo it"
-                              : "use a new run directory (--run-dir NEW)");
+        if (!p->facts.follows) return earlier_run_hint(err, ST_MISMATCH, "undo the change", run_dir);
+        return error_hint(err, ST_MISMATCH,
+                          "add --set hot_start.mode=all to continue with the change by a hot start, "
+                          "or add --fresh to start anew and move the old run aside, or undo the change");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH,
                   "%s already has a journal, but that journal has no pass to replay",
                   run_dir);
-        return error_hint(err, ST_MISMATCH, "use a new run directory (--run-dir NEW)");
+        return earlier_run_hint(err, ST_MISMATCH, "name another folder with --run-dir", run_dir);
     default:
         return ST_OK;
     }

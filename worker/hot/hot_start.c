@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/math/perturb.h"
+#include "common/store/earlier_run.h"
 #include "common/store/mirror/fetch.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/hot_names.h"
@@ -44,6 +45,8 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
     const char *from = pretrain ? pretrain->run_dir : s->hot_start.from;
     char folder[PATH_MAX], local[PATH_MAX];
     if (!from) return ST_OK;
+    snprintf(folder, sizeof folder, "%s%s", s->run_dir, s->split_by ? "/.." : ""); /* of the whole run */
+    if (h->in_run_dir && !pretrain && earlier_run_find(folder, from, local)) from = local;
     if (address_is(from)) {
         fetched_folder(s->run_dir, folder);
         enum status fetched = h->in_run_dir ? fetch_checkpoints(from, folder, FETCH_CHOSEN, local, err)

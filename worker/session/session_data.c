@@ -8,6 +8,7 @@
 #include "common/base/text/duration.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
+#include "common/store/earlier_run.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/convert/raw_command.h"
@@ -467,7 +468,5 @@ enum status session_same_data(const struct session *s, struct ckpt *ckpt,
         use_name(s, same_train ? USE_VALID : USE_TRAIN),
         same_train ? "" : " or data.joins", (unsigned long long)meta->step, digest,
         meta->data_digest);
-    return error_hint(
-        err, ST_MISMATCH,
-        "use a new run directory (--run-dir NEW), or restore the old files");
+    return earlier_run_hint(err, ST_MISMATCH, "restore the old files", s->spec.settings->run_dir);
 }

@@ -25,6 +25,12 @@ struct mirror_index {
     struct mirror_files files; /* sorted, and all stored */
 };
 
+/* Whether the run has left (retire.h), so that any job may begin here. */
+static inline bool index_is_vacant(const struct mirror_index *index)
+{
+    return !*index->config && !index->files.n;
+}
+
 /* The text of an index, whose version and checksum are filled in. */
 enum status index_print(struct mirror_index index, struct buffer *out,
                         struct error *err) MUST_USE;

@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/base/os/unique.h"
+#include "common/store/earlier_run.h"
 #include "common/store/journal.h"
 
 struct start {
@@ -70,12 +71,13 @@ static enum status check_copy(const struct start *s, struct error *err)
     if (s->has_state && !is_own) {
         error_set(err, ST_MISMATCH, "%s: this mirror belongs to another run, not to %s",
                   address, run_dir);
-        return error_hint(err, ST_MISMATCH,
-                          "give this run its own checkpoint.mirror, "
-                          "or continue the other run in an empty run directory");
+        return earlier_run_hint(err, ST_MISMATCH,
+                                "give this run its own checkpoint.mirror, "
+                                "or continue the other run in an empty run directory",
+                                run_dir);
     }
     bool is_accepted = (s->has_state && !is_restoring(s)) || !s->spec->accepts;
-    if (is_accepted) return ST_OK;
+    if (is_accepted || index_is_vacant(s->index)) return ST_OK;
     enum status st = s->spec->accepts(s->spec->arg, s->index->config, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", address);
 }
@@ -167,7 +169,7 @@ static enum status take_over(struct start *s, struct error *err)
     for (size_t i = 0; s->index && i < s->index->files.n; i++)
         TRY(mirror_files_add(&t->inherited, s->index->files.v[i], err));
     if (strcmp(s->marked.text, s->newest.text) >= 0) return ST_OK;
-    TRY(restore(s, err));
+    if (s->has_state || t->inherited.n) TRY(restore(s, err));
     return mirror_tenure_mark(t, s->newest, false, err);
 }
 

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/parallel.h"
+#include "common/store/earlier_run.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/read/store.h"
@@ -380,9 +381,7 @@ static enum status fill(struct one_pass *f, struct error *err)
     if (!fits) {
         error_set(err, ST_MISMATCH,
                   "the checkpoint's position in data.train does not fit the files");
-        return error_hint(
-            err, ST_MISMATCH,
-            "use a new run directory (--run-dir NEW), or restore the old files");
+        return earlier_run_hint(err, ST_MISMATCH, "restore the old files", "RUN");
     }
     f->order = mem_array(n, sizeof *f->order);
     if (!f->order) return mem_error(err, "ranges of the input", n * sizeof *f->order);

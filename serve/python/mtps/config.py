@@ -45,6 +45,16 @@ def init(
     label: Union[Texts, Mapping[str, str], None] = None,
     eval: Optional[Data] = None,
     *,
+    user: Optional[str] = None,
+    item: Optional[str] = None,
+    group: Optional[str] = None,
+    time: Optional[str] = None,
+    session: Optional[str] = None,
+    event: Optional[str] = None,
+    goal: Optional[str] = None,
+    ids: Texts = (),
+    columns: Texts = (),
+    rows: Optional[int] = None,
     join: Texts = (),
     quick: bool = False,
     each_class: bool = False,
@@ -56,6 +66,11 @@ def init(
     data: the training rows; categorical columns become ids, and other types are inferred from the values
     label: columns or expressions to predict, or {task name: expression}
     eval: evaluation rows; by default a part of data is held out
+    user, item, group, time, session, event: the columns with these roles; by default they are detected
+    goal: for retrieval, the kind of event that matters most
+    ids: columns that are ids, even if their values look like numbers or times
+    columns: the names of the columns, for files without a header line
+    rows: how many rows to inspect
     join: side tables, each as "FILE:KEY"
     quick: choose layer sizes and learning rates by rule of thumb, without trial runs
     each_class: make one task for each class of a multi-class label
@@ -71,8 +86,9 @@ def init(
         labels = texts(label or ())
         words += [f"--ids={listed([name])}" for name in frames.categories(data) if name not in labels]
     words += [f"--join={text}" for text in texts(join)]
-    if dates is not None:
-        words.append(f"--dates={dates}")
+    named = dict(user=user, item=item, group=group, time=time, session=session, event=event, goal=goal, rows=rows, dates=dates)
+    named.update(ids=listed(texts(ids)) or None, columns=listed(texts(columns)) or None)
+    words += [f"--{name}={value}" for name, value in named.items() if value is not None]
     words += ["--quick"] * quick + ["--each-class"] * each_class
     return Config(call(words, progress))
 

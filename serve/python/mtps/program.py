@@ -15,6 +15,7 @@ from typing import IO, Optional
 from mtps.progress import Progress, open_progress
 
 _STOP_S = 60  # time for a stopped run to save its checkpoint
+_STOPPED = 75  # exit code: the last message says so, and is not marked as an error
 PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
 
 
@@ -122,7 +123,9 @@ def _error(messages: list[str], code: int) -> Error:
     for line in messages:
         key, colon, text = line.partition(": ")
         if colon and key in ("error", "hint"):
-            found.setdefault(key, text)
+            found[key] = f"{found[key]}\n{text}" if key in found else text
+    if code == _STOPPED:
+        messages = [line for line in messages if not line.startswith("hint: ")][-1:]
     text = found.get("error") or " ".join(messages[-3:])
     if code < 0:
         name = signal.Signals(-code).name

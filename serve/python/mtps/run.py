@@ -34,6 +34,7 @@ def train(
     valid: Optional[Data] = None,
     set: Optional[Mapping[str, Any]] = None,
     run_dir: Union[str, os.PathLike[str], None] = None,
+    fresh: bool = False,
     progress: Optional[bool] = None,
 ) -> Run:
     """Trains and evaluates a model.
@@ -43,11 +44,15 @@ def train(
     set: overrides of configuration keys, such as {"train.epochs": 3}
     run_dir: the run directory. The default is the first of runs/NAME, runs/NAME-2, ... that is unused
         or has a run with the same settings. Such a run is resumed, or returned if it has finished.
+    fresh: start anew, and move the run that is in that directory to RUN.1, RUN.2, ...
     progress: False shows only warnings"""
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
-    words = ["train", "--json", *setup.words, *setup.frequent_logs()]
+    words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh]
     if run_dir is not None:
-        call([*words, f"--run-dir={os.fspath(run_dir)}"], progress)
+        try:
+            call([*words, f"--run-dir={os.fspath(run_dir)}"], progress)
+        except Error as error:
+            raise Error(error.text, _as_arguments(error.hint), error.code) from None
         return Run(run_dir)
     number = 1
     while True:
@@ -57,8 +62,7 @@ def train(
         if taken and _id_of(folder) != setup.id():
             continue
         os.makedirs(folder, exist_ok=True)
-        with open(os.path.join(folder, _ID), "w", encoding="ascii") as file:
-            file.write(setup.id())
+        _write_id(folder, setup)
         try:
             call([*words, f"--run-dir={folder}"], progress)
             return Run(folder)
@@ -67,6 +71,20 @@ def train(
                 shutil.rmtree(folder)
             if error.code != _OTHER_MODEL or not taken:
                 raise
+        finally:
+            if fresh and os.path.isdir(folder):  # the file has moved with the old run
+                _write_id(folder, setup)
+
+
+def _as_arguments(hint: str) -> str:
+    """A hint of `mtps train`, with the arguments of train() in place of its options."""
+    hint = re.sub(r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}', hint)
+    return hint.replace("--fresh", "fresh=True").replace("--run-dir", "run_dir")
+
+
+def _write_id(folder: str, setup: Setup) -> None:
+    with open(os.path.join(folder, _ID), "w", encoding="ascii") as file:
+        file.write(setup.id())
 
 
 def _id_of(folder: str) -> str:
@@ -93,8 +111,11 @@ class Run:
 
     @property
     def status(self) -> dict[str, Any]:
-        """The contents of status.json: state (running, stopped, done, failed), step, total_steps, ..."""
-        return self._read("status.json")
+        """The contents of status.json: state (running, stopped, done, failed), step, total_steps, ...
+
+        A job that was killed counts as failed."""
+        status = self._read("status.json")
+        return status if status.get("state") in ("done", "stopped", "failed") else self._ask("top", self._path)["status"]
 
     @property
     def metrics(self) -> pandas.DataFrame:
@@ -146,6 +167,26 @@ class Run:
                 row.update({f"{kind}.{task}.{name}": value for name, value in metrics.items()})
         frame = _pandas().DataFrame.from_dict(steps, orient="index").sort_index().rename_axis("step")
         return frame[sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))]
+
+    def evaluate(self, data: Optional[Data] = None, *, by: Optional[str] = None, progress: bool = False) -> pandas.DataFrame:
+        """The metrics on data (by default the evaluation data), with one row per task, as `mtps eval` gives them.
+
+        by: a column or an expression; the result then has a row for each of its values and each task
+        attrs["learnt"] is set if the model had learnt some of the rows."""
+        pandas = _pandas()
+        words = ["eval", "--json", f"--ckpt={self._path}", *([] if by is None else [f"--by={by}"])]
+        if data is not None:
+            files = [absolute(path) for path in paths(data, [])]
+            words += source("data.eval", files) + [f"--data={path}" for path in files]
+        result = json.loads(call(words, progress, self._home))
+        if by is None:
+            frame = pandas.DataFrame.from_dict(result["eval"], orient="index")
+        else:
+            rows = {(value, task): own for value, tasks in result["by"].items() for task, own in tasks.items()}
+            frame = pandas.DataFrame(list(rows.values()), pandas.MultiIndex.from_tuples(rows, names=[by, "task"]))
+        if "learnt" in result:
+            frame.attrs["learnt"] = result["learnt"]
+        return frame
 
     def predict(self, data: Optional[Data] = None, *, keep: Texts = (), progress: bool = False) -> pandas.DataFrame:
         """Scores each row of data (by default the evaluation data), with one column per task and named score.

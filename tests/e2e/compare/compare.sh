@@ -113,7 +113,7 @@ same "two runs go side by side" 2 "${#runs[@]}"
 same "they are processes of the same program" "mtps train -c" "$(tr '\0' ' ' <"/proc/${runs[0]}/cmdline" | cut -d' ' -f1-3)"
 stop TERM "$job"
 same "SIGTERM ends the comparison with 75" 75 "$code"
-check "it says how far it came" grep -q '^error: stopped with 0 of 2 runs finished' "$err"
+check "it says how far it came" grep -q '^stopped with 0 of 2 runs finished' "$err"
 check "no child is left" gone "${runs[@]}"
 check "each has a checkpoint" test "$(find runs/endless/cells -name MANIFEST.json | wc -l)" -ge 2
 before=$(lines runs/endless)

@@ -8,9 +8,9 @@ valid=(--set 'data.valid={fraction: 0.2}' --set train.epochs=3)
 # ---- a pause changes nothing
 cosine=(-c small.yaml "${valid[@]}" --set train.schedule.decay=cosine --set 'train.early_stop={patience: 9}')
 expect_exit 0 "a training" "$MTPS" train "${cosine[@]}" --run-dir runs/whole
-expect_error 75 'stopped at step 7 of 75' "one that pauses" "$MTPS" train "${cosine[@]}" --run-dir runs/pause --until 7
+expect_stop 'stopped at step 7 of 75' "one that pauses" "$MTPS" train "${cosine[@]}" --run-dir runs/pause --until 7
 check "measures the validation rows there" grep -q '"kind":"valid","step":7,' runs/pause/metrics.jsonl
-expect_error 75 'stopped at step 7 of 75' "and is there already" "$MTPS" train "${cosine[@]}" --run-dir runs/pause --until 7
+expect_stop 'stopped at step 7 of 75' "and is there already" "$MTPS" train "${cosine[@]}" --run-dir runs/pause --until 7
 expect_exit 0 "goes on" "$MTPS" train "${cosine[@]}" --run-dir runs/pause
 same "with the bits of the whole one" "$(digest runs/whole)" "$(digest runs/pause)"
 
@@ -31,7 +31,7 @@ mapfile -t dropped <stopped.txt
 same "those that were stopped wrote no checkpoint" 0 "$(checkpoints "${dropped[@]}")"
 same "and no run was started twice" 9 "$(cat runs/small-compare/cells/*/*/output.log | grep -c 'rows to train on')"
 stopped=$(head -n 1 stopped.txt)/cell.yaml
-expect_error 75 'stopped at step 40 of 75' "one of the stopped trains further" "$MTPS" train -c "$stopped" --until 40
+expect_stop 'stopped at step 40 of 75' "one of the stopped trains further" "$MTPS" train -c "$stopped" --until 40
 expect_exit 0 "more cells" "$MTPS" compare "${search[@]}" --random 15 --halving
 check "join the others" grep -qE '^13 of 15 runs were stopped early' "$out"
 check "what a stopped one was trained is what counts" grep -q 'stopped at step 40 of 75' "$out"

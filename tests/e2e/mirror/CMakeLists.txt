@@ -1,3 +1,4 @@
+mtps_e2e(mirror_fresh fresh COST 4 EXTENDED "needs rclone")
 mtps_e2e(mirror_resume resume COST 10 EXTENDED "needs rclone")
 mtps_e2e(mirror_released released EXTENDED "needs rclone")
 mtps_e2e(mirror_damage damage EXTENDED "needs rclone")

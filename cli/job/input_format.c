@@ -1,0 +1,74 @@
+#include "cli/job/input_format.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "data/raw/io/source_lines.h"
+
+enum { LINE_BYTES = 4096 };
+
+/* The suffix of a compression may follow. */
+static bool has_suffix(const char *path, const char *suffix)
+{
+    const char *slash = strrchr(path, '/'), *at = strstr(slash ? slash : path, suffix);
+    if (!at) return false;
+    at += strlen(suffix);
+    return !*at || (*at == '.' && strlen(at) <= strlen(".zst"));
+}
+
+/* `out` stays empty unless the file can be read twice. Its reader reports any trouble later. */
+static void read_first_line(const struct source_cfg *source, char out[LINE_BYTES])
+{
+    const char *path = source->files.v[0];
+    struct source_lines *lines;
+    struct stat file;
+    struct error ignored;
+    enum source_line kind;
+    struct text t;
+    if (stat(path, &file) || !S_ISREG(file.st_mode)) return;
+    if (source_lines_open(path, source->encoding, &lines, &ignored) != ST_OK) return;
+    if (source_lines_next(lines, &kind, &t, &ignored) == ST_OK && kind == LINE_OK)
+        snprintf(out, LINE_BYTES, "%.*s", (int)t.n, t.s);
+    source_lines_close(lines);
+}
+
+static const char *delimiter_in(const char *line)
+{
+    static const char *const known[] = {"\t", ";", ",", "|"};
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (strstr(line, known[i])) return known[i];
+    return NULL;
+}
+
+static void set_format(struct source_cfg *source, enum source_format format)
+{
+    source->format = format;
+    source->header = format != SOURCE_JSONL;
+    source->delimiter = format == SOURCE_TSV ? "\t" : ",";
+    source->columns = (struct list_cfg){0};
+    source->skip_lines = 0;
+}
+
+void input_format_adapt(struct source_cfg *source)
+{
+    char line[LINE_BYTES] = "";
+    bool is_delimited = source->format == SOURCE_CSV || source->format == SOURCE_TSV;
+    if (!source->files.n || source->command.n) return;
+    if (!is_delimited && source->format != SOURCE_JSONL) return;
+    const char *path = source->files.v[0];
+    read_first_line(source, line);
+    /* Without a header, or above one, the first line of a table may hold JSON too. */
+    bool is_header = source->header && !source->skip_lines;
+    bool is_named_json = has_suffix(path, ".jsonl") || has_suffix(path, ".ndjson");
+    bool begins_object = *line == '{' && line[1 + strspn(line + 1, " ")] == '"';
+    bool is_json = is_named_json ? !*line || *line == '{' : begins_object && is_header;
+    if (is_delimited && is_json) set_format(source, SOURCE_JSONL);
+    if (*line == '{' || is_json ||
+        !(has_suffix(path, ".csv") || has_suffix(path, ".tsv")))
+        return;
+    if (!is_delimited)
+        set_format(source, has_suffix(path, ".tsv") ? SOURCE_TSV : SOURCE_CSV);
+    if (!source->header || source->skip_lines || strstr(line, source->delimiter)) return;
+    if (delimiter_in(line)) source->delimiter = delimiter_in(line);
+}

@@ -1,0 +1,226 @@
+/* The parts of a run are first gathered in RUN/.leaving, which one rename then takes away. */
+#include "common/store/earlier_run.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/file.h"
+#include "common/store/ckpt/manifest.h"
+#include "common/store/journal.h"
+
+#define LEAVING ".leaving"
+#define RECORD "earlier.txt"
+enum { MOST_COPIED_BYTES = 1 << 28 };
+
+/* e2e.fresh fails if a job writes something that these patterns lack. */
+static const char *const RUN_PARTS[] = {"checkpoints",
+                                        "holdout",
+                                        "pretrain",
+                                        "journal",
+                                        "passes",
+                                        "joins",
+                                        "early",
+                                        "requests",
+                                        "weights",
+                                        "attempts.jsonl",
+                                        "metrics.jsonl",
+                                        "metrics.json",
+                                        "metrics.prom",
+                                        "hot_start.json",
+                                        "mirror.json",
+                                        "model.json",
+                                        "result.json",
+                                        "status.json",
+                                        "report.html",
+                                        "call.id",
+                                        "events.out.tfevents.*",
+                                        NULL};
+/* The folder `logs` may also hold the user's data. */
+static const char *const LOG_PARTS[] = {"rank-*.log*", NULL};
+
+static enum status join(const char *folder, const char *name, char out[PATH_MAX],
+                        struct error *err)
+{
+    return manifest_path(folder, name, out, PATH_MAX, err);
+}
+
+static bool matches(const char *const *patterns, const char *name)
+{
+    while (*patterns && fnmatch(*patterns, name, FNM_LEADING_DIR)) patterns++;
+    return *patterns != NULL;
+}
+
+/* ---- gathering ---- */
+
+static enum status move_part(const char *from, const char *to, const char *name,
+                             struct error *err)
+{
+    char old[PATH_MAX], new[PATH_MAX];
+    TRY(join(from, name, old, err));
+    TRY(join(to, name, new, err));
+    return rename(old, new) ? file_error(ST_CANTCREATE, err, "cannot be moved", old)
+                            : ST_OK;
+}
+
+static enum status move_parts(const char *from, const char *to,
+                              const char *const *patterns, struct error *err)
+{
+    const char **names;
+    size_t n;
+    TRY(file_mkdirs(to, err));
+    TRY(file_list(from, &names, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++)
+        if (matches(patterns, names[i])) st = move_part(from, to, names[i], err);
+    mem_free(names);
+    return st == ST_OK ? file_fsync(to, err) : st;
+}
+
+static enum status copy_part(const char *from, const char *to, const char *name,
+                             struct error *err)
+{
+    char old[PATH_MAX], new[PATH_MAX], *text;
+    size_t n;
+    TRY(join(from, name, old, err));
+    TRY(join(to, name, new, err));
+    if (!file_exists(old) || file_exists(new)) return ST_OK;
+    TRY(file_read_all(old, &text, &n, MOST_COPIED_BYTES, err));
+    enum status st = file_write_atomic(new, text, n, err);
+    mem_free(text);
+    return st;
+}
+
+static enum status gather(const char *run_dir, const char *leaving, struct error *err)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    TRY(move_parts(run_dir, leaving, RUN_PARTS, err));
+    TRY(copy_part(run_dir, leaving, "config.yaml",
+                  err)); /* the command may name this file */
+    TRY(copy_part(run_dir, leaving, RECORD, err));
+    TRY(join(run_dir, "logs", from, err));
+    TRY(join(leaving, "logs", to, err));
+    struct error
+        why; /* `logs` may be a link to another disk, and the run is whole without it */
+    if (file_is_dir(from) && move_parts(from, to, LOG_PARTS, &why) != ST_OK)
+        log_line(LOG_WARN, "job", "the earlier run's logs stay behind: %s", why.text);
+    return ST_OK;
+}
+
+/* ---- the new place ---- */
+
+/* Renames `leaving` to the first unused STEM.N. `relative` is the stem as seen from the run directory. */
+static enum status rename_numbered(const char *run_dir, const char *leaving,
+                                   const char *stem, const char *relative,
+                                   struct error *err)
+{
+    char place[PATH_MAX + 16], line[PATH_MAX + 32], record[PATH_MAX];
+    unsigned number = 0;
+    do snprintf(place, sizeof place, "%s.%u", stem, ++number);
+    while (file_exists(place));
+    snprintf(line, sizeof line, "%s.%u\n", relative, number);
+    TRY(join(run_dir, RECORD, record, err));
+    TRY(file_write_atomic(record, line, strlen(line), err));
+    if (!file_rename_new(leaving, place))
+        return file_error(ST_CANTCREATE, err, "cannot be created", place);
+    log_line(LOG_INFO, "job", "the earlier run is now in %s", place);
+    return ST_OK;
+}
+
+static bool put_beside(const char *run_dir, const char *leaving)
+{
+    char stem[PATH_MAX], relative[PATH_MAX + 4];
+    struct stat folder;
+    struct error ignored;
+    size_t n = strlen(run_dir);
+    while (n && run_dir[n - 1] == '/') n--;
+    snprintf(stem, sizeof stem, "%.*s", (int)n, run_dir);
+    const char *slash = strrchr(stem, '/'), *name = slash ? slash + 1 : stem;
+    if (!name[strspn(name, ".")] || lstat(stem, &folder) || !S_ISDIR(folder.st_mode))
+        return false;
+    snprintf(relative, sizeof relative, "../%s", name);
+    return rename_numbered(run_dir, leaving, stem, relative, &ignored) == ST_OK;
+}
+
+enum status earlier_run_finish_move(const char *run_dir, struct error *err)
+{
+    char leaving[PATH_MAX], inside[PATH_MAX];
+    TRY(join(run_dir, LEAVING, leaving, err));
+    if (!file_is_dir(leaving)) return ST_OK;
+    TRY(join(run_dir, "earlier", inside, err));
+    TRY(gather(run_dir, leaving, err));
+    if (!put_beside(run_dir, leaving))
+        TRY(rename_numbered(run_dir, leaving, inside, "earlier", err));
+    return file_fsync(run_dir, err);
+}
+
+static enum status find_state(const char *run_dir, bool *found, struct error *err)
+{
+    static const char *const folders[] = {"checkpoints", "holdout/checkpoints",
+                                          "pretrain/checkpoints"};
+    *found = journal_exists(run_dir);
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
+        char folder[PATH_MAX];
+        const char **names;
+        size_t n;
+        TRY(join(run_dir, folders[i], folder, err));
+        if (!file_is_dir(folder)) continue;
+        TRY(file_list(folder, &names, &n, err));
+        while (n--) *found |= !strncmp(names[n], "step-", strlen("step-"));
+        mem_free(names);
+    }
+    return ST_OK;
+}
+
+enum status earlier_run_move(const char *run_dir, struct error *err)
+{
+    char leaving[PATH_MAX];
+    bool has_state;
+    TRY(find_state(run_dir, &has_state, err));
+    TRY(join(run_dir, LEAVING, leaving, err));
+    if (has_state) TRY(file_mkdirs(leaving, err));
+    return earlier_run_finish_move(run_dir, err);
+}
+
+/* ---- afterwards ---- */
+
+/* What follows the run directory in the path, or NULL if it lies elsewhere. */
+static const char *below(const char *run_dir, const char *path)
+{
+    char prefix[PATH_MAX];
+    for (size_t n = strlen(path); n; n--) {
+        if (path[n] && path[n] != '/') continue;
+        snprintf(prefix, sizeof prefix, "%.*s", (int)n, path);
+        if (file_is_same(prefix, run_dir)) return path + n + strspn(path + n, "/");
+    }
+    return file_is_same(".", run_dir) ? path : NULL;
+}
+
+bool earlier_run_find(const char *run_dir, const char *path, char out[PATH_MAX])
+{
+    char record[PATH_MAX], place[PATH_MAX], *line;
+    struct error ignored;
+    size_t n;
+    const char *part = below(run_dir, path);
+    if (!part || (*part && !matches(RUN_PARTS, part))) return false;
+    if (join(run_dir, RECORD, record, &ignored) != ST_OK) return false;
+    if (file_read_all(record, &line, &n, PATH_MAX, &ignored) != ST_OK) return false;
+    line[strcspn(line, "\n")] = '\0';
+    int length = snprintf(place, sizeof place, "%s/%s/%s", run_dir, line, part);
+    mem_free(line);
+    return length < PATH_MAX && realpath(place, out);
+}
+
+enum status earlier_run_hint(struct error *err, enum status st, const char *remedy,
+                             const char *run_dir)
+{
+    return error_hint(
+        err, st,
+        "%s, or add --fresh to start anew and move the old run aside; "
+        "for a hot start from its embeddings, add --fresh --set hot_start.from=%s",
+        remedy, run_dir);
+}

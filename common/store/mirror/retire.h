@@ -1,0 +1,12 @@
+/* Makes room for a new run at the address of a mirror (`mtps train --fresh`). */
+#ifndef MTPS_STORE_MIRROR_RETIRE_H
+#define MTPS_STORE_MIRROR_RETIRE_H
+
+#include "common/store/mirror/mirror.h"
+
+/* Takes the mirror over, and moves its run to ADDRESS/earlier/ID, which is a mirror like any other.
+ * If the run directory holds that run, it then belongs to the new address. spec->accepts is asked
+ * about any other run. After a failure, the call can be repeated. */
+enum status mirror_retire(const struct mirror_spec *spec, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# train --fresh keeps the old run of a mirror in the store, which is a local folder behind rclone.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+PATH=$TOP/build/store-tools/bin:$PATH
+need rclone
+export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_DISK_TYPE=alias RCLONE_CONFIG_DISK_REMOTE=$work/store
+mkdir -p store/b
+at=rclone://disk/b/job
+small_data
+train() { "$MTPS" train small.yaml --set cluster.threads=1 --set train.max_steps=6 --set "checkpoint.mirror=$at" "$@"; }
+moved_to() { sed -n 's/.*mirror is now at //p' "$err"; }
+
+expect_exit 0 "a mirrored run" train --run-dir a
+expect_error 78 seed "a change is refused on an empty disk" train --run-dir b --seed 8
+check "  with --fresh and the hot start as ways on" grep -q '^hint: .*--fresh.*hot start' "$err"
+expect_error 78 "mirror of the job 'small'" "another job's mirror is left alone" train --run-dir b --fresh --set name=other
+expect_exit 75 "the changed job starts anew there" train --run-dir b --seed 8 --fresh --until 3
+same "  and the store keeps the old run" "$(digest a)" "$(digest "$(moved_to)")"
+expect_error 78 'another run' "the old disk cannot take the address back" train --run-dir a
+expect_exit 0 "the new run resumes on a third disk" train --run-dir c --seed 8 --resume require
+expect_exit 66 "a fresh start fails" train --run-dir c --fresh --set hot_start.from=absent
+same "  after the old folder has got its mirror's new address" "$(moved_to)" "$(json address <c.1/mirror.json)"
+expect_exit 0 "any job may then begin" train --run-dir c
+same "  and is mirrored" "$(digest a)" "$(digest $at)"
+finish
