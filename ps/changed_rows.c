@@ -1,7 +1,8 @@
 /* Lists the embedding rows of a version to publish (worker/publish). The leader sends these
  * requests between steps, and is done with a list before the next step:
  *
- *   WIRE_LIST_CHANGES  {all, min_count, max_age} -> {known, number of keys of each table};
+ *   WIRE_LIST_CHANGES  {all, min_count, max_age, whether each table is spared}
+ *                      -> {known, number of keys of each table};
  *                      lists the keys changed since the last such request, or all keys, in
  *                      the order of their mixed hash. With known 0, only all keys can be
  *                      listed. A row that the filter leaves out counts as removed.
@@ -94,11 +95,14 @@ enum status changed_rows_list(struct server *s, struct wire_reader *r,
     struct listing l = {s, wire_get(r) != 0};
     uint64_t min_count = wire_get(r), max_age = wire_get(r);
     size_t n_tables = s->spec.n_tables, n = 0;
-    TRY(wire_close(r, err));
-    struct row_filter filter = row_filter_at(s->past.steps + s->step, min_count, max_age);
-    for (size_t i = 0; i < s->spec.n_shards; i++)
-        for (size_t t = 0; t < n_tables; t++)
+    const struct row_filter usual =
+        row_filter_at(s->past.steps + s->step, min_count, max_age);
+    for (size_t t = 0; t < n_tables; t++) {
+        const struct row_filter filter = wire_get(r) ? (struct row_filter){0} : usual;
+        for (size_t i = 0; i < s->spec.n_shards; i++)
             changes_set_filter(s->shards[i].tables[t], filter);
+    }
+    TRY(wire_close(r, err));
     changed_rows_close(s);
     s->listed = mem_zeroed(n_tables, sizeof *s->listed);
     if (!s->listed)

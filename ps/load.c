@@ -43,12 +43,19 @@ struct parts {
     size_t n, dim, old;
 };
 
+/* Whether each member gets the one saved vector. */
+static bool is_repeated(const struct wire_load *how)
+{
+    return how && !how->resize && how->source_members == 1 && how->members > 1;
+}
+
 static struct parts parts_of(const struct sink *sink)
 {
     const struct wire_load *how = sink->how;
     size_t dim = sink->server->tables[sink->table].dim, old = sink->saved->dim;
     if (!how || !how->members || !how->source_members || how->members > dim)
         return (struct parts){1, dim, old};
+    if (is_repeated(how)) return (struct parts){how->members, dim / how->members, old};
     return (struct parts){smaller(how->members, how->source_members), dim / how->members,
                           old / how->source_members};
 }
@@ -57,7 +64,7 @@ static void copy_members(const struct sink *sink, const float *saved, float *w)
 {
     struct parts p = parts_of(sink);
     for (size_t m = 0; m < p.n; m++)
-        copy_columns(sink->how, p.dim, p.old, saved + m * p.old, w + m * p.dim);
+        copy_columns(sink->how, p.dim, p.old, saved + (is_repeated(sink->how) ? 0 : m * p.old), w + m * p.dim);
 }
 
 static const float *converted(const struct sink *sink, size_t slot, const float *saved)
@@ -243,7 +250,7 @@ static enum status find_table(const struct server_table *table, const struct ckp
         const struct ckpt_table *saved = ckpt_table(c, i);
         if (strcmp(saved->name, name) != 0) continue;
         *out = i;
-        bool resize = how && (how->resize || how->n_columns);
+        bool resize = how && (how->resize || how->n_columns || is_repeated(how));
         if (how && !how->keep_state && (resize || saved->dim == table->dim)) return ST_OK;
         if (resize || saved->dim == table->dim)
             return check_slots(table, saved, resize, err);

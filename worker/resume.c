@@ -46,7 +46,8 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
     if ((*path || skipped) && mode == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: %s already contains checkpoints",
                   dir);
-        return earlier_run_hint(err, ST_CANTCREATE, "name another folder with --run-dir", run_dir);
+        return earlier_run_hint(err, ST_CANTCREATE, "name another folder with --run-dir",
+                                run_dir);
     }
     if (!*path && skipped) return none_usable(dir, skipped, err);
     if (!*path && mode == RESUME_REQUIRE)
@@ -90,7 +91,9 @@ enum status resume_check_settings(const struct settings *now, const char *path,
                        diff);
         char remedy[256] = "undo the change";
         if (!strncmp(diff, "calibration", strlen("calibration")))
-            snprintf(remedy, sizeof remedy, "undo the change and run `mtps calibrate %.150s -o NEW`", now->run_dir);
+            snprintf(remedy, sizeof remedy,
+                     "undo the change and run `mtps calibrate %.150s -o NEW`",
+                     now->run_dir);
         earlier_run_hint(err, st, remedy, now->run_dir);
     }
     mem_free(diff);

@@ -5,10 +5,14 @@
 #include <string.h>
 
 #include "build_id.h"
+#include "cli/ckpt/table_ids.h"
 #include "cli/cli.h"
+#include "cli/job/scoring.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/store/output.h"
+#include "model/assemble/tables.h"
 #include "worker/ckpt/ckpt_import.h"
 
 enum { MAX_TABLES = 4096 };
@@ -35,15 +39,63 @@ static enum status find_table(const struct ckpt *c, const char *name, size_t *ou
     return error_hint(err, ST_NOINPUT, "'mtps ckpt show PATH' lists the tables of a checkpoint");
 }
 
+static enum status search_data(struct ckpt_table_args *a, const struct table_model *m, struct ckpt *c, size_t table,
+                               struct keyed_ids *out, struct error *err)
+{
+    if (m->table == SIZE_MAX) {
+        error_set(err, ST_USAGE, "ckpt dump: no feature of the checkpoint's model reads table '%s'", a->table);
+        return error_hint(err, ST_USAGE, "list its ids with --ids FILE, or name a model that reads it with -c FILE");
+    }
+    struct settings of_training = *m->settings;
+    of_training.data.eval.files.n = 0;
+    const struct source_cfg source =
+        a->n_data ? scoring_files(&of_training, a->data, a->n_data, "--data") : m->settings->data.train;
+    TRY(scoring_check_output(a->output, a->common, m->settings, &source, ckpt_path(c), err));
+    bool was_piped = !a->n_data && !source.command.n && source.files.n && !strcmp(source.files.v[0], SOURCE_STREAM);
+    enum status st = was_piped ? error_set(err, ST_NOINPUT, "ckpt dump: the run was trained from standard input")
+                               : table_ids_find(m, &source, c, table, out, err);
+    if (st != ST_NOINPUT || a->n_data) return st;
+    return error_hint(err, st, "name the training data with --data FILE, or list the ids with --ids FILE");
+}
+
+static enum status find_ids(struct ckpt_table_args *a, struct ckpt *c, size_t table, struct keyed_ids *out,
+                            struct error *err)
+{
+    struct table_model m;
+    enum status st = table_model_open(a->common, c, a->table, &m, err);
+    if (st == ST_OK)
+        st = a->ids ? keyed_ids_read(a->ids, model_tables_source(a->table), m.rule, out, err)
+                    : search_data(a, &m, c, table, out, err);
+    table_model_close(&m);
+    return st;
+}
+
+static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, size_t table, FILE *out,
+                                  struct error *err)
+{
+    struct keyed_ids list = {0};
+    size_t n = 0, n_rows = (size_t)ckpt_table_rows(c, table);
+    enum status st = find_ids(a, c, table, &list, err);
+    if (st == ST_OK) st = table_csv_write_ids(c, table, &list, out, &n, err);
+    if (st == ST_OK && a->ids && n < list.ids.n)
+        log_line(LOG_WARN, "ckpt", "%zu of the %zu ids have no row in table %s", list.ids.n - n, list.ids.n, a->table);
+    if (st == ST_OK && !a->ids && n < n_rows)
+        log_line(LOG_WARN, "ckpt", "%zu of the %zu rows of table %s are left out, because their ids are not in the "
+                 "data; name more files with --data, or list the ids with --ids", n_rows - n, n_rows, a->table);
+    keyed_ids_close(&list);
+    return st;
+}
+
 static enum status dump(void *arg, struct ckpt *c, struct error *err)
 {
-    const struct ckpt_table_args *a = arg;
+    struct ckpt_table_args *a = arg;
     struct output *out;
     size_t table;
     TRY(find_table(c, a->table, &table, err));
     if (output_is_stream(a->output)) TRY(ckpt_check_rest(c, err));
     TRY(output_open(a->output, &out, err));
-    enum status st = table_csv_write(c, table, output_stream(out), err);
+    enum status st = a->ids || a->with_ids || a->n_data ? write_with_ids(a, c, table, output_stream(out), err)
+                                                        : table_csv_write(c, table, output_stream(out), err);
     if (st == ST_OK) st = ckpt_check_rest(c, err);
     return output_close(out, st, err);
 }
@@ -55,18 +107,24 @@ enum status ckpt_table_dump(const struct ckpt_table_args *a, struct error *err)
     if (!a->path) return missing("dump", "the path of a checkpoint", err);
     if (!own.output) own.output = "-";
     TRY(output_check(own.output, err));
+    if (a->ids && output_is_file(own.output, a->ids))
+        return error_set(err, ST_CANTCREATE, "%s: writing it would overwrite the ids; name another file", own.output);
     return ckpt_use(a->path, cli_warn, dump, &own, err);
 }
 
 static void print_import(const struct ckpt_table_args *a, const struct table_csv *rows,
                          const char *path)
 {
-    if (!a->json) {
-        printf("%zu rows of table %s, dim %zu: %s\n", rows->n, a->table, rows->dim, path);
+    size_t n = rows->n - rows->n_respelt;
+    if (rows->n_respelt)
+        log_line(LOG_INFO, "ckpt", "%zu ids are stored both as written and normalized, like 1005.0 and 1005; with "
+                 "-c FILE, they are stored only as that model reads them", rows->n_respelt);
+    if (!a->common->json) {
+        printf("%zu rows of table %s, dim %zu: %s\n", n, a->table, rows->dim, path);
         return;
     }
     json_t *doc = json_pack("{s:s, s:s, s:I, s:I}", "checkpoint", path, "table", a->table, "rows",
-                            (json_int_t)rows->n, "dim", (json_int_t)rows->dim);
+                            (json_int_t)n, "dim", (json_int_t)rows->dim);
     cli_print_json(doc, 0, NULL);
 }
 
@@ -81,15 +139,34 @@ static bool is_name(const char *name)
 struct importing {
     const struct ckpt_table_args *args;
     struct table_csv rows;
+    size_t members;
 };
 
-/* Ids are read as the base's training read them. */
+/* A table that the base lacks may be that of a feature which the next run adds. */
+static enum status check_table(const struct ckpt_table_args *a, const struct table_model *m, struct error *err)
+{
+    char advice[320] = "a table has its feature's name, unless the feature sets `table`";
+    if (!m->schema || m->table != SIZE_MAX) return ST_OK;
+    const char *nearest = nearest_word(a->table, m->schema->table_names, m->schema->n_tables);
+    if (nearest) snprintf(advice, sizeof advice, "did you mean '%s'?", nearest);
+    if (!a->common->config) {
+        log_line(LOG_WARN, "ckpt", "the model of %s has no table '%s', so only a new feature can use these vectors; %s",
+                 a->path, a->table, advice);
+        return ST_OK;
+    }
+    error_set(err, ST_USAGE, "--table: the model of %s has no table '%s'", a->common->config, a->table);
+    return error_hint(err, ST_USAGE, "%s", advice);
+}
+
+/* Ids are read as the model's training reads them. */
 static enum status read_rows(struct importing *g, struct ckpt *base, struct error *err)
 {
-    struct settings *s = NULL;
-    if (base) TRY(settings_parse(ckpt_meta(base)->config, ckpt_path(base), NULL, 0, &s, err));
-    enum status st = table_csv_read(g->args->csv, s ? &s->data.values : NULL, &g->rows, err);
-    settings_destroy(s);
+    struct table_model m;
+    enum status st = table_model_open(g->args->common, base, g->args->table, &m, err);
+    if (st == ST_OK) st = check_table(g->args, &m, err);
+    if (st == ST_OK) st = table_csv_read(g->args->csv, m.schema ? &m.rule : NULL, &g->rows, err);
+    g->members = m.schema ? m.settings->model.members : 1;
+    table_model_close(&m);
     return st;
 }
 
@@ -97,7 +174,7 @@ static enum status import_into(void *arg, struct ckpt *base, struct error *err)
 {
     struct importing *g = arg;
     if (!g->rows.dim) TRY(read_rows(g, base, err)); /* once, also if the base is replaced */
-    const struct ckpt_import spec = {g->args->table, &g->rows, base, g->args->output, MTPS_BUILD_ID};
+    const struct ckpt_import spec = {g->args->table, &g->rows, base, g->args->output, MTPS_BUILD_ID, g->members};
     char *path;
     TRY(ckpt_import(&spec, &path, err));
     print_import(g->args, &g->rows, path);

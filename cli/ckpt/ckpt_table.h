@@ -7,7 +7,11 @@
 struct ckpt_table_args {
     const char *path; /* checkpoint or run directory; import: NULL, or what else is kept */
     const char *table, *csv, *output;
-    bool json;
+    /* dump: where the ids come from, if they are wanted */
+    const char *ids, *data[1024];
+    size_t n_data;
+    bool with_ids;
+    const struct common_args *common;
 };
 enum status ckpt_table_dump(const struct ckpt_table_args *a, struct error *err) MUST_USE;
 enum status ckpt_table_import(const struct ckpt_table_args *a, struct error *err) MUST_USE;

@@ -23,11 +23,19 @@ static enum status check_options(struct cli_parser *p)
 {
     const struct args *a = p->args;
     if (a->second && strcmp(a->verb, "diff") != 0) return cli_refuse(p, "unexpected argument '%s'", a->second);
+    bool reads_data = a->table.with_ids || a->table.n_data;
+    if ((a->table.ids || reads_data) && a->verb && strcmp(a->verb, "dump") != 0)
+        return cli_refuse(p, "--ids, --with-ids and --data apply only to dump");
+    if (a->table.ids && a->table.n_data) return cli_refuse(p, "give only one of --ids and --data");
     return ST_OK;
 }
 
 static const struct cli_option options[] = {
     {"table", 't', "T", AS_TEXT(table.table), .help = "dump, import: name of the embedding table"},
+    {"with-ids", AS_FLAG(table.with_ids), .help = "dump: write ids in place of keys, and find them in the training data"},
+    {"data", 0, "FILE", AS_LIST(table.data, table.n_data, "files"), .address = true,
+     .help = "dump: find the ids in this file, folder or pattern instead; may be repeated"},
+    {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in the first column of this CSV file, in its order"},
     {"csv", 'F', "FILE", AS_TEXT(table.csv),
      .help = "import: CSV file of embedding rows, with a header line such as id,w0,w1 or key,w0,w1"},
     {"output", 'o', "PATH", AS_TEXT(table.output),
@@ -56,9 +64,9 @@ static const struct cli_syntax command_line = {
              "changes, and changed tensors\n"
              "merge   combine an incremental checkpoint and its bases into one full checkpoint in a new run "
              "directory\n"
-             "dump    write the rows of a table as CSV: key, count, last_step, weights\n"
+             "dump    write the rows of a table as CSV: key or id, count, last_step, weights\n"
              "import  write a new checkpoint with a table from a CSV file and everything else from PATH, "
-             "for use as hot_start.from; PATH is not changed\n\n"
+             "for use as hot_start.from; -c checks it against that model\n\n"
              "Examples:\n"
              "  mtps ckpt ls runs/my\n"
              "  mtps ckpt verify runs/my"};
@@ -436,7 +444,7 @@ static enum status run(struct args *a, struct error *err)
     TRY(cli_subcommand("ckpt", a->verb, known, sizeof known / sizeof *known, err));
     struct ckpt_table_args table = a->table;
     table.path = a->path;
-    table.json = a->common.json;
+    table.common = &a->common;
     if (!strcmp(a->verb, "dump")) return ckpt_table_dump(&table, err);
     if (!strcmp(a->verb, "import")) return ckpt_table_import(&table, err);
     if (!a->path) {

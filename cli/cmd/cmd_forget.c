@@ -351,7 +351,8 @@ static void warn_of_moved_run(const char *run_dir)
     if (!earlier_run_find(run_dir, run_dir, place)) return;
     log_line(LOG_WARN, "forget",
              "the runs that --fresh has moved aside, such as %s, may still have the ids; "
-             "delete them and their mirrors", place);
+             "delete them and their mirrors",
+             place);
 }
 
 static void warn_of_no_match(const struct forgetting *f)

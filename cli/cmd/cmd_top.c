@@ -177,7 +177,8 @@ static enum status read_status(const char *dir, json_t **status, struct error *e
 static bool has_ended(const json_t *status)
 {
     const char *state = json_string_value(json_object_get(status, "state"));
-    return state && (!strcmp(state, "done") || !strcmp(state, "stopped") || !strcmp(state, "failed"));
+    return state && (!strcmp(state, "done") || !strcmp(state, "stopped") ||
+                     !strcmp(state, "failed"));
 }
 
 /* A killed job could not say so, but has lost its lock. The status is read again, because the job
@@ -190,8 +191,10 @@ static enum status read_true_status(const char *dir, json_t **status, struct err
     TRY(read_status(dir, status, err));
     if (has_ended(*status)) return ST_OK;
     json_object_set_new(*status, "state", json_string("failed"));
-    json_object_set_new(*status, "message",
-                        json_string("the job is gone: it was killed, or its host was lost; start it again to resume"));
+    json_object_set_new(
+        *status, "message",
+        json_string(
+            "the job is gone: it was killed, or its host was lost; start it again to resume"));
     return ST_OK;
 }
 
@@ -205,8 +208,8 @@ static void show_checkpoint(const char *dir, uint64_t step)
         printf("%-11s  none\n", "checkpoint");
 }
 
-static void show_text(const char *dir, const json_t *status, const struct latest_lines *latest,
-                      uint64_t checkpoint)
+static void show_text(const char *dir, const json_t *status,
+                      const struct latest_lines *latest, uint64_t checkpoint)
 {
     char age[DURATION_SIZE], text[1024];
     double now = clock_unix_seconds();
@@ -216,8 +219,12 @@ static void show_text(const char *dir, const json_t *status, const struct latest
            duration_text(now - number(status, "time"), age));
     if (message && *message) printf("%-11s  %s\n", "", printable(message, text));
     /* An idle job has made steps since its last line of progress. */
-    const json_t *newest = number(status, "step") > number(latest->train, "step") || (state && !strcmp(state, "idle")) ? status : latest->train;
-    if (latest->train) show_progress(latest->train, number(newest, "step"), !has_ended(status));
+    const json_t *newest = number(status, "step") > number(latest->train, "step") ||
+                                   (state && !strcmp(state, "idle"))
+                               ? status
+                               : latest->train;
+    if (latest->train)
+        show_progress(latest->train, number(newest, "step"), !has_ended(status));
     show_checkpoint(dir, checkpoint);
     const json_t *attempt = latest->attempt;
     const char *why = json_string_value(json_object_get(attempt, "message"));
@@ -282,15 +289,18 @@ static bool is_quit_pressed(void)
     single_keys.c_cc[VMIN] = 1;
     tcsetattr(STDIN_FILENO, TCSANOW, &single_keys);
     char key;
-    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 1000) <= 0) return false;
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 1000) <= 0)
+        return false;
     return read(STDIN_FILENO, &key, 1) != 1 || key == 'q' || key == 'Q';
 }
 
 static enum status watch(const struct args *a, struct error *err)
 {
     static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
-    bool has_keys = tcgetpgrp(STDIN_FILENO) == getpgrp() && !tcgetattr(STDIN_FILENO, &usual_mode);
-    for (size_t i = 0; has_keys && i < sizeof endings / sizeof *endings; i++) signal(endings[i], restore_and_end);
+    bool has_keys =
+        tcgetpgrp(STDIN_FILENO) == getpgrp() && !tcgetattr(STDIN_FILENO, &usual_mode);
+    for (size_t i = 0; has_keys && i < sizeof endings / sizeof *endings; i++)
+        signal(endings[i], restore_and_end);
     enum status st;
     while ((st = show(a, true, err)) == ST_OK) {
         if (has_keys) puts("\nPress q to quit.");

@@ -123,7 +123,8 @@ static const struct cli_syntax command_line = {
              "data.holdout, a first training gives the metrics, and the model then learns all rows.\v"
              "Examples:\n"
              "  mtps train my.yaml\n"
-             "  mtps train my.yaml --set train.epochs=2 --run-dir runs/longer"};
+             "  mtps train my.yaml --set train.epochs=2 --run-dir runs/longer\n"
+             "  mtps train my.yaml --seed 2 --fresh"};
 
 /* What the leader holds for the run directory. */
 struct place {

@@ -56,7 +56,8 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     struct settings *then;
     if (c->resume == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: the mirror already holds a run");
-        return error_hint(err, ST_CANTCREATE, "name another address, or use --fresh instead");
+        return error_hint(err, ST_CANTCREATE,
+                          "name another address, or use --fresh instead");
     }
     TRY(parse_mirrored(config, &then, err));
     enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
@@ -66,14 +67,14 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);
     if (st != ST_MISMATCH) return st;
-    return error_hint(err, st,
-                      "%s, or add --fresh to start anew and move the old run aside; for a hot "
-                      "start from it, give this job its own checkpoint.mirror, and set "
-                      "hot_start.from to this one",
-                      may_change
-                          ? "add --set hot_start.mode=all to continue the mirrored job "
-                            "with the new configuration"
-                          : "undo the change");
+    return error_hint(
+        err, st,
+        "%s, or add --fresh to start anew and move the old run aside; for a hot "
+        "start from it, give this job its own checkpoint.mirror, and set "
+        "hot_start.from to this one",
+        may_change ? "add --set hot_start.mode=all to continue the mirrored job "
+                     "with the new configuration"
+                   : "undo the change");
 }
 
 /* An address that was copied from another job's file must not end that job. */
@@ -84,8 +85,9 @@ static enum status accept_retiring(void *settings, const char *config, struct er
     enum status st = ST_OK;
     TRY(parse_mirrored(config, &then, err));
     if (strcmp(then->name, now->name) != 0) {
-        st = error_set(err, ST_MISMATCH, "this is the mirror of the job '%s', not of '%s'",
-                       then->name, now->name);
+        st =
+            error_set(err, ST_MISMATCH, "this is the mirror of the job '%s', not of '%s'",
+                      then->name, now->name);
         error_hint(err, st, "give this job its own checkpoint.mirror");
     }
     settings_destroy(then);

@@ -17,7 +17,8 @@ enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
                             struct mirror **out, struct error *err) MUST_USE;
 
 /* For --fresh, before that. j may be NULL. */
-enum status job_mirror_retire(struct settings *s, struct job *j, struct error *err) MUST_USE;
+enum status job_mirror_retire(struct settings *s, struct job *j,
+                              struct error *err) MUST_USE;
 
 /* A job that has finished or has been stopped completes its copy, or fails. Any other outcome is
  * given back as it is. */

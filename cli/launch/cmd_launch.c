@@ -58,8 +58,9 @@ static const struct cli_option options[] = {
      .help = "before the first attempt, wait up to this long for hosts, and try those "
              "again that fail (default: three tries within 120 s, or 600 s under Slurm)"},
     {"local", 0, "N", AS_WHOLE(local, 1, MAX_RANKS),
-     .help = "run the command that follows, such as 'train ...' or any program, on N ranks "
-             "of this host, without restarts"},
+     .help =
+         "run the command that follows, such as 'train ...' or any program, on N ranks "
+         "of this host, without restarts"},
     {"print-mpirun", AS_FLAG(print_mpirun),
      .help = "print the path of the mpirun that belongs to this build (MTPS_MPIRUN "
              "overrides it)"},
@@ -128,6 +129,7 @@ static enum status start_fresh(struct launch *l, struct error *err)
 {
     static char option[] = "--old-run-moved";
     struct lock *lock;
+    TRY(file_mkdirs(l->settings->run_dir, err));
     TRY(lock_take(l->settings->run_dir, LOST_RANKS_PAUSE_S, &lock, err));
     enum status st = fresh_start(l->settings, NULL, err);
     lock_release(lock);
@@ -325,13 +327,9 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     TRY(train_settings(argc, argv, &l->settings, &l->train, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     if (l->args.use > l->hosts.n) l->args.use = l->hosts.n;
+    if (l->train.fresh && !l->train.dry_run) TRY(start_fresh(l, err));
     long_wait_begin(&l->storage, "the file system of %s to answer", l->settings->run_dir);
     TRY(file_mkdirs(l->settings->run_dir, err));
-    if (l->train.fresh && !l->train.dry_run) {
-        long_wait_end(&l->storage); /* a large mirror takes its time */
-        TRY(start_fresh(l, err));
-        long_wait_begin(&l->storage, "the file system of %s to answer", l->settings->run_dir);
-    }
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
     l->policy = (struct restart_policy){.retries = l->args.retries,
                                         .step = progress_of(l, &none)};
@@ -343,7 +341,9 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
 /* Whether the word is a command of mtps that runs on ranks. A program of such a name needs its path. */
 static bool lacks_program(const char *word)
 {
-    static const char *const commands[] = {"train", "eval", "predict", "importance", "calibrate", "weights", "bench", "data", "verify-export"};
+    static const char *const commands[] = {"train",      "eval",      "predict",
+                                           "importance", "calibrate", "weights",
+                                           "bench",      "data",      "verify-export"};
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         if (!strcmp(word, commands[i])) return true;
     return false;
@@ -354,8 +354,7 @@ static enum status run_local(struct launch *l, int argc, char **command, int *co
 {
     if (!*command) {
         error_set(err, ST_USAGE, "--local: the command is missing");
-        return error_hint(err, ST_USAGE,
-                          "usage: mtps launch --local 3 train FILE");
+        return error_hint(err, ST_USAGE, "usage: mtps launch --local 3 train FILE");
     }
     if (lacks_program(*command)) {
         TRY(make_command(l, argc, command, err));
@@ -376,7 +375,8 @@ static enum status run(struct launch *l, int argc, char **argv, int *code,
         return ST_OK;
     }
     TRY(check_single_instance(err));
-    return l->args.local ? run_local(l, argc, argv, code, err) : start(l, argc, argv, err);
+    return l->args.local ? run_local(l, argc, argv, code, err)
+                         : start(l, argc, argv, err);
 }
 
 /* Launch's own arguments end before "train", or after the value of --local. */

@@ -18,28 +18,14 @@
 enum { MOST_COPIED_BYTES = 1 << 28 };
 
 /* e2e.fresh fails if a job writes something that these patterns lack. */
-static const char *const RUN_PARTS[] = {"checkpoints",
-                                        "holdout",
-                                        "pretrain",
-                                        "journal",
-                                        "passes",
-                                        "joins",
-                                        "early",
-                                        "requests",
-                                        "weights",
-                                        "attempts.jsonl",
-                                        "metrics.jsonl",
-                                        "metrics.json",
-                                        "metrics.prom",
-                                        "hot_start.json",
-                                        "mirror.json",
-                                        "model.json",
-                                        "result.json",
-                                        "status.json",
-                                        "report.html",
-                                        "call.id",
-                                        "events.out.tfevents.*",
-                                        NULL};
+// clang-format off
+static const char *const RUN_PARTS[] = {
+    "checkpoints", "holdout", "pretrain", "journal", "passes", "joins", "early",
+    "requests", "weights", "attempts.jsonl", "metrics.jsonl", "metrics.json",
+    "metrics.prom", "environment.json", "hot_start.json", "mirror.json", "model.json",
+    "result.json", "status.json", "report.html", "call.id", "events.out.tfevents.*",
+    NULL};
+// clang-format on
 /* The folder `logs` may also hold the user's data. */
 static const char *const LOG_PARTS[] = {"rank-*.log*", NULL};
 

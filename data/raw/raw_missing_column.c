@@ -91,22 +91,26 @@ static void find_json_fault(char *line, char *out, size_t size)
     jsonin_skip(&r);
     bool may_be_cut = n == LINE_BYTES - 1;
     if (n && r.why && (!may_be_cut || r.depth == JSONIN_DEPTH))
-        snprintf(out, size, "the first line cannot be read as JSON (%s): write one object on each "
-                            "line, and flatten deep ones", r.why);
+        snprintf(out, size,
+                 "the first line cannot be read as JSON (%s): write one object on each "
+                 "line, and flatten deep ones",
+                 r.why);
 }
 
-static void find_cause(const struct source_cfg *source, struct file_start *h,
-                       char *out, size_t size)
+static void find_cause(const struct source_cfg *source, struct file_start *h, char *out,
+                       size_t size)
 {
     const char *separator = source->delimiter ? source->delimiter : ",";
     const char *other = other_separator(h, separator);
     size_t titles = count_titles(h, separator);
     if (!h->n) return;
     if (is_json_array(h))
-        snprintf(out, size, "the file is one JSON array: write one object on each line, as "
-                            "jq -c '.[]' does, and read that with format: jsonl");
+        snprintf(out, size,
+                 "the file is one JSON array: write one object on each line, as "
+                 "jq -c '.[]' does, and read that with format: jsonl");
     else if (source->format == SOURCE_JSONL)
-        find_json_fault(h->line[source->skip_lines < h->n ? source->skip_lines : 0], out, size);
+        find_json_fault(h->line[source->skip_lines < h->n ? source->skip_lines : 0], out,
+                        size);
     else if (!strncmp(h->line[0], "sep=", 4))
         snprintf(out, size,
                  "the file's first line is a spreadsheet's sep= line: set skip_lines: 1 "
@@ -165,7 +169,8 @@ static enum status describe(const struct raw_form *form, const char *path, size_
     if (form->source.format == SOURCE_JSONL)
         snprintf(c->found + strlen(c->found), sizeof c->found - strlen(c->found),
                  " (list fields that the first rows lack in data.columns)");
-    if (source_names_values(form->source.format) && form->source.format != SOURCE_JSONL) return ST_OK;
+    if (source_names_values(form->source.format) && form->source.format != SOURCE_JSONL)
+        return ST_OK;
     struct file_start *h = mem_zeroed(1, sizeof *h);
     if (!h) return mem_error(err, path, sizeof *h);
     enum status st = read_first_lines(form, path, h, err);

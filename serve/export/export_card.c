@@ -156,6 +156,7 @@ static void put_tables(struct buffer *b, const struct export *e)
     if (s->min_count) buffer_printf(b, " Ids that occurred fewer than %" PRIu64 " times are left out.", s->min_count);
     if (s->max_age)
         buffer_printf(b, " Ids that did not occur in the last %" PRIu64 " steps are left out.", s->max_age);
+    if (s->min_count || s->max_age) buffer_puts(b, " A table with imported vectors keeps all its rows.");
     if (e->base)
         buffer_printf(b, " This is a delta: it contains only the rows that differ from version %" PRIu64 " (id %s), which "
                          "must be in the same folder of versions.",

@@ -41,8 +41,7 @@ static void add_rows(struct count_level *levels, struct row_filter filter,
 static enum status read_levels(const struct export *e, size_t table,
                                struct count_level *levels, struct error *err)
 {
-    const struct row_filter filter =
-        row_filter_at(e->steps, e->spec->min_count, e->spec->max_age);
+    const struct row_filter filter = export_filter(e, table);
     struct ckpt_walk *w;
     struct ckpt_rows rows;
     TRY(ckpt_walk_uses(e->ckpt, e->table[table], (struct range){0, N_BUCKETS}, &w, err));

@@ -2,6 +2,7 @@
 #ifndef MTPS_SERVE_EXPORT_IMPL_H
 #define MTPS_SERVE_EXPORT_IMPL_H
 
+#include "common/base/row_filter.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_plan.h"
@@ -75,6 +76,8 @@ struct export {
 enum status export_columns(struct export *e, struct error *err) MUST_USE;
 /* Makes schema, kinds, shape, used and joins from settings and columns, and checks spec.shared. */
 enum status export_describe(struct export *e, struct error *err) MUST_USE;
+/* Decides which rows of a checkpoint's table are exported. */
+struct row_filter export_filter(const struct export *e, size_t table);
 void export_close(struct export *e);
 /* The members of the header; mem_free. */
 enum status export_head(const struct export *e, bool projected, char **out, struct error *err) MUST_USE;

@@ -1,6 +1,7 @@
 /* Tables: rows come in (bucket, key) order and go out in the order of their mixed hash,
  * whose top bits are the bucket, so that one bucket at a time is sorted. A delta gives out
  * only those that are not in its base as they are. */
+#include "common/store/ckpt/ckpt_imported.h"
 #include "serve/export/export_impl.h"
 
 #include <stdlib.h>
@@ -287,7 +288,7 @@ static enum status go_over_table(const struct export *e, size_t i, struct table_
     t->out = out;
     t->name = e->shape.name[i];
     t->dim = e->shape.dim[i];
-    t->filter = row_filter_at(e->steps, e->spec->min_count, e->spec->max_age);
+    t->filter = export_filter(e, i);
     t->frequent_count = out ? e->frequent_count[i] : 0;
     t->width = t->dim * section_type_bytes(e->spec->rows);
     for (const struct lookup *l = e->base ? &e->base->tables.v[i] : NULL; l; l = l->base)
@@ -301,6 +302,12 @@ static enum status go_over_table(const struct export *e, size_t i, struct table_
     mem_free(t->removed);
     mem_free(t);
     return st;
+}
+
+struct row_filter export_filter(const struct export *e, size_t table)
+{
+    if (ckpt_table_is_imported(e->ckpt, e->kinds->name[table])) return (struct row_filter){0};
+    return row_filter_at(e->steps, e->spec->min_count, e->spec->max_age);
 }
 
 enum status export_count_rows(struct export *e, struct error *err)

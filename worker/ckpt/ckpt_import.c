@@ -5,10 +5,13 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 #include "common/math/optim.h"
+#include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_merge.h"
+#include "worker/state/arrays.h"
 #include "worker/state/train_state.h"
 
 enum { BUCKETS_AT_ONCE = 16 }; /* of a table's rows in memory */
@@ -27,7 +30,7 @@ struct importing {
     float initial;           /* of its state */
     uint64_t last_step;      /* the base's last step, counted as its rows count it */
     /* the rows being handed over */
-    size_t table, bucket, next_new;
+    size_t table, bucket, next_new, n_replaced;
     struct merged rows;
 };
 
@@ -80,7 +83,8 @@ static enum status add_new(struct importing *g, uint64_t count, struct error *er
     m->keys[at] = new->keys[from];
     m->last_step[at] = last_step_of(g, from);
     m->count[at] = new->has_count ? new->count[from] : count;
-    memcpy(m->weights + at * t->dim, new->weights + from * t->dim, t->dim * sizeof(float));
+    for (size_t j = 0; j < t->dim; j += new->dim)
+        memcpy(m->weights + at * t->dim + j, new->weights + from * new->dim, new->dim * sizeof(float));
     for (size_t k = 0; k < t->n_slots; k++)
         for (size_t j = 0; j < width(t, k); j++) m->slots[k][at * width(t, k) + j] = g->initial;
     m->n++;
@@ -124,6 +128,7 @@ static enum status take_old(void *arg, const struct ckpt_rows *rows, struct erro
             replaced = g->spec->rows->keys[g->next_new] == rows->keys[i];
             TRY(add_new(g, replaced ? rows->count[i] : 0, err));
         }
+        g->n_replaced += replaced;
         if (!replaced) TRY(add_old(g, rows, i, err));
     }
     return ST_OK;
@@ -194,7 +199,7 @@ static enum status list_tables(struct importing *g, struct error *err)
     struct ckpt_table *t = &g->tables[g->target];
     g->n_tables = g->target == n ? n + 1 : n;
     if (g->target == n) *t = (struct ckpt_table){.name = spec->table, .dim = spec->rows->dim};
-    if (t->dim != spec->rows->dim)
+    if (t->dim != spec->rows->dim && t->dim != spec->rows->dim * spec->members)
         return error_set(err, ST_MISMATCH, "table %s: dim is %zu in the checkpoint, %zu in the csv",
                          spec->table, t->dim, spec->rows->dim);
     TRY(find_last_step(g, err));
@@ -210,15 +215,33 @@ static enum status write_dense(struct ckpt *base, const char *temp, struct ckpt_
                 : ckpt_dense_write(temp, NULL, 0, NULL, 0, info, err);
 }
 
-static enum status write_state(struct ckpt *base, const char *temp, struct ckpt_file_info *info,
+static bool lacks_counts(const struct table_csv *rows)
+{
+    for (size_t i = 0; i < rows->n; i++)
+        if (!rows->count[i]) return true;
+    return false;
+}
+
+static enum status write_state(const struct ckpt_import *spec, const char *temp, struct ckpt_file_info *info,
                                struct error *err)
 {
     const struct train_state fresh = {0};
     struct train_state_arrays memory;
-    struct named_array arrays[TRAIN_STATE_ARRAYS];
-    if (base) return ckpt_copy_state(base, temp, info, err);
-    size_t n_arrays = train_state_list(&fresh, &memory, arrays);
-    return ckpt_state_write(temp, arrays, n_arrays, info, err);
+    struct named_array own[TRAIN_STATE_ARRAYS];
+    struct state_arrays all = {0};
+    char name[512];
+    size_t n = train_state_list(&fresh, &memory, own);
+    if (spec->base) TRY(ckpt_read_state(spec->base, err));
+    const struct named_array *arrays = spec->base ? ckpt_state(spec->base, &n) : own;
+    state_arrays_lend(&all, arrays, n);
+    const uint8_t is_imported = lacks_counts(spec->rows);
+    snprintf(name, sizeof name, CKPT_IMPORTED "%s", spec->table);
+    const struct named_array mark = state_bytes(name, &is_imported, 1);
+    if (is_imported || !spec->base) state_arrays_lend(&all, &mark, 1);
+    enum status st = state_arrays_status(&all, err);
+    if (st == ST_OK) st = ckpt_state_write(temp, all.v, all.n, info, err);
+    state_arrays_close(&all);
+    return st;
 }
 
 /* What a hot start must know of a table that came alone: its dim, and for ids how they
@@ -251,7 +274,7 @@ static enum status commit(struct importing *g, struct ckpt_save *save,
 {
     char *config = NULL;
     const struct ckpt_import *spec = g->spec;
-    struct ckpt_meta meta = {.lanes = 1, .batch_size = 1, .run_uuid = "import", .data_digest = ""};
+    struct ckpt_meta meta = {.lanes = 1, .batch_size = 1, .run_uuid = CKPT_IMPORT_UUID, .data_digest = ""};
     if (spec->base) meta = *ckpt_meta(spec->base);
     meta.base = meta.base_sha256 = NULL; /* all rows are written */
     if (!spec->base) TRY(own_config(spec, &config, err));
@@ -271,7 +294,7 @@ static enum status write_all(struct importing *g, struct ckpt_save *save, char *
     TRY(ckpt_sparse_write(temp, 0, 1, g->tables, g->n_tables, &rows, NULL, NULL, &files[0], err));
     if (g->spec->base) TRY(ckpt_check_rest(g->spec->base, err));
     TRY(write_dense(g->spec->base, temp, &files[1], err));
-    TRY(write_state(g->spec->base, temp, &files[2], err));
+    TRY(write_state(g->spec, temp, &files[2], err));
     return commit(g, save, files, path, err);
 }
 
@@ -302,6 +325,10 @@ enum status ckpt_import(const struct ckpt_import *spec, char **path, struct erro
     struct importing g = {.spec = spec, .table = SIZE_MAX};
     enum status st = list_tables(&g, err);
     if (st == ST_OK) st = write_checkpoint(&g, path, err);
+    bool had_rows = spec->base && g.target < ckpt_n_tables(spec->base) && ckpt_table_rows(spec->base, g.target);
+    if (st == ST_OK && had_rows && !g.n_replaced)
+        log_line(LOG_WARN, "ckpt", "none of the %zu ids had a row in table %s; unless all are new, spell them as "
+                 "`mtps ckpt dump --with-ids` does", spec->rows->n, spec->table);
     close_rows(&g.rows);
     mem_free(g.tables);
     return st;

@@ -10,6 +10,7 @@ struct ckpt_import {
     struct ckpt *base;    /* what else the new checkpoint holds; NULL: nothing else */
     const char *run_dir;  /* the new checkpoint is RUN/checkpoints/step-... */
     const char *build;
+    size_t members; /* of the base's ensemble, each of which may get the same vector */
 };
 
 /* With a base its counters, configuration, tensors and tables are copied; rows of the table

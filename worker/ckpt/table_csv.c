@@ -8,9 +8,43 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/text/csv_quote.h"
+#include "data/feature/feature.h"
 #include "data/feature/values/values.h"
 #include "data/raw/format/raw_split.h"
 #include "data/raw/io/source_lines.h"
+
+/* ---- ids ---- */
+
+enum { MAX_COMPOSED = 4096 }; /* bytes of an id whose accents are composed */
+
+bool id_rule_key(struct id_rule rule, struct text id, uint64_t *out)
+{
+    char composed[MAX_COMPOSED], buf[VALUES_ID];
+    if (values_normalized(rule.values)) id = values_trim(id);
+    if (values_normalized(rule.values) && id.n <= sizeof composed && values_may_compose(id)) {
+        memcpy(composed, id.s, id.n);
+        id = (struct text){composed, values_compose(composed, id.n)};
+    }
+    id = values_id_by(rule.values, id, buf);
+    *out = hash_id(id.s, id.n);
+    return !rule.are_keys || *out == feature_missing_key() || feature_number_key(id, out);
+}
+
+enum status keyed_ids_add(struct keyed_ids *l, struct text id, uint64_t key, struct error *err)
+{
+    TRY(ARRAY_NEED(l->keys, l->capacity, l->ids.n + 1, "ids", err));
+    uint32_t at = text_set_add(&l->ids, id);
+    if (at == SET_NONE) return mem_error(err, "ids", l->ids.n_bytes);
+    l->keys[at] = key;
+    return ST_OK;
+}
+
+void keyed_ids_close(struct keyed_ids *l)
+{
+    text_set_close(&l->ids);
+    mem_free(l->keys);
+}
 
 /* ---- out ---- */
 
@@ -19,40 +53,122 @@ struct writing {
     size_t dim;
 };
 
+static void write_header(const struct writing *w, const char *first)
+{
+    fprintf(w->out, "%s,count,last_step", first);
+    for (size_t j = 0; j < w->dim; j++) fprintf(w->out, ",w%zu", j);
+    putc('\n', w->out);
+}
+
+/* All of a line but its first field. */
+static enum status write_values(const struct writing *w, const struct ckpt_rows *rows, size_t i, struct error *err)
+{
+    fprintf(w->out, ",%" PRIu64 ",%" PRIu64, rows->count[i], rows->last_step[i]);
+    for (size_t j = 0; j < w->dim; j++) fprintf(w->out, ",%.9g", (double)rows->weights[i * w->dim + j]);
+    putc('\n', w->out);
+    return ferror(w->out) ? error_set(err, ST_IO, "cannot write the embedding rows: %s", strerror(errno)) : ST_OK;
+}
+
 static enum status write_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
 {
     const struct writing *w = arg;
     for (size_t i = 0; i < rows->n; i++) {
-        fprintf(w->out, "%" PRIu64 ",%" PRIu64 ",%" PRIu64, rows->keys[i], rows->count[i],
-                rows->last_step[i]);
-        for (size_t j = 0; j < w->dim; j++)
-            fprintf(w->out, ",%.9g", (double)rows->weights[i * w->dim + j]);
-        putc('\n', w->out);
+        fprintf(w->out, "%" PRIu64, rows->keys[i]);
+        TRY(write_values(w, rows, i, err));
     }
-    return ferror(w->out) ? error_set(err, ST_IO,
-                                      "cannot write the embedding rows: %s", strerror(errno))
-                          : ST_OK;
+    return ST_OK;
 }
 
 enum status table_csv_write(struct ckpt *c, size_t table, FILE *out, struct error *err)
 {
     struct writing w = {out, ckpt_table(c, table)->dim};
-    const struct range all = {0, N_BUCKETS};
-    fputs("key,count,last_step", out);
-    for (size_t j = 0; j < w.dim; j++) fprintf(out, ",w%zu", j);
-    putc('\n', out);
-    return ckpt_read_rows(c, table, all, write_rows, &w, err);
+    write_header(&w, "key");
+    return ckpt_read_rows(c, table, (struct range){0, N_BUCKETS}, write_rows, &w, err);
+}
+
+/* The rows of some keys, each at the key's place in the set. */
+struct chosen {
+    struct key_set keys;
+    struct table_csv rows;
+    bool *found;
+    struct arena arena;
+};
+
+static enum status keep_chosen(void *arg, const struct ckpt_rows *rows, UNUSED struct error *err)
+{
+    struct chosen *c = arg;
+    const size_t dim = c->rows.dim;
+    for (size_t i = 0; i < rows->n; i++) {
+        size_t at = key_set_find(&c->keys, rows->keys[i]);
+        if (at == SET_NONE) continue;
+        c->found[at] = true;
+        c->rows.count[at] = rows->count[i];
+        c->rows.last_step[at] = rows->last_step[i];
+        if (dim) memcpy(c->rows.weights + at * dim, rows->weights + i * dim, dim * sizeof(float));
+    }
+    return ST_OK;
+}
+
+static enum status choose(struct chosen *c, const struct keyed_ids *ids, struct error *err)
+{
+    for (size_t i = 0; i < ids->ids.n; i++)
+        if (key_set_add(&c->keys, ids->keys[i]) == SET_NONE) return mem_error(err, "ids", i * sizeof *ids->keys);
+    ARENA_ARRAY(&c->arena, c->found, c->keys.n + 1);
+    ARENA_ARRAY(&c->arena, c->rows.count, c->keys.n + 1);
+    ARENA_ARRAY(&c->arena, c->rows.last_step, c->keys.n + 1);
+    ARENA_ARRAY(&c->arena, c->rows.weights, c->keys.n * c->rows.dim + 1);
+    return arena_status(&c->arena, "the vectors of the ids", err);
+}
+
+static void put_bytes(void *file, const char *bytes, size_t n)
+{
+    fwrite(bytes, 1, n, file);
+}
+
+/* Blanks around an id count only between quotes when the file is read again. */
+static void write_id(struct text id, FILE *out)
+{
+    bool is_padded = id.n && (id.s[0] == ' ' || id.s[id.n - 1] == ' ');
+    csv_quote(id, is_padded ? ' ' : ',', CSV_QUOTE_EXACT, put_bytes, out);
+}
+
+enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids, FILE *out,
+                                size_t *n_written, struct error *err)
+{
+    const struct writing w = {out, ckpt_table(c, table)->dim};
+    struct chosen chosen = {.rows.dim = w.dim};
+    enum status st = choose(&chosen, ids, err);
+    if (st == ST_OK) st = ckpt_read_rows(c, table, (struct range){0, N_BUCKETS}, keep_chosen, &chosen, err);
+    const struct ckpt_rows rows = {.count = chosen.rows.count, .last_step = chosen.rows.last_step,
+                                   .weights = chosen.rows.weights};
+    if (st == ST_OK) write_header(&w, "id");
+    *n_written = 0;
+    for (size_t i = 0; st == ST_OK && i < ids->ids.n; i++) {
+        size_t at = key_set_find(&chosen.keys, ids->keys[i]);
+        if (!chosen.found[at]) continue;
+        write_id(text_set_get(&ids->ids, i), out);
+        st = write_values(&w, &rows, at, err);
+        ++*n_written;
+    }
+    key_set_close(&chosen.keys);
+    arena_close(&chosen.arena);
+    return st;
 }
 
 /* ---- in ---- */
 
 enum { COLUMN_VALUE, COLUMN_COUNT, COLUMN_LAST_STEP };
 
-enum { MAX_COMPOSED = 4096 }; /* bytes of an id whose accents are composed */
+struct place {
+    uint64_t key;
+    size_t row;
+};
 
 struct reading {
     const char *path;
-    const struct values_cfg *values;
+    const struct id_rule *rule;
+    struct place *respelt; /* [n_respelt] the normalized keys that differ, if there is no rule */
+    size_t n_respelt, max_respelt;
     struct source_lines *lines;
     struct raw_split split;
     uint8_t *kind; /* [n_columns] of those behind the first */
@@ -178,15 +294,17 @@ static enum status read_cell(struct reading *r, size_t i, struct text text, size
                       (int)(text.n < 60 ? text.n : 60), text.s);
 }
 
-static uint64_t key_of_id(const struct reading *r, struct text id)
+static enum status read_id(struct reading *r, struct text id, uint64_t *key)
 {
-    char composed[MAX_COMPOSED], buf[VALUES_ID];
-    if (values_normalized(r->values) && id.n <= sizeof composed && values_may_compose(id)) {
-        memcpy(composed, id.s, id.n);
-        id = (struct text){composed, values_compose(composed, id.n)};
-    }
-    id = values_id_by(r->values, id, buf);
-    return hash_id(id.s, id.n);
+    static const struct values_cfg usual = {.reading = READ_NORMALIZED, .hex_ids = true};
+    struct place normalized = {.row = r->out->n};
+    if (!id_rule_key(r->rule ? *r->rule : (struct id_rule){0}, id, key))
+        return BAD(r, "the id '%.*s' is not a whole number below 2^64, which `key: uint64` requires",
+                   (int)(id.n < 60 ? id.n : 60), id.s);
+    if (r->rule || !id_rule_key((struct id_rule){&usual, false}, id, &normalized.key) || normalized.key == *key) return ST_OK;
+    TRY(ARRAY_NEED(r->respelt, r->max_respelt, r->n_respelt + 1, "ids", r->err));
+    r->respelt[r->n_respelt++] = normalized;
+    return ST_OK;
 }
 
 static enum status read_row(struct reading *r, struct text record)
@@ -199,10 +317,11 @@ static enum status read_row(struct reading *r, struct text record)
     struct text first = cell(r, record, 0);
     t->count[t->n] = t->last_step[t->n] = 0;
     if (t->ids)
-        t->keys[t->n] = key_of_id(r, first);
+        TRY(read_id(r, first, &t->keys[t->n]));
     else if (!number_of(first, &t->keys[t->n]))
-        return BAD(r, "'%.*s' is not a valid key: expected a whole number below 2^64",
-                   (int)(first.n < 60 ? first.n : 60), first.s);
+        return BAD(r, "'%.*s' is not a valid key: expected a whole number below 2^64%s",
+                   (int)(first.n < 60 ? first.n : 60), first.s,
+                   first.n && *first.s == '-' ? "; add 2^64 to a signed key" : "");
     for (size_t i = 1; i < r->n_columns; i++) TRY(read_cell(r, i, cell(r, record, i), &value));
     t->n++;
     return ST_OK;
@@ -220,12 +339,27 @@ static enum status read_rows(struct reading *r)
     }
 }
 
-/* ---- order ---- */
+/* An id that the file has itself keeps its own vector. */
+static enum status add_respelt(struct reading *r, struct key_set *taken)
+{
+    struct table_csv *t = r->out;
+    for (size_t i = 0; r->n_respelt && i < t->n; i++)
+        if (key_set_add(taken, t->keys[i]) == SET_NONE) return no_memory(r);
+    for (size_t i = 0; i < r->n_respelt; i++) {
+        const struct place p = r->respelt[i];
+        if (key_set_find(taken, p.key) != SET_NONE) continue;
+        if (key_set_add(taken, p.key) == SET_NONE) return no_memory(r);
+        TRY(grow(r));
+        t->keys[t->n] = p.key;
+        t->count[t->n] = t->count[p.row];
+        t->last_step[t->n] = t->last_step[p.row];
+        memcpy(t->weights + t->n++ * t->dim, t->weights + p.row * t->dim, t->dim * sizeof(float));
+        t->n_respelt++;
+    }
+    return ST_OK;
+}
 
-struct place {
-    uint64_t key;
-    size_t row;
-};
+/* ---- order ---- */
 
 static int in_order(const void *a, const void *b)
 {
@@ -236,7 +370,7 @@ static int in_order(const void *a, const void *b)
 
 static enum status permute(struct reading *r, const struct place *places)
 {
-    struct table_csv *t = r->out, sorted = {.n = t->n, .dim = t->dim, .ids = t->ids,
+    struct table_csv *t = r->out, sorted = {.n = t->n, .dim = t->dim, .ids = t->ids, .n_respelt = t->n_respelt,
                                             .has_count = t->has_count, .has_last_step = t->has_last_step};
     sorted.keys = mem_array(t->n, sizeof *sorted.keys);
     sorted.count = mem_array(t->n, sizeof *sorted.count);
@@ -279,23 +413,63 @@ static enum status sort_rows(struct reading *r)
 
 enum { MAX_COLUMNS = 4096 + 3 };
 
-enum status table_csv_read(const char *path, const struct values_cfg *values, struct table_csv *out,
+static enum status open_reading(struct reading *r)
+{
+    r->split = (struct raw_split){.delimiter = ",", .n_delimiter = 1, .trim = true,
+                                  .cells = mem_array(MAX_COLUMNS, sizeof *r->split.cells),
+                                  .capacity = MAX_COLUMNS};
+    r->kind = mem_zeroed(MAX_COLUMNS, sizeof *r->kind);
+    if (!r->split.cells || !r->kind) return mem_error(r->err, r->path, MAX_COLUMNS);
+    return source_lines_open(r->path, ENCODING_UTF8, &r->lines, r->err);
+}
+
+static void close_reading(struct reading *r)
+{
+    source_lines_close(r->lines);
+    mem_free(r->split.cells);
+    mem_free(r->kind);
+    mem_free(r->respelt);
+}
+
+enum status table_csv_read(const char *path, const struct id_rule *rule, struct table_csv *out,
                            struct error *err)
 {
     *out = (struct table_csv){0};
-    struct reading r = {.path = path, .values = values, .out = out, .err = err};
-    r.split = (struct raw_split){.delimiter = ",", .n_delimiter = 1, .trim = true,
-                                 .cells = mem_array(MAX_COLUMNS, sizeof *r.split.cells),
-                                 .capacity = MAX_COLUMNS};
-    r.kind = mem_zeroed(MAX_COLUMNS, sizeof *r.kind);
-    enum status st = r.split.cells && r.kind ? ST_OK : no_memory(&r);
-    if (st == ST_OK) st = source_lines_open(path, ENCODING_UTF8, &r.lines, err);
+    struct reading r = {.path = path, .rule = rule, .out = out, .err = err};
+    struct key_set taken = {0};
+    enum status st = open_reading(&r);
     if (st == ST_OK) st = read_rows(&r);
+    if (st == ST_OK) st = add_respelt(&r, &taken);
+    key_set_close(&taken);
     if (st == ST_OK) st = sort_rows(&r);
-    source_lines_close(r.lines);
-    mem_free(r.split.cells);
-    mem_free(r.kind);
+    close_reading(&r);
+    if (rule && rule->are_keys) out->ids = false;
     if (st != ST_OK) table_csv_close(out);
+    return st;
+}
+
+static enum status read_ids(struct reading *r, const char *header, struct keyed_ids *out)
+{
+    for (bool is_first = true;; is_first = false) {
+        struct text record;
+        bool end;
+        uint64_t key;
+        TRY(next_record(r, &record, &end));
+        if (end) return ST_OK;
+        const struct text id = cell(r, record, 0);
+        if (is_first && (is(id, "id") || is(id, header))) continue;
+        TRY(read_id(r, id, &key));
+        TRY(keyed_ids_add(out, id, key, r->err));
+    }
+}
+
+enum status keyed_ids_read(const char *path, const char *header, struct id_rule rule, struct keyed_ids *out,
+                         struct error *err)
+{
+    struct reading r = {.path = path, .rule = &rule, .out = &(struct table_csv){0}, .err = err};
+    enum status st = open_reading(&r);
+    if (st == ST_OK) st = read_ids(&r, header, out);
+    close_reading(&r);
     return st;
 }
 

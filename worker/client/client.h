@@ -144,7 +144,11 @@ enum status client_move(struct client *c, const size_t *boundaries, size_t piece
  * *all every key; counts[n_servers, n_tables]. *all becomes true if a server cannot tell what changed.
  * A row that min_count or max_age leaves out (row_filter.h) counts as removed; they must be the same as in the
  * last call, unless *all is set. */
-enum status client_list_changes(struct client *c, uint64_t min_count, uint64_t max_age, bool *all, uint64_t *counts,
+struct row_limits {
+    uint64_t min_count, max_age;
+    const bool *spared; /* [n_tables] that keep all rows, or NULL */
+};
+enum status client_list_changes(struct client *c, struct row_limits limits, bool *all, uint64_t *counts,
                                 struct error *err) MUST_USE;
 /* Rows [first, first + n) of one such list, in the order of their mixed hash. They must be read before
  * the next step, and stay valid until the next request. */

@@ -2,15 +2,16 @@
  * describes their fields. */
 #include "worker/client/client_impl.h"
 
-static enum status list_changes(struct client *c, uint64_t min_count, uint64_t max_age,
-                                bool all, uint64_t *counts, bool *known,
-                                struct error *err)
+static enum status list_changes(struct client *c, struct row_limits limits, bool all,
+                                uint64_t *counts, bool *known, struct error *err)
 {
     for (size_t i = 0; i < c->n_links; i++) {
         wire_begin(&c->calls[i].request, WIRE_LIST_CHANGES);
         wire_put(&c->calls[i].request, all);
-        wire_put(&c->calls[i].request, min_count);
-        wire_put(&c->calls[i].request, max_age);
+        wire_put(&c->calls[i].request, limits.min_count);
+        wire_put(&c->calls[i].request, limits.max_age);
+        for (size_t t = 0; t < c->spec.n_tables; t++)
+            wire_put(&c->calls[i].request, limits.spared && limits.spared[t]);
     }
     TRY(client_call_all(c, "the number of embedding rows to publish", err));
     *known = true;
@@ -23,14 +24,14 @@ static enum status list_changes(struct client *c, uint64_t min_count, uint64_t m
     return ST_OK;
 }
 
-enum status client_list_changes(struct client *c, uint64_t min_count, uint64_t max_age,
-                                bool *all, uint64_t *counts, struct error *err)
+enum status client_list_changes(struct client *c, struct row_limits limits, bool *all,
+                                uint64_t *counts, struct error *err)
 {
     bool known;
-    TRY(list_changes(c, min_count, max_age, *all, counts, &known, err));
+    TRY(list_changes(c, limits, *all, counts, &known, err));
     if (known) return ST_OK;
     *all = true;
-    return list_changes(c, min_count, max_age, true, counts, &known, err);
+    return list_changes(c, limits, true, counts, &known, err);
 }
 
 enum status client_changed_rows(struct client *c, size_t server, size_t table,

@@ -205,10 +205,35 @@ static enum status copy_journal(const struct follow_request *r, struct error *er
     return st;
 }
 
+static enum status refuse_unfollowed(const char *checkpoint, const char *run_dir,
+                                     struct error *err)
+{
+    error_set(err, ST_MISMATCH, "%s was not trained with --follow", checkpoint);
+    return earlier_run_hint(err, ST_MISMATCH, "leave --follow out", run_dir);
+}
+
+/* A journal in the folder of another kind of run would keep that run from resuming. */
+static enum status check_before_journal(const char *run_dir, struct error *err)
+{
+    char folder[PATH_MAX], *path = NULL;
+    struct ckpt *c = NULL;
+    struct journal_position at;
+    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
+    if (file_is_dir(folder)) TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
+    if (!path) return ST_OK;
+    enum status st = ckpt_open(path, false, &c, err);
+    if (st == ST_OK && !journal_position_of(c, &at))
+        st = refuse_unfollowed(path, run_dir, err);
+    ckpt_close(c);
+    mem_free(path);
+    return st;
+}
+
 enum status stage_open_journal(const struct follow_request *r, struct journal **out,
                                struct error *err)
 {
     const char *run_dir = r->settings->run_dir;
+    if (!journal_exists(run_dir)) TRY(check_before_journal(run_dir, err));
     if (r->replay && !journal_exists(run_dir)) TRY(copy_journal(r, err));
     return journal_open(run_dir, out, err);
 }
@@ -370,26 +395,28 @@ static enum status check_refusal(const struct planning *p, struct error *err)
     const char *run_dir = p->request->settings->run_dir;
     switch (p->stage->start.state) {
     case START_REFUSE_UNFOLLOWED:
-        error_set(err, ST_MISMATCH, "%s was not trained with --follow",
-                  p->stage->checkpoint);
-        return earlier_run_hint(err, ST_MISMATCH, "leave --follow out", run_dir);
+        return refuse_unfollowed(p->stage->checkpoint, run_dir, err);
     case START_REFUSE_GAP:
         error_set(err, ST_NOINPUT, "%s: the journal does not match any usable checkpoint",
                   run_dir);
-        return earlier_run_hint(err, ST_NOINPUT, "restore journal/ and checkpoints/ from a backup", run_dir);
+        return earlier_run_hint(
+            err, ST_NOINPUT, "restore journal/ and checkpoints/ from a backup", run_dir);
     case START_REFUSE_CHANGE:
         assert(p->differences);
         error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", run_dir,
                   p->differences);
-        if (!p->facts.follows) return earlier_run_hint(err, ST_MISMATCH, "undo the change", run_dir);
-        return error_hint(err, ST_MISMATCH,
-                          "add --set hot_start.mode=all to continue with the change by a hot start, "
-                          "or add --fresh to start anew and move the old run aside, or undo the change");
+        if (!p->facts.follows)
+            return earlier_run_hint(err, ST_MISMATCH, "undo the change", run_dir);
+        return error_hint(
+            err, ST_MISMATCH,
+            "add --set hot_start.mode=all to continue with the change by a hot start, "
+            "or add --fresh to start anew and move the old run aside, or undo the change");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH,
                   "%s already has a journal, but that journal has no pass to replay",
                   run_dir);
-        return earlier_run_hint(err, ST_MISMATCH, "name another folder with --run-dir", run_dir);
+        return earlier_run_hint(err, ST_MISMATCH, "name another folder with --run-dir",
+                                run_dir);
     default:
         return ST_OK;
     }

@@ -3,8 +3,10 @@
 #include <assert.h>
 #include <stdatomic.h>
 
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/parallel.h"
+#include "common/store/ckpt/ckpt_imported.h"
 #include "worker/ckpt/data_keys.h"
 
 enum {
@@ -183,6 +185,46 @@ static enum status cover_table(void *arg, UNUSED size_t thread, size_t table, st
     return st;
 }
 
+/* ---- warnings ---- */
+
+static bool is_imported(const struct hot_plan *p, const struct hot_target *t)
+{
+    if (!t->is_table || !t->source) return false;
+    return hot_is_imported(p->ckpt) || ckpt_table_is_imported(p->ckpt, ckpt_table(p->ckpt, t->place)->name);
+}
+
+/* A trained table may well have none of the new ids, as one of sessions or dates does. That is
+ * suspect only if all tables have none. */
+static void warn_of_unused_rows(const struct hot_plan *p, const struct hot_coverage *c)
+{
+    bool finds_any = false;
+    for (size_t i = 0; i < p->n_tables; i++) finds_any |= c->tables[i].distinct_found > 0;
+    for (size_t i = 0; i < p->n_tables; i++) {
+        const struct hot_share *share = &c->tables[i];
+        if (!c->rows[i] || !share->distinct || share->distinct_found) continue;
+        if (finds_any && !is_imported(p, &p->targets[i])) continue;
+        log_line(LOG_WARN, "hot", "hot start: none of the %llu ids of the training data has a loaded row in table "
+                 "%s; check that they are spelt alike (`mtps data head` shows the data's)",
+                 (unsigned long long)share->distinct, share->name);
+        finds_any = true;
+    }
+}
+
+static void warn_of_lost_imports(const struct hot_plan *p, const struct hot_coverage *c)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        const struct hot_target *t = &p->targets[i];
+        if (!is_imported(p, t)) continue;
+        if (t->action == HOT_SKIPPED && !strstr(t->reason, "excluded"))
+            log_line(LOG_WARN, "hot", "hot start: the imported vectors of %s are not loaded, because the model has "
+                     "no such table; import them under its name, or list them in hot_start.exclude", t->name);
+        else if (t->action == HOT_LOADED && c->rows[i] < t->source_rows)
+            log_line(LOG_WARN, "hot", "hot start: %s has imported vectors, and hot_start.rows or evict.unseen_days "
+                     "leaves out %llu of its %zu rows", t->name, (unsigned long long)(t->source_rows - c->rows[i]),
+                     t->source_rows);
+    }
+}
+
 /* ---- the whole ---- */
 
 static enum status create(const struct session *s, struct hot_coverage **out, struct error *err)
@@ -210,7 +252,10 @@ static enum status cover(struct covering *c, struct error *err)
 {
     TRY(count_rows(c, err));
     TRY(read_data(c, err));
-    return parallel_for(0, c->out->n_tables, cover_table, c, err);
+    TRY(parallel_for(0, c->out->n_tables, cover_table, c, err));
+    warn_of_unused_rows(c->h->plan, c->out);
+    if (c->h->plan->n_loaded) warn_of_lost_imports(c->h->plan, c->out);
+    return ST_OK;
 }
 
 enum status hot_coverage_make(const struct hot_start *h, const struct session *s,

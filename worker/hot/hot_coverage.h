@@ -23,7 +23,8 @@ struct hot_coverage {
 
 /* Reads the training rows in this thread; of more than four million, an evenly spread
  * sample of that size. All threads then look their keys up in the checkpoint. net (NULL in one
- * process) is told of the progress. Tables that are not loaded have no row. */
+ * process) is told of the progress. Tables that are not loaded have no row. Warns of
+ * loaded rows that no id finds, and of imported vectors that are not loaded. */
 enum status hot_coverage_make(const struct hot_start *h, const struct session *s,
                               struct transport *net, struct hot_coverage **out,
                               struct error *err) MUST_USE;

@@ -268,8 +268,8 @@ static enum status choose_rows(struct publisher *p, const struct publish_request
     bool has_counts = r->counts && chain.shape->n_counters;
     bool are_counts_reloaded = has_counts && !followed_counts_know_changes(r->counts);
     bool all = v->rows != VERSION_ROWS_CHANGED || are_counts_reloaded;
-    TRY(client_list_changes(r->client, cfg->min_count, cfg->max_age, &all,
-                            v->server_counts, err));
+    const struct row_limits limits = {cfg->min_count, cfg->max_age, r->session->imported};
+    TRY(client_list_changes(r->client, limits, &all, v->server_counts, err));
     if (!all || v->rows == VERSION_ROWS_ALL) return ST_OK;
     enum status st = server_files_subtract(r->client, &chain, r->session->tables->n,
                                            v->server_counts, err);
@@ -280,8 +280,7 @@ static enum status choose_rows(struct publisher *p, const struct publish_request
                  "the published embedding rows cannot be read, so this version is a "
                  "full one: %s",
                  err->text);
-    return client_list_changes(r->client, cfg->min_count, cfg->max_age, &all,
-                               v->server_counts, err);
+    return client_list_changes(r->client, limits, &all, v->server_counts, err);
 }
 
 static enum status list_rows(struct publisher *p, const struct publish_request *r,

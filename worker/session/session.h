@@ -70,6 +70,7 @@ struct session {
     struct named_array *lists; /* [n_lists] statistics of lists for checkpoints, in the schema's */
     size_t n_lists;            /* arena; the leader of a training alone has them */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
+    bool *imported; /* [tables->n] as in ckpt_imported.h, or NULL: none is */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
     bool continues_job; /* that checkpoint is the followed job's own, so its counts go on */
     struct inherited_items inherited;

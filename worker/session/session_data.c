@@ -468,5 +468,6 @@ enum status session_same_data(const struct session *s, struct ckpt *ckpt,
         use_name(s, same_train ? USE_VALID : USE_TRAIN),
         same_train ? "" : " or data.joins", (unsigned long long)meta->step, digest,
         meta->data_digest);
-    return earlier_run_hint(err, ST_MISMATCH, "restore the old files", s->spec.settings->run_dir);
+    return earlier_run_hint(err, ST_MISMATCH, "restore the old files",
+                            s->spec.settings->run_dir);
 }

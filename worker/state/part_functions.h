@@ -44,6 +44,10 @@ part_store store_calibration, store_evidence;
 part_start load_calibration, load_evidence;
 part_describe describe_calibration;
 
+/* worker/ckpt/imported_tables.c */
+part_store store_imported;
+part_start load_imported, inherit_imported;
+
 /* worker/session/session_parts.c */
 part_store store_layout, store_statistics, store_forms, store_rates;
 part_start load_statistics, inherit_statistics, load_forms, inherit_forms, load_rates,

@@ -102,6 +102,13 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
+    {.name = "imported tables",
+     .arrays = {"imported/*"},
+     .moment = STATE_AFTER_MODEL,
+     .store = store_imported,
+     .load = load_imported,
+     .inherit = inherit_imported},
+
     {.name = "steps and early stopping",
      .arrays = {"counts", "reals", "past", "days", "evicted", "one_pass"},
      .moment = STATE_WITH_WEIGHTS,

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import csv
 import html
 import json
 import os
 import re
 import shutil
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 from mtps import frames
@@ -244,6 +245,32 @@ class Run:
             lists = _read_scores(path, len(names) - n_scores - 1)
         return lists.astype({names[-n_scores - 1]: int})
 
+    def embeddings(
+        self, table: str, ids: Union[Iterable[Any], str, os.PathLike[str], None] = None, *, data: Optional[Data] = None
+    ) -> pandas.DataFrame:
+        """The vectors of an embedding table (`mtps ckpt dump`), with the columns w0, w1, ... and the ids as the index.
+
+        ids: a list or a column. The result has these ids in their order, with NaN for one without a row.
+            A path names a CSV file with ids in its first column. By default, the training data has the ids.
+        data: other rows in which to find the ids
+        Ids that come from files or data are texts."""
+        pandas = _pandas()
+        words = ["ckpt", "dump", self._path, f"--table={table}", "--with-ids"]
+        words += [] if data is None else [f"--data={absolute(path)}" for path in paths(data, [])]
+        with tempfile.TemporaryDirectory() as folder:
+            wanted = None
+            if ids is not None and not isinstance(ids, (str, os.PathLike)):
+                wanted, ids = list(ids), os.path.join(folder, "ids.csv")
+                with open(ids, "w", encoding="utf-8", newline="") as file:
+                    csv.writer(file, quoting=csv.QUOTE_ALL).writerows([_id_text(value)] for value in ["id", *wanted])
+            path = os.path.join(folder, "vectors.csv")
+            call([*words, *([] if ids is None else [f"--ids={absolute(ids)}"]), "-o", path], home=self._home)
+            vectors = _read_scores(path, 1).set_index("id").drop(columns=["count", "last_step"]).astype("float32")
+        if wanted is not None:
+            vectors = vectors.reindex([_id_text(value) for value in wanted])
+            vectors.index = pandas.Index(wanted, name="id")
+        return vectors
+
     def export(
         self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: Optional[bool] = None
     ) -> str:
@@ -357,6 +384,15 @@ class Run:
 def _after_calibration(result: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
     """The metrics and deciles of each task that a result.json has for the calibrated scores."""
     return {task: both["after"] for task, both in result.get("calibrated", {}).get("tasks", {}).items()}
+
+
+def _id_text(value: Any) -> str:
+    """An id as a log spells it. A column of whole numbers has floats if some are missing."""
+    if _pandas().isna(value):
+        return "missing"
+    if isinstance(value, bytes):
+        return value.decode()
+    return str(int(value) if isinstance(value, float) and value.is_integer() else value)
 
 
 def _read_scores(path: str, n_kept: int) -> pandas.DataFrame:

@@ -321,19 +321,20 @@ def version():
     return _library().mtps_version().decode()
 
 
-def key(value: object) -> int:
+def key(value: object, *, signed: bool = True) -> int:
     """The key of one id or category, as the signed 64-bit integer that an exported ONNX graph takes.
 
+    With signed=False it is the unsigned integer that checkpoints and `mtps ckpt dump` have.
     None and NaN give the key of a missing value. A string is hashed exactly as written, so for a model
     with `data.values: normalized` use Model.onnx_inputs, which normalises it first."""
     item, keep = _Value(), []
     _fill(item, value, keep)
-    return ctypes.c_int64(_library().mtps_value_key(ctypes.byref(item))).value
+    return (ctypes.c_int64 if signed else ctypes.c_uint64)(_library().mtps_value_key(ctypes.byref(item))).value
 
 
-def cross_key(first: int, second: int) -> int:
+def cross_key(first: int, second: int, *, signed: bool = True) -> int:
     """The key of a feature cross, from the keys of its two features in their configured order."""
-    return ctypes.c_int64(_library().mtps_cross_key(first % 2**64, second % 2**64)).value
+    return (ctypes.c_int64 if signed else ctypes.c_uint64)(_library().mtps_cross_key(first % 2**64, second % 2**64)).value
 
 
 def _check(status, error, place=""):

@@ -75,7 +75,7 @@ import mtps, pandas
 assert mtps.Run("endless").status["state"] == "failed"
 assert "group: user" in mtps.init("train.csv", "click", group="user", item="item", quick=True).text
 run, rows = mtps.Run("runs/small"), pandas.read_csv("eval.csv")
-assert run.evaluate()["auc"].equals(run.metrics["auc"])
+assert (run.evaluate().auc - run.metrics.auc).abs().max() < 1e-9  # they are printed with other digits
 assert run.evaluate(rows.head(300)).loc["click", "rows"] == 300
 assert run.evaluate(by="day").loc[("11", "click"), "rows"] == (rows.day == 11).sum()
 try:

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/store/ckpt/ckpt_copies.h"
+#include "common/store/ckpt/ckpt_imported.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/state/train_state.h"
@@ -252,6 +253,14 @@ static void count_members(const struct planning *pl, struct hot_target *t)
     t->source_members = t->source_cols % old ? 1 : old;
 }
 
+/* An imported vector as wide as one member is loaded into each of them. */
+static bool serves_each_member(const struct planning *pl, const struct hot_target *t)
+{
+    const struct ckpt_table *saved = ckpt_table(pl->ckpt, t->place);
+    bool is_imported = hot_is_imported(pl->ckpt) || ckpt_table_is_imported(pl->ckpt, saved->name);
+    return is_imported && !saved->n_slots && !t->columns && t->source_cols * t->members == t->cols;
+}
+
 static enum status plan_table(struct planning *pl, struct hot_target *t)
 {
     const char *reason;
@@ -274,7 +283,10 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     choose_perturb(pl, t);
     count_members(pl, t);
     TRY(hot_task_columns(pl, t));
-    TRY(check_shape(pl, t));
+    if (serves_each_member(pl, t))
+        t->source_members = 1;
+    else
+        TRY(check_shape(pl, t));
     return hot_check_table(pl, t);
 }
 

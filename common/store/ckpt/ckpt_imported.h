@@ -1,0 +1,26 @@
+/* A table is *imported* if `mtps ckpt import` gave it vectors without counts, in this checkpoint or
+ * in one that it descends from. How often and when an id occurred then says nothing about its
+ * vector's worth, so exports and published versions keep all rows of the table. */
+#ifndef MTPS_STORE_CKPT_IMPORTED_H
+#define MTPS_STORE_CKPT_IMPORTED_H
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/store/ckpt/ckpt.h"
+
+#define CKPT_IMPORTED "imported/" /* and a table's name: a state array of one byte */
+#define CKPT_IMPORT_UUID "import" /* of a checkpoint that has vectors and no model */
+
+/* The state must have been read. Older imports have no such array. */
+static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
+{
+    char name[512];
+    snprintf(name, sizeof name, CKPT_IMPORTED "%s", table);
+    const struct named_array *mark = ckpt_find_state(c, name);
+    if (mark && mark->type == DTYPE_U8 && mark->rows == 1)
+        return *(const uint8_t *)mark->data;
+    return !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID);
+}
+
+#endif

@@ -1,0 +1,48 @@
+/* The part of a run's state that says which tables are imported (ckpt_imported.h). */
+#include "common/store/ckpt/ckpt_imported.h"
+#include "worker/hot/plan/hot_plan.h"
+#include "worker/session/session.h"
+#include "worker/state/part_functions.h"
+
+static enum status make_marks(struct session *s, struct error *err)
+{
+    s->imported = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->imported);
+    return arena_status(s->tables->arena, "imported tables", err);
+}
+
+enum status store_imported(const struct run_parts *state, struct state_arrays *out,
+                           struct error *err)
+{
+    const struct session *s = state->session;
+    for (size_t t = 0; s->imported && t < s->tables->n; t++) {
+        if (!s->imported[t]) continue;
+        const char *name =
+            arena_printf(&out->arena, CKPT_IMPORTED "%s", s->tables->name[t]);
+        const struct named_array mark = state_bytes(name, "\1", 1);
+        if (name) state_arrays_lend(out, &mark, 1);
+    }
+    return arena_status(&out->arena, "imported tables", err);
+}
+
+enum status load_imported(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct session *s = state->session;
+    TRY(make_marks(s, err));
+    for (size_t t = 0; t < s->tables->n; t++)
+        s->imported[t] = ckpt_table_is_imported(from, s->tables->name[t]);
+    return ST_OK;
+}
+
+enum status inherit_imported(struct run_parts *state, UNUSED struct ckpt *from,
+                             struct error *err)
+{
+    const struct hot_plan *p = state->plan;
+    if (!p) return ST_OK;
+    TRY(make_marks(state->session, err));
+    for (size_t t = 0; t < p->n_tables; t++)
+        state->session->imported[t] =
+            p->targets[t].action == HOT_LOADED &&
+            ckpt_table_is_imported(p->ckpt,
+                                   ckpt_table(p->ckpt, p->targets[t].place)->name);
+    return ST_OK;
+}
