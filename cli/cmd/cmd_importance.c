@@ -4,11 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/job/scoring.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
+#include "common/base/text/text_table.h"
 #include "worker/eval/importance.h"
 
 enum { MAX_GROUPS = 4096, REPEATS = 3, MAX_REPEATS = 10000 };
@@ -156,6 +159,35 @@ static bool is_shown(const struct settings *s, size_t score)
     return s->scores[score].task < s->n_ranking_tasks;
 }
 
+static void print_table(const struct settings *s, const struct metric_result *whole,
+                        const struct importance_row *rows, size_t n)
+{
+    struct text_table t = {0};
+    text_table_row(&t);
+    text_table_cell(&t, "drop when shuffled");
+    for (size_t k = 0; k < s->n_scores; k++)
+        if (is_shown(s, k)) text_table_cell(&t, "%s", s->scores[k].name);
+    text_table_row(&t);
+    text_table_cell(&t, "(nothing shuffled)");
+    for (size_t k = 0; k < s->n_scores; k++)
+        if (is_shown(s, k))
+            text_table_cell(&t, "%s %.4f", isnan(whole[k].auc) ? "xauc" : "auc", importance_figure(&whole[k]));
+    for (size_t i = 0; i < n; i++) {
+        text_table_row(&t);
+        text_table_cell(&t, "%s", rows[i].name);
+        for (size_t k = 0; k < s->n_scores; k++) {
+            const struct importance *d = &rows[i].drops[k];
+            if (!is_shown(s, k)) continue;
+            if (isfinite(d->deviation))
+                text_table_cell(&t, "%+.4f ± %.4f", d->drop, d->deviation);
+            else
+                text_table_cell(&t, "%+.4f", d->drop);
+        }
+    }
+    text_table_print(&t, stdout);
+    text_table_free(&t);
+}
+
 static void print_text(const struct settings *s, const struct metric_result *whole,
                        const struct importance_row *rows, size_t n)
 {
@@ -220,7 +252,9 @@ static void on_progress(void *arg, size_t done, size_t total)
     size_t *shown = arg; /* tenths of the work */
     if (10 * done / total == *shown) return;
     *shown = 10 * done / total;
-    log_line(LOG_INFO, "moved", "%zu of %zu permutations", done, total);
+    char text[64];
+    snprintf(text, sizeof text, "%zu of %zu permutations", done, total);
+    log_progress("moved", "", "", text);
 }
 
 /* ---- the command ---- */
@@ -249,6 +283,8 @@ static enum status measure(const struct args *a, struct job *j, const struct gro
         if (a->scoring.common.json)
             print_json(j->settings, dataset_rows(j->session->eval), a->repeats, whole,
                        rows, g->n);
+        else if (terminal_is_watched(STDOUT_FILENO))
+            print_table(j->settings, whole, rows, g->n);
         else
             print_text(j->settings, whole, rows, g->n);
     }

@@ -188,9 +188,9 @@ static void describe_host(const struct job *j, int first, char *out, size_t size
             threads[server] += j->resources[r].threads;
             if (at < size)
                 at += (size_t)snprintf(
-                    out + at, size - at, "%s%s %zu (rank %d, %u thread%s)", at ? ", " : "",
-                    server ? "server" : "worker", i, r, j->resources[r].threads,
-                    plural(j->resources[r].threads));
+                    out + at, size - at, "%s%s %zu (rank %d, %u thread%s)",
+                    at ? ", " : "", server ? "server" : "worker", i, r,
+                    j->resources[r].threads, plural(j->resources[r].threads));
         }
     *busy = threads[0] > threads[1] ? threads[0] : threads[1];
 }
@@ -199,7 +199,8 @@ static void log_network(size_t hosts)
 {
     const struct mpi_network network = mpi_network_in_use();
     if (!*network.name) return;
-    log_line(hosts > 1 ? LOG_INFO : LOG_DETAIL, "job", "the transport between hosts is %s%s", network.name,
+    log_line(hosts > 1 ? LOG_INFO : LOG_DETAIL, "job",
+             "the transport between hosts is %s%s", network.name,
              hosts == 1 ? ", but all ranks are on one host" : "");
     if (hosts > 1 && network.ignores_rdma)
         log_line(LOG_WARN, "job",
@@ -246,15 +247,16 @@ void layout_log(const struct job *j, bool trains)
     if (!j->leader) return;
     char ranks[128];
     if (j->net)
-        snprintf(ranks, sizeof ranks, "%zu server%s, %zu worker%s with", j->topology.n_servers,
-                 plural(j->topology.n_servers), workers, plural(workers));
+        snprintf(ranks, sizeof ranks, "%zu server%s, %zu worker%s with",
+                 j->topology.n_servers, plural(j->topology.n_servers), workers,
+                 plural(workers));
     else
         snprintf(ranks, sizeof ranks, "one process,");
     log_line(LOG_DETAIL, "job", "%s %zu thread%s, %zu lane%s  %s", ranks, j->all_threads,
              plural(j->all_threads), lanes, plural(lanes), products);
-    if (trains && !j->settings->split_by)
-        log_line(LOG_BRIEF, "job", "training %s: %s %zu thread%s", j->settings->run_dir, ranks,
-                 j->all_threads, plural(j->all_threads));
+    if (trains)
+        log_line(LOG_BRIEF, "job", "training %s: %s %zu thread%s", j->settings->run_dir,
+                 ranks, j->all_threads, plural(j->all_threads));
     if (j->net) log_hosts(j);
     if (!trains) return; /* scoring has neither lanes nor batches */
     size_t batch = j->settings->train.batch_size;

@@ -47,10 +47,10 @@ enum status rank_variables_send(struct error *err)
 {
     for (size_t i = 0; environ[i]; i++) {
         const char *entry = environ[i], *equals = strchr(entry, '=');
-        bool is_needed =
-            remote_needs_variable(entry) || raw_text_begins_with(entry, PLAN) ||
-            raw_text_begins_with(entry, TERMINAL_VARIABLES) ||
-            raw_text_begins_with(entry, LOG_VERBOSE_VARIABLE "=");
+        bool is_needed = remote_needs_variable(entry) ||
+                         raw_text_begins_with(entry, PLAN) ||
+                         raw_text_begins_with(entry, TERMINAL_VARIABLES) ||
+                         raw_text_begins_with(entry, LOG_VERBOSE_VARIABLE "=");
         if (!equals || !is_needed) continue;
         char name[1024];
         snprintf(name, sizeof name, IN_TRANSIT "%.*s", (int)(equals - entry), entry);

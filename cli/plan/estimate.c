@@ -12,6 +12,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/terminal.h"
 #include "common/base/os/unique.h"
 #include "common/base/smaller.h"
 #include "common/math/optim.h"
@@ -234,7 +235,10 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
     printf("steps             %llu of %zu rows, %zu lane%s\n",
            (unsigned long long)session_total_steps(s), s->spec.settings->train.batch_size,
            lanes, lanes == 1 ? "" : "s");
-    printf("layout            %zu servers, %zu workers\n", servers, workers);
+    const char *of_one =
+        terminal_is_watched(STDOUT_FILENO) ? "" : "s"; /* programs expect one form */
+    printf("layout            %zu server%s, %zu worker%s\n", servers,
+           servers == 1 ? of_one : "s", workers, workers == 1 ? of_one : "s");
     printf("a server          about %s\n", size_text((e->memory + e->step) / servers, a));
     printf("a worker          about %s, plus the reader's row buffer\n",
            size_text(e->worker, a));

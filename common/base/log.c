@@ -24,7 +24,7 @@ static struct {
     atomic_int quiet_terminal;
     atomic_bool shows_times;
     atomic_int moving; /* the last line on the terminal is one of progress */
-    int unfinished;    /* it says a time left, so a newer one will come */
+    int unfinished;    /* it says a time left, or the job has no end, so a newer one will come */
     struct append_file file;
     char path[4096]; /* of that file */
 } sink = {.lock = PTHREAD_MUTEX_INITIALIZER, .level = LOG_INFO};
@@ -214,7 +214,7 @@ static void show_progress(const char *left, const char *said, const char *text)
     snprintf(shown, sizeof shown, "%s%s\n", sink.moving ? ERASE_LAST_LINE : "", line);
     terminal_control(STDERR_FILENO, shown);
     sink.moving = log_progress_is_in_place();
-    sink.unfinished = *left != '\0';
+    sink.unfinished = *left != '\0' || sink.shows_times;
 }
 
 void log_progress_again(const char *left, const char *said, const char *text)

@@ -3,8 +3,11 @@
 #include "worker/calibrate/calibrator.h"
 
 #include <math.h>
+#include <unistd.h>
 
 #include "common/base/log.h"
+#include "common/base/os/terminal.h"
+#include "common/base/text/text_table.h"
 #include "worker/calibrate/maps.h"
 #include "worker/eval/evaluator.h"
 #include "worker/calibrate/applied/session_calibration.h"
@@ -162,9 +165,38 @@ enum status calibrator_compare(const struct scorer_spec *scorer, const char *wha
     return st;
 }
 
+static const char *const names[] = {"pcoc", "logloss", "error"};
+
+static void print_table(json_t *tasks)
+{
+    const size_t n = sizeof names / sizeof *names;
+    struct text_table t = {0};
+    const char *task;
+    json_t *own;
+    text_table_row(&t);
+    text_table_cell(&t, "task");
+    for (size_t i = 0; i < n; i++) text_table_cell(&t, "%s", names[i]);
+    json_object_foreach (tasks, task, own) {
+        text_table_row(&t);
+        text_table_cell(&t, "%s", task);
+        for (size_t i = 0; i < n; i++) {
+            const json_t *before =
+                json_object_get(json_object_get(own, "before"), names[i]);
+            const json_t *after =
+                json_object_get(json_object_get(own, "after"), names[i]);
+            if (before && after)
+                text_table_cell(&t, "%.5f -> %.5f", json_real_value(before),
+                                json_real_value(after));
+            else
+                text_table_cell(&t, "-");
+        }
+    }
+    text_table_print(&t, stdout);
+    text_table_free(&t);
+}
+
 static void print_task(const char *task, const json_t *own, FILE *to)
 {
-    static const char *const names[] = {"pcoc", "logloss", "error"};
     fprintf(to, "  %-12s", task);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         const json_t *before = json_object_get(json_object_get(own, "before"), names[i]);
@@ -185,6 +217,10 @@ void calibrator_print(json_t *comparison, FILE *to)
     fputs("before and after calibration", to);
     if (by) fprintf(to, " by %s (%lld segment%s)", by, (long long)n, n == 1 ? "" : "s");
     fprintf(to, ", on %s:\n", json_string_value(json_object_get(comparison, "on")));
+    if (to == stdout && terminal_is_watched(STDOUT_FILENO)) {
+        print_table(json_object_get(comparison, "tasks"));
+        return;
+    }
     json_object_foreach (json_object_get(comparison, "tasks"), task, own)
         print_task(task, own, to);
 }

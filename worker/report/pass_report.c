@@ -7,9 +7,11 @@
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/base/os/terminal.h"
 #include "common/base/text/duration.h"
 #include "common/base/text/raw_text.h"
 
@@ -232,7 +234,9 @@ static void print_lists(struct buffer *b, const struct metric_result *m)
     if (m->n_top) buffer_printf(b, " ndcg@%zu %.4f", m->top[0].k, m->top[0].ndcg);
 }
 
-static void log_metrics(struct pass_report *r, const struct pass_summary *p)
+/* With LOG_BRIEF, a ranking task has only its first figure. */
+static void log_metrics(struct pass_report *r, const struct pass_summary *p,
+                        enum log_level level)
 {
     char lag[DURATION_SIZE];
     struct buffer *b = &r->text;
@@ -242,8 +246,10 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
         const struct metric_result *m = &p->review->metrics[k];
         if (m->rows) buffer_printf(b, "  %s", r->settings->tasks[k].name);
         if (isfinite(m->auc)) buffer_printf(b, " auc %.4f", m->auc);
+        if (level == LOG_BRIEF && isfinite(m->auc)) continue;
         if (isfinite(m->logloss)) buffer_printf(b, " logloss %.4f", m->logloss);
         if (isfinite(m->rmse)) buffer_printf(b, " rmse %.4g", m->rmse);
+        if (level == LOG_BRIEF && !m->retrieval.users) continue;
         if (isfinite(m->pcoc)) buffer_printf(b, " pcoc %.2f", m->pcoc);
         if (isfinite(m->gauc)) buffer_printf(b, " gauc %.4f", m->gauc);
         if (m->lists.n) print_lists(b, m);
@@ -254,7 +260,7 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
     }
     if (!p->replayed) buffer_printf(b, "  lag %s", duration_text(lag_of(p), lag));
     if (p->version && !p->replayed) buffer_printf(b, "  version %" PRIu64, p->version);
-    if (!b->failed) log_line(LOG_INFO, "metrics", "%s", b->text);
+    if (!b->failed) log_line(level, "metrics", "%s", b->text);
 }
 
 /* A young model loses for some passes, and so may any model by chance. With a named score, the pass's
@@ -296,7 +302,8 @@ void pass_report_add(struct pass_report *r, const struct pass_summary *p)
     r->version = p->version;
     log_verdict(r, p);
     if (!p->verdict->aside) {
-        log_metrics(r, p);
+        log_metrics(r, p, LOG_PIPED);
+        if (terminal_is_watched(STDERR_FILENO)) log_metrics(r, p, LOG_BRIEF);
         log_review(r, p);
         warn_of_losing(r, p);
     }

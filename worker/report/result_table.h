@@ -11,8 +11,8 @@
  * only its recalls, its ndcg and its users. */
 void result_table_print(json_t *rows, const char *heading, bool all);
 
-/* Logs the short tables in place of the details, for the person behind a program that
- * takes stdout, such as the Python package. */
+/* Logs the main metrics, for the person behind a program that takes stdout. Each row is a
+ * line that stands by itself, because a notebook keeps only the latest one of a task. */
 void result_table_log(json_t *rows, const char *topic);
 
 #endif

@@ -290,7 +290,8 @@ void wait_times_log(struct wait_times *w, bool last)
     if (!due) return;
     wait_times_line(w, line);
     /* Whoever starts several ranks on one host tries them out, and does not do it for speed. */
-    bool needs_action = cause == WAIT_READING || (cause != WAIT_NOTHING && !on_one_host(w->crew->net));
+    bool needs_action =
+        cause == WAIT_READING || (cause != WAIT_NOTHING && !on_one_host(w->crew->net));
     log_line(needs_action ? LOG_INFO : LOG_DETAIL, "job", "%s", line);
     w->logged = cause;
     w->logged_at = w->ended;

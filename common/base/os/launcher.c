@@ -84,7 +84,8 @@ long launcher_forwarder(void)
     if (!is_launcher) return 0;
     size_t n = read_of_process(pid, "cmdline", line, sizeof line);
     for (const char *word = line; word < line + n; word += strlen(word) + 1)
-        if (*word == '-' && (strstr(word, "-output") || strstr(word, "-pattern"))) return 0;
+        if (*word == '-' && (strstr(word, "-output") || strstr(word, "-pattern")))
+            return 0;
     return pid;
 }
 

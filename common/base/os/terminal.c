@@ -139,7 +139,8 @@ static size_t own_columns(int fd)
 {
     struct winsize size;
     if (!isatty(fd)) return 0;
-    return ioctl(fd, TIOCGWINSZ, &size) || !size.ws_col ? TERMINAL_TEXT_COLUMNS : size.ws_col;
+    return ioctl(fd, TIOCGWINSZ, &size) || !size.ws_col ? TERMINAL_TEXT_COLUMNS
+                                                        : size.ws_col;
 }
 
 static size_t columns_of_process(long pid, int fd)
@@ -157,7 +158,8 @@ static size_t columns_of_process(long pid, int fd)
 
 static const char *variable_of(int fd)
 {
-    return fd == STDOUT_FILENO ? TERMINAL_VARIABLES "STDOUT" : TERMINAL_VARIABLES "STDERR";
+    return fd == STDOUT_FILENO ? TERMINAL_VARIABLES "STDOUT"
+                               : TERMINAL_VARIABLES "STDERR";
 }
 
 size_t terminal_columns(int fd)
@@ -210,7 +212,8 @@ void terminal_wrap(const char *text, size_t columns, char *out, size_t size)
     *out = '\0';
     for (size_t at = 0; *text && at < size;) {
         size_t n = first_line(text, at && columns > 2 ? columns - 2 : columns);
-        at += (size_t)snprintf(out + at, size - at, "%s%.*s", at ? "\n  " : "", (int)n, text);
+        at += (size_t)snprintf(out + at, size - at, "%s%.*s", at ? "\n  " : "", (int)n,
+                               text);
         text += n + strspn(text + n, " ");
     }
 }

@@ -81,7 +81,8 @@ struct column_block {
     size_t column[MAX_BLOCK_COLUMNS], width[MAX_BLOCK_COLUMNS];
 };
 
-static struct column_block block_from(const struct text_table *t, size_t first, size_t width)
+static struct column_block block_from(const struct text_table *t, size_t first,
+                                      size_t width)
 {
     struct column_block b = {.n = 1, .width = {width_of_names(t, width)}};
     size_t used = b.width[0];

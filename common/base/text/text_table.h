@@ -18,8 +18,8 @@
 #include "common/base/log.h"
 
 struct text_table {
-    size_t width;  /* 0: TERMINAL_TEXT_COLUMNS, or those of a narrower terminal */
-    uint64_t left; /* bit i aligns column i to the left, as column 0 always is */
+    size_t width;        /* 0: TERMINAL_TEXT_COLUMNS, or those of a narrower terminal */
+    uint64_t left;       /* bit i aligns column i to the left, as column 0 always is */
     struct buffer cells; /* a line end begins each row, and a tab each cell */
 };
 
