@@ -24,6 +24,7 @@
 #include "common/base/rng.h"
 #include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
+#include "common/config/load/open_keys.h"
 #include "common/config/rules/rules.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
@@ -323,7 +324,10 @@ static void print_result(const struct args *a, json_t *result)
     bool is_watched = terminal_is_watched(STDOUT_FILENO);
     if (is_watched) putchar('\n');
     if (valid) puts("on data.valid:");
-    if (held_out) terminal_say("on the rows where %s, from a first training that held them out:", held_out);
+    char rows[4096];
+    if (held_out)
+        terminal_say("on %s, from a first training that held them out:",
+                     open_keys_describe_rows(held_out, rows, sizeof rows));
     if (is_watched) result_table_print(tasks, "task", log_shows_details());
     else print_task_lines(tasks);
     report_repeats_print(json_object_get(result, "eval"), stdout);
@@ -467,8 +471,9 @@ static enum status plan_holdout(const struct args *a, const struct settings *s, 
     TRY(holdout_drop_if_stale(s, &p->hot, err));
     TRY(holdout_find(s, p->resume, &p->held_out, err));
     if (p->held_out) return ST_OK;
-    log_line(LOG_INFO, "train", "data.holdout: a first training in %s has the rows where %s as its data.eval",
-             s->holdout->run_dir, s->data.holdout.text);
+    char rows[4096];
+    log_line(LOG_INFO, "train", "data.holdout: a first training in %s has %s as its data.eval",
+             s->holdout->run_dir, open_keys_describe_rows(s->data.holdout.text, rows, sizeof rows));
     report_state(p->report, "preparing", 0, "the first training of data.holdout is running");
     *trains = mem_strdup("yes");
     return *trains ? ST_OK : mem_error(err, "data.holdout", sizeof "yes");

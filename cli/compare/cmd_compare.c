@@ -7,6 +7,7 @@
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_write.h"
 #include "cli/config/all_errors.h"
+#include "cli/config/from_rows.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
@@ -206,11 +207,12 @@ int cmd_compare(int argc, char **argv)
         a.compare.sets = a.common.sets;
         a.compare.n_sets = a.common.n_sets;
         st = compare_plan(&a.compare, &c, &err);
-        all_errors_tell(&a.common, st, &err);
+        if (st == ST_OK) from_rows_tell(a.common.config, a.common.sets, a.common.n_sets);
     }
     if (st == ST_OK)
         st = a.compare.dry_run ? dry_run(&c, a.common.json, &err)
                                : train(&c, a.common.json, &err);
+    all_errors_tell(&a.common, st, &err);
     int code = cli_finish(st, &err);
     compare_close(&c);
     mem_free(a.common.sets);

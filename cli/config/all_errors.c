@@ -13,6 +13,7 @@
 #include "common/config/problems.h"
 #include "common/config/unquoted_date.h"
 #include "data/feature/expr/expr.h"
+#include "data/feature/ranking/ranking.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
@@ -21,6 +22,8 @@ struct error_search {
     struct problems problems;
     struct raw_columns columns; /* of data.train; none if they are unknown */
     size_t n_absent;            /* columns that were asked for in vain */
+    bool follows[PROBLEMS_MAX]; /* from a misspelt column, which loading could not know */
+    bool has_bad_filter;        /* data.train.where */
     struct error why;
 };
 
@@ -88,6 +91,17 @@ static enum status note_absent(struct error_search *x)
     return problems_note(&x->problems, ST_USAGE, NULL, &x->why);
 }
 
+/* Other keys may name the feature or the task in its right spelling. */
+static void excuse_references(struct error_search *x, const char *what, const char *name)
+{
+    const char *meant = nearest_word(name, x->columns.names, x->columns.n);
+    if (!meant || !strcmp(meant, name)) return;
+    char words[PROBLEMS_PATH];
+    snprintf(words, sizeof words, "no %s '%.200s'", what, meant);
+    for (size_t i = 0; i < x->problems.n; i++)
+        x->follows[i] |= strstr(x->problems.errors[i].text, words) != NULL;
+}
+
 static enum status check_column(struct error_search *x, const struct feature_cfg *f,
                                 const char *name)
 {
@@ -100,6 +114,7 @@ static enum status check_column(struct error_search *x, const struct feature_cfg
                 column);
     const char *near = nearest_word(column, c->names, c->n);
     if (near) error_hint(&x->why, ST_USAGE, "did you mean \"%s\"?", near);
+    if (!f->column) excuse_references(x, "feature", name);
     return note_absent(x);
 }
 
@@ -151,6 +166,8 @@ static enum status check_task(struct error_search *x, const struct task_cfg *t)
     if (!is_spoilt(x, "tasks", t->name, "label") &&
         !is_spoilt(x, "tasks", t->name, "retrieve"))
         TRY(check_expression(x, &t->label));
+    if (t->label.text && !strcmp(t->label.text, t->name))
+        excuse_references(x, "task", t->name);
     TRY(check_expression(x, &t->present));
     TRY(check_expression(x, &t->row_weight));
     return check_expression(x, &t->duration);
@@ -159,8 +176,10 @@ static enum status check_task(struct error_search *x, const struct task_cfg *t)
 static enum status check_filters(struct error_search *x)
 {
     const struct data_cfg *d = &x->s->data;
-    const struct text_cfg *texts[] = {&d->train.where, &d->valid.by, &d->group,
-                                      &d->user,        &d->time,     NULL};
+    const struct text_cfg *texts[] = {&d->valid.by, &d->group, &d->user, &d->time, NULL};
+    size_t before = x->problems.n;
+    TRY(check_expression(x, &d->train.where));
+    x->has_bad_filter = x->problems.n > before;
     for (size_t i = 0; texts[i]; i++) TRY(check_expression(x, texts[i]));
     double share;
     bool percent;
@@ -176,6 +195,34 @@ static enum status check_filters(struct error_search *x)
     return ST_OK;
 }
 
+static enum status check_counter(struct error_search *x, const struct counter_cfg *c)
+{
+    const struct text_cfg *texts[] = {&c->where, &c->sum,      &c->mean,
+                                      &c->value, &c->once_per, NULL};
+    for (size_t i = 0; i < x->columns.n; i++)
+        if (x->columns.owner[i] != COLUMN_OF_COUNTER &&
+            !strcmp(x->columns.names[i], c->name))
+            return ST_OK; /* the files bring its values */
+    for (size_t i = 0; texts[i]; i++) TRY(check_expression(x, texts[i]));
+    for (size_t i = 0; i < c->of.n; i++)
+        TRY(check_expression(x,
+                             &(struct text_cfg){c->of.v[i], c->of.at, c->where.values}));
+    return ST_OK;
+}
+
+static enum status check_scores(struct error_search *x)
+{
+    struct ranking *ranking = NULL;
+    if (!x->s->ranking.scores.n || problems_touch(&x->problems, "check_ranking") ||
+        problems_touch(&x->problems, "check_funnel") || !x->columns.n ||
+        *x->columns.cause)
+        return ST_OK;
+    enum status st =
+        ranking_create(x->s, x->columns.names, x->columns.n, &ranking, &x->why);
+    if (st == ST_OK) ranking_destroy(ranking);
+    return problems_note(&x->problems, st, NULL, &x->why);
+}
+
 static enum status check_against_data(struct error_search *x)
 {
     const struct settings *s = x->s;
@@ -189,6 +236,8 @@ static enum status check_against_data(struct error_search *x)
         x->columns = (struct raw_columns){0};
     for (size_t k = 0; k < s->n_tasks; k++) TRY(check_task(x, &s->tasks[k]));
     for (size_t i = 0; i < s->n_features; i++) TRY(check_feature(x, &s->features[i]));
+    for (size_t i = 0; i < d->n_counters; i++) TRY(check_counter(x, &d->counters[i]));
+    TRY(check_scores(x));
     return check_filters(x);
 }
 
@@ -199,11 +248,16 @@ static int by_place(const void *a, const void *b)
     return strverscmp(((const struct error *)a)->text, ((const struct error *)b)->text);
 }
 
-static void tell(struct problems *p, struct error *err)
+static void tell(struct error_search *x, struct error *err)
 {
+    struct problems *p = &x->problems;
+    /* The conditions of held-out rows repeat the filter in parentheses, and so its mistake. */
+    if (x->has_bad_filter && strstr(err->text, "in expression '(")) *err = p->errors[0];
     bool is_known = is_listed(p, err->text);
     /* An error without a place may be the only other one in other words. */
     if (p->n == 1 && (is_known || !place_length(err->text))) return;
+    for (size_t i = p->n; i-- > 0;)
+        if (x->follows[i] && p->n > 1) p->errors[i] = p->errors[--p->n];
     qsort(p->errors, p->n, sizeof *p->errors, by_place);
     if (is_known) *err = p->errors[--p->n];
     for (size_t i = 0; i < p->n; i++) cli_finish(ST_USAGE, &p->errors[i]);
@@ -221,7 +275,7 @@ void all_errors_tell(const struct common_args *args, enum status st, struct erro
     st = settings_load_with_problems(args->config, args->sets, args->n_sets, &x->problems,
                                      &s, &x->why);
     x->s = s;
-    if (st == ST_OK && check_against_data(x) == ST_OK) tell(&x->problems, err);
+    if (st == ST_OK && check_against_data(x) == ST_OK) tell(x, err);
     raw_columns_close(&x->columns);
     settings_destroy(s);
     mem_free(x);

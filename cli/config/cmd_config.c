@@ -175,6 +175,15 @@ static enum status kinds(const struct args *a, struct error *err)
     return print_text(text, false, err);
 }
 
+/* For the tests that must cover every key, likewise. */
+static enum status keys(const struct args *a, struct error *err)
+{
+    (void)a;
+    char *text;
+    TRY(docs_keys(&text, err));
+    return print_text(text, false, err);
+}
+
 struct verb {
     const char *name;
     enum status (*run)(const struct args *a, struct error *err);
@@ -184,7 +193,7 @@ static enum status run(const struct args *a, struct error *err)
 {
     static const struct verb verbs[] = {
         {"check", check}, {"show", show}, {"blocks", blocks}, {"definition", definition},
-        {"explain", explain}, {"schema", schema}, {"docs", docs}, {"kinds", kinds}};
+        {"explain", explain}, {"schema", schema}, {"docs", docs}, {"kinds", kinds}, {"keys", keys}};
     static const char *const known[] = {"check", "show", "blocks", "definition", "explain", "schema"};
     for (size_t i = 0; a->verb && i < sizeof verbs / sizeof *verbs; i++)
         if (!strcmp(verbs[i].name, a->verb)) return verbs[i].run(a, err);

@@ -88,7 +88,8 @@ static enum reading reading_of(const struct settings *s, const struct sampled_co
     if (is_numeric && has_many && hints & (HINT_NUMBER | HINT_AMOUNT | HINT_TIME))
         return AS_NUMBER;
     /* An amount does little harm as an id if each of its values has enough rows. */
-    const size_t rows_of_value = is_numeric || hints & HINT_NUMBER ? 20 : 2;
+    const size_t rows_of_value =
+        4 * c->numbers > c->present || hints & HINT_NUMBER ? 50 : 2;
     const bool is_thin = has_many && rows_of_value * c->distinct.n > c->present;
     return is_thin || !c->present ? AS_DOUBTFUL_ID : AS_ID;
 }
@@ -171,12 +172,13 @@ static bool splits_by_group(const struct settings *s)
            !(guess_hints(group) & HINT_USER);
 }
 
+/* The inner concat() leaves the column's type open, as the source's filter may need a number. */
 static void put_column(struct buffer *values, const char *name)
 {
-    buffer_puts(values, values->n ? ", '/', coalesce(`" : "coalesce(`");
+    buffer_puts(values, values->n ? ", '/', coalesce(concat(`" : "coalesce(concat(`");
     for (const char *c = name; *c; c++)
         buffer_add(values, *c == '`' ? "``" : c, *c == '`' ? 2 : 1);
-    buffer_puts(values, "`, '')");
+    buffer_puts(values, "`), '')");
 }
 
 /* Takes the files' most varied columns, until they tell most rows apart. The choice ignores the
@@ -303,4 +305,14 @@ enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
     schema_destroy(x.schema);
     raw_columns_close(&x.columns);
     return st == ST_OK ? settings_inherit(s, NULL, INHERIT_RUN, err) : st;
+}
+
+void from_rows_tell(const char *file, const char *const *sets, size_t n_sets)
+{
+    struct settings *s;
+    struct error why;
+    if (settings_load(file, sets, n_sets, &s, &why) != ST_OK) return;
+    if (from_rows_settle(s, true, &why) != ST_OK)
+        log_line(LOG_DETAIL, "config", "%s", why.text);
+    settings_destroy(s);
 }

@@ -10,4 +10,7 @@
  * and is reported by whatever reads the data next. */
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err) MUST_USE;
 
+/* Only logs the findings, for a command that settles many variants of a file in silence. */
+void from_rows_tell(const char *file, const char *const *sets, size_t n_sets);
+
 #endif

@@ -72,7 +72,8 @@ static bool has_items(struct text t, char separator)
 static enum status add_value(struct sampled_column *c, const struct values_cfg *values,
                              struct text t, struct error *err)
 {
-    if (!t.n) return ST_OK;
+    struct value unused;
+    if (!t.n || values_number(values, t, &unused) == VALUES_NONE) return ST_OK;
     c->present++;
     if (key_set_add(&c->distinct, hash_id(t.s, t.n)) == SET_NONE)
         return mem_error(err, "sampled values", c->distinct.n * sizeof *c->distinct.keys);

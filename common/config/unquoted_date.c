@@ -57,8 +57,8 @@ enum status unquoted_date_refuse(const char *text, struct origin at, struct erro
                         "so it would be read as numbers",
                         text, n, c);
             return error_hint(err, ST_USAGE,
-                              "write '%.*s' in quotes; "
-                              "if you mean arithmetic, put spaces around the signs",
+                              "write '%.*s' in quotes, or put spaces around its signs "
+                              "if you mean arithmetic",
                               n, c);
         }
         if (strchr("'\"`", *c)) quote = *c;

@@ -46,7 +46,7 @@ static bool holds_expressions(const struct option *o)
 static enum status check_texts(const struct constants *c, const char *key,
                                const struct node *value)
 {
-    for (size_t i = 0; i < value->n; i++) TRY(check_texts(c, key, value->items[i]));
+    for (size_t i = 0; i < value->n; i++) TRY(check_texts(c, "", value->items[i]));
     if (value->kind != NODE_SCALAR || value->at.file == c->stored) return ST_OK;
     return problems_note(c->problems, check_expression(key, value, c->err), NULL, c->err);
 }

@@ -2,6 +2,7 @@
 #include "common/config/load/open_keys.h"
 
 #include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/text/number.h"
@@ -95,6 +96,18 @@ const struct origin *open_keys_hashed_share(const struct settings *s)
     const struct node *share = find_share(s->tree->written);
     bool is_ignored = s->follow.enabled && !s->data.eval.files.n;
     return share && !is_ignored ? &share->at : NULL;
+}
+
+const char *open_keys_describe_rows(const char *condition, char *out, size_t size)
+{
+    const char *end = strstr(condition, HASH_END);
+    double limit;
+    if (end && !strncmp(condition, HASH_BEGIN, strlen(HASH_BEGIN)) &&
+        number_real(end + strlen(HASH_END), &limit))
+        snprintf(out, size, "a random %g%% of the rows", 100 * limit / HASH_PARTS);
+    else
+        snprintf(out, size, "the rows where %s", condition);
+    return out;
 }
 
 /* ---- findings ---- */

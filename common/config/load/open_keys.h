@@ -31,6 +31,9 @@ enum status open_keys_note_task(struct settings *s, const char *name, const char
 enum status open_keys_note_hash(struct settings *s, const char *values,
                                 struct error *err) MUST_USE;
 
+/* "a random 20% of the rows" for the condition of a share, and otherwise "the rows where ...". */
+const char *open_keys_describe_rows(const char *condition, char *out, size_t size);
+
 /* ---- inside common/config ---- */
 
 struct node;

@@ -9,7 +9,7 @@ static const struct origin by_default = {"default", 0, 0};
 
 static bool is_word(const struct node *node)
 {
-    return node && node->kind == NODE_SCALAR && !node_is_null(node) && !node->unresolved;
+    return node->kind == NODE_SCALAR && !node_is_null(node) && !node->unresolved;
 }
 
 static bool is_number(const struct node *node)
@@ -197,7 +197,7 @@ static enum status add_format(struct arena *a, struct node **source, struct erro
     const struct node *file =
         (*source)->kind == NODE_MAP ? node_get(*source, "files") : *source;
     if (file && file->kind == NODE_LIST && file->n) file = file->items[0];
-    if (!is_word(file) || says_format(*source)) return ST_OK;
+    if (!file || !is_word(file) || says_format(*source)) return ST_OK;
     bool is_tsv = has_extension(file->text, ".tsv");
     if (!is_tsv && !has_extension(file->text, ".jsonl")) return ST_OK;
     if ((*source)->kind != NODE_MAP) TRY(wrap(a, source, "files", err));

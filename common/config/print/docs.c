@@ -287,6 +287,7 @@ static void put_value(struct buffer *out, const struct option *o)
 }
 
 enum { MAX_ROWS = 1024, MAX_DEPTH = 12 };
+enum { SHORT_HELP = 24 }; /* A shorter text is easier to read again than to look up. */
 
 /* Many mappings have the same keys, such as those of an optimiser. Only the first one lists them. */
 struct page {
@@ -320,8 +321,17 @@ static bool same_entry(const struct option *a, const struct option *b)
 /* The mapping under which one of the first n rows says the same, or NULL. */
 static const char *listed_under(const struct page *p, size_t n, const struct option *o)
 {
+    if (strlen(o->help) < SHORT_HELP) return NULL;
     for (size_t i = 0; i < n; i++)
         if (same_entry(p->rows[i].o, o)) return p->rows[i].mapping;
+    return NULL;
+}
+
+/* The listed mapping that has the very keys of `o`, or NULL. */
+static const struct listed_row *find_twin(const struct page *p, const struct option *o)
+{
+    for (size_t i = 0; o->group && i < p->n_rows; i++)
+        if (p->rows[i].o->group == o->group) return &p->rows[i];
     return NULL;
 }
 
@@ -377,7 +387,11 @@ static void put_row(struct page *p, const struct option_place *place)
         put_cell(out, default_text(o, place->inherits, text, sizeof text), code);
     buffer_puts(out, " | ");
     put_cell(out, o->help, false);
-    if (o->group) put_unlisted_keys(p, o->group);
+    const struct listed_row *twin = find_twin(p, o);
+    if (twin)
+        buffer_printf(out, " Takes the keys of `%s.%s`.", twin->mapping, twin->o->key);
+    else if (o->group)
+        put_unlisted_keys(p, o->group);
     put_marks(p, place);
     buffer_puts(out, " |\n");
 }
@@ -393,7 +407,7 @@ static bool visit_markdown(void *context, const struct option_place *place)
     bool is_listed = outer->is_listed && !place->shared && o->type != OPTION_NOTHING &&
                      !listed_under(p, outer->n_rows, o);
     p->outer[place->depth + 1] = (struct outer_mapping){place->effect, o->since ? o->since : outer->since,
-                                                        place->depth ? p->n_rows : 0, is_listed};
+                                                        place->depth ? p->n_rows : 0, is_listed && !find_twin(p, o)};
     if (!is_listed) return true;
     if (place->depth == 0 && o->group) {
         buffer_printf(&p->out, "\n## %s\n\n%s", o->key, o->help);
@@ -473,6 +487,23 @@ enum status docs_markdown(char **out, struct error *err)
     enum status st = buffer_take(&p->out, out, err);
     mem_free(p);
     return st;
+}
+
+static bool visit_key(void *out, const struct option_place *place)
+{
+    const struct option *o = place->o;
+    char shapes[MAX_TEXT];
+    if (place->shared || (place->depth == 0 && o->group)) return true;
+    buffer_printf(out, "%s\t%s\t%s\t%s\n", place->path, option_type_text(o),
+                  shapes_text(place->effect, shapes, sizeof shapes), o->since ? o->since : "");
+    return true;
+}
+
+enum status docs_keys(char **out, struct error *err)
+{
+    struct buffer b = {0};
+    option_walk(visit_key, &b);
+    return buffer_take(&b, out, err);
 }
 
 /* ---- kinds of blocks ---- */

@@ -90,10 +90,8 @@ static const struct option item_rows[] = {
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help = "Name of the new column that contains the item."},
     {"in", OPTION_PAIRS, .def = "{}", AT(items_cfg, in),
-     .help = "Indicator columns, written as {NEW: LIST}. The new column NEW is 1 if the "
-             "item also occurs in the list column LIST of the same row, and 0 otherwise. "
-             "In a side table, NEW is a rate: the indicator's mean over all rows with "
-             "the same key."},
+     .help = "{NEW: LIST} adds a column NEW, which is 1 if the row's column LIST has the "
+             "item too, and otherwise 0. A side table has its mean for each key."},
 };
 static const struct option_group items = {ROWS(item_rows)};
 
@@ -115,8 +113,8 @@ static const struct option source_rows[] = {
          "Files, directories, or patterns with * and ?, read in name order. Paths are "
          "relative to the current directory. \"-\" is standard input."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(source_cfg, where),
-     .help = "Filter: only rows for which this expression is true are used. "
-             "A missing result counts as false."},
+     .help = "Only rows for which this is true are used. A missing result counts as "
+             "false."},
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items),
      FLAG(source_cfg, items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
@@ -134,14 +132,14 @@ static const struct option valid_rows[] = {
              "chosen by a hash of `by`."},
     {"by", OPTION_TEXT, .def_text = "the row number; with list_weight, data.group",
      AT(valid_cfg, by),
-     .help = "Column or expression to split by. Rows with the same value, such as all "
-             "rows of one user, are either all training rows or all validation rows."},
+     .help = "Rows with the same value, such as one user's, stay on one side of the "
+             "split."},
     {"where", OPTION_TEXT, .def_text = "no condition", AT(valid_cfg, where),
-     .help = "Holds out the training rows for which this expression is true. "
-             "With `files`, it filters the rows of those files instead."},
+     .help = "Holds out the training rows for which this is true. With `files`, it "
+             "filters the rows of those files instead."},
     {"files", OPTION_STRINGS, .def_text = "a part of the training rows",
      AT(valid_cfg, source.files), .flags = OPTION_NOT_EMPTY,
-     .help = "Separate validation files, used instead of a part of the training rows."},
+     .help = "Separate validation files."},
 };
 static const struct option_group valid = {
     ROWS(valid_rows), .shared = &reading,
@@ -194,8 +192,7 @@ static const struct option join_rows[] = {
          "the side table must have. Keys in the side table must be unique. In a row "
          "without a match, the side table's columns are missing."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(join_cfg, source.where),
-     .help =
-         "Filter: only the side table's rows for which this expression is true are kept."},
+     .help = "Keeps only the side table's rows for which this is true."},
     {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key",
      AT(join_cfg, as_of), .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help =
@@ -228,17 +225,16 @@ static const struct option_group join = {ROWS(join_rows),
 static const struct option counter_rows[] = {
     {"name", OPTION_STRING, AT(counter_cfg, name),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
-     .help =
-         "Name of the new column. If the input already has a column of this name, that "
-         "column is used; this is how scoring requests supply the counter."},
+     .help = "Name of the new column. An input column of this name replaces it, as in "
+             "scoring requests."},
     {"of", OPTION_STRINGS, AT(counter_cfg, of),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY | OPTION_RANGES,
      .help =
          "Columns or expressions to group by. "
          "For example, [user_id, date] counts a user's earlier rows on the same day."},
     {"time", OPTION_TEXT, AT(counter_cfg, time), .def_text = "as data.time",
-     .help = "Timestamp of a row: a column or an expression (docs/reference/values.md). "
-             "Only rows with an earlier timestamp are counted."},
+     .help = "Timestamp of a row (docs/reference/values.md). Only rows with an earlier "
+             "timestamp are counted."},
     {"gap", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, gap),
      .help = "Session timeout, such as 30 min: the count restarts when a group has had "
@@ -251,8 +247,8 @@ static const struct option counter_rows[] = {
          "session: a session id, which is the time of the session's first row in "
          "milliseconds. age: the seconds since the group's first row, or 0 if there is none."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
-     .help = "Only the earlier rows for which this expression is true count. It may read "
-             "labels and late events, such as `is_like`."},
+     .help = "Only the earlier rows for which this is true count. It may read labels and "
+             "late events, such as `is_like`."},
     {"sum", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, sum), SINCE_0_4,
      .help = "Gives the sum of this expression over the earlier rows."},
     {"mean", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, mean),
@@ -362,11 +358,10 @@ static const struct option data_rows[] = {
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),
      FLAG(data_cfg, valid.given), .flags = OPTION_SOURCE | OPTION_REPLACED,
      .def_text = "no validation",
-     .help =
-         "The validation data, used for early stopping and for choosing the best checkpoint. "
-         "Give a `fraction` of the training rows, a `where` condition on them, "
-         "or separate `files`. Validation rows are not trained on. "
-         "A number is short for `fraction`, and a name for `files`."},
+     .help = "The validation data, for early stopping and the best checkpoint. Give a "
+             "`fraction` of the training rows, a `where` condition on them, or separate "
+             "`files`. Validation rows are not trained on. A number is short for "
+             "`fraction`, and a name for `files`."},
     {"joins", OPTION_LIST, .group = &join, AT(data_cfg, joins), N_AT(data_cfg, n_joins),
      .flags = OPTION_JOIN, .def_text = "none",
      .help =
@@ -432,9 +427,8 @@ static const struct option data_rows[] = {
              "(docs/reference/metrics.md)."},
     {"time", OPTION_TEXT, .def_text = "none", AT(data_cfg, time),
      .unhashed = UNHASHED_ALWAYS,
-     .help =
-         "Timestamp of a row: a column or an expression (docs/reference/values.md). Event logs "
-         "need it, and tables.TABLE.evict.unseen uses it instead of the clock."},
+     .help = "Timestamp of a row (docs/reference/values.md). Event logs need it, and "
+             "tables.TABLE.evict.unseen uses it instead of the clock."},
     {"negatives", OPTION_GROUP, .group = &negatives, AT(data_cfg, negatives),
      .shapes = SHAPES_DATA | SHAPES_TRAINING,
      .help =

@@ -37,8 +37,7 @@ static const struct option_group pool = {ROWS(pool_rows)};
 static const struct option feature_rows[] = {
     {"name", OPTION_NAME, .def_text = "none; give name or names", AT(feature_cfg, names),
      .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
-     .help = "Name of the feature. It is also the default name of its column and of its "
-             "embedding table."},
+     .help = "Name of the feature, and by default of its column and table."},
     {"names", OPTION_STRINGS, .def_text = "none; give name or names",
      AT(feature_cfg, names), FLAG(feature_cfg, is_group),
      .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
@@ -70,8 +69,7 @@ static const struct option feature_rows[] = {
          "boundaries are fitted on the training rows."},
     {"split", OPTION_STRING, .def_text = "one value", AT(feature_cfg, split), .kinds = ID,
      .flags = OPTION_NOT_EMPTY,
-     .help = "Separator that splits the value into a list, which makes the feature "
-             "multi-valued."},
+     .help = "Separator that splits the value into a list."},
     {"weight_split", OPTION_STRING, .def_text = "items have no weights",
      AT(feature_cfg, weight_split), .kinds = ID, .unhashed = "",
      .help =
@@ -80,7 +78,7 @@ static const struct option feature_rows[] = {
          "(docs/train/models.md)."},
     {"keep", OPTION_ENUM, .def = "first", .names = keep_sides, AT(feature_cfg, keep),
      .kinds = ID,
-     .help = "Which end of a list is kept when the list is longer than `max_len`."},
+     .help = "Which end of a list `max_len` keeps."},
     {"max_len", OPTION_COUNT, .def = "0", .max = 65536, .unit = "values",
      AT(feature_cfg, max_len), .kinds = ID,
      .help = "Maximum number of list items that are used. 0: no limit."},
@@ -90,8 +88,7 @@ static const struct option feature_rows[] = {
              "An empty list gives the zero vector."},
     {"table", OPTION_STRING, .def_text = "the feature's name", AT(feature_cfg, table),
      .kinds = ID, .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
-     .help = "Name of the embedding table. Features that name the same table share their "
-             "embeddings."},
+     .help = "The embedding table, which features can share."},
     {"dim", OPTION_COUNT, .min = 1, .max = 4096, .unit = "floats",
      .def_text = "the table's dim", AT(feature_cfg, dim), .kinds = ID,
      .help =

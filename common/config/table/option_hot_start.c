@@ -48,7 +48,7 @@ static const struct option freeze_rows[] = {
     {"names", OPTION_STRINGS, AT(freeze_cfg, names), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help = "Name patterns of the tables and tensors to freeze."},
     {"until", OPTION_COUNT, .min = 1, .max = 1e15, .unit = "steps", .def_text = "frozen for the whole run",
-     AT(freeze_cfg, until), .help = "Number of steps after which they are unfrozen."},
+     AT(freeze_cfg, until), .help = "Steps after which they are unfrozen."},
 };
 static const struct option_group freeze = {ROWS(freeze_rows), ELEMENT(freeze_cfg),
                                            .max_elements = 256};
@@ -56,16 +56,16 @@ static const struct option_group freeze = {ROWS(freeze_rows), ELEMENT(freeze_cfg
 static const struct option new_task_rows[] = {
     {"only_new", OPTION_COUNT, .def = "0", .max = 1e15, .unit = "steps",
      AT(hot_start_cfg, new_task.only_new),
-     .help = "Number of initial steps in which all loaded parameters are frozen and only new "
-             "ones are trained."},
+     .help = "Initial steps in which all loaded parameters are frozen and only new ones "
+             "are trained."},
     {"ramp", OPTION_COUNT, .def = "0", .max = 1e15, .unit = "steps",
      AT(hot_start_cfg, new_task.ramp),
-     .help = "Number of steps, after only_new, over which the loss weight of new tasks rises "
+     .help = "Steps after only_new over which the loss weight of new tasks rises "
              "linearly from 0 to its full value."},
     {"open", OPTION_COUNT, .def = "1000", .min = 1, .max = 1e15, .unit = "steps",
      AT(hot_start_cfg, new_task.open),
-     .help = "Number of steps, after only_new, over which loaded gates start to use new experts. "
-             "A new expert's gate weight rises linearly from 0 to an equal share."},
+     .help = "Steps after only_new over which loaded gates start to use new experts. A "
+             "new expert's gate weight rises linearly from 0 to an equal share."},
     {"gate", OPTION_STRING, .def = "uniform", .flags = OPTION_NOT_EMPTY,
      AT(hot_start_cfg, new_task.gate),
      .help = "Initial gate of new tasks: uniform (all experts equal), or the name of a task "
@@ -77,22 +77,21 @@ static const struct option hot_start_rows[] = {
     {"from", OPTION_STRING, .def_text = "the result of `pretrain`; otherwise required unless "
                                         "mode is cold",
      AT(hot_start_cfg, from), .flags = OPTION_NOT_EMPTY,
-     .help = "The checkpoint to start from. For a run directory, its best checkpoint is used if "
-             "it has early stopping, and otherwise its newest."},
+     .help = "The checkpoint to start from. A run gives its best with early stopping, "
+             "and otherwise its newest."},
     {"mode", OPTION_ENUM, .def = "sparse", .names = modes, AT(hot_start_cfg, mode),
      .help = "Which parameters are loaded. cold: none. sparse: the embedding tables. "
              "sparse+shared: also every dense tensor that both models have, so existing tasks "
              "start with unchanged logits. all: also the optimiser state of these tensors."},
     {"include", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, include),
-     .help = "Name patterns of further tables and tensors to load, in addition to those of "
-             "`mode`."},
+     .help = "Name patterns of tables and tensors to load beyond `mode`."},
     {"exclude", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, exclude),
      .help = "Name patterns of tables, tensors and counters that are not loaded."},
     {"rename", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, rename),
-     .help = "Renamed parts, written as {NEW: OLD}. The part NEW of this model is loaded from the "
-             "part OLD of the checkpoint. Names are table/T, task/T, feature/F, or a prefix of "
-             "tensor names. The same name on both sides declares that a changed task, feature or "
-             "counter/C still means the same; such a name may be a pattern, as in counter/*."},
+     .help = "{NEW: OLD} loads this model's part NEW from the checkpoint's part OLD. "
+             "Names are table/T, task/T, feature/F, or a prefix of tensor names. The "
+             "same name on both sides declares that a changed task, feature or counter/C "
+             "still means the same; such a name may be a pattern, as in counter/*."},
     {"state", OPTION_GROUP, .group = &state,
      .help = "Whether the optimiser state is loaded or reset."},
     {"perturb", OPTION_NAMED, .group = &perturb, AT(hot_start_cfg, perturb),
@@ -103,13 +102,12 @@ static const struct option hot_start_rows[] = {
      N_AT(hot_start_cfg, n_freeze), .def_text = "nothing",
      .help = "Parameters that are frozen at the start. The last matching pattern applies."},
     {"lr_scale", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, lr_scale),
-     .help = "Learning rate multipliers (0 or more) for the parameters whose names match a "
-             "pattern, written as {PATTERN: FACTOR}. The last matching pattern applies."},
+     .help = "Learning rate multipliers (0 or more), as {PATTERN: FACTOR}. The last "
+             "matching pattern applies."},
     {"resize", OPTION_ENUM, .def = "error", .names = resizes, AT(hot_start_cfg, resize),
-     .help = "Handling of parameters whose shape differs from the checkpoint's. error: stop. "
-             "pad: accept a larger shape; new inputs get weight 0, and new outputs and "
-             "dimensions get their initial values. cut: accept a smaller shape and drop the "
-             "excess."},
+     .help = "What a changed shape does. error: stop. pad: accept a larger shape; new "
+             "inputs get weight 0, and new outputs and dimensions get their initial "
+             "values. cut: accept a smaller shape and drop the excess."},
     {"rows", OPTION_GROUP, .group = &rows, .help = "Filters for the embedding rows that are "
                                                    "loaded."},
     {"new_task", OPTION_GROUP, .group = &new_task,

@@ -78,8 +78,7 @@ const struct option_group option_stack = {ROWS(stack_rows),
 static const struct option block_rows[] = {
     {"name", OPTION_STRING, AT(block_cfg, name),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY, .since = "0.4.0",
-     .help = "Name of the block. Later blocks refer to it by this name, which is also "
-             "the prefix of its tensors' names."},
+     .help = "Name of the block, and prefix of its tensors' names."},
     {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it",
      .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
      .help =
@@ -141,15 +140,15 @@ static const struct option expert_rows[] = {
     {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
      .def_text = "1",
      AT(model_cfg, expert_own), FLAG(model_cfg, has_expert_own), .models = OWN_EXPERTS,
-     .help = "Number of task-specific experts for each task, per level."},
+     .help = "Task-specific experts for each task, per level."},
     {"shared", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
      .def_text = "2",
      AT(model_cfg, expert_shared), FLAG(model_cfg, has_expert_shared),
-     .models = OWN_EXPERTS, .help = "Number of shared experts per level."},
+     .models = OWN_EXPERTS, .help = "Shared experts per level."},
     {"levels", OPTION_COUNT, .def = "1", .def_text = "2; 1 if the file sets own, shared, layers and towers",
      .min = 1, .max = 64, .unit = "levels",
      AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
-     .help = "Number of stacked extraction levels. With 1, ple is cgc."},
+     .help = "Stacked extraction levels. With 1, ple is cgc."},
 };
 static const struct option_group experts = {ROWS(expert_rows), .shared = &expert_mlp,
                                             .shared_offset =
@@ -166,7 +165,7 @@ static const struct option_group gates = {ROWS(gate_rows)};
 
 static const struct option cross_rows[] = {
     {"layers", OPTION_COUNT, .def = "0", .min = 0, .max = 64, .unit = "layers",
-     AT(model_cfg, cross_layers), .help = "Number of stacked cross layers. 0: none."},
+     AT(model_cfg, cross_layers), .help = "Stacked cross layers. 0: none."},
     {"rank", OPTION_COUNT, .def = "0", .min = 0, .max = 65536, .unit = "units",
      AT(model_cfg, cross_rank),
      .help = "Rank of each layer's low-rank factorisation. 0: a full matrix. "
@@ -176,7 +175,7 @@ static const struct option_group cross = {ROWS(cross_rows)};
 static const struct option dwa_rows[] = {
     {"window", OPTION_COUNT, .def = "100", .min = 1, .max = 1e15, .unit = "steps",
      AT(balance_cfg, window),
-     .help = "Number of steps over which each task's loss is averaged."},
+     .help = "Steps over which each task's loss is averaged."},
     {"temperature", OPTION_REAL, .def = "2", .min = 0, .max = 1e6,
      .flags = OPTION_ABOVE_MIN, AT(balance_cfg, temperature),
      .help = "Softmax temperature. A higher one makes the task weights more equal."},
@@ -253,18 +252,17 @@ static const struct option_group wide = {ROWS(wide_rows)};
 static const struct option model_rows[] = {
     {"type", OPTION_ENUM, .names = model_types, AT(model_cfg, type),
      .flags = OPTION_REQUIRED,
-     .help =
-         "Model architecture (docs/train/models.md). lr: logistic regression. fm: "
-         "factorisation machine. dnn: a separate network for each task. wide_deep: "
-         "dnn plus a linear model of selected features. deepfm: fm and dnn on shared embeddings. "
-         "share_bottom: a shared network and a tower for each task. omoe, mmoe: "
-         "shared experts with one gate, or with a gate for each task. cgc, ple: "
-         "task-specific and shared experts on one level, or on several. two_tower: "
-         "the cosine of a user vector and an item vector. esmm, aitm: a tower for each "
-         "step of `funnel`; esmm multiplies the steps' conditional probabilities, and aitm "
-         "passes information from each step to the next. blocks: the graph in `blocks`; "
-         "the type may then be left out. Keys that the type does not use are validated "
-         "and then ignored, so one file can serve several types; training logs them."},
+     .help = "Model architecture (docs/train/models.md). lr: logistic regression. fm: "
+             "factorisation machine. dnn: a separate network for each task. wide_deep: "
+             "dnn plus a linear model of selected features. deepfm: fm and dnn on shared "
+             "embeddings. share_bottom: a shared network and a tower for each task. "
+             "omoe, mmoe: shared experts with one gate, or with a gate for each task. "
+             "cgc, ple: task-specific and shared experts on one level, or on several. "
+             "two_tower: the cosine of a user vector and an item vector. esmm, aitm: a "
+             "tower for each step of `funnel`; esmm multiplies the steps' conditional "
+             "probabilities, and aitm passes information from each step to the next. "
+             "blocks: the graph in `blocks`; the type may then be left out. Keys of "
+             "other types are validated, logged and ignored."},
     {"blocks", OPTION_LIST, .group = &option_block, AT(model_cfg, blocks),
      N_AT(model_cfg, n_blocks), .def_text = "none; required by the type blocks",
      .since = "0.4.0",
@@ -294,9 +292,9 @@ static const struct option model_rows[] = {
      .help = "The gating networks, which mix the experts' outputs."},
     {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers),
      .models = TOWERS | BLOCKS,
-     .help = "The task towers, which lead from the shared layers to each task's output. "
-             "In aitm each tower needs at least one layer, "
-             "and the towers of the funnel must end with the same width."},
+     .help = "The layers between the shared ones and each task's output. In aitm each "
+             "tower needs at least one layer, and the towers of the funnel must end with "
+             "the same width."},
     {"bias_tower", OPTION_GROUP, .group = &bias_tower, AT(model_cfg, bias_tower),
      .help = "A small network for each task over the features with `training_only`. Its "
              "output is added to the task's logit in training, and left out in scoring."},
@@ -337,10 +335,9 @@ const struct option_group option_model = {ROWS(model_rows)};
 static const struct option task_rows[] = {
     {"label", OPTION_TEXT, AT(task_cfg, label), .flags = OPTION_REQUIRED,
      .def_text = "the task's name", .shapes = SHAPES_DATA,
-     .help =
-         "The label: a column or an expression. Labels of a bce task are between 0 and 1. "
-         "A row with a missing label is skipped for this task only. A task with `retrieve` "
-         "learns from the rows whose label is above 0, and from all rows if it has no `label`."},
+     .help = "The label, from 0 to 1 for bce. A row with a missing label is skipped for "
+             "this task only. A task with `retrieve` learns from the rows whose label is "
+             "above 0, and from all rows if it has no `label`."},
     {"present", OPTION_TEXT, .def_text = "every row that has a label",
      AT(task_cfg, present), .shapes = SHAPES_DATA,
      .help =
@@ -349,7 +346,7 @@ static const struct option task_rows[] = {
      .shapes = SHAPES_TRAINING, .help = "Weight of the task's loss."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA,
-     .help = "Sample weight in this task's loss: a column or an expression, at least 0."},
+     .help = "Sample weight in this task's loss, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce", .def_text = "bce; by the values, if the key `label` is left out",
      .names = losses, AT(task_cfg, loss),
      .help =
@@ -368,10 +365,9 @@ static const struct option task_rows[] = {
          "prediction, which labels are valid and which metrics are reported."},
     {"duration", OPTION_TEXT, .def_text = "none; required by loss: completion",
      AT(task_cfg, duration),
-     .help =
-         "Length of the watched item, in the label's unit: a column or an expression. "
-         "Only for loss: completion. A row whose duration is missing or not above 0 "
-         "is skipped for this task, and its prediction is 0."},
+     .help = "Length of the watched item, in the label's unit. Only for loss: "
+             "completion. A row whose duration is missing or not above 0 is skipped for "
+             "this task, and its prediction is 0."},
     {"huber_delta", OPTION_REAL, .def = "1", .min = 0, .max = 1e6,
      AT(task_cfg, huber_delta), .flags = OPTION_ABOVE_MIN, .shapes = SHAPES_MODEL,
      .help =
@@ -396,7 +392,7 @@ static const struct option task_rows[] = {
     {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts", AT(task_cfg, own),
      FLAG(task_cfg, has_own), .models = OWN_EXPERTS, .flags = OPTION_INHERITS,
      .def_text = "model.experts.own", .shapes = SHAPES_MODEL,
-     .help = "Number of task-specific experts of this task."},
+     .help = "Task-specific experts of this task."},
     {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve),
      FLAG(task_cfg, retrieve.given), .def_text = "none: a ranking task",
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,

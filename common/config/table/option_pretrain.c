@@ -7,9 +7,8 @@ static const struct option pretrain_rows[] = {
      .help = "The pretraining data. Side tables are joined to it, "
              "except those that are built from the same files."},
     {"labels", OPTION_PAIRS, AT(pretrain_cfg, labels), .flags = OPTION_REQUIRED,
-     .help =
-         "The pretraining labels. Each entry is NAME: a column or an expression, "
-         "with values from 0 to 1. The names are independent of the names in `tasks`."},
+     .help = "The labels as NAME: EXPRESSION, from 0 to 1. The names are independent of "
+             "`tasks`."},
     {"features", OPTION_STRINGS, AT(pretrain_cfg, features),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help =
@@ -17,7 +16,7 @@ static const struct option pretrain_rows[] = {
          "(a0..17) or patterns (user_*). Their embedding tables are pretrained."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
      .flags = OPTION_ABOVE_MIN, AT(pretrain_cfg, epochs),
-     .help = "Number of passes over the pretraining data."},
+     .help = "Passes over the pretraining data."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .flags = OPTION_ABOVE_MIN,
      AT(pretrain_cfg, weight),
      .help =

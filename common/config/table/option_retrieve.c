@@ -53,9 +53,8 @@ static const struct option rows[] = {
     {"negatives", OPTION_COUNT, .def = "512", .min = 1, .max = 1 << 20, .unit = "items",
      AT(retrieve_cfg, negatives), FLAG(retrieve_cfg, all_negatives), .word = "all", NEW,
      .shapes = SHAPES_TRAINING,
-     .help =
-         "Number of items that are drawn in each step, as negatives for all its rows. "
-         "all: the softmax is over the whole catalogue."},
+     .help = "Items drawn in each step, as negatives for all its rows. all: the softmax "
+             "is over the whole catalogue."},
     {"sampling", OPTION_REAL, .def = "0.5", .min = 0, .max = 1,
      AT(retrieve_cfg, sampling), NEW, .shapes = SHAPES_TRAINING,
      .help =

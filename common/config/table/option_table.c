@@ -17,20 +17,20 @@ static const char *const wire_formats[] = {"f32", "bf16", NULL};
 
 static const struct option cosine_rows[] = {
     {"floor", OPTION_REAL, .def = "0", .min = 0, .max = 1, AT(schedule_cfg, decay_floor),
-     .help = "Final learning rate as a fraction of the base learning rate."},
+     .help = "Final learning rate as a fraction of the base rate."},
 };
 static const struct option_group cosine = {ROWS(cosine_rows)};
 
 static const struct option step_rows[] = {
     {"every", OPTION_COUNT, .min = 1, .max = 1e15, .unit = "updates",
      AT(schedule_cfg, decay_every), .flags = OPTION_REQUIRED,
-     .help = "Number of updates between two reductions of the learning rate."},
+     .help = "Updates between two reductions of the learning rate."},
     {"factor", OPTION_REAL, .def = "0.5", .min = 0, .max = 1, AT(schedule_cfg, decay_factor),
      .flags = OPTION_ABOVE_MIN,
-     .help = "Each reduction multiplies the learning rate by this factor."},
+     .help = "Factor of each reduction."},
     {"floor", OPTION_REAL, .def = "0", .min = 0, .max = 1, AT(schedule_cfg, decay_floor),
      .unhashed = UNHASHED_ALWAYS,
-     .help = "Lowest learning rate as a fraction of the base learning rate."},
+     .help = "Lowest learning rate as a fraction of the base rate."},
 };
 static const struct option_group step_decay = {ROWS(step_rows)};
 
@@ -46,7 +46,7 @@ static const struct option_group decay = {ROWS(decay_rows)};
 static const struct option schedule_rows[] = {
     {"warmup_steps", OPTION_COUNT, .def = "0", .max = 1e15, .unit = "updates",
      AT(schedule_cfg, warmup_steps),
-     .help = "Number of updates over which the learning rate rises linearly to its base value."},
+     .help = "Updates over which the learning rate rises linearly to its base value."},
     {"decay", OPTION_CHOICE, .def = "none", .group = &decay, AT(schedule_cfg, decay),
      .offset_n = 0, .help = "Decay of the learning rate after the warm-up."},
 };
@@ -70,7 +70,7 @@ static const struct option_group early_stop = {ROWS(early_stop_rows)};
 static const struct option train_rows[] = {
     {"batch_size", OPTION_COUNT, .def = "1024", .min = 1, .max = 1 << 24, .unit = "rows",
      AT(train_cfg, batch_size),
-     .help = "Global batch size, over all workers. It does not depend on the number of workers."},
+     .help = "Global batch size, whatever the number of workers."},
     {"lanes", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "lanes", AT(train_cfg, lanes),
      .help = "Number of equal parts (lanes) of a batch, which are divided among the "
@@ -83,9 +83,10 @@ static const struct option train_rows[] = {
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
      AT(train_cfg, epochs), .word = "auto",
      .flags = OPTION_RESUMABLE,
-     .help = "Number of passes over the training rows. Fractions such as 0.5 are allowed. "
-             "auto: 1 with ranking tasks or data.one_pass. A model that only retrieves gets 5 with "
-             "data.time and 12 without, or as many as fit into 50 million examples, but at least 1."},
+     .help = "Passes over the training rows. Fractions such as 0.5 are allowed. auto: 1 "
+             "with ranking tasks or data.one_pass. A model that only retrieves gets 5 "
+             "with data.time and 12 without, or as many as fit into 50 million examples, "
+             "but at least 1."},
     {"max_steps", OPTION_COUNT, .max = 1e15, .unit = "steps", .def_text = "no limit",
      AT(train_cfg, max_steps), FLAG(train_cfg, has_max_steps),
      .flags = OPTION_RESUMABLE,
@@ -93,9 +94,10 @@ static const struct option train_rows[] = {
     {"staleness", OPTION_COUNT, .def = "0", .min = 0, .max = 64, .unit = "updates",
      AT(train_cfg, staleness),
      .unhashed = "0",
-     .help = "Number of most recent updates that a step does not see yet. Above 0, communication "
-             "overlaps with computation, and the model is still the same on every cluster "
-             "layout. 0: fully synchronous. On several hosts, 1 hides most of the network time."},
+     .help = "Recent updates that a step does not see yet. Above 0, communication "
+             "overlaps with computation, and the model is still the same on every "
+             "cluster layout. 0: fully synchronous. On several hosts, 1 hides most of "
+             "the network time."},
     {"network_staleness", OPTION_COUNT, .min = 0, .max = 64, .unit = "updates",
      .def_text = "train.staleness", AT(train_cfg, network_staleness),
      FLAG(train_cfg, has_network_staleness),
@@ -105,12 +107,12 @@ static const struct option train_rows[] = {
     {"fresh_steps", OPTION_COUNT, .def = "100", .min = 0, .max = 1e15, .unit = "steps",
      AT(train_cfg, fresh_steps),
      .unhashed = "100",
-     .help = "Number of initial steps that are fully synchronous, whatever the staleness. "
-             "Parameters change fastest at the start, where staleness hurts tasks with rare "
-             "labels most."},
+     .help = "Initial steps that are fully synchronous, whatever the staleness. "
+             "Parameters change fastest at the start, where staleness hurts tasks with "
+             "rare labels most."},
     {"optimizer", OPTION_CHOICE, .def = "adam", .group = &option_dense_optimizer,
      AT(train_cfg, optimizer.kind), N_AT(train_cfg, optimizer),
-     .help = "Optimiser of the dense parameters, that is, everything except the embedding tables."},
+     .help = "Optimiser of everything except the embedding tables."},
     {"schedule", OPTION_GROUP, .group = &schedule, AT(train_cfg, schedule),
      .help = "Learning rate schedule, for both dense parameters and embedding tables."},
     {"clip_norm", OPTION_REAL, .def = "0", .min = 0, .max = 1e9, AT(train_cfg, clip_norm),
@@ -156,15 +158,15 @@ static const struct option checkpoint_rows[] = {
     {"keep", OPTION_COUNT, .def = "3", .min = 1, .max = 1e6, .unit = "checkpoints",
      AT(checkpoint_cfg, keep),
      OPERATIONAL,
-     .help = "Number of most recent checkpoints to keep. The two newest full checkpoints are "
-             "always kept, so 1 acts like 2. The best checkpoint is also kept, and so are the "
-             "bases of every incremental checkpoint that is kept."},
+     .help = "Recent checkpoints to keep. The two newest full checkpoints are always "
+             "kept, so 1 acts like 2. So are the best one, and the bases of kept "
+             "increments."},
     {"increments", OPTION_COUNT, .def = "0", .max = 100, .unit = "checkpoints",
      AT(checkpoint_cfg, increments),
      OPERATIONAL,
-     .help = "Number of incremental checkpoints between two full ones. An incremental checkpoint "
-             "stores only the embedding rows that changed since the previous checkpoint. 0: "
-             "every checkpoint is full. 8 suits tables of several gigabytes."},
+     .help = "Incremental checkpoints between two full ones. Each stores only the "
+             "embedding rows that changed since the previous checkpoint. 0: every "
+             "checkpoint is full. 8 suits tables of several gigabytes."},
     {"increments_share", OPTION_SHARE, .def = "20%", .min = 0, .max = 10,
      AT(checkpoint_cfg, increments_share), OPERATIONAL,
      .help =
@@ -184,8 +186,8 @@ static const char *const publish_row_types[] = {"f32", "f16", "int8", NULL};
 static const struct option publish_rows[] = {
     {"keep", OPTION_COUNT, .def = "8", .min = 2, .max = 1e6, .unit = "versions",
      AT(publish_cfg, keep), OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
-     .help = "Number of most recent published versions to keep. They share their embedding "
-             "rows on disk. Versions written by `mtps export` are never removed."},
+     .help = "Recent versions to keep. They share their embedding rows on disk. Versions "
+             "written by `mtps export` are never removed."},
     {"rows", OPTION_ENUM, .def = "f32", .names = publish_row_types, AT(publish_cfg, rows),
      OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
      .help = "Data type of the published embedding rows, as `mtps export --rows`."},
@@ -224,8 +226,8 @@ static const struct option cluster_rows[] = {
     {"servers", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "ranks", AT(cluster_cfg, servers),
      OPERATIONAL,
-     .help = "Number of MPI ranks that are parameter servers; the other ranks are workers. "
-             "Without mpirun, one process is both. auto: one server on each host that has at "
+     .help = "MPI ranks that are parameter servers; the others are workers. Without "
+             "mpirun, one process is both. auto: one server on each host that has at "
              "least two ranks, otherwise one for every four hosts."},
     {"servers_on", OPTION_STRINGS, .def = "[]", AT(cluster_cfg, servers_on),
      OPERATIONAL,
@@ -233,13 +235,13 @@ static const struct option cluster_rows[] = {
     {"threads", OPTION_COUNT, .def = "auto", .min = 1, .max = 4096, .word = "auto",
      .unit = "threads", AT(cluster_cfg, threads),
      OPERATIONAL,
-     .help = "Compute threads per worker. auto: the available cores divided by the number of "
-             "workers that share them."},
+     .help = "Compute threads per worker. auto: the available cores divided among their "
+             "workers."},
     {"server_threads", OPTION_COUNT, .def = "auto", .min = 1, .max = 4096, .word = "auto",
      .unit = "threads", AT(cluster_cfg, server_threads),
      OPERATIONAL,
-     .help = "Threads per parameter server. auto: the available cores divided by the number of "
-             "servers that share them, at most 8."},
+     .help = "Threads per parameter server. auto: the available cores divided among "
+             "their servers, at most 8."},
     {"wire", OPTION_ENUM, .def = "f32", .names = wire_formats, AT(cluster_cfg, wire),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
      .help = "Number format of the gradients, parameters and embeddings that workers and servers "
@@ -288,9 +290,9 @@ static const struct option root_rows[] = {
     {"version", OPTION_VERSION, .def = "1", .def_text = "1; 2 if `features` has a plain column",
      .min = 1, .max = SETTINGS_VERSION,
      AT(settings, version),
-     .help = "Version of the configuration format. Write 2 in new files. The versions differ "
-             "only in the defaults of data.values, data.hex_ids and data.typed_values. The "
-             "outermost file decides; the version of an included file has no effect."},
+     .help = "Write 2 in new files. Versions differ only in the defaults of data.values, "
+             "data.hex_ids and data.typed_values. Only the outermost file's version "
+             "counts."},
     {"name", OPTION_STRING, .def_text = "the file name without its extension",
      AT(settings, name), .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .shapes = SHAPES_NOTHING,
@@ -304,13 +306,12 @@ static const struct option root_rows[] = {
      .shapes = SHAPES_NOTHING,
      .help = "Directory for the run's checkpoints, logs and metrics. Same as --run-dir."},
     {"include", OPTION_PRELUDE, .def_text = "none",
-     .help = "Base configuration files that this file overrides. Paths are relative to this "
-             "file's directory. Mappings are merged key by key, `features`, `counters` and "
-             "`freeze` by name, and `joins` by their files. Other lists, `data.valid` and "
-             "`train.early_stop` are replaced, and null removes a key. `train: FILE` is merged "
-             "like {files: FILE}. Naming a choice without its settings, as in "
-             "`optimizer: adam`, also removes the settings that the base file gave "
-             "that choice."},
+     .help = "Files that this one overrides, relative to its directory. Mappings are "
+             "merged key by key, `features`, `counters` and `freeze` by name, and "
+             "`joins` by their files. Other lists, `data.valid` and `train.early_stop` "
+             "are replaced, and null removes a key. `train: FILE` is merged like {files: "
+             "FILE}. Naming a choice without its settings, as in `optimizer: adam`, also "
+             "removes the included settings."},
     {"vars", OPTION_PRELUDE, .def_text = "none",
      .help = "Variables. ${name} in any value is replaced by the variable; write $${ for a "
              "literal ${. ${seed} is always defined."},

@@ -468,7 +468,8 @@ static enum status absent(struct bind *b, const struct target *t, const struct o
         if (def) return default_node(b, &(struct option){.def = def}, value);
     }
     if (o->flags & OPTION_REQUIRED && t->group == &option_model &&
-        (b->only_retrieves || (t->written && node_given(t->written, "blocks")))) {
+        (b->only_retrieves || (t->written && node_given(t->written, "blocks")) ||
+         problems_touch(b->problems, "model.blocks"))) {
         *skip = false; /* the type follows from model.blocks */
         return default_node(b, &(struct option){.def = model_type_name(MODEL_BLOCKS)}, value);
     }

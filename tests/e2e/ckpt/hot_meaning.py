@@ -206,11 +206,11 @@ HARMLESS = {
 
 
 def undecided_keys(decided_elsewhere):
-    page = subprocess.run([MTPS, "config", "docs"], capture_output=True, text=True, check=True).stdout
-    rows = [re.split(r"(?<!\\)\|", line) for line in page.splitlines() if line.startswith("| `")]
-    keys = [r[1].strip(" `") for r in rows if len(r) > 5 and re.search("data|model|training", r[4])]
+    listed = subprocess.run([MTPS, "config", "keys"], capture_output=True, text=True, check=True).stdout
+    rows = [line.split("\t") for line in listed.splitlines()]
+    keys = [key for key, _, shapes, _ in rows if re.search("data|model|training", shapes)]
     leaves = [k for k in keys if not any(o.startswith((k + ".", k + "[")) for o in keys)]
-    assert len(leaves) > 80, "the page of keys has another form"
+    assert len(leaves) > 80, "the list of keys has another form"
     decided = [c[0] for c in CHANGES] + " ".join(HARMLESS.values()).split() + decided_elsewhere
     return [k for k in leaves if not any(fnmatch.fnmatch(k, p.replace("[]", "[[]]")) for p in decided)]
 

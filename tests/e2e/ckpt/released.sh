@@ -92,10 +92,10 @@ same "  to before pass 9" "7 learnt 1 set aside 4 rolled back" "$(outcomes)"
 
 # Bundles leave out a newer key only if its row, or that of a mapping around it, says `since`.
 newer_keys_marked() { # RELEASE
-    "$MTPS" config docs | awk -F '`' -v release="$1" '
-        !/^\| `[^` ]*` \|/ || (mapping && index($2, mapping) == 1) { next }
-        match($0, /\*Since [0-9]+\.[0-9]+\.[0-9]+/) && substr($0, RSTART + 7, RLENGTH - 7) > release { mapping = $2 "."; next }
-        { print "key " $2 }' | sort -u >keys.txt
+    "$MTPS" config keys | awk -F '\t' -v release="$1" '
+        mapping && index($1, mapping) == 1 { next }
+        $4 > release { mapping = $1 "."; next }
+        { print "key " $1 }' | sort -u >keys.txt
     grep '^key ' surface.txt | sort -u >released_keys.txt
     expect_exit 0 "$1: every newer key is marked as such" diff released_keys.txt keys.txt
 }

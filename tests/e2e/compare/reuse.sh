@@ -27,7 +27,7 @@ free=(name=other data.cache=elsewhere data.verify=true 'checkpoint.every=2 steps
 # Training with a mirror needs rclone, so e2e.mirror_resume compares its digest. A comparison ignores the key.
 mirror=checkpoint.mirror=rclone://none/run
 same "every key that shapes nothing is tried" \
-    "$("$MTPS" config docs | grep -E '^\| `.* \| nothing \| (may change)? \|' | cut -d'`' -f2 | sort)" \
+    "$("$MTPS" config keys | awk -F '\t' '$3 == "nothing" { print $1 }' | sort)" \
     "$(printf '%s\n' run_dir "${mirror%%=*}" "${free[@]%%=*}" | sort)"
 same "other values of these keys train the same model" "$(digest "$first")" "$(trained "${free[@]}")"
 expect_exit 0 "a comparison with these values" compare -o study "${free[@]/#/--set=}" --set "$mirror"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every key that shapes a model or its training does something: another value gives other
-# metrics. A key of `mtps config schema` that is not tried here fails this test.
+# metrics. A key of `mtps config keys` that is not tried here fails this test.
 . "${TOP:?}/tests/e2e/lib.sh"
 small_data
 cat >all.yaml <<'YAML'
@@ -264,9 +264,9 @@ done
 # ---- nothing is left out
 general() { sed -E 's/^features\.[a-z_]+/features[]/; s/^tables\.[a-z]+/tables.TABLE/; s/^tasks\.[a-z]+/tasks.TASK/'; }
 printf '%s\n' "${tried[@]}" | general | sort -u >tried.txt
-"$MTPS" config schema | python3 "$TOP/tests/e2e/model/schema_keys.py" |
+"$MTPS" config keys | awk -F '\t' '$2 != "mapping" && $2 != "list of mappings" { print $1 }' |
     grep -E '^(features\[\]|tables|model|tasks|train)\.' | sort -u >keys.txt
-check "the schema has its keys ($(wc -l <keys.txt))" test "$(wc -l <keys.txt)" -gt 120
+check "the list has its keys ($(wc -l <keys.txt))" test "$(wc -l <keys.txt)" -gt 120
 comm -13 tried.txt keys.txt >"$out"
 check "every key is tried: $(xargs <"$out")" test ! -s "$out"
 finish

@@ -88,7 +88,7 @@ expect_error 64 "model.wide.features: there is no feature 'usr'" "a name in the 
     "$MTPS" config check -c wide.yaml --set model.type=wide_deep --set 'model.wide.features=[usr]'
 check "and the nearest one is offered" grep -q "did you mean 'user'" "$err"
 same "the wide part has all features by default" "$("$MTPS" config blocks small.yaml --set model.type=wide_deep)" \
-    "$("$MTPS" config blocks small.yaml --set model.type=wide_deep --set 'model.wide.features=[user, item, "tags*", day, price]')"
+    "$("$MTPS" config blocks small.yaml --set model.type=wide_deep --set 'model.wide.features=[day, item, price, "tags*", user]')"
 expect_error 64 "item has dim 4 and day has dim 8" "fields with vectors of two lengths" \
     "$MTPS" train -c wide.yaml --set model.type=fm --set 'tables.item={dim: 4}' --run-dir runs/dims
 expect_exit 0 "config show" "$MTPS" config show -c wide.yaml --set model.type=fm

@@ -35,6 +35,8 @@ expect_exit 64 "three ranks refuse missing columns" ranks 3 "$MTPS" train column
 same "  and tell each once" "2 3" "$(error_lines)"
 run "$MTPS" train columns.yaml --set data.eval=absent.csv --set trian.epochs=2
 same "a missing file and a wrong --set are told with them" 4 "$(grep -c ^error: "$err")"
+run "$MTPS" train columns.yaml --set 'ranking.scores.s=click *' --set 'data.counters=[{name: n, of: usr, time: day}]'
+same "so are a wrong score and a wrong counter" 4 "$(grep -c ^error: "$err")"
 
 one_error() { # SED PATTERN
     sed "$1" good.yaml >one.yaml
@@ -43,6 +45,9 @@ one_error() { # SED PATTERN
 }
 tr , ';' <log.csv >semicolons.csv
 one_error 's/log.csv/semicolons.csv/' "separated by ';'"
+one_error 's/item/itme, {name: pair, cross: [user, item]}/' 'mean "item"'
+one_error 's/like/lik/; s/mmoe/{type: esmm, funnel: [click, like]}/' "column 'like'"
+one_error 's/log.csv/{files: log.csv, where: dya > 1}, eval: 0.2/' "expression 'dya > 1'"
 one_error 's/tasks/labels/' "mean 'tasks'"
 one_error 's/log.csv/{path: log.csv}/' "mean 'files'"
 one_error 's/data.*/train: log.csv/' 'data: {train: log.csv}'

@@ -36,11 +36,14 @@ held=$(($(wc -l <held.csv) - 1))
 check "a fifth of 2000 rows is held out ($held)" test "$held" -gt 340 -a "$held" -lt 460
 expect_exit 0 "data.holdout takes a share" "$MTPS" train short.yaml --run-dir all --set data.eval= --set data.holdout=0.2
 check "  and gives metrics" grep -q '^click .*auc' "$out"
+check "  on the rows that it names" grep -q '^on a random 20% of the rows' "$out"
 same "  of the model that data.eval gives" "$(digest runs/long)" "$(digest all/holdout)"
 same "the rows do not depend on the features or tasks" "$(value_of where short.yaml)" \
     "$(value_of where short.yaml --set 'features=[item]' --set 'tasks=[like]')"
 same "a user's rows are divided" "$(value_of where short.yaml)" "$(value_of where short.yaml --set data.group=user)"
-check "another group stays whole" grep -qE "concat\(coalesce\(.day., ''\)\)" <(shown short.yaml --set data.group=day)
+check "another group stays whole" grep -qE "concat\(coalesce\(concat\(.day.\), ''\)\)" <(shown short.yaml --set data.group=day)
+expect_exit 0 "filters may read the hashed columns as numbers" "$MTPS" train short.yaml --run-dir filtered \
+    --set 'data.train.where=play >= 0' --set 'data.valid.where=price > 10'
 same "data.valid takes a share" 0.1 "$(value_of fraction short.yaml --set data.valid=0.1)"
 expect_error 64 'between 0 and 1, not 20' "20 is no share" "$MTPS" train short.yaml --set data.eval= --set data.holdout=20
 expect_error 64 'true for every row' "a share is no filter" "$MTPS" train short.yaml --set data.train.where=0.8
@@ -90,6 +93,7 @@ same "a file with all sizes keeps one level" 1 "$(value_of levels long.yaml --se
 check "  with a warning" grep -q 'same model as cgc' "$err"
 check "no shipped file has one level" test -z "$(grep -rlw 'levels: 1' "$TOP/configs")"
 expect_exit 0 "a short file is compared" "$MTPS" compare short.yaml --vary model.type=cgc,ple --seeds 1 --jobs 1
+same "  which names the numbers once" 1 "$(grep -c 'hold numbers' "$err")"
 same "  and only ple is the long file's model" 1 "$(find runs -mindepth 3 -name checkpoints -printf '%h\n' |
     while read -r dir; do digest "$dir"; done | grep -c "$(digest runs/long)")"
 finish
