@@ -8,6 +8,7 @@
 #include "cli/job/scoring.h"
 #include "cli/report/run_page.h"
 #include "common/store/ckpt/ckpt_merge.h"
+#include "common/store/ckpt/state_parts.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/eval/evaluator.h"
 #include "worker/learnt/fitted_files.h"
@@ -116,9 +117,11 @@ static enum status list_state(struct ckpt *ckpt, const struct calibration *c,
     if (!*out) return mem_error(err, "state", n_old * sizeof **out);
     memcpy(*out, c->arrays, c->n_arrays * sizeof **out);
     *n = c->n_arrays;
-    for (size_t i = 0; i < n_old; i++)
-        if (strncmp(old[i].name, "calibration", strlen("calibration")) != 0)
+    for (size_t i = 0; i < n_old; i++) {
+        enum state_part part = state_part_of(old[i].name);
+        if (part != STATE_OF_CALIBRATION && part != STATE_OF_EVIDENCE)
             (*out)[(*n)++] = old[i];
+    }
     return ST_OK;
 }
 

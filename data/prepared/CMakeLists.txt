@@ -12,7 +12,7 @@ mtps_library(prepared
     read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
     read/loader.c read/scan.c
     read/select.c read/store.c read/survey.c
-    fit/carried.c fit/counted_files.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
+    fit/carried.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
     fit/extremes.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
     follow/file_rows.c follow/intake.c follow/known_files.c identity/log_file.c
@@ -24,7 +24,7 @@ mtps_library(prepared
     follow/joins/joiner.c follow/joins/joiner_deliveries.c follow/joins/joiner_passes.c
     follow/joins/joiner_sides.c
     follow/joins/ledger.c follow/joins/scan.c follow/joins/side_watch.c
-    learnt/changed.c learnt/first_rows.c learnt/match.c learnt/overlap.c learnt/record.c
+    learnt/changed.c learnt/copies.c learnt/fingerprint.c learnt/match.c learnt/overlap.c learnt/record.c learnt/sample.c
     stream/ahead.c stream/deal.c stream/passes.c stream/shuffle.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)

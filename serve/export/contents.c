@@ -4,23 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/text/raw_text.h"
-#include "data/feature/skew.h"
+#include "common/store/ckpt/state_parts.h"
 #include "data/prepared/fit/lists.h"
-#include "model/assemble/calibration.h"
 #include "serve/infer/counter_states.h"
 #include "serve/infer/recommend/loaded_catalogue.h"
 
 enum { SIDE_NAME = 64, OFFSETS_AT_ONCE = 512 };
-
-/* Statistics of lists go with the side tables instead, as they may be counted anew. */
-static bool serving_needs(const char *state)
-{
-    if (raw_text_begins_with(state, LISTS_PREFIX)) return false;
-    return raw_text_begins_with(state, "fit/") ||
-           raw_text_begins_with(state, CALIBRATION_PREFIX) ||
-           raw_text_begins_with(state, SKEW_PREFIX);
-}
 
 static enum status plan_array(struct bundle_plan *p, const char *prefix,
                               const struct named_array *a, struct error *err)
@@ -109,7 +98,7 @@ static enum status plan_all(struct bundle_plan *p, const struct contents *c,
 {
     const struct dense_arrays *d = &c->dense;
     for (size_t i = 0; i < d->n_state; i++)
-        if (serving_needs(d->state[i].name))
+        if (state_is_served(d->state[i].name))
             TRY(plan_array(p, "state", &d->state[i], err));
     for (size_t i = 0; i < d->n_tensors; i++)
         TRY(plan_array(p, "tensor", &d->tensors[i], err));

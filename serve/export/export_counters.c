@@ -1,6 +1,5 @@
-/* The states of counters inside the bundle, so that a request need not carry their values. A
- * followed job has the states; those of a finished run are computed from its files, and go on from
- * those that a hot start has brought. */
+/* The states of counters inside the bundle, so that a request need not carry their values. They
+ * come from the checkpoint. Files are counted only for what it lacks. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/counters/finished/finished_counts.h"
+#include "data/counters/finished/history.h"
 #include "data/prepared/learnt/changed.h"
 #include "data/raw/same_stream.h"
 #include "serve/export/export_impl.h"
@@ -288,45 +288,66 @@ static void warn_of_rows_ahead(const struct export *e, double usual_end)
          text, "");
 }
 
+/* The rows that some counters are to take in, after the snapshots in data->counter_past. */
+struct counted_rows {
+    const struct data_cfg *data;
+    const struct source_cfg *sources[3];
+    size_t n_sources;
+    struct text_cfg where;
+    double before;
+    size_t which[MOST_COUNTERS], n;
+};
+
 /* Evaluation files that go on from the training files are the newest part of the same log. */
-enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
-                                   struct state_lists *out, struct error *err)
+static enum status choose_rows(const struct export *e, const struct data_cfg *data,
+                               struct counted_rows *r, struct error *err)
+{
+    *r = (struct counted_rows){data, {&data->train}, 1, .before = e->counters.before};
+    const struct source_cfg *later[] = {&data->valid.source, &data->eval};
+    for (size_t i = 0; i < (e->spec->without_eval ? 1 : 2); i++) {
+        if (data->eval_counters != EVAL_COUNTERS_CONTINUED) break;
+        if (later[i]->files.n && !counter_lists_same_files(later[i], &data->train))
+            r->sources[r->n_sources++] = later[i];
+    }
+    for (size_t i = 0; i < e->counters.n; i++)
+        if (!counter_is_untimed(e->counters.v[i])) r->which[r->n++] = e->counters.which[i];
+    return find_earlier_rows(e, data, &r->before, &r->where, err);
+}
+
+static enum status count_rows(const struct export *e, const struct counted_rows *r,
+                              struct state_lists *out, struct error *err)
 {
     struct file_listing listing = {.export = e, .lists = out};
-    const struct source_cfg *sources[3] = {&data->train};
-    size_t n = 1;
-    bool continues = data->eval_counters == EVAL_COUNTERS_CONTINUED;
-    if (continues && data->valid.source.files.n) sources[n++] = &data->valid.source;
-    if (continues && data->eval.files.n && !e->spec->without_eval)
-        sources[n++] = &data->eval;
-    struct text_cfg where = {0};
-    double before = e->counters.before, usual_end = NAN;
-    TRY(find_earlier_rows(e, data, &before, &where, err));
-    size_t timed[MOST_COUNTERS], n_timed = 0;
-    for (size_t i = 0; i < e->counters.n; i++)
-        if (!counter_is_untimed(e->counters.v[i]))
-            timed[n_timed++] = e->counters.which[i];
-    const struct finished_counts_states spec = {.data = data,
-                                                .which = timed,
-                                                .n = n_timed,
-                                                .sources = sources,
-                                                .n_sources = n,
-                                                .before = &before,
+    double usual_end = NAN;
+    const struct finished_counts_states spec = {.data = r->data,
+                                                .which = r->which,
+                                                .n = r->n,
+                                                .sources = r->sources,
+                                                .n_sources = r->n_sources,
+                                                .before = &r->before,
                                                 .usual_end = &usual_end,
-                                                .where = where.text ? &where : NULL,
+                                                .past_is_own = r->sources[0] != &r->data->train,
+                                                .where = r->where.text ? &r->where : NULL,
                                                 .take = list_final_state,
                                                 .arg = &listing};
     struct snapshot_times times[MOST_COUNTERS];
-    TRY(state_lists_open(e->counters.n, out, err));
-    if (!n_timed) return ST_OK;
     enum status st = finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
-    for (size_t i = 0; i < n_timed; i++) out->until = fmax(out->until, times[i].latest);
+    for (size_t i = 0; i < r->n; i++) out->until = fmax(out->until, times[i].latest);
     /* A request without a time comes just after `until`. One wrong time must not make every counter fade
      * for it, and every gap pass. */
     if (!isnan(usual_end)) out->until = fmin(out->until, usual_end);
     warn_of_rows_ahead(e, usual_end);
     return ST_OK;
+}
+
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
+                                   struct state_lists *out, struct error *err)
+{
+    struct counted_rows rows;
+    TRY(choose_rows(e, data, &rows, err));
+    TRY(state_lists_open(e->counters.n, out, err));
+    return count_rows(e, &rows, out, err);
 }
 
 static enum status states_of_job(const struct export *e, struct stored_joins saved,
@@ -341,47 +362,74 @@ static enum status states_of_job(const struct export *e, struct stored_joins sav
     return st;
 }
 
-static enum status warn_of_lost_files(const struct export *e, struct error *err)
+static void drop_lost_sources(const struct export *e, struct counted_rows *r)
 {
-    const struct named_array *a = ckpt_find_state(e->ckpt, LEARNT_ARRAY);
-    struct learnt *record;
-    size_t n_lost = 0;
-    char share[64];
-    bool has_read_files = false;
-    for (size_t i = 0; i < e->counters.n; i++)
-        has_read_files |= !counter_is_untimed(e->counters.v[i]);
-    if (!has_read_files || !a || a->type != DTYPE_U8) return ST_OK;
-    TRY(learnt_create(&record, err));
-    enum status st =
-        learnt_unpack(record, &(struct unpacker){a->data, a->rows, false}, err);
-    if (st == ST_OK)
-        st = learnt_count_lost(record, &e->settings->data.train, &n_lost, err);
-    snprintf(share, sizeof share, "%zu of %zu", n_lost,
-             record->n_files - record->n_earlier);
-    learnt_destroy(record);
-    if (n_lost)
-        warn(e, "the counters may lack the rows of ", share,
-             " training files, which have changed or are gone; "
-             "restore them, or export a hot start from this run");
-    return st;
+    size_t n_kept = 1;
+    for (size_t i = 1; i < r->n_sources; i++) {
+        const struct source_cfg *s = r->sources[i];
+        const char **files = NULL;
+        size_t n;
+        enum status st = source_is_command(s) ? ST_OK : raw_expand(s, &files, &n, NULL);
+        if (st == ST_OK) mem_free((void *)files);
+        if (st != ST_NOINPUT)
+            r->sources[n_kept++] = s;
+        else
+            warn(e, "the counters lack the rows of ", s == &r->data->eval ? "data.eval" : "data.valid",
+                 ", because files of it are gone");
+    }
+    r->n_sources = n_kept;
 }
 
-static enum status read_timed(struct export *e, struct error *err)
+/* Moves the counters that have a snapshot to `stored`, which does not read the training files. */
+static void choose_stored(struct text snapshots, struct counted_rows *rows,
+                          struct counted_rows *stored)
 {
-    struct state_lists *states = &e->counters.states;
-    const struct stored_joins saved = join_state_stored(e->ckpt);
-    if (!saved.state.n) {
-        TRY(carried_attach(e->settings, e->ckpt, err));
-        TRY(export_states_of_files(e, &e->settings->data, states, err));
-        return warn_of_lost_files(e, err);
+    size_t n = rows->n;
+    rows->n = 0;
+    for (size_t i = 0; i < n; i++) {
+        size_t k = rows->which[i];
+        struct counted_rows *to = counter_past_find(snapshots, &rows->data->counters[k]).n ? stored : rows;
+        to->which[to->n++] = k;
     }
-    return states_of_job(e, saved, states, err);
+    for (size_t i = 1; i < rows->n_sources; i++)
+        stored->sources[stored->n_sources++] = rows->sources[i];
+}
+
+/* A snapshot cannot give up rows. Nor can it sort those of other files in among its own, so then
+ * the training files are better, as long as they are the same. */
+static enum status states_of_run(struct export *e, struct state_lists *out, struct error *err)
+{
+    struct data_cfg *data = &e->settings->data;
+    struct counted_rows rows, stored = {.data = data, .before = INFINITY};
+    struct own_files own = {0};
+    struct carried *c;
+    char share[64];
+    TRY(choose_rows(e, data, &rows, err));
+    TRY(state_lists_open(e->counters.n, out, err));
+    if (!rows.n) return ST_OK;
+    TRY(carried_create(data, e->settings->arena, &c, err));
+    TRY(carried_read(c, e->ckpt, err));
+    drop_lost_sources(e, &rows);
+    bool takes_all = isinf(rows.before) && !rows.where.text;
+    if (takes_all && rows.n_sources == 1) choose_stored(c->after.snapshots, &rows, &stored);
+    if (rows.n) TRY(learnt_find_own_files(e->ckpt, &data->train, c->arena, &own, err));
+    if (takes_all && (own.n_lost || own.other)) choose_stored(c->after.snapshots, &rows, &stored);
+    TRY(count_rows(e, &rows, out, err));
+    snprintf(share, sizeof share, "%zu of %zu", own.n_lost, own.n);
+    if (rows.n && own.n_lost)
+        warn(e, "the counters may lack the rows of ", share,
+             " training files, which have changed or are gone; restore them");
+    if (!stored.n) return ST_OK;
+    TRY(carried_set_states(c, &c->before, c->after.snapshots, err));
+    return count_rows(e, &stored, out, err);
 }
 
 enum status export_read_counters(struct export *e, struct error *err)
 {
     if (!e->counters.n) return ST_OK;
-    TRY(read_timed(e, err));
+    const struct stored_joins saved = join_state_stored(e->ckpt);
+    TRY(saved.state.n ? states_of_job(e, saved, &e->counters.states, err)
+                      : states_of_run(e, &e->counters.states, err));
     return export_read_histories(e, err);
 }
 

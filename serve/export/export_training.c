@@ -8,10 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/run_log.h"
 #include "common/store/sha256.h"
+#include "data/feature/values/values.h"
+#include "data/prepared/learnt/record.h"
 
 enum { MAX_FILES_SHOWN = 20 };
 
@@ -46,6 +49,24 @@ static void put_valid(struct buffer *b, const struct valid_cfg *v)
     }
 }
 
+/* False for a number that only orders the rows. */
+static bool write_date(double seconds, char *out, size_t size)
+{
+    struct tm parts;
+    if (!(seconds >= VALUES_EARLIEST_TIME && seconds < UINT32_MAX)) return false;
+    return gmtime_r(&(time_t){(time_t)seconds}, &parts) && strftime(out, size, "%Y-%m-%d %H:%M", &parts);
+}
+
+static void put_dates(struct buffer *b, const struct named_array *a)
+{
+    const double *times = a && a->type == DTYPE_F64 && a->rows == 2 ? a->data : NULL;
+    char first[32], last[32];
+    if (times && write_date(times[0], first, sizeof first) && write_date(times[1], last, sizeof last))
+        buffer_printf(b, "| dates of the learnt rows | %s to %s UTC |\n", first, last);
+    else
+        buffer_puts(b, "| dates of the learnt rows | unknown: the checkpoint does not record them |\n");
+}
+
 static void put_data(struct buffer *b, const struct export *e)
 {
     const struct data_cfg *d = &e->settings->data;
@@ -57,7 +78,7 @@ static void put_data(struct buffer *b, const struct export *e)
         buffer_printf(b, " |\n| training rows per epoch | %" PRIu64 " |\n", ((const uint64_t *)rows->data)[0]);
     else
         buffer_puts(b, " |\n| training rows per epoch | unknown: the checkpoint does not record it |\n");
-    buffer_puts(b, "| dates of these rows | unknown: checkpoints do not record them |\n");
+    put_dates(b, ckpt_find_state(e->ckpt, LEARNT_TIMES_ARRAY));
     for (size_t j = 0; j < d->n_joins; j++) {
         buffer_puts(b, "| side table | ");
         put_source(b, &d->joins[j].source);

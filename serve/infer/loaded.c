@@ -4,6 +4,7 @@
 #include "serve/infer/loaded_impl.h"
 
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,6 +143,9 @@ static enum status make_model(struct mtps_model *m, struct error *err)
     struct fit_source from = {find_state, &statistics};
     enum status st = fit_from_arrays(m->schema, &from, &m->fit, err);
     if (st == ST_OK) st = calibration_read(m->schema, &from, &m->calibration, err);
+    const struct named_array *times = find_state(&statistics, "learnt_times");
+    bool has_times = times && times->type == DTYPE_F64 && times->rows == 2;
+    m->learnt_until = has_times ? ((const double *)times->data)[1] : (double)NAN;
     if (statistics.no_memory) return loaded_no_memory(err);
     TRY(as_fault(m, st, err));
     TRY(as_fault(m, model_tables_make(m->settings, m->schema, &m->kinds, err), err));

@@ -54,6 +54,7 @@ struct mtps_model {
     struct model_tables *kinds;   /* the model's tables */
     struct loaded_level **levels; /* [n_one_hot] in order of keys */
     struct mtps_feature *features; /* [n_features] as callers see them */
+    double learnt_until; /* the time of the last row that the model has learnt, or NaN */
     bool has_durations; /* some score is a share of a duration */
     /* Its parts, each of which is filled by one step of opening. */
     struct loaded_inputs inputs;

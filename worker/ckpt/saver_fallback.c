@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/store/ckpt/state_parts.h"
 #include "worker/ckpt/saver.h"
 
 bool saver_may_be_damage(enum status st)
@@ -21,11 +22,10 @@ static bool same_array(const struct named_array *a, const struct named_array *b)
 
 static bool same_statistics(const struct ckpt *a, struct ckpt *b)
 {
-    static const char prefix[] = "fit/";
     size_t n;
     const struct named_array *v = ckpt_state(a, &n);
     for (size_t i = 0; i < n; i++)
-        if (!strncmp(v[i].name, prefix, sizeof prefix - 1) &&
+        if (state_part_of(v[i].name) == STATE_OF_STATISTICS && state_is_served(v[i].name) &&
             !same_array(&v[i], ckpt_find_state(b, v[i].name)))
             return false;
     return true;

@@ -1,6 +1,7 @@
 /* The states of counters come from a finished run's snapshots, from a followed job's counts, or from
  * the files of a run that stored neither. */
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/log.h"
@@ -9,11 +10,12 @@
 #include "data/counters/overlap.h"
 #include "worker/counters/fates.h"
 #include "common/config/same_meaning.h"
-#include "data/prepared/fit/counted_files.h"
+#include "common/store/ckpt/manifest.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
+#include "data/prepared/learnt/changed.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_plan.h"
@@ -95,6 +97,48 @@ static enum status read_job(struct inheriting *g, struct error *err)
 
 /* ---- a finished run whose checkpoint has no states ---- */
 
+/* If the checkpoint lists no files, only their times can tell. */
+static enum status warn_of_newer_files(struct ckpt *ckpt, const struct source_cfg *source,
+                                       struct error *err)
+{
+    char manifest[PATH_MAX];
+    struct source_guard saved, file;
+    struct raw_ranges all;
+    snprintf(manifest, sizeof manifest, "%s/" MANIFEST_NAME, ckpt_path(ckpt));
+    if (!source_guard_of_file(manifest, &saved)) return ST_OK;
+    TRY(raw_ranges_list(source, UINT64_MAX, &all, err));
+    for (size_t i = 0; i < all.n_files; i++) {
+        if (!source_guard_of_file(all.files[i], &file)) continue;
+        if (file.modified_ns <= saved.modified_ns) continue;
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: the states of counters are counted from the earlier run's files, "
+            "but %s is newer than the checkpoint; they lack any rows that it has lost",
+            all.files[i]);
+        break;
+    }
+    raw_ranges_close(&all);
+    return ST_OK;
+}
+
+static enum status select_intact_files(struct inheriting *g, struct error *err)
+{
+    struct source_cfg *train = &g->fates.then->data.train;
+    struct own_files own;
+    TRY(learnt_find_own_files(g->ckpt, train, g->fates.then->arena, &own, err));
+    if (!own.n) return warn_of_newer_files(g->ckpt, train, err);
+    if (!own.intact.n)
+        return error_set(err, ST_NOINPUT, "%s has changed or is gone", train->files.v[0]);
+    if (own.n_lost)
+        log_line(LOG_WARN, "hot",
+            "hot start: the counters lack the rows of %zu of the earlier run's %zu files, "
+            "which have changed or are gone%s%s; "
+            "raise data.join_memory, so that checkpoints keep the states",
+            own.n_lost, own.n, own.other ? ", and do not count " : "", own.other ? own.other : "");
+    train->files = own.intact;
+    return ST_OK;
+}
+
 static enum status count_old_files(struct inheriting *g, struct raw_columns *columns,
                                    struct error *err)
 {
@@ -105,8 +149,7 @@ static enum status count_old_files(struct inheriting *g, struct raw_columns *col
     /* A command or the standard input would give other rows today. */
     if (source_is_command(&data->train) || !strcmp(data->train.files.v[0], SOURCE_STREAM))
         return error_set(err, ST_NOINPUT, "its rows came from a stream");
-    TRY(counted_files_select(g->ckpt, &g->fates.then->data.train, g->fates.then->arena,
-                             err));
+    TRY(select_intact_files(g, err));
     TRY(lists_attach(g->fates.then, lists_of_ckpt(g->ckpt), g->fates.then, err));
     TRY(raw_columns_read(data, &data->train, columns, err));
     for (size_t i = 0; i < data->n_counters; i++)

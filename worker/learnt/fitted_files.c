@@ -5,7 +5,6 @@
 
 #include "common/base/log.h"
 #include "data/prepared/learnt/overlap.h"
-#include "worker/state/arrays.h"
 
 enum status fitted_files_pack(const struct dataset *d, struct buffer *out,
                               struct error *err)
@@ -21,12 +20,8 @@ enum status fitted_files_pack(const struct dataset *d, struct buffer *out,
 static enum status read_record(const char *path, struct learnt *into, struct error *err)
 {
     struct ckpt *ckpt;
-    struct text bytes = {0};
     TRY(ckpt_open(path, false, &ckpt, err));
-    enum status st = ckpt_read_state(ckpt, err);
-    if (st == ST_OK) bytes = state_stored_bytes(ckpt, FITTED_FILES_ARRAY);
-    if (bytes.n)
-        st = learnt_unpack(into, &(struct unpacker){bytes.s, bytes.n, false}, err);
+    enum status st = learnt_read(into, ckpt, FITTED_FILES_ARRAY, err);
     ckpt_close(ckpt);
     return st;
 }

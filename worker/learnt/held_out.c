@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/raw/raw.h"
+#include "worker/learnt/new_rows.h"
 #include "worker/state/part_functions.h"
 
 struct finding {
@@ -38,13 +39,12 @@ static bool is_training(const struct session *s)
 
 static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct error *err)
 {
-    TRY(ckpt_read_state(ckpt, err));
-    const struct text bytes = state_stored_bytes(ckpt, LEARNT_ARRAY);
-    struct unpacker u = {bytes.s, bytes.n, false};
-    into->is_incomplete = !bytes.n;
-    enum status st = bytes.n ? learnt_unpack(into, &u, err) : ST_OK;
-    if (!ckpt_meta(ckpt)->step) into->n_files = into->n_earlier;
-    return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
+    TRY(learnt_read(into, ckpt, LEARNT_ARRAY, err));
+    if (ckpt_meta(ckpt)->step) return ST_OK;
+    /* The run's own rows count from its first step on. */
+    if (into->n_samples > into->n_earlier_samples) mem_free(into->samples[--into->n_samples].v);
+    into->n_files = into->n_earlier;
+    return ST_OK;
 }
 
 static bool shares_files(const struct source_cfg *a, const struct source_cfg *b)
@@ -137,7 +137,7 @@ static enum status check(struct session *s, struct dataset *d, struct finding *f
     if (leads(s)) record = *s->learnt;
     /* A training never learns the validation rows that it splits off itself. */
     bool is_split_off = d == s->valid && !s->spec.settings->data.valid.source.files.n;
-    if (is_training(s) && is_split_off) record.n_files = record.n_earlier;
+    if (is_training(s) && is_split_off) record = learnt_earlier(s->learnt);
     TRY(overlap_find(&record, d, true, &f->overlap, err));
     if (!leads(s)) return ST_OK;
     f->overlap.is_uncertain |= f->is_suspected;
@@ -270,53 +270,49 @@ enum status held_out_learn_pass(struct session *s, const struct pass_record *pas
     return ST_OK;
 }
 
-/* A run whose data has an end lists its files once. They count as learnt from its first step on. */
-static enum status list_own_files(struct session *s, struct error *err)
+struct start {
+    bool skips_earlier, has_sample;
+};
+
+static void tell_start(void *record, void *start)
 {
+    const struct learnt *l = record;
+    if (l) *(struct start *)start = (struct start){l->skips_earlier, l->n_samples > l->n_earlier_samples};
+}
+
+/* Collective. A run whose data has an end chooses its rows, and records them once. */
+static enum status begin_own_rows(struct session *s, bool is_hot, struct error *err)
+{
+    struct start start = {0};
     if (session_follows(s)) return ST_OK;
-    bool has_steps = session_step_limit(s) > 0;
-    return has_steps ? learnt_add_files(s->learnt, s->train, err) : ST_OK;
+    TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
+    if (!session_step_limit(s)) return ST_OK;
+    if (is_hot || start.skips_earlier) TRY(new_rows_select(s, start.skips_earlier, err));
+    if (!start.has_sample) TRY(learnt_add_sample(s->learnt, s->train, err));
+    bool lacks_files = leads(s) && s->learnt->n_files == s->learnt->n_earlier;
+    return team_agree(s->team, lacks_files ? learnt_add_files(s->learnt, s->train, err) : ST_OK, err);
 }
 
 enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
-    enum status st = begin(s, from, err);
-    if (st == ST_OK && leads(s) && s->learnt->n_files == s->learnt->n_earlier)
-        st = list_own_files(s, err);
-    TRY(team_agree(s->team, st, err));
+    TRY(team_agree(s->team, begin(s, from, err), err));
+    TRY(begin_own_rows(s, false, err));
     return held_out_check(s, err);
-}
-
-/* Collective. It comes before the run lists its own files. */
-static enum status warn_without_new_rows(struct session *s, struct error *err)
-{
-    const struct settings *settings = s->spec.settings;
-    const char *where = settings->data.train.where.text;
-    struct learnt_overlap overlap;
-    if (!settings->hot_start.from || session_follows(s)) return ST_OK;
-    if (!session_step_limit(s) || settings->data.one_pass) return ST_OK;
-    TRY(overlap_find(s->learnt, s->train, false, &overlap, err));
-    if (!leads(s) || !overlap.rows || overlap.learnt < overlap.rows) return ST_OK;
-    log_line(LOG_WARN, "hot",
-             "hot start: none of the %" PRIu64 " training rows is new to the checkpoint; "
-             "to train on newer rows, list their files in data.train.files%s%s",
-             overlap.rows, where ? " and change data.train.where, which is: " : "",
-             where ? where : "");
-    return ST_OK;
 }
 
 enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
+    bool is_hot = s->spec.settings->hot_start.from != NULL;
     enum status st = begin(s, loads_weights(s->spec.settings) ? from : NULL, err);
     if (st == ST_OK && leads(s)) st = learnt_hand_on(s->learnt, err);
+    if (st == ST_OK && leads(s) && is_hot && from)
+        st = new_rows_suffice(s->spec.settings, from, &s->learnt->skips_earlier, err);
     TRY(team_agree(s->team, st, err));
-    TRY(warn_without_new_rows(s, err));
-    if (leads(s)) st = list_own_files(s, err);
-    TRY(team_agree(s->team, st, err));
+    TRY(begin_own_rows(s, is_hot, err));
     return held_out_check(s, err);
 }
 
@@ -328,6 +324,9 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     learnt_pack(state->session->learnt, &bytes);
     enum status st = packed_status(&bytes, "the record of learnt files", err);
     state_arrays_take(out, LEARNT_ARRAY, &bytes);
+    double times[2];
+    const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
+    if (learnt_times(state->session->learnt, times)) state_arrays_copy(out, &range, 1);
     return st;
 }
 

@@ -14,6 +14,7 @@
 #include "common/base/os/file.h"
 #include "common/store/mirror/mirror.h"
 #include "model/assemble/calibration.h"
+#include "data/prepared/learnt/record.h"
 #include "serve/publish/version_writer.h"
 #include "worker/ckpt/dense.h"
 #include "worker/publish/row_queue.h"
@@ -225,6 +226,10 @@ static enum status copy_statistics(struct publication *v, const struct publish_r
         copies[i].data =
             copy_bytes(&v->arena, a->data, a->rows * stride * dtype_bytes(a->type));
     }
+    double times[2];
+    if (copies && s->learnt && learnt_times(s->learnt, times))
+        copies[n++] = (struct named_array){LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0,
+                                           copy_bytes(&v->arena, times, sizeof times)};
     v->contents.dense.state = copies;
     v->contents.dense.n_state = n;
     return arena_status(&v->arena, "statistics to publish", err);

@@ -2,17 +2,15 @@
 #include "worker/state/parts.h"
 
 #include <assert.h>
-#include <fnmatch.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/store/ckpt/state_parts.h"
 #include "worker/state/part_functions.h"
-
-enum { MOST_PATTERNS = 6 };
 
 struct part {
     const char *name;
-    const char *arrays[MOST_PATTERNS]; /* their names, or patterns of names */
+    enum state_part arrays;
     enum state_moment moment;
     /* The part belongs to the log and not to the model. A followed job therefore loads it also
      * when its configuration changes. */
@@ -30,7 +28,7 @@ struct part {
 static const struct part PARTS[] = {
     /* The erased ids are here because they say which rows of the files are not counted. */
     {.name = "counters",
-     .arrays = {"counters_*", "erased_*"},
+     .arrays = STATE_OF_COUNTERS,
      .moment = STATE_BEFORE_DATA,
      .is_of_log = true,
      .store = store_counters,
@@ -40,7 +38,7 @@ static const struct part PARTS[] = {
      .erase = erase_counters},
 
     {.name = "followed log",
-     .arrays = {"joins", "counter_groups", "clock", "timeline", "erasure"},
+     .arrays = STATE_OF_LOG,
      .moment = STATE_BEFORE_INTAKE,
      .is_of_log = true,
      .store = store_log,
@@ -50,13 +48,13 @@ static const struct part PARTS[] = {
 
     /* Every start finds these out anew. Exports and later runs read them. */
     {.name = "layout",
-     .arrays = {"lanes_batch_size", "columns", "data_rows", "fit/join/*"},
+     .arrays = STATE_OF_LAYOUT,
      .moment = STATE_BEFORE_MODEL,
      .store = store_layout},
 
     /* It leaves learnt rows out of the test rows, before the catalogue reads those. */
     {.name = "learnt files",
-     .arrays = {"learnt"},
+     .arrays = STATE_OF_LEARNT,
      .moment = STATE_BEFORE_MODEL,
      .store = store_learnt,
      .load = load_learnt,
@@ -64,7 +62,7 @@ static const struct part PARTS[] = {
      .describe = describe_learnt},
 
     {.name = "calibration",
-     .arrays = {"calibration/*", "calibration_files"},
+     .arrays = STATE_OF_CALIBRATION,
      .moment = STATE_BEFORE_MODEL,
      .store = store_calibration,
      .load = load_calibration,
@@ -72,14 +70,14 @@ static const struct part PARTS[] = {
 
     /* The plan describes them with their features and tasks. */
     {.name = "statistics",
-     .arrays = {"fit/feature/*", "fit/task/*", "observed/*", "limits/*"},
+     .arrays = STATE_OF_STATISTICS,
      .moment = STATE_BEFORE_MODEL,
      .store = store_statistics,
      .load = load_statistics,
      .inherit = inherit_statistics},
 
     {.name = "forms of the first layer",
-     .arrays = {"layer1_project"},
+     .arrays = STATE_OF_FORMS,
      .moment = STATE_BEFORE_MODEL,
      .store = store_forms,
      .load = load_forms,
@@ -87,7 +85,7 @@ static const struct part PARTS[] = {
 
     /* One reading of the rows collects both. */
     {.name = "catalogue and seen items",
-     .arrays = {"catalogue", "histories"},
+     .arrays = STATE_OF_ITEMS,
      .moment = STATE_BEFORE_MODEL,
      .store = store_items,
      .load = load_items,
@@ -96,7 +94,7 @@ static const struct part PARTS[] = {
      .erase = erase_items},
 
     {.name = "factors of learning rates",
-     .arrays = {"rates/*"},
+     .arrays = STATE_OF_RATES,
      .moment = STATE_AFTER_MODEL,
      .store = store_rates,
      .load = load_rates,
@@ -110,7 +108,7 @@ static const struct part PARTS[] = {
      .inherit = inherit_imported},
 
     {.name = "steps and early stopping",
-     .arrays = {"counts", "reals", "past", "days", "evicted", "one_pass"},
+     .arrays = STATE_OF_PROGRESS,
      .moment = STATE_WITH_WEIGHTS,
      .store = store_progress,
      .load = load_progress,
@@ -118,14 +116,14 @@ static const struct part PARTS[] = {
      .describe = describe_progress},
 
     {.name = "balance",
-     .arrays = {"balance_dwa"},
+     .arrays = STATE_OF_BALANCE,
      .moment = STATE_BEFORE_STEPS,
      .store = store_balance,
      .load = load_balance,
      .why_restart = "the tasks' weights follow the losses of the new run"},
 
     {.name = "staleness",
-     .arrays = {"late_*"},
+     .arrays = STATE_OF_STALENESS,
      .moment = STATE_BEFORE_STEPS,
      .store = store_stale,
      .load = load_stale,
@@ -133,7 +131,7 @@ static const struct part PARTS[] = {
      .erase = erase_stale},
 
     {.name = "guard",
-     .arrays = {"guard"},
+     .arrays = STATE_OF_GUARD,
      .moment = STATE_BEFORE_PASSES,
      .is_of_log = true,
      .store = store_guard,
@@ -141,27 +139,26 @@ static const struct part PARTS[] = {
      .why_restart = "a job compares only its own passes"},
 
     {.name = "evidence of the calibration",
-     .arrays = {"calibration_evidence"},
+     .arrays = STATE_OF_EVIDENCE,
      .moment = STATE_BEFORE_PASSES,
      .store = store_evidence,
      .load = load_evidence},
 
     /* A run whose data has an end measures it anew for each checkpoint. */
     {.name = "profile of the rows",
-     .arrays = {"skew/*"},
+     .arrays = STATE_OF_SKEW,
      .moment = STATE_BEFORE_PASSES,
      .is_of_log = true,
      .store = store_skew,
      .load = load_skew},
 };
 
+static_assert(sizeof PARTS / sizeof *PARTS == N_STATE_PARTS, "each part has a row");
 static const struct part *const PARTS_END = PARTS + sizeof PARTS / sizeof *PARTS;
 
 static bool owns(const struct part *p, const struct named_array *array)
 {
-    for (size_t i = 0; i < MOST_PATTERNS && p->arrays[i]; i++)
-        if (fnmatch(p->arrays[i], array->name, 0) == 0) return true;
-    return false;
+    return state_part_of(array->name) == p->arrays;
 }
 
 static bool is_stored_in(const struct part *p, const struct ckpt *ckpt)

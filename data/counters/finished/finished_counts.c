@@ -421,6 +421,7 @@ static enum status scan_sources(struct counting *g, struct error *err)
     if (st == ST_OK && spec->most_pending)
         st = counter_timeline_horizon(&timeline, g->plan, spec->team, spec->most_pending,
                                       &g->horizon, err);
+    if (spec->past_is_own) counter_timeline_add_pending(&timeline, g->plan);
     if (spec->usual_end) *spec->usual_end = counter_timeline_usual_end(&timeline);
     g->records.timeline = NULL;
     counter_timeline_close(&timeline);

@@ -66,6 +66,7 @@ struct finished_counts_states {
     /* The latest events stay pending, up to about so many. 0: only those that must. */
     uint64_t most_pending;
     double *usual_end;    /* gets counter_timeline_usual_end() of this member; or NULL */
+    bool past_is_own;     /* the snapshots stand in for files, and count for usual_end */
     const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg
         *where; /* selects the rows of the first source that count; or NULL */

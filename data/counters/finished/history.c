@@ -8,7 +8,7 @@
 #include "data/raw/io/source_guard.h"
 #include "data/raw/same_stream.h"
 
-static bool lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
+bool counter_lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
 {
     if (a->files.n != b->files.n) return false;
     for (size_t i = 0; i < a->files.n; i++)
@@ -26,7 +26,7 @@ size_t counter_earlier_sources(const struct data_cfg *data,
                                                                   &data->valid.source};
     size_t n = 0;
     if (!data->n_counters || data->eval_counters != EVAL_COUNTERS_CONTINUED) return 0;
-    for (size_t i = 0; i < COUNTER_MOST_EARLIER && !lists_same_files(source, order[i]);
+    for (size_t i = 0; i < COUNTER_MOST_EARLIER && !counter_lists_same_files(source, order[i]);
          i++)
         if (order[i]->files.n) out[n++] = order[i];
     return n;
@@ -39,7 +39,7 @@ struct text counter_earlier_runs(const struct data_cfg *data,
     size_t n_shared = 0;
     if (!past || !past->snapshots.n) return (struct text){0};
     if (data->eval_counters == EVAL_COUNTERS_CONTINUED ||
-        lists_same_files(source, &data->train))
+        counter_lists_same_files(source, &data->train))
         return past->snapshots;
     bool shares_files =
         data->train.files.n &&

@@ -5,6 +5,9 @@
 
 #include "data/counters/finished/scan.h"
 
+/* Whether two sources have the same names of files, which need not exist. */
+bool counter_lists_same_files(const struct source_cfg *a, const struct source_cfg *b);
+
 enum { COUNTER_MOST_EARLIER = 2 };
 /* Gives the sources from which the counters of a source go on, and returns their number. */
 size_t counter_earlier_sources(const struct data_cfg *data,

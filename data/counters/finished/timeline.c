@@ -11,6 +11,7 @@
 enum {
     PERIOD_S = 600,
     FAR_AHEAD_S = 86400,
+    LEAST_PENDING = 1 << 16, /* so many events cost a run no time worth saving */
     FEW_ONE_IN = 100 /* events; more than that are a log that goes on after a pause */
 };
 
@@ -66,15 +67,31 @@ static int latest_first(const void *a, const void *b)
     return (x->begin < y->begin) - (x->begin > y->begin);
 }
 
-/* It leaves the periods in another order than their keys. */
+void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan)
+{
+    for (size_t f = 0; f < plan->n_families; f++)
+        if (plan->families[f].snapshots.n) add_pending(t, &plan->families[f]);
+}
+
+static uint64_t events_in(const struct timeline_period *p)
+{
+    return p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
+}
+
+/* The next run probably reaches back about as far as this one. Every pending event costs it time, so a
+ * chain of runs must not pile them up. This leaves the periods in another order than their keys. */
 static double find_horizon(struct counter_timeline *t, uint64_t most)
 {
-    uint64_t n = 0;
+    uint64_t n = 0, n_read = 0;
     if (t->keys.n) qsort(t->periods, t->keys.n, sizeof *t->periods, latest_first);
-    for (size_t i = 0; i < t->keys.n; i++) {
+    for (size_t i = 0; i < t->keys.n; i++) n_read += t->periods[i].n_read;
+    for (uint64_t i = 0, n_older = n_read; i < t->keys.n; i++) {
         const struct timeline_period *p = &t->periods[i];
-        n += p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
-        if (n > most) return p->begin + PERIOD_S;
+        n += events_in(p);
+        bool is_before_run = n_older <= n_read / FEW_ONE_IN;
+        if (n > most || (is_before_run && n > 2 * n_read && n > LEAST_PENDING))
+            return p->begin + PERIOD_S;
+        n_older -= p->n_read;
     }
     return -(double)INFINITY;
 }
@@ -85,12 +102,12 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     qsort(t->periods, t->keys.n, sizeof *t->periods, latest_first);
     const struct timeline_period *p = t->periods;
     uint64_t total = 0, n_earlier = 0;
-    for (size_t i = 0; i < t->keys.n; i++) total += p[i].n_read;
+    for (size_t i = 0; i < t->keys.n; i++) total += events_in(&p[i]);
     /* Pauses such as weekends are usual in some logs. The oldest times may be wrong too. */
     double far = FAR_AHEAD_S;
     for (size_t i = t->keys.n - 1; i > 0; i--) {
         double pause = p[i - 1].begin - p[i].begin;
-        n_earlier += p[i].n_read;
+        n_earlier += events_in(&p[i]);
         if (n_earlier <= total / FEW_ONE_IN) continue;
         if (total - n_earlier > total / FEW_ONE_IN)
             far = fmax(far, 2 * pause);
@@ -114,8 +131,7 @@ enum status counter_timeline_horizon(const struct counter_timeline *t,
         add_period(&all, v[i]);
     buffer_close(&periods);
     TRY(st);
-    for (size_t f = 0; f < plan->n_families; f++)
-        if (plan->families[f].snapshots.n) add_pending(&all, &plan->families[f]);
+    counter_timeline_add_pending(&all, plan);
     st = all.failed ? mem_error(err, "counters", all.keys.n) : ST_OK;
     if (st == ST_OK) *out = find_horizon(&all, most);
     counter_timeline_close(&all);

@@ -13,7 +13,6 @@
 #include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "data/counters/arithmetic/key.h"
-#include "data/prepared/fit/counted_files.h"
 #include "data/prepared/fit/mark_columns.h"
 #include "data/prepared/rows/packed.h"
 
@@ -182,10 +181,7 @@ size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_AR
 {
     size_t n = 0;
     if (c->before.stored.n) out[n++] = array_of(BEFORE_ARRAY, c->before.stored);
-    if (c->after.stored.n)
-        out[n++] = array_of(AFTER_ARRAY, c->after.stored);
-    else if (c->files.n)
-        out[n++] = array_of(COUNTED_FILES_ARRAY, c->files);
+    if (c->after.stored.n) out[n++] = array_of(AFTER_ARRAY, c->after.stored);
     return n + ckpt_erased_arrays(c->erased, out + n);
 }
 
@@ -456,20 +452,13 @@ static void add_own_answer(void *carried, void *is_known)
     *(bool *)is_known |= ((const struct carried *)carried)->after.stored.n > 0;
 }
 
-static enum status leave_out(struct carried *c, uint64_t bytes, struct error *err)
+static void log_left_out(uint64_t bytes)
 {
-    struct buffer files = {0};
     log_line(LOG_INFO, "prepare",
              "the states of the counters take %.1f MiB, which is more than "
              "data.join_memory, so checkpoints leave them out; a hot start from "
              "this run will count them from its training files",
              (double)bytes / (1 << 20));
-    enum status st = counted_files_list(&c->data->train, &files, err);
-    if (st == ST_OK && files.n)
-        c->files = (struct text){arena_strndup(c->arena, files.text, files.n), files.n};
-    buffer_close(&files);
-    TRY(st);
-    return arena_status(c->arena, "the files of the counters", err);
 }
 
 static enum status finish_with(struct carried *c,
@@ -487,8 +476,10 @@ static enum status finish_with(struct carried *c,
     uint64_t bytes;
     enum status st =
         count_up_to(spec, columns, c->data->join_memory, &snapshots, &bytes, err);
-    if (st == ST_OK && bytes > c->data->join_memory)
-        return team_agree(spec->team, leads ? leave_out(c, bytes, err) : ST_OK, err);
+    if (st == ST_OK && bytes > c->data->join_memory) {
+        if (leads) log_left_out(bytes);
+        return ST_OK;
+    }
     const struct text all = {snapshots.text, snapshots.n};
     if (st == ST_OK)
         st = team_agree(spec->team,

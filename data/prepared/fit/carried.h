@@ -19,7 +19,6 @@ struct carried {
     struct arena *arena;          /* owns all */
     struct carried_states before; /* that a hot start has brought */
     struct carried_states after;  /* the training files; a followed job has none */
-    struct text files; /* those of counted_files.h, if `after` would be too large */
     struct erased_ids erased;
     bool is_followed;
     struct counter_past past; /* of `before` and `erased` */

@@ -52,33 +52,76 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
     return hash;
 }
 
-static enum status add_heads(const char *path, struct key_set *set, struct error *err)
+struct search {
+    struct learnt *record; /* an entry that has been found gets 0 bytes */
+    struct key_set heads;  /* of the current file */
+    struct arena *arena;
+    struct own_files *out;
+};
+
+static enum status look_at(struct search *s, const char *path, struct error *err)
 {
     uint64_t heads[LOG_FILE_HEADS];
+    char pattern[2 * PATH_MAX];
     struct source_guard state;
     size_t n;
+    bool is_intact = false;
     if (!source_guard_of_file(path, &state) || !state.bytes) return ST_OK;
     TRY(log_file_heads(path, heads, &n, err));
+    key_set_clear(&s->heads);
     for (size_t i = 0; i < n; i++)
-        if (key_set_add(set, heads[i]) == SET_NONE)
+        if (key_set_add(&s->heads, heads[i]) == SET_NONE)
             return mem_error(err, path, sizeof heads);
-    return ST_OK;
+    for (size_t i = s->record->n_earlier; !is_intact && i < s->record->n_files; i++) {
+        struct learnt_file *e = &s->record->files[i];
+        if (!e->bytes || key_set_find(&s->heads, e->head) == SET_NONE) continue;
+        TRY(learnt_file_continues(e, path, state.bytes, &is_intact, err));
+        if (is_intact) e->bytes = 0;
+    }
+    log_file_pattern(path, pattern);
+    if (is_intact)
+        s->out->intact.v[s->out->intact.n++] = arena_strdup(s->arena, pattern);
+    else if (!s->out->other)
+        s->out->other = arena_strdup(s->arena, path);
+    return arena_status(s->arena, path, err);
 }
 
-enum status learnt_count_lost(const struct learnt *l, const struct source_cfg *source,
-                              size_t *out, struct error *err)
+/* Each name is expanded alone, because one that is gone must not hide the others. */
+static enum status look_at_all(struct search *s, const struct source_cfg *source,
+                               struct error *err)
 {
-    struct key_set heads = {0};
-    const char **files;
-    size_t n;
-    *out = 0;
+    s->out->n = s->record->n_files - s->record->n_earlier;
+    /* A full list may lack some of the run's files. */
+    if (s->out->n >= LEARNT_MOST_FILES) s->out->n = 0;
+    ARENA_ARRAY(s->arena, s->out->intact.v, s->out->n + 1);
+    enum status st = arena_status(s->arena, "learnt files", err);
+    for (size_t k = 0; st == ST_OK && s->out->n && k < source->files.n; k++) {
+        struct source_cfg one = *source;
+        const char **files;
+        size_t n;
+        struct error why;
+        one.files = (struct list_cfg){source->files.v + k, 1, source->files.at};
+        enum status found = raw_expand(&one, &files, &n, &why);
+        if (found == ST_NOINPUT) continue;
+        if (found != ST_OK) return error_set(err, found, "%s", why.text);
+        for (size_t i = 0; st == ST_OK && i < n; i++) st = look_at(s, files[i], err);
+        mem_free((void *)files);
+    }
+    s->out->n_lost = s->out->n - s->out->intact.n;
+    return st;
+}
+
+enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source,
+                                  struct arena *arena, struct own_files *out,
+                                  struct error *err)
+{
+    struct search s = {.arena = arena, .out = out};
+    *out = (struct own_files){.intact.at = source->files.at};
     if (source_is_command(source)) return ST_OK;
-    TRY(raw_expand(source, &files, &n, err));
-    enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < n; i++) st = add_heads(files[i], &heads, err);
-    for (size_t i = l->n_earlier; st == ST_OK && i < l->n_files; i++)
-        *out += l->files[i].bytes && key_set_find(&heads, l->files[i].head) == SET_NONE;
-    key_set_close(&heads);
-    mem_free((void *)files);
+    TRY(learnt_create(&s.record, err));
+    enum status st = learnt_read(s.record, ckpt, LEARNT_ARRAY, err);
+    if (st == ST_OK) st = look_at_all(&s, source, err);
+    learnt_destroy(s.record);
+    key_set_close(&s.heads);
     return st;
 }

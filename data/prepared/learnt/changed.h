@@ -8,8 +8,15 @@
  * dated tables are left out, because their new rows say nothing about older examples. */
 uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *split);
 
-/* Counts the files of the model's own run whose beginning no file of the source has any longer. */
-enum status learnt_count_lost(const struct learnt *l, const struct source_cfg *source,
-                              size_t *out, struct error *err) MUST_USE;
+/* What has become of the files of a checkpoint's own run. */
+struct own_files {
+    size_t n, n_lost;       /* n is 0 if the checkpoint lists none */
+    struct list_cfg intact; /* as patterns: those that are unchanged, or have only grown */
+    const char *other;      /* a file of the source that is not among them, or NULL */
+};
+/* Looks for them among the files that the source has now. The arena gets the names. */
+enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source,
+                                  struct arena *arena, struct own_files *out,
+                                  struct error *err) MUST_USE;
 
 #endif

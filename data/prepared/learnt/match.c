@@ -1,11 +1,9 @@
-/* The entries are indexed by their heads and by their first labels, so a file is compared only with
- * those that begin like it. */
+/* The entries are indexed by their heads, so a file is compared only with those that begin like it. */
 #include "data/prepared/learnt/match.h"
 
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/changed.h"
-#include "data/prepared/learnt/first_rows.h"
 #include "data/raw/io/source_input.h"
 
 struct matching {
@@ -13,27 +11,20 @@ struct matching {
     const struct dataset *data;
     struct learnt_split split; /* of the data set */
     struct file_place *places;
-    /* Each key has a list of links. Entry i has the links 2i + 1 and 2i + 2, and 0 ends a list. */
+    /* Each key has a list of links. Entry i has the link i + 1, and 0 ends a list. */
     struct key_set keys;
     uint32_t *first, *next;
-    size_t *matched;       /* by entry: the last file that has continued it, plus 1 */
     bool *has_other_sides; /* by split: a side table that it reads has changed */
     struct arena arena;
     struct buffer *spans;
     bool is_uncertain;
 };
 
-static size_t entry_of(uint32_t link)
-{
-    return (link - 1) / 2;
-}
-
 static enum status make_index(struct matching *m, struct error *err)
 {
     size_t n = m->record->n_files;
-    ARENA_ARRAY(&m->arena, m->first, 2 * n);
-    ARENA_ARRAY(&m->arena, m->next, 2 * n + 1);
-    ARENA_ARRAY(&m->arena, m->matched, n);
+    ARENA_ARRAY(&m->arena, m->first, n);
+    ARENA_ARRAY(&m->arena, m->next, n + 1);
     ARENA_ARRAY(&m->arena, m->has_other_sides, m->record->n_splits);
     TRY(arena_status(&m->arena, "learnt files", err));
     for (size_t k = 0; k < m->record->n_splits; k++) {
@@ -41,9 +32,9 @@ static enum status make_index(struct matching *m, struct error *err)
         m->has_other_sides[k] =
             then->sides && then->sides != learnt_hash_sides(m->data->spec.schema, then);
     }
-    for (uint32_t link = 1; link <= 2 * n; link++) {
-        const struct learnt_file *e = &m->record->files[entry_of(link)];
-        uint32_t key = key_set_add(&m->keys, link % 2 ? e->head : e->columns[0]);
+    for (uint32_t link = 1; link <= n; link++) {
+        const struct learnt_file *e = &m->record->files[link - 1];
+        uint32_t key = key_set_add(&m->keys, e->head);
         if (key == SET_NONE) return mem_error(err, "learnt files", n * sizeof(uint64_t));
         m->next[link] = m->first[key];
         m->first[key] = link;
@@ -117,24 +108,18 @@ static enum status compare(struct matching *m, size_t file, const struct learnt_
                            struct error *err)
 {
     const struct input_file *input = &m->data->inputs.files[file];
-    const struct log_file now = {.path = input->path, .bytes = input->guard.bytes};
-    const struct log_file then = {.bytes = e->bytes,
-                                  .hash = e->hash,
-                                  .text_bytes = e->text_bytes,
-                                  .text_hash = e->text_hash};
     if (m->record->splits[e->split].command != m->split.command) return ST_OK;
     if (was_held_out(m, e, m->places[file])) return ST_OK;
-    bool continues = now.bytes == then.bytes;
-    if (then.hash) TRY(log_file_continues(&now, &then, &continues, err));
-    if (continues) m->matched[e - m->record->files] = file + 1;
+    bool continues;
+    TRY(learnt_file_continues(e, input->path, input->guard.bytes, &continues, err));
     if (continues)
-        add_span(m, e, m->places[file], now.bytes == then.bytes);
-    else if (log_file_text_bytes(&then) >= LEARNT_HEAD_BYTES)
+        add_span(m, e, m->places[file], input->guard.bytes == e->bytes);
+    else if ((e->text_bytes ? e->text_bytes : e->bytes) >= LEARNT_HEAD_BYTES)
         add_guess(m, e, m->places[file]); /* the file has been edited or shortened */
     return ST_OK;
 }
 
-static enum status match_bytes(struct matching *m, size_t file, struct error *err)
+static enum status match_file(struct matching *m, size_t file, struct error *err)
 {
     const struct inputs *in = &m->data->inputs;
     uint64_t heads[LOG_FILE_HEADS];
@@ -146,33 +131,8 @@ static enum status match_bytes(struct matching *m, size_t file, struct error *er
     TRY(log_file_heads(in->files[file].path, heads, &n_heads, err));
     for (size_t i = 0; i < n_heads; i++)
         for (uint32_t link = first_link(m, heads[i]); link; link = m->next[link])
-            TRY(compare(m, file, &m->record->files[entry_of(link)], err));
+            TRY(compare(m, file, &m->record->files[link - 1], err));
     return ST_OK;
-}
-
-/* A file with the same first rows is taken for the same if it has as many. */
-static void compare_rows(struct matching *m, size_t file, const struct first_rows *rows,
-                         size_t entry)
-{
-    const struct learnt_file *e = &m->record->files[entry];
-    if (m->matched[entry] == file + 1 || !first_rows_have(rows, e->columns)) return;
-    if (was_held_out(m, e, m->places[file])) return;
-    if (e->end_row == m->places[file].n_rows)
-        add_span(m, e, m->places[file], true);
-    else
-        add_guess(m, e, m->places[file]);
-}
-
-static enum status match_file(struct matching *m, size_t file, struct error *err)
-{
-    struct first_rows rows;
-    TRY(match_bytes(m, file, err));
-    enum status st = first_rows_read(m->data, m->places[file], &rows, err);
-    for (size_t k = rows.n_ids; st == ST_OK && k < rows.n; k++)
-        for (uint32_t link = first_link(m, rows.v[k].hash); link; link = m->next[link])
-            compare_rows(m, file, &rows, entry_of(link));
-    mem_free(rows.v);
-    return st;
 }
 
 enum status learnt_match(const struct learnt *l, const struct dataset *d,

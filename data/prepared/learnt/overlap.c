@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/partition.h"
+#include "data/prepared/learnt/copies.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/read/cursor.h"
 
@@ -14,6 +15,7 @@
 /* The learnt rows among 64 accepted ones. */
 struct marks {
     uint64_t word, learnt, own; /* `own` are those that the model's own run has learnt */
+    uint64_t doubtful;
 };
 
 struct search {
@@ -27,6 +29,9 @@ struct search {
         *filters; /* by split; NULL if no span has it, or if it cannot be applied */
     const char **columns; /* that the splits read and the data set does not keep */
     size_t n_columns, max_columns;
+    struct copies copies[LEARNT_MOST_SAMPLES];
+    struct fingerprinter *fingerprinters[LEARNT_MOST_SAMPLES]; /* of those that are found */
+    struct cursor *cursor;
     struct buffer marks;
     struct marks last;
     bool is_uncertain;
@@ -37,7 +42,8 @@ struct search {
 
 static enum status pack_spans(const struct learnt *l, struct search *s, struct error *err)
 {
-    const struct learnt splits = {.splits = l->splits, .n_splits = l->n_splits};
+    struct learnt splits = *l;
+    splits.n_files = splits.n_earlier = 0;
     struct buffer spans = {0};
     enum status st = learnt_match(l, s->data, &spans, &s->is_uncertain, err);
     pack_u64(&s->message, s->is_uncertain);
@@ -107,7 +113,7 @@ static enum status open_wider(struct search *s, struct error *err)
     spec.keep = (struct keep_request){s->columns, s->n_columns, WHAT};
     enum status st = dataset_open(&spec, &bad, &s->wider, err);
     if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;
-    if (dataset_rows_all(s->wider) == dataset_rows_all(s->data)) return ST_OK;
+    if (dataset_rows_all(s->wider) == dataset_rows_all(s->data) && s->wider->inputs.n_files == s->data->inputs.n_files) return ST_OK;
     /* The files have grown in the meantime. */
     dataset_close(s->wider);
     s->wider = NULL;
@@ -145,7 +151,14 @@ static enum status open_filters(struct search *s, const struct layout *l,
 
 /* ---- marking rows ---- */
 
-enum { BY_EARLIER_RUN = 1, BY_OWN_RUN = 2, BY_ANY_RUN = 3, PERHAPS = 4 };
+enum {
+    BY_EARLIER_RUN = 1,
+    BY_OWN_RUN = 2,
+    BY_ANY_RUN = 3,
+    PERHAPS = 4,
+    DOUBTFUL = 8,
+    IN_KNOWN_FILE = 16
+};
 
 static enum status apply_span(struct search *s, const struct learnt_span *span,
                               const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
@@ -168,12 +181,34 @@ static enum status apply_span(struct search *s, const struct learnt_span *span,
         uint64_t row = in_file + chosen.rows[i];
         if (row >= span->first && row < span->end) learnt[chosen.rows[i]] |= mark;
     }
+    for (size_t i = 0; !span->is_guess && i < rows->page->n_rows; i++)
+        if (in_file + i >= span->first && in_file + i < span->end)
+            learnt[i] |= IN_KNOWN_FILE;
+    return ST_OK;
+}
+
+/* Metrics can spare a row that is probably learnt, but training must not lose a new one. */
+static enum status apply_sample(struct search *s, size_t k, const struct page_slice *rows,
+                                uint8_t learnt[PAGE_ROWS], struct error *err)
+{
+    const uint8_t by = k < s->splits->n_earlier_samples ? BY_EARLIER_RUN : BY_OWN_RUN;
+    const uint8_t marks[] = {[COPY_AMONG_FEW] = PERHAPS,
+                             [COPY_AMONG_MOST] = s->data->spec.use == USE_TRAIN ? DOUBTFUL : by,
+                             [COPY_AMONG_ALL] = by,
+                             [COPY_SAMPLED] = by};
+    const struct fingerprints *f;
+    TRY(fingerprinter_run(s->fingerprinters[k], s->cursor, rows, &f, err));
+    for (size_t i = 0; i < rows->n; i++) {
+        enum copy_verdict v = copies_judge(&s->copies[k], rows, f, i);
+        uint8_t *mark = &learnt[rows->rows[i]];
+        if (v == COPY_SAMPLED || !(*mark & IN_KNOWN_FILE)) *mark |= marks[v];
+    }
     return ST_OK;
 }
 
 static void flush_marks(struct search *s, uint64_t next_word)
 {
-    if (s->last.learnt) pack(&s->marks, &s->last, sizeof s->last);
+    if (s->last.learnt || s->last.doubtful) pack(&s->marks, &s->last, sizeof s->last);
     s->last = (struct marks){.word = next_word};
 }
 
@@ -191,12 +226,19 @@ static enum status mark_slice(void *search, const struct page_slice *rows,
     for (size_t i = s->next_span;
          i < s->n_spans && s->spans[i].file_row <= rows->first_row; i++)
         TRY(apply_span(s, &s->spans[i], rows, learnt, err));
+    for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
+        if (s->fingerprinters[k]) TRY(apply_sample(s, k, rows, learnt, err));
     for (size_t i = 0; i < rows->n; i++) {
         uint64_t row = rows->first_row + rows->rows[i], bit = UINT64_C(1) << row % 64;
         if (row / 64 != s->last.word) flush_marks(s, row / 64);
-        if (learnt[rows->rows[i]] == PERHAPS) s->is_uncertain = true;
-        if (learnt[rows->rows[i]] & BY_ANY_RUN) s->last.learnt |= bit;
-        if (learnt[rows->rows[i]] & BY_OWN_RUN) s->last.own |= bit;
+        uint8_t mark = learnt[rows->rows[i]];
+        if (mark & BY_OWN_RUN) s->last.own |= bit;
+        if (mark & BY_ANY_RUN)
+            s->last.learnt |= bit;
+        else if (mark & DOUBTFUL)
+            s->last.doubtful |= bit;
+        else if (mark & PERHAPS)
+            s->is_uncertain = true;
     }
     return ST_OK;
 }
@@ -207,11 +249,13 @@ static enum status mark_share(struct search *s, struct error *err)
     const struct team *team = d->spec.team;
     const struct range own =
         partition_part(dataset_rows(d), team_self(team), team_size(team));
-    struct cursor *cursor;
     TRY(open_filters(s, &d->inputs.layout, err));
-    TRY(cursor_open(d, &cursor, err));
-    enum status st = cursor_walk(cursor, NULL, own.first, own.end, mark_slice, s, err);
-    cursor_close(cursor);
+    for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
+        if (s->copies[k].are_found)
+            TRY(fingerprinter_create(d, s->splits->samples[k].head.kind, &s->fingerprinters[k], err));
+    TRY(cursor_open(d, &s->cursor, err));
+    enum status st = cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
+    cursor_close(s->cursor);
     flush_marks(s, 0);
     return st;
 }
@@ -227,7 +271,12 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
     TRY(team_agree(team, team_self(team) ? ST_OK : pack_spans(l, s, err), err));
     TRY(team_tell(team, &s->message, err));
     TRY(team_agree(team, unpack_spans(s, err), err));
-    if (!s->n_spans) return ST_OK;
+    bool has_copies = false;
+    for (size_t k = 0; k < s->splits->n_samples; k++) {
+        TRY(copies_find(&s->splits->samples[k], s->data, &s->copies[k], err));
+        has_copies |= s->copies[k].are_found;
+    }
+    if (!s->n_spans && !has_copies) return ST_OK;
     TRY(team_agree(team, plan_filters(s, err), err));
     TRY(open_wider(s, err));
     TRY(team_agree(team, mark_share(s, err), err));
@@ -260,6 +309,7 @@ static enum status conclude(const struct search *s, bool leaves_out,
                                    .is_uncertain = s->is_uncertain};
     for (const struct marks *m; (m = unpack(&u, 1, sizeof *m));) {
         out->learnt += (uint64_t)__builtin_popcountll(m->learnt);
+        out->doubtful += (uint64_t)__builtin_popcountll(m->doubtful);
         if (m->own) leaves_out = false;
     }
     out->is_left_out =
@@ -273,11 +323,15 @@ enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_
                          struct learnt_overlap *out, struct error *err)
 {
     struct search s = {.data = d};
-    assert(!leaves_out || (!d->excluded && d->spec.use != USE_TRAIN));
+    assert(!leaves_out || !d->excluded);
     enum status st = mark_rows(l, &s, err);
     if (st == ST_OK) st = conclude(&s, leaves_out, out, err);
     for (size_t k = 0; s.filters && k < s.splits->n_splits; k++)
         if (s.filters[k]) filter_close(s.filters[k]);
+    for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++) {
+        fingerprinter_destroy(s.fingerprinters[k]);
+        copies_close(&s.copies[k]);
+    }
     dataset_close(s.wider);
     learnt_destroy(s.splits);
     buffer_close(&s.message);

@@ -1,5 +1,5 @@
-/* Finds the rows of a data set that a model has learnt, by applying the splits of its
- * trainings to the files that they have read. */
+/* Finds the rows of a data set that a model has learnt: by its samples, and by applying the splits of
+ * its trainings to the files that they have read. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
 #define MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
 
@@ -11,6 +11,7 @@ enum { OVERLAP_LEAST_ROWS = 100 };
 struct learnt_overlap {
     uint64_t rows;     /* that the data set had selected */
     uint64_t learnt;   /* of those */
+    uint64_t doubtful; /* further training rows, most of which are learnt */
     bool is_left_out;  /* the data set no longer selects the learnt ones */
     bool is_uncertain; /* the model may have learnt others too */
 };

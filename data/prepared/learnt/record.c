@@ -2,6 +2,7 @@
 #include "data/prepared/learnt/record.h"
 
 #include <assert.h>
+#include <math.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/os/address.h"
@@ -9,7 +10,6 @@
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/changed.h"
-#include "data/prepared/learnt/first_rows.h"
 #include "data/prepared/pass/feed.h"
 #include "data/raw/io/source_input.h"
 
@@ -29,8 +29,28 @@ void learnt_destroy(struct learnt *l)
     if (!l) return;
     mem_free(l->splits);
     mem_free(l->files);
+    for (size_t i = 0; i < l->n_samples; i++) mem_free(l->samples[i].v);
     arena_close(&l->texts);
     mem_free(l);
+}
+
+bool learnt_times(const struct learnt *l, double out[2])
+{
+    out[0] = out[1] = NAN;
+    for (size_t i = 0; i < l->n_samples; i++) {
+        out[0] = fmin(out[0], l->samples[i].head.first);
+        out[1] = fmax(out[1], l->samples[i].head.usual_last);
+    }
+    return l->n_samples > l->n_earlier_samples &&
+           !isnan(l->samples[l->n_earlier_samples].head.last);
+}
+
+struct learnt learnt_earlier(const struct learnt *l)
+{
+    struct learnt view = l ? *l : (struct learnt){0};
+    view.n_files = view.n_earlier;
+    view.n_samples = view.n_earlier_samples;
+    return view;
 }
 
 /* ---- splits ---- */
@@ -110,6 +130,10 @@ void learnt_pack(const struct learnt *l, struct buffer *out)
     pack_u64(out, l->n_earlier);
     pack_u64(out, l->n_files);
     pack(out, l->files, l->n_files * sizeof *l->files);
+    pack_u64(out, l->skips_earlier);
+    pack_u64(out, l->n_earlier_samples);
+    pack_u64(out, l->n_samples > l->n_earlier_samples);
+    for (size_t i = 0; i < l->n_samples; i++) row_sample_pack(&l->samples[i], out);
 }
 
 static struct learnt_split unpack_split(struct unpacker *u)
@@ -132,6 +156,18 @@ static enum status damaged(struct error *err)
                      "the array '" LEARNT_ARRAY "' is damaged, or from a later release");
 }
 
+static enum status unpack_samples(struct learnt *l, struct unpacker *u, struct error *err)
+{
+    l->skips_earlier = unpack_u64(u) != 0;
+    uint64_t n_earlier = unpack_u64(u);
+    bool has_own = unpack_u64(u) != 0;
+    if (n_earlier >= LEARNT_MOST_SAMPLES) return damaged(err);
+    while (l->n_samples < n_earlier + has_own)
+        TRY(row_sample_unpack(u, &l->samples[l->n_samples++], err));
+    l->n_earlier_samples = n_earlier;
+    return u->bad ? damaged(err) : ST_OK;
+}
+
 enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *err)
 {
     assert(!l->n_splits && !l->n_files);
@@ -150,7 +186,19 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *er
         l->files[l->n_files++] = files[i];
     }
     l->n_earlier = n_earlier;
-    return ST_OK;
+    /* The record of release 0.6.0 ends here. */
+    return u->left ? unpack_samples(l, u, err) : ST_OK;
+}
+
+enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
+                        struct error *err)
+{
+    TRY(ckpt_read_state(ckpt, err));
+    const struct named_array *a = ckpt_find_state(ckpt, array);
+    l->is_incomplete = true;
+    if (!a || a->type != DTYPE_U8 || !a->rows) return ST_OK;
+    enum status st = learnt_unpack(l, &(struct unpacker){a->data, a->rows, false}, err);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
 }
 
 /* ---- growing ---- */
@@ -165,8 +213,30 @@ static void forget_oldest(struct learnt *l)
     l->is_incomplete = true;
 }
 
+static void drop_sample(struct learnt *l, size_t i)
+{
+    mem_free(l->samples[i].v);
+    memmove(l->samples + i, l->samples + i + 1, (--l->n_samples - i) * sizeof *l->samples);
+}
+
+static enum status hand_on_sample(struct learnt *l, struct error *err)
+{
+    for (size_t i = 0; i + 1 < l->n_samples; i++) {
+        struct row_sample *last = &l->samples[l->n_samples - 1];
+        if (memcmp(&l->samples[i].head.kind, &last->head.kind, sizeof last->head.kind) != 0)
+            continue;
+        TRY(row_sample_merge(last, &l->samples[i], err));
+        drop_sample(l, i);
+    }
+    if (l->n_samples == LEARNT_MOST_SAMPLES) drop_sample(l, 0);
+    l->n_earlier_samples = l->n_samples;
+    return ST_OK;
+}
+
 enum status learnt_hand_on(struct learnt *l, struct error *err)
 {
+    TRY(hand_on_sample(l, err));
+    l->skips_earlier = false;
     struct key_set entries = {0};
     size_t n = 0;
     uint32_t index = 0;
@@ -200,20 +270,33 @@ enum status learnt_place_files(const struct dataset *d, struct file_place **out,
     return ST_OK;
 }
 
+enum status learnt_file_continues(const struct learnt_file *e, const char *path,
+                                  uint64_t bytes, bool *out, struct error *err)
+{
+    const struct log_file now = {.path = path, .bytes = bytes};
+    const struct log_file then = {.bytes = e->bytes,
+                                  .hash = e->hash,
+                                  .text_bytes = e->text_bytes,
+                                  .text_hash = e->text_hash};
+    *out = bytes == e->bytes;
+    return e->hash ? log_file_continues(&now, &then, out, err) : ST_OK;
+}
+
 struct sampling {
     const struct dataset *data;
     const struct input_file *inputs; /* [n] */
     struct learnt_file *files;       /* [n] */
-    const struct file_place *places; /* [n] */
     size_t n;
 };
 
 /* A large compressed file is not read through for the hash of its text, and an object costs one request. */
-static enum status hash_bytes_of(const struct sampling *s, size_t i, struct error *err)
+static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, struct error *err)
 {
+    const struct sampling *s = sampling;
     struct log_file f = {.path = s->inputs[i].path, .bytes = s->inputs[i].guard.bytes};
     uint64_t heads[LOG_FILE_HEADS];
     size_t n_heads;
+    s->files[i] = (struct learnt_file){0};
     if (!f.bytes) return ST_OK;
     TRY(dataset_check_stop(&s->data->spec, err));
     if (i + SOURCE_FILES_AHEAD < s->n)
@@ -229,19 +312,6 @@ static enum status hash_bytes_of(const struct sampling *s, size_t i, struct erro
                                        .text_bytes = f.text_bytes,
                                        .text_hash = f.text_hash};
     return ST_OK;
-}
-
-static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
-                               struct error *err)
-{
-    const struct sampling *s = sampling;
-    struct first_rows rows;
-    s->files[i] = (struct learnt_file){0};
-    TRY(hash_bytes_of(s, i, err));
-    enum status st = first_rows_read(s->data, s->places[i], &rows, err);
-    if (st == ST_OK) first_rows_choose(&rows, s->files[i].columns);
-    mem_free(rows.v);
-    return st;
 }
 
 /* No earlier file is forgotten here, since a resumed run must leave out the same validation rows. */
@@ -260,8 +330,7 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
     TRY(add_split(l, own, &split, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));
     TRY(learnt_place_files(train, &places, err));
-    struct sampling s = {train, in->files + first, l->files + l->n_files, places + first,
-                         n};
+    struct sampling s = {train, in->files + first, l->files + l->n_files, n};
     enum status st = parallel_for(train->spec.threads, n, sample_file, &s, err);
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         struct learnt_file f = s.files[i];
@@ -269,10 +338,23 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
         f.number = l->splits[split].valid_fraction > 0 ? places[first + i].number : 0;
         f.split = split;
         f.is_whole = true;
-        bool can_be_recognised = f.bytes || f.columns[0];
-        if (can_be_recognised && f.end_row) l->files[l->n_files++] = f;
+        if (f.bytes && f.end_row) l->files[l->n_files++] = f;
     }
     mem_free(places);
+    return st;
+}
+
+enum status learnt_add_sample(struct learnt *l, const struct dataset *train,
+                              struct error *err)
+{
+    struct row_sample sample;
+    assert(!l || (l->n_samples == l->n_earlier_samples && l->n_samples < LEARNT_MOST_SAMPLES));
+    if (train->spec.one_pass) return ST_OK;
+    enum status st = row_sample_take(train, &sample, err);
+    if (st == ST_OK && l)
+        l->samples[l->n_samples++] = sample;
+    else
+        mem_free(sample.v);
     return st;
 }
 

@@ -1,17 +1,21 @@
-/* The record of what a model has learnt: rows of files, and the splits that selected them. A file
- * is known by its bytes (data/prepared/identity/log_file.h) or by its first rows, and its name is not
- * stored. Not thread-safe. */
+/* The record of what a model has learnt. Its samples (sample.h) have the range of time, and know rows in
+ * any file. Its list of files, with the splits that selected their rows, makes the answer exact for a
+ * file that comes again, however large. A file is known by its bytes
+ * (data/prepared/identity/log_file.h), and its name is not stored. Not thread-safe. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_RECORD_H
 #define MTPS_DATA_PREPARED_LEARNT_RECORD_H
 
+#include "common/store/ckpt/ckpt.h"
 #include "common/store/records.h"
-#include "data/prepared/dataset.h"
+#include "data/prepared/learnt/sample.h"
 
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of learnt_pack(). */
 #define LEARNT_ARRAY "learnt"
+/* The array with the two numbers of learnt_times(), which bundles have too. */
+#define LEARNT_TIMES_ARRAY "learnt_times"
 
-/* Beyond this number, the oldest files are forgotten. */
-enum { LEARNT_MOST_FILES = 20000 };
+/* Beyond these numbers, the oldest files and samples are forgotten. */
+enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 4 };
 /* The end of the rows of a file that data.one_pass has read, which does not count them. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
@@ -24,12 +28,10 @@ struct learnt_split {
     uint64_t sides;   /* from learnt_hash_sides(); 0 in a followed job */
 };
 
-enum { LEARNT_COLUMNS = 3 };
-
 struct learnt_file {
     /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t columns[LEARNT_COLUMNS]; /* from first_rows_choose(), or zeros */
+    uint64_t unused[3];
     uint64_t first_row, end_row;      /* among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
      * such fraction, and stores the file's id here. */
@@ -45,6 +47,10 @@ struct learnt {
     size_t n_earlier;   /* so many of the first files are those of earlier runs */
     bool is_incomplete; /* the model has also learnt files that are not listed */
     bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
+    bool skips_earlier; /* the run does not train on the rows of earlier runs */
+    /* Earlier runs have one for each kind of fingerprint. The run's own comes last. */
+    struct row_sample samples[LEARNT_MOST_SAMPLES];
+    size_t n_samples, n_earlier_samples;
     struct arena texts;
 };
 
@@ -56,11 +62,23 @@ void learnt_pack(const struct learnt *l, struct buffer *out);
 enum status learnt_unpack(struct learnt *l, struct unpacker *u,
                           struct error *err) MUST_USE;
 
-/* Makes all files those of earlier runs, and removes repeated entries. */
+/* The same with that array of a checkpoint. If there is none, the record is incomplete. */
+enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
+                        struct error *err) MUST_USE;
+
+/* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
+bool learnt_times(const struct learnt *l, double out[2]);
+/* A view without the run's own rows. It is empty for NULL. */
+struct learnt learnt_earlier(const struct learnt *l);
+
+/* Makes all rows those of earlier runs, and removes repeated entries. */
 enum status learnt_hand_on(struct learnt *l, struct error *err) MUST_USE;
 /* Leader. Adds the files of the training data, and reads a sample of each. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train,
                              struct error *err) MUST_USE;
+/* Collective, and only the leader needs the record. Adds the run's own sample, except with one_pass. */
+enum status learnt_add_sample(struct learnt *l, const struct dataset *train,
+                              struct error *err) MUST_USE;
 /* Adds the files of a pass of a followed log. */
 enum status learnt_add_pass(struct learnt *l, const struct settings *s,
                             struct file_entries files, struct error *err) MUST_USE;
@@ -69,6 +87,10 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s,
 
 /* Files of this size with the same head have many rows in common. */
 enum { LEARNT_HEAD_BYTES = 64 << 10 };
+
+/* Whether a file with the entry's head begins with all that the entry had. */
+enum status learnt_file_continues(const struct learnt_file *e, const char *path,
+                                  uint64_t bytes, bool *out, struct error *err) MUST_USE;
 
 /* The texts are borrowed from the settings. */
 struct learnt_split learnt_split_of(const struct settings *s,

@@ -16,7 +16,7 @@ same "the file has the size it says" "$(json bytes <"$out")" "$(stat -c %s "bund
 same "predict takes a bundle in a checkpoint's place" "$("$MTPS" predict -q --bundle bundles -i eval.csv | checksum)" \
     "$("$MTPS" predict -q bundles eval.csv | checksum)"
 for word in '`tags`: list of ids' '`user`: id' '`price`: number' 'play >= length' mmoe 'bit for bit' '(32 updates), 1 epochs' \
-    '| data.train | `train.csv` |' '| training rows per epoch | 4000 |' 'dates of these rows | unknown' 'On data.eval: `eval.csv`'; do
+    '| data.train | `train.csv` |' '| training rows per epoch | 4000 |' 'dates of the learnt rows | unknown' 'On data.eval: `eval.csv`'; do
     check "the model card says $word" grep -qF -e "$word" "bundles/$step/MODEL_CARD.md"
 done
 # Names are text, whatever a viewer of Markdown or HTML would make of them.

@@ -43,7 +43,7 @@ expect_exit 0 "eval of the bundle" "$MTPS" eval all.bundle log.csv
 says 'unknown whether these rows are held out'
 head -n 3500 log.csv >short.csv
 expect_exit 0 "eval on the shortened file" "$MTPS" eval all short.csv
-says 'may have learnt'
+says 'has learnt 3499 of these 3499 rows'
 awk '{ print (NR == 1 ? "share" : NR % 2) "," $0 }' log.csv >wider.csv
 expect_exit 0 "eval on the file with one more column" "$MTPS" eval all wider.csv
 says 'has learnt 4000 of these 4000 rows'

@@ -1,0 +1,49 @@
+/* docs/internals/checkpoint-format.md describes the arrays. */
+#include "common/store/ckpt/state_parts.h"
+
+#include <fnmatch.h>
+#include <stddef.h>
+
+enum { MOST_PATTERNS = 6 };
+
+/* Names of arrays, or patterns of names. Counters, statistics of lists and the catalogue reach a bundle
+ * too, but in a form of their own. */
+static const struct {
+    const char *served[MOST_PATTERNS], *others[MOST_PATTERNS];
+} ARRAYS[N_STATE_PARTS] = {
+    [STATE_OF_COUNTERS] = {.others = {"counters_*", "erased_*"}},
+    [STATE_OF_LOG] = {.others = {"joins", "counter_groups", "clock", "timeline", "erasure"}},
+    [STATE_OF_LAYOUT] = {.others = {"lanes_batch_size", "columns", "data_rows", "fit/join/*"}},
+    [STATE_OF_LEARNT] = {.served = {"learnt_times"}, .others = {"learnt"}},
+    [STATE_OF_CALIBRATION] = {.served = {"calibration/*"}, .others = {"calibration_files"}},
+    [STATE_OF_STATISTICS] = {.served = {"fit/feature/*", "fit/task/*"}, .others = {"observed/*", "limits/*"}},
+    [STATE_OF_FORMS] = {.others = {"layer1_project"}},
+    [STATE_OF_ITEMS] = {.others = {"catalogue", "histories"}},
+    [STATE_OF_RATES] = {.others = {"rates/*"}},
+    [STATE_OF_PROGRESS] = {.others = {"counts", "reals", "past", "days", "evicted", "one_pass"}},
+    [STATE_OF_BALANCE] = {.others = {"balance_dwa"}},
+    [STATE_OF_STALENESS] = {.others = {"late_*"}},
+    [STATE_OF_GUARD] = {.others = {"guard"}},
+    [STATE_OF_EVIDENCE] = {.others = {"calibration_evidence"}},
+    [STATE_OF_SKEW] = {.served = {"skew/*"}},
+};
+
+static bool matches(const char *const patterns[MOST_PATTERNS], const char *array)
+{
+    for (size_t i = 0; i < MOST_PATTERNS && patterns[i]; i++)
+        if (fnmatch(patterns[i], array, 0) == 0) return true;
+    return false;
+}
+
+enum state_part state_part_of(const char *array)
+{
+    for (enum state_part p = 0; p < N_STATE_PARTS; p++)
+        if (matches(ARRAYS[p].served, array) || matches(ARRAYS[p].others, array)) return p;
+    return N_STATE_PARTS;
+}
+
+bool state_is_served(const char *array)
+{
+    enum state_part p = state_part_of(array);
+    return p < N_STATE_PARTS && matches(ARRAYS[p].served, array);
+}

@@ -1,0 +1,148 @@
+/* One reading finds the stretch of each file that has learnt probes. Only if there is any, a second
+ * counts the other probes in it. */
+#include "data/prepared/learnt/copies.h"
+
+#include <math.h>
+
+#define WHAT "the search for learnt rows"
+
+/* Matches count only if they are far more than chance gives. */
+static const double LEAST_SHARE = 0.02, TIMES_CHANCE = 3;
+enum { LEAST_MATCHES = 8 };
+
+/* A row's *position* is its time if the fingerprints have that, and otherwise its number. */
+struct copied_stretch {
+    double first, last; /* the positions of learnt probes */
+    uint64_t n_learnt;
+    uint64_t n_before, n_within, n_after; /* probes that are not learnt */
+};
+
+static double position_of(const struct copies *c, const struct page_slice *s,
+                          const struct fingerprints *f, size_t i)
+{
+    return c->head->kind.is_timed ? f->times[i] : (double)(s->first_row + s->rows[i]);
+}
+
+static bool is_of_other_time(const struct copies *c, double time)
+{
+    return time < c->head->first || time > c->head->last;
+}
+
+static bool is_probe(const struct copies *c, const struct fingerprints *f, size_t i)
+{
+    return fingerprint_is_sampled(f->v[i], c->head->level) &&
+           !is_of_other_time(c, f->times[i]);
+}
+
+static bool is_learnt(const struct copies *c, uint64_t fingerprint)
+{
+    return key_set_find(&c->sampled, fingerprint) != SET_NONE;
+}
+
+static void add_stretch(struct copied_stretch *to, struct copied_stretch s)
+{
+    if (s.n_learnt && (!to->n_learnt || s.first < to->first)) to->first = s.first;
+    if (s.n_learnt && (!to->n_learnt || s.last > to->last)) to->last = s.last;
+    to->n_learnt += s.n_learnt;
+    to->n_before += s.n_before;
+    to->n_within += s.n_within;
+    to->n_after += s.n_after;
+}
+
+struct reading {
+    const struct copies *copies;
+    bool counts_learnt;
+    struct copied_stretch *own; /* [n_files] what this worker adds */
+};
+
+static enum status count_probes(void *reading, const struct page_slice *s,
+                                const struct fingerprints *f, UNUSED struct error *err)
+{
+    const struct reading *r = reading;
+    const struct copies *c = r->copies;
+    struct copied_stretch *own = &r->own[f->file];
+    for (size_t i = 0; i < s->n; i++) {
+        if (!is_probe(c, f, i) || is_learnt(c, f->v[i]) != r->counts_learnt) continue;
+        double at = position_of(c, s, f, i);
+        if (r->counts_learnt)
+            add_stretch(own, (struct copied_stretch){at, at, .n_learnt = 1});
+        else if (at < c->files[f->file].first)
+            own->n_before++;
+        else if (at > c->files[f->file].last)
+            own->n_after++;
+        else
+            own->n_within++;
+    }
+    return ST_OK;
+}
+
+static void fold_stretches(void *reading, void *all)
+{
+    const struct reading *r = reading;
+    for (size_t i = 0; i < r->copies->n_files; i++)
+        add_stretch((struct copied_stretch *)all + i, r->own[i]);
+}
+
+static bool exceeds_chance(const struct copies *c, const struct copied_stretch *s)
+{
+    double least = LEAST_SHARE + TIMES_CHANCE * c->head->chance;
+    return s->n_learnt >= LEAST_MATCHES &&
+           (double)s->n_learnt >= least * (double)(s->n_learnt + s->n_within);
+}
+
+static enum status read_rows(struct copies *c, const struct dataset *d,
+                             bool counts_learnt, struct error *err)
+{
+    struct reading r = {c, counts_learnt, c->files + c->n_files};
+    const size_t bytes = c->n_files * sizeof *c->files;
+    memset(r.own, 0, bytes);
+    TRY(fingerprints_visit(d, c->head->kind, count_probes, &r, err));
+    TRY(team_fold(d->spec.team, c->files, bytes, fold_stretches, &r, err));
+    c->are_found = false;
+    for (size_t i = 0; i < c->n_files; i++) c->are_found |= exceeds_chance(c, &c->files[i]);
+    return ST_OK;
+}
+
+static enum status make_index(struct copies *c, const struct row_sample *sample,
+                              struct error *err)
+{
+    for (size_t i = 0; i < sample->n; i++)
+        if (key_set_add(&c->sampled, sample->v[i]) == SET_NONE)
+            return mem_error(err, WHAT, sample->n * sizeof *sample->v);
+    /* The second half is that of struct reading. */
+    c->files = mem_zeroed(2 * c->n_files, sizeof *c->files);
+    return c->files ? ST_OK : mem_error(err, WHAT, c->n_files * sizeof *c->files);
+}
+
+enum status copies_find(const struct row_sample *sample, const struct dataset *d,
+                        struct copies *out, struct error *err)
+{
+    *out = (struct copies){.head = &sample->head, .n_files = d->inputs.n_files};
+    if (!sample->n || d->spec.one_pass) return ST_OK;
+    TRY(team_agree(d->spec.team, make_index(out, sample, err), err));
+    TRY(read_rows(out, d, true, err));
+    return out->are_found ? read_rows(out, d, false, err) : ST_OK;
+}
+
+void copies_close(struct copies *c)
+{
+    key_set_close(&c->sampled);
+    mem_free(c->files);
+}
+
+/* A stretch goes on where no probe speaks against it. But logs grow at their end, so it does that
+ * there only up to the learnt time. */
+enum copy_verdict copies_judge(const struct copies *c, const struct page_slice *s,
+                               const struct fingerprints *f, size_t i)
+{
+    const struct copied_stretch *t = &c->files[f->file];
+    if (!exceeds_chance(c, t) || is_of_other_time(c, f->times[i])) return COPY_NONE;
+    if (is_probe(c, f, i)) return is_learnt(c, f->v[i]) ? COPY_SAMPLED : COPY_NONE;
+    double at = position_of(c, s, f, i);
+    /* Some probes before the first learnt one are usual if the stretch has such probes too. */
+    bool begins_here = t->n_before > (t->n_within ? LEAST_MATCHES : 0);
+    if (isnan(at) || (at < t->first && begins_here)) return COPY_NONE;
+    if (at > t->last && (t->n_after || !c->head->kind.is_timed)) return COPY_NONE;
+    if (!t->n_within) return COPY_AMONG_ALL;
+    return t->n_learnt >= t->n_within ? COPY_AMONG_MOST : COPY_AMONG_FEW;
+}

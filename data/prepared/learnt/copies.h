@@ -1,0 +1,33 @@
+/* Finds the rows of a sample in a data set. A row that the sample would have, had it been learnt, is a
+ * *probe*. The probes of each file decide about the other rows between them. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_COPIES_H
+#define MTPS_DATA_PREPARED_LEARNT_COPIES_H
+
+#include "data/prepared/learnt/sample.h"
+
+/* The members are private, except for `are_found`. */
+struct copies {
+    bool are_found;
+    const struct row_sample_head *head;
+    struct key_set sampled;
+    struct copied_stretch *files;
+    size_t n_files;
+};
+
+/* Collective. The sample is borrowed. Close the result also after a failure. */
+enum status copies_find(const struct row_sample *sample, const struct dataset *d,
+                        struct copies *out, struct error *err) MUST_USE;
+void copies_close(struct copies *c);
+
+enum copy_verdict {
+    COPY_NONE,
+    COPY_AMONG_FEW, /* less than half of the probes around it are learnt */
+    COPY_AMONG_MOST,
+    COPY_AMONG_ALL,
+    COPY_SAMPLED
+};
+/* Judges row i of a slice. */
+enum copy_verdict copies_judge(const struct copies *c, const struct page_slice *s,
+                               const struct fingerprints *f, size_t i);
+
+#endif
