@@ -310,7 +310,8 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
             r->sources[r->n_sources++] = later[i];
     }
     for (size_t i = 0; i < e->counters.n; i++)
-        if (!counter_is_untimed(e->counters.v[i])) r->which[r->n++] = e->counters.which[i];
+        if (!counter_is_untimed(e->counters.v[i]))
+            r->which[r->n++] = e->counters.which[i];
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
@@ -326,7 +327,8 @@ static enum status count_rows(const struct export *e, const struct counted_rows 
                                                 .n_sources = r->n_sources,
                                                 .before = &r->before,
                                                 .usual_end = &usual_end,
-                                                .past_is_own = r->sources[0] != &r->data->train,
+                                                .past_is_own =
+                                                    r->sources[0] != &r->data->train,
                                                 .where = r->where.text ? &r->where : NULL,
                                                 .take = list_final_state,
                                                 .arg = &listing};
@@ -374,7 +376,8 @@ static void drop_lost_sources(const struct export *e, struct counted_rows *r)
         if (st != ST_NOINPUT)
             r->sources[n_kept++] = s;
         else
-            warn(e, "the counters lack the rows of ", s == &r->data->eval ? "data.eval" : "data.valid",
+            warn(e, "the counters lack the rows of ",
+                 s == &r->data->eval ? "data.eval" : "data.valid",
                  ", because files of it are gone");
     }
     r->n_sources = n_kept;
@@ -388,16 +391,18 @@ static void choose_stored(struct text snapshots, struct counted_rows *rows,
     rows->n = 0;
     for (size_t i = 0; i < n; i++) {
         size_t k = rows->which[i];
-        struct counted_rows *to = counter_past_find(snapshots, &rows->data->counters[k]).n ? stored : rows;
+        struct counted_rows *to =
+            counter_past_find(snapshots, &rows->data->counters[k]).n ? stored : rows;
         to->which[to->n++] = k;
     }
     for (size_t i = 1; i < rows->n_sources; i++)
         stored->sources[stored->n_sources++] = rows->sources[i];
 }
 
-/* A snapshot cannot give up rows. Nor can it sort those of other files in among its own, so then
- * the training files are better, as long as they are the same. */
-static enum status states_of_run(struct export *e, struct state_lists *out, struct error *err)
+/* A snapshot cannot give up rows. It takes in further ones as a hot start does, which is not exact for
+ * all late rows. So in that case the training files are better, as long as they are all there. */
+static enum status states_of_run(struct export *e, struct state_lists *out,
+                                 struct error *err)
 {
     struct data_cfg *data = &e->settings->data;
     struct counted_rows rows, stored = {.data = data, .before = INFINITY};
@@ -410,10 +415,15 @@ static enum status states_of_run(struct export *e, struct state_lists *out, stru
     TRY(carried_create(data, e->settings->arena, &c, err));
     TRY(carried_read(c, e->ckpt, err));
     drop_lost_sources(e, &rows);
+    TRY(learnt_find_own_files(e->ckpt, &data->train, c->arena, &own, err));
+    struct source_cfg newer = data->train;
+    newer.files = own.newer;
+    if (newer.files.n) stored.sources[stored.n_sources++] = &newer;
     bool takes_all = isinf(rows.before) && !rows.where.text;
-    if (takes_all && rows.n_sources == 1) choose_stored(c->after.snapshots, &rows, &stored);
-    if (rows.n) TRY(learnt_find_own_files(e->ckpt, &data->train, c->arena, &own, err));
-    if (takes_all && (own.n_lost || own.other)) choose_stored(c->after.snapshots, &rows, &stored);
+    bool has_further = newer.files.n || rows.n_sources > 1;
+    bool prefers_files =
+        source_is_command(&data->train) || (has_further && own.n && !own.n_lost);
+    if (takes_all && !prefers_files) choose_stored(c->after.snapshots, &rows, &stored);
     TRY(count_rows(e, &rows, out, err));
     snprintf(share, sizeof share, "%zu of %zu", own.n_lost, own.n);
     if (rows.n && own.n_lost)

@@ -25,7 +25,8 @@ static bool same_statistics(const struct ckpt *a, struct ckpt *b)
     size_t n;
     const struct named_array *v = ckpt_state(a, &n);
     for (size_t i = 0; i < n; i++)
-        if (state_part_of(v[i].name) == STATE_OF_STATISTICS && state_is_served(v[i].name) &&
+        if (state_part_of(v[i].name) == STATE_OF_STATISTICS &&
+            state_is_served(v[i].name) &&
             !same_array(&v[i], ckpt_find_state(b, v[i].name)))
             return false;
     return true;

@@ -130,11 +130,13 @@ static enum status select_intact_files(struct inheriting *g, struct error *err)
     if (!own.intact.n)
         return error_set(err, ST_NOINPUT, "%s has changed or is gone", train->files.v[0]);
     if (own.n_lost)
-        log_line(LOG_WARN, "hot",
+        log_line(
+            LOG_WARN, "hot",
             "hot start: the counters lack the rows of %zu of the earlier run's %zu files, "
             "which have changed or are gone%s%s; "
             "raise data.join_memory, so that checkpoints keep the states",
-            own.n_lost, own.n, own.other ? ", and do not count " : "", own.other ? own.other : "");
+            own.n_lost, own.n, own.other ? ", and do not count " : "",
+            own.other ? own.other : "");
     train->files = own.intact;
     return ST_OK;
 }

@@ -42,7 +42,8 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
     TRY(learnt_read(into, ckpt, LEARNT_ARRAY, err));
     if (ckpt_meta(ckpt)->step) return ST_OK;
     /* The run's own rows count from its first step on. */
-    if (into->n_samples > into->n_earlier_samples) mem_free(into->samples[--into->n_samples].v);
+    if (into->n_samples > into->n_earlier_samples)
+        mem_free(into->samples[--into->n_samples].v);
     into->n_files = into->n_earlier;
     return ST_OK;
 }
@@ -277,7 +278,9 @@ struct start {
 static void tell_start(void *record, void *start)
 {
     const struct learnt *l = record;
-    if (l) *(struct start *)start = (struct start){l->skips_earlier, l->n_samples > l->n_earlier_samples};
+    if (l)
+        *(struct start *)start =
+            (struct start){l->skips_earlier, l->n_samples > l->n_earlier_samples};
 }
 
 /* Collective. A run whose data has an end chooses its rows, and records them once. */
@@ -290,7 +293,8 @@ static enum status begin_own_rows(struct session *s, bool is_hot, struct error *
     if (is_hot || start.skips_earlier) TRY(new_rows_select(s, start.skips_earlier, err));
     if (!start.has_sample) TRY(learnt_add_sample(s->learnt, s->train, err));
     bool lacks_files = leads(s) && s->learnt->n_files == s->learnt->n_earlier;
-    return team_agree(s->team, lacks_files ? learnt_add_files(s->learnt, s->train, err) : ST_OK, err);
+    return team_agree(
+        s->team, lacks_files ? learnt_add_files(s->learnt, s->train, err) : ST_OK, err);
 }
 
 enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error *err)

@@ -51,16 +51,18 @@ static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_
     const char *where = s->data.train.where.text;
     if (n_learnt == n_rows)
         log_line(LOG_WARN, "hot",
-                 "hot start: none of the %" PRIu64 " training rows is new to the checkpoint; "
+                 "hot start: none of the %" PRIu64
+                 " training rows is new to the checkpoint; "
                  "to train on newer rows, list their files in data.train.files%s%s",
                  n_rows, where ? " and change data.train.where, which is: " : "",
                  where ? where : "");
     else if (2 * n_learnt > n_rows)
-        log_line(LOG_WARN, "hot",
-                 "hot start: about %" PRIu64 " of the %" PRIu64 " training rows are learnt "
-                 "a second time, which may overfit; list only the new files in data.train, "
-                 "or set hot_start.relearn: true if that is intended",
-                 n_learnt, n_rows);
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: about %" PRIu64 " of the %" PRIu64 " training rows are learnt "
+            "a second time, which may overfit; list only the new files in data.train, "
+            "or set hot_start.relearn: true if that is intended",
+            n_learnt, n_rows);
 }
 
 enum status new_rows_select(struct session *s, bool skips, struct error *err)

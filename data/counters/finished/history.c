@@ -26,8 +26,8 @@ size_t counter_earlier_sources(const struct data_cfg *data,
                                                                   &data->valid.source};
     size_t n = 0;
     if (!data->n_counters || data->eval_counters != EVAL_COUNTERS_CONTINUED) return 0;
-    for (size_t i = 0; i < COUNTER_MOST_EARLIER && !counter_lists_same_files(source, order[i]);
-         i++)
+    for (size_t i = 0;
+         i < COUNTER_MOST_EARLIER && !counter_lists_same_files(source, order[i]); i++)
         if (order[i]->files.n) out[n++] = order[i];
     return n;
 }

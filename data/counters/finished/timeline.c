@@ -67,7 +67,8 @@ static int latest_first(const void *a, const void *b)
     return (x->begin < y->begin) - (x->begin > y->begin);
 }
 
-void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan)
+void counter_timeline_add_pending(struct counter_timeline *t,
+                                  const struct counter_plan *plan)
 {
     for (size_t f = 0; f < plan->n_families; f++)
         if (plan->families[f].snapshots.n) add_pending(t, &plan->families[f]);

@@ -19,7 +19,8 @@ void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
 /* Adds the pending events of the plan's snapshots. */
-void counter_timeline_add_pending(struct counter_timeline *t, const struct counter_plan *plan);
+void counter_timeline_add_pending(struct counter_timeline *t,
+                                  const struct counter_plan *plan);
 
 /* Collective. Gives the earliest time from which on there are at most `most` events, with those of
  * all members and the pending ones of the plan's snapshots. Before the time of the run's own events, the

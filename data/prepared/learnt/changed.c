@@ -55,6 +55,7 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
 struct search {
     struct learnt *record; /* an entry that has been found gets 0 bytes */
     struct key_set heads;  /* of the current file */
+    struct buffer newer;   /* of names */
     struct arena *arena;
     struct own_files *out;
 };
@@ -65,7 +66,7 @@ static enum status look_at(struct search *s, const char *path, struct error *err
     char pattern[2 * PATH_MAX];
     struct source_guard state;
     size_t n;
-    bool is_intact = false;
+    bool is_intact = false, is_same = false;
     if (!source_guard_of_file(path, &state) || !state.bytes) return ST_OK;
     TRY(log_file_heads(path, heads, &n, err));
     key_set_clear(&s->heads);
@@ -76,11 +77,14 @@ static enum status look_at(struct search *s, const char *path, struct error *err
         struct learnt_file *e = &s->record->files[i];
         if (!e->bytes || key_set_find(&s->heads, e->head) == SET_NONE) continue;
         TRY(learnt_file_continues(e, path, state.bytes, &is_intact, err));
+        is_same = is_intact && e->bytes == state.bytes;
         if (is_intact) e->bytes = 0;
     }
     log_file_pattern(path, pattern);
+    const char *name = arena_strdup(s->arena, pattern);
+    if (!is_same) pack(&s->newer, (const void *)&name, sizeof name);
     if (is_intact)
-        s->out->intact.v[s->out->intact.n++] = arena_strdup(s->arena, pattern);
+        s->out->intact.v[s->out->intact.n++] = name;
     else if (!s->out->other)
         s->out->other = arena_strdup(s->arena, path);
     return arena_status(s->arena, path, err);
@@ -92,10 +96,10 @@ static enum status look_at_all(struct search *s, const struct source_cfg *source
 {
     s->out->n = s->record->n_files - s->record->n_earlier;
     /* A full list may lack some of the run's files. */
-    if (s->out->n >= LEARNT_MOST_FILES) s->out->n = 0;
+    if (s->out->n >= LEARNT_MOST_FILES) s->out->n = s->record->n_files = 0;
     ARENA_ARRAY(s->arena, s->out->intact.v, s->out->n + 1);
     enum status st = arena_status(s->arena, "learnt files", err);
-    for (size_t k = 0; st == ST_OK && s->out->n && k < source->files.n; k++) {
+    for (size_t k = 0; st == ST_OK && k < source->files.n; k++) {
         struct source_cfg one = *source;
         const char **files;
         size_t n;
@@ -108,7 +112,13 @@ static enum status look_at_all(struct search *s, const struct source_cfg *source
         mem_free((void *)files);
     }
     s->out->n_lost = s->out->n - s->out->intact.n;
-    return st;
+    TRY(st);
+    TRY(packed_status(&s->newer, "learnt files", err));
+    struct list_cfg *newer = &s->out->newer;
+    newer->n = s->newer.n / sizeof *newer->v;
+    ARENA_ARRAY(s->arena, newer->v, newer->n + 1);
+    if (newer->v && newer->n) memcpy((void *)newer->v, s->newer.text, s->newer.n);
+    return arena_status(s->arena, "learnt files", err);
 }
 
 enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source,
@@ -116,12 +126,14 @@ enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *so
                                   struct error *err)
 {
     struct search s = {.arena = arena, .out = out};
-    *out = (struct own_files){.intact.at = source->files.at};
+    *out =
+        (struct own_files){.intact.at = source->files.at, .newer.at = source->files.at};
     if (source_is_command(source)) return ST_OK;
     TRY(learnt_create(&s.record, err));
     enum status st = learnt_read(s.record, ckpt, LEARNT_ARRAY, err);
     if (st == ST_OK) st = look_at_all(&s, source, err);
     learnt_destroy(s.record);
     key_set_close(&s.heads);
+    buffer_close(&s.newer);
     return st;
 }

@@ -10,9 +10,12 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
 
 /* What has become of the files of a checkpoint's own run. */
 struct own_files {
-    size_t n, n_lost;       /* n is 0 if the checkpoint lists none */
-    struct list_cfg intact; /* as patterns: those that are unchanged, or have only grown */
-    const char *other;      /* a file of the source that is not among them, or NULL */
+    size_t n, n_lost; /* n is 0 if the checkpoint lists none */
+    struct list_cfg
+        intact; /* as patterns: those that are unchanged, or have only grown */
+    struct list_cfg
+        newer;         /* the same for all files of the source but the unchanged ones */
+    const char *other; /* a file of the source that is not intact, or NULL */
 };
 /* Looks for them among the files that the source has now. The arena gets the names. */
 enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source,

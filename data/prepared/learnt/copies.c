@@ -99,7 +99,8 @@ static enum status read_rows(struct copies *c, const struct dataset *d,
     TRY(fingerprints_visit(d, c->head->kind, count_probes, &r, err));
     TRY(team_fold(d->spec.team, c->files, bytes, fold_stretches, &r, err));
     c->are_found = false;
-    for (size_t i = 0; i < c->n_files; i++) c->are_found |= exceeds_chance(c, &c->files[i]);
+    for (size_t i = 0; i < c->n_files; i++)
+        c->are_found |= exceeds_chance(c, &c->files[i]);
     return ST_OK;
 }
 

@@ -14,7 +14,8 @@ static const uint64_t FACTOR = UINT64_C(0x9e3779b97f4a7c15);
 struct fingerprinter {
     const struct dataset *data;
     bool is_timed;
-    size_t columns[FINGERPRINT_FEATURES + 1], n_columns; /* of pages; none if one is missing */
+    size_t columns[FINGERPRINT_FEATURES + 1],
+        n_columns; /* of pages; none if one is missing */
     struct row_expr time;
     struct cursor *behind;                 /* reads the rows before a page */
     uint64_t context[FINGERPRINT_CONTEXT]; /* the hashes of the last rows, as a ring */

@@ -30,7 +30,8 @@ struct search {
     const char **columns; /* that the splits read and the data set does not keep */
     size_t n_columns, max_columns;
     struct copies copies[LEARNT_MOST_SAMPLES];
-    struct fingerprinter *fingerprinters[LEARNT_MOST_SAMPLES]; /* of those that are found */
+    struct fingerprinter
+        *fingerprinters[LEARNT_MOST_SAMPLES]; /* of those that are found */
     struct cursor *cursor;
     struct buffer marks;
     struct marks last;
@@ -113,7 +114,9 @@ static enum status open_wider(struct search *s, struct error *err)
     spec.keep = (struct keep_request){s->columns, s->n_columns, WHAT};
     enum status st = dataset_open(&spec, &bad, &s->wider, err);
     if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;
-    if (dataset_rows_all(s->wider) == dataset_rows_all(s->data) && s->wider->inputs.n_files == s->data->inputs.n_files) return ST_OK;
+    if (dataset_rows_all(s->wider) == dataset_rows_all(s->data) &&
+        s->wider->inputs.n_files == s->data->inputs.n_files)
+        return ST_OK;
     /* The files have grown in the meantime. */
     dataset_close(s->wider);
     s->wider = NULL;
@@ -193,7 +196,8 @@ static enum status apply_sample(struct search *s, size_t k, const struct page_sl
 {
     const uint8_t by = k < s->splits->n_earlier_samples ? BY_EARLIER_RUN : BY_OWN_RUN;
     const uint8_t marks[] = {[COPY_AMONG_FEW] = PERHAPS,
-                             [COPY_AMONG_MOST] = s->data->spec.use == USE_TRAIN ? DOUBTFUL : by,
+                             [COPY_AMONG_MOST] =
+                                 s->data->spec.use == USE_TRAIN ? DOUBTFUL : by,
                              [COPY_AMONG_ALL] = by,
                              [COPY_SAMPLED] = by};
     const struct fingerprints *f;
@@ -252,7 +256,8 @@ static enum status mark_share(struct search *s, struct error *err)
     TRY(open_filters(s, &d->inputs.layout, err));
     for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
         if (s->copies[k].are_found)
-            TRY(fingerprinter_create(d, s->splits->samples[k].head.kind, &s->fingerprinters[k], err));
+            TRY(fingerprinter_create(d, s->splits->samples[k].head.kind,
+                                     &s->fingerprinters[k], err));
     TRY(cursor_open(d, &s->cursor, err));
     enum status st = cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
     cursor_close(s->cursor);

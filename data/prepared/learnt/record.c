@@ -216,14 +216,16 @@ static void forget_oldest(struct learnt *l)
 static void drop_sample(struct learnt *l, size_t i)
 {
     mem_free(l->samples[i].v);
-    memmove(l->samples + i, l->samples + i + 1, (--l->n_samples - i) * sizeof *l->samples);
+    memmove(l->samples + i, l->samples + i + 1,
+            (--l->n_samples - i) * sizeof *l->samples);
 }
 
 static enum status hand_on_sample(struct learnt *l, struct error *err)
 {
     for (size_t i = 0; i + 1 < l->n_samples; i++) {
         struct row_sample *last = &l->samples[l->n_samples - 1];
-        if (memcmp(&l->samples[i].head.kind, &last->head.kind, sizeof last->head.kind) != 0)
+        if (memcmp(&l->samples[i].head.kind, &last->head.kind, sizeof last->head.kind) !=
+            0)
             continue;
         TRY(row_sample_merge(last, &l->samples[i], err));
         drop_sample(l, i);
@@ -290,7 +292,8 @@ struct sampling {
 };
 
 /* A large compressed file is not read through for the hash of its text, and an object costs one request. */
-static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, struct error *err)
+static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
+                               struct error *err)
 {
     const struct sampling *s = sampling;
     struct log_file f = {.path = s->inputs[i].path, .bytes = s->inputs[i].guard.bytes};
@@ -348,7 +351,8 @@ enum status learnt_add_sample(struct learnt *l, const struct dataset *train,
                               struct error *err)
 {
     struct row_sample sample;
-    assert(!l || (l->n_samples == l->n_earlier_samples && l->n_samples < LEARNT_MOST_SAMPLES));
+    assert(!l ||
+           (l->n_samples == l->n_earlier_samples && l->n_samples < LEARNT_MOST_SAMPLES));
     if (train->spec.one_pass) return ST_OK;
     enum status st = row_sample_take(train, &sample, err);
     if (st == ST_OK && l)

@@ -32,7 +32,7 @@ struct learnt_file {
     /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
     uint64_t unused[3];
-    uint64_t first_row, end_row;      /* among the file's accepted rows */
+    uint64_t first_row, end_row; /* among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
      * such fraction, and stores the file's id here. */
     uint64_t number;

@@ -24,7 +24,8 @@ static void thin(struct row_sample *s)
 {
     size_t n = 0;
     for (size_t i = 0; i < s->n; i++)
-        if (fingerprint_is_sampled(s->v[i], s->head.level) && (!n || s->v[n - 1] != s->v[i]))
+        if (fingerprint_is_sampled(s->v[i], s->head.level) &&
+            (!n || s->v[n - 1] != s->v[i]))
             s->v[n++] = s->v[i];
     s->n = n;
 }
@@ -128,7 +129,8 @@ static void fold_times(void *own_head, void *all)
     add_time(all, own->last);
 }
 
-static enum status exchange(struct sampling *s, const struct team *team, struct error *err)
+static enum status exchange(struct sampling *s, const struct team *team,
+                            struct error *err)
 {
     struct row_sample_head own = *s->head;
     struct buffer rows = {0};

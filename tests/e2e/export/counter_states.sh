@@ -48,8 +48,12 @@ expect_exit 0 "a delta after more rows" export_as out 2 --delta-from out/1
 same "has only their groups" "$(groups log/c.csv)" "$(keys own out/2 | counted)"
 expect_exit 0 "(a full export)" export_as full 2
 same "and gives the states of a full export" "$(states full/2)" "$(states out/2)"
-rm log/a.csv
-expect_exit 0 "a delta of a delta, after a file has gone" export_as out 3 --delta-from out/2
+mv log/a.csv a.csv
+expect_exit 0 "an export after a training file has gone" export_as full 3
+same "has the checkpoint's states, and the later rows" "$(states full/2)" "$(states full/3)"
+mv a.csv log
+rm log/c.csv
+expect_exit 0 "a delta of a delta, after the later file has gone" export_as out 3 --delta-from out/2
 same "removes the groups that only this file had" "$(groups log/*)" "$(states out/3 | counted)"
 expect_exit 0 "and the library finds the states through the chain" verify out/3 --mmap
 expect_exit 0 "a delta on a base without states" export_as bare 2 --delta-from bare/1
@@ -66,7 +70,12 @@ expect_exit 0 "a model of files that have a counter's column" "$MTPS" train -c m
     --set 'data.train.files=[own.csv]' --set publish.with_counters=true --publish published
 check "warns that requests must send it" grep -q 'had a column shown, so the counter of that name has no states' "$err"
 same "and publishes the others" "$(groups log/b.csv | sed 's| counter/shown [0-9]*||')" "$(states published/1 | counted)"
+expect_exit 0 "an export that counts the files" export_as counted 1 --counters-before 2030-01-01
 mv log gone
-expect_error 66 "log" "an export needs the files" export_as out 4
+expect_exit 0 "an export without any file" export_as full 4
+same "has the states that the files give" "$(states counted/1)" "$(states full/4)"
+expect_exit 0 "also with evaluation files that continue the log" "$MTPS" export runs/continued -o later --version 1 --with-joins --with-counters
+same "(the same)" "$(states continued/1)" "$(states later/1)"
+expect_error 66 "log" "an export of an earlier time needs the files" export_as out 4 --counters-before 2023-11-15
 check "and leaves nothing without them" test ! -e out/4
 finish

@@ -50,7 +50,9 @@ same "  and the oldest run is deleted" "run-2 run-3 3" "$(runs) $(versions)"
 next_day 6
 expect_error 65 'has learnt' "a test file among the training files" retrain --test log/5.csv
 sed 2,600d log/5.csv >cut.csv
-expect_error 65 'no later than.* new model' "  or rows that were copied from them" retrain --test cut.csv
+expect_error 65 'has learnt' "  or rows that were copied from them" retrain --test cut.csv
+head -n 5 cut.csv >old.csv
+expect_error 65 'no later than.* new model' "  also too few to be recognised" retrain --test old.csv
 head -n 1 test.csv >empty.csv
 expect_error 65 'have 0 rows' "an empty test" retrain --test empty.csv
 head -n 9 test.csv >few.csv

@@ -37,12 +37,11 @@ said 0 'may lack'
 rows 2001 3000 >log.csv
 expect_exit 0 "an export after its file was replaced" "$MTPS" export counted -o replaced --with-counters
 said 0 'may lack'
-same_bytes "  has the checkpoint's counts" first-export/*/model.mtps replaced/*/model.mtps
 expect_exit 0 "an export of an earlier time" "$MTPS" export counted -o earlier --with-counters --counters-before 1700000007
 said 1 'may lack the rows of 1 of 1'
 rm log.csv
 expect_exit 0 "an export without the file" "$MTPS" export counted -o gone --with-counters
-same_bytes "  has them too" first-export/*/model.mtps gone/*/model.mtps
+same_bytes "  has the checkpoint's counts" first-export/*/model.mtps gone/*/model.mtps
 rows 2001 3000 >log.csv
 
 mkdir feed
