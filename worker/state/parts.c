@@ -101,7 +101,7 @@ static const struct part PARTS[] = {
      .inherit = inherit_rates},
 
     {.name = "imported tables",
-     .arrays = {"imported/*"},
+     .arrays = STATE_OF_IMPORTS,
      .moment = STATE_AFTER_MODEL,
      .store = store_imported,
      .load = load_imported,

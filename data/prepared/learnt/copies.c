@@ -17,24 +17,25 @@ struct copied_stretch {
     uint64_t n_before, n_within, n_after; /* probes that are not learnt */
 };
 
-static double position_of(const struct copies *c, const struct page_slice *s,
+static double position_of(const struct learnt_copies *c, const struct page_slice *s,
                           const struct fingerprints *f, size_t i)
 {
     return c->head->kind.is_timed ? f->times[i] : (double)(s->first_row + s->rows[i]);
 }
 
-static bool is_of_other_time(const struct copies *c, double time)
+static bool is_of_other_time(const struct learnt_copies *c, double time)
 {
     return time < c->head->first || time > c->head->last;
 }
 
-static bool is_probe(const struct copies *c, const struct fingerprints *f, size_t i)
+static bool is_probe(const struct learnt_copies *c, const struct fingerprints *f,
+                     size_t i)
 {
     return fingerprint_is_sampled(f->v[i], c->head->level) &&
            !is_of_other_time(c, f->times[i]);
 }
 
-static bool is_learnt(const struct copies *c, uint64_t fingerprint)
+static bool is_learnt(const struct learnt_copies *c, uint64_t fingerprint)
 {
     return key_set_find(&c->sampled, fingerprint) != SET_NONE;
 }
@@ -50,7 +51,7 @@ static void add_stretch(struct copied_stretch *to, struct copied_stretch s)
 }
 
 struct reading {
-    const struct copies *copies;
+    const struct learnt_copies *copies;
     bool counts_learnt;
     struct copied_stretch *own; /* [n_files] what this worker adds */
 };
@@ -59,7 +60,7 @@ static enum status count_probes(void *reading, const struct page_slice *s,
                                 const struct fingerprints *f, UNUSED struct error *err)
 {
     const struct reading *r = reading;
-    const struct copies *c = r->copies;
+    const struct learnt_copies *c = r->copies;
     struct copied_stretch *own = &r->own[f->file];
     for (size_t i = 0; i < s->n; i++) {
         if (!is_probe(c, f, i) || is_learnt(c, f->v[i]) != r->counts_learnt) continue;
@@ -83,14 +84,14 @@ static void fold_stretches(void *reading, void *all)
         add_stretch((struct copied_stretch *)all + i, r->own[i]);
 }
 
-static bool exceeds_chance(const struct copies *c, const struct copied_stretch *s)
+static bool exceeds_chance(const struct learnt_copies *c, const struct copied_stretch *s)
 {
     double least = LEAST_SHARE + TIMES_CHANCE * c->head->chance;
     return s->n_learnt >= LEAST_MATCHES &&
            (double)s->n_learnt >= least * (double)(s->n_learnt + s->n_within);
 }
 
-static enum status read_rows(struct copies *c, const struct dataset *d,
+static enum status read_rows(struct learnt_copies *c, const struct dataset *d,
                              bool counts_learnt, struct error *err)
 {
     struct reading r = {c, counts_learnt, c->files + c->n_files};
@@ -104,7 +105,7 @@ static enum status read_rows(struct copies *c, const struct dataset *d,
     return ST_OK;
 }
 
-static enum status make_index(struct copies *c, const struct row_sample *sample,
+static enum status make_index(struct learnt_copies *c, const struct learnt_sample *sample,
                               struct error *err)
 {
     for (size_t i = 0; i < sample->n; i++)
@@ -115,17 +116,18 @@ static enum status make_index(struct copies *c, const struct row_sample *sample,
     return c->files ? ST_OK : mem_error(err, WHAT, c->n_files * sizeof *c->files);
 }
 
-enum status copies_find(const struct row_sample *sample, const struct dataset *d,
-                        struct copies *out, struct error *err)
+enum status learnt_copies_find(const struct learnt_sample *sample,
+                               const struct dataset *d, struct learnt_copies *out,
+                               struct error *err)
 {
-    *out = (struct copies){.head = &sample->head, .n_files = d->inputs.n_files};
+    *out = (struct learnt_copies){.head = &sample->head, .n_files = d->inputs.n_files};
     if (!sample->n || d->spec.one_pass) return ST_OK;
     TRY(team_agree(d->spec.team, make_index(out, sample, err), err));
     TRY(read_rows(out, d, true, err));
     return out->are_found ? read_rows(out, d, false, err) : ST_OK;
 }
 
-void copies_close(struct copies *c)
+void learnt_copies_close(struct learnt_copies *c)
 {
     key_set_close(&c->sampled);
     mem_free(c->files);
@@ -133,8 +135,9 @@ void copies_close(struct copies *c)
 
 /* A stretch goes on where no probe speaks against it. But logs grow at their end, so it does that
  * there only up to the learnt time. */
-enum copy_verdict copies_judge(const struct copies *c, const struct page_slice *s,
-                               const struct fingerprints *f, size_t i)
+enum copy_verdict learnt_copies_judge(const struct learnt_copies *c,
+                                      const struct page_slice *s,
+                                      const struct fingerprints *f, size_t i)
 {
     const struct copied_stretch *t = &c->files[f->file];
     if (!exceeds_chance(c, t) || is_of_other_time(c, f->times[i])) return COPY_NONE;

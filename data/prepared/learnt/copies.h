@@ -6,18 +6,19 @@
 #include "data/prepared/learnt/sample.h"
 
 /* The members are private, except for `are_found`. */
-struct copies {
+struct learnt_copies {
     bool are_found;
-    const struct row_sample_head *head;
+    const struct learnt_sample_head *head;
     struct key_set sampled;
     struct copied_stretch *files;
     size_t n_files;
 };
 
 /* Collective. The sample is borrowed. Close the result also after a failure. */
-enum status copies_find(const struct row_sample *sample, const struct dataset *d,
-                        struct copies *out, struct error *err) MUST_USE;
-void copies_close(struct copies *c);
+enum status learnt_copies_find(const struct learnt_sample *sample,
+                               const struct dataset *d, struct learnt_copies *out,
+                               struct error *err) MUST_USE;
+void learnt_copies_close(struct learnt_copies *c);
 
 enum copy_verdict {
     COPY_NONE,
@@ -27,7 +28,8 @@ enum copy_verdict {
     COPY_SAMPLED
 };
 /* Judges row i of a slice. */
-enum copy_verdict copies_judge(const struct copies *c, const struct page_slice *s,
-                               const struct fingerprints *f, size_t i);
+enum copy_verdict learnt_copies_judge(const struct learnt_copies *c,
+                                      const struct page_slice *s,
+                                      const struct fingerprints *f, size_t i);
 
 #endif

@@ -29,7 +29,7 @@ struct search {
         *filters; /* by split; NULL if no span has it, or if it cannot be applied */
     const char **columns; /* that the splits read and the data set does not keep */
     size_t n_columns, max_columns;
-    struct copies copies[LEARNT_MOST_SAMPLES];
+    struct learnt_copies copies[LEARNT_MOST_SAMPLES];
     struct fingerprinter
         *fingerprinters[LEARNT_MOST_SAMPLES]; /* of those that are found */
     struct cursor *cursor;
@@ -203,7 +203,7 @@ static enum status apply_sample(struct search *s, size_t k, const struct page_sl
     const struct fingerprints *f;
     TRY(fingerprinter_run(s->fingerprinters[k], s->cursor, rows, &f, err));
     for (size_t i = 0; i < rows->n; i++) {
-        enum copy_verdict v = copies_judge(&s->copies[k], rows, f, i);
+        enum copy_verdict v = learnt_copies_judge(&s->copies[k], rows, f, i);
         uint8_t *mark = &learnt[rows->rows[i]];
         if (v == COPY_SAMPLED || !(*mark & IN_KNOWN_FILE)) *mark |= marks[v];
     }
@@ -278,7 +278,7 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
     TRY(team_agree(team, unpack_spans(s, err), err));
     bool has_copies = false;
     for (size_t k = 0; k < s->splits->n_samples; k++) {
-        TRY(copies_find(&s->splits->samples[k], s->data, &s->copies[k], err));
+        TRY(learnt_copies_find(&s->splits->samples[k], s->data, &s->copies[k], err));
         has_copies |= s->copies[k].are_found;
     }
     if (!s->n_spans && !has_copies) return ST_OK;
@@ -335,7 +335,7 @@ enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_
         if (s.filters[k]) filter_close(s.filters[k]);
     for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++) {
         fingerprinter_destroy(s.fingerprinters[k]);
-        copies_close(&s.copies[k]);
+        learnt_copies_close(&s.copies[k]);
     }
     dataset_close(s.wider);
     learnt_destroy(s.splits);

@@ -133,7 +133,7 @@ void learnt_pack(const struct learnt *l, struct buffer *out)
     pack_u64(out, l->skips_earlier);
     pack_u64(out, l->n_earlier_samples);
     pack_u64(out, l->n_samples > l->n_earlier_samples);
-    for (size_t i = 0; i < l->n_samples; i++) row_sample_pack(&l->samples[i], out);
+    for (size_t i = 0; i < l->n_samples; i++) learnt_sample_pack(&l->samples[i], out);
 }
 
 static struct learnt_split unpack_split(struct unpacker *u)
@@ -163,7 +163,7 @@ static enum status unpack_samples(struct learnt *l, struct unpacker *u, struct e
     bool has_own = unpack_u64(u) != 0;
     if (n_earlier >= LEARNT_MOST_SAMPLES) return damaged(err);
     while (l->n_samples < n_earlier + has_own)
-        TRY(row_sample_unpack(u, &l->samples[l->n_samples++], err));
+        TRY(learnt_sample_unpack(u, &l->samples[l->n_samples++], err));
     l->n_earlier_samples = n_earlier;
     return u->bad ? damaged(err) : ST_OK;
 }
@@ -223,11 +223,11 @@ static void drop_sample(struct learnt *l, size_t i)
 static enum status hand_on_sample(struct learnt *l, struct error *err)
 {
     for (size_t i = 0; i + 1 < l->n_samples; i++) {
-        struct row_sample *last = &l->samples[l->n_samples - 1];
+        struct learnt_sample *last = &l->samples[l->n_samples - 1];
         if (memcmp(&l->samples[i].head.kind, &last->head.kind, sizeof last->head.kind) !=
             0)
             continue;
-        TRY(row_sample_merge(last, &l->samples[i], err));
+        TRY(learnt_sample_merge(last, &l->samples[i], err));
         drop_sample(l, i);
     }
     if (l->n_samples == LEARNT_MOST_SAMPLES) drop_sample(l, 0);
@@ -350,11 +350,11 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
 enum status learnt_add_sample(struct learnt *l, const struct dataset *train,
                               struct error *err)
 {
-    struct row_sample sample;
+    struct learnt_sample sample;
     assert(!l ||
            (l->n_samples == l->n_earlier_samples && l->n_samples < LEARNT_MOST_SAMPLES));
     if (train->spec.one_pass) return ST_OK;
-    enum status st = row_sample_take(train, &sample, err);
+    enum status st = learnt_sample_take(train, &sample, err);
     if (st == ST_OK && l)
         l->samples[l->n_samples++] = sample;
     else

@@ -49,7 +49,7 @@ struct learnt {
     bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
     bool skips_earlier; /* the run does not train on the rows of earlier runs */
     /* Earlier runs have one for each kind of fingerprint. The run's own comes last. */
-    struct row_sample samples[LEARNT_MOST_SAMPLES];
+    struct learnt_sample samples[LEARNT_MOST_SAMPLES];
     size_t n_samples, n_earlier_samples;
     struct arena texts;
 };

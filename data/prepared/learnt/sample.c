@@ -20,7 +20,7 @@ static uint64_t key_of(const uint64_t *fingerprint)
 }
 KEY_SORT_DEFINE(sort_fingerprints, uint64_t, key_of)
 
-static void thin(struct row_sample *s)
+static void thin(struct learnt_sample *s)
 {
     size_t n = 0;
     for (size_t i = 0; i < s->n; i++)
@@ -30,7 +30,7 @@ static void thin(struct row_sample *s)
     s->n = n;
 }
 
-static enum status add_fingerprints(struct row_sample *s, const uint64_t *v, size_t n,
+static enum status add_fingerprints(struct learnt_sample *s, const uint64_t *v, size_t n,
                                     struct error *err)
 {
     size_t capacity = s->n;
@@ -41,14 +41,14 @@ static enum status add_fingerprints(struct row_sample *s, const uint64_t *v, siz
     s->n += n;
     sort_fingerprints(s->v, scratch, s->n);
     mem_free(scratch);
-    for (thin(s); s->n > ROW_SAMPLE_MOST; thin(s)) s->head.level++;
+    for (thin(s); s->n > LEARNT_SAMPLE_MOST; thin(s)) s->head.level++;
     return ST_OK;
 }
 
-enum status row_sample_merge(struct row_sample *to, const struct row_sample *from,
-                             struct error *err)
+enum status learnt_sample_merge(struct learnt_sample *to,
+                                const struct learnt_sample *from, struct error *err)
 {
-    struct row_sample_head *h = &to->head;
+    struct learnt_sample_head *h = &to->head;
     assert(!memcmp(&h->kind, &from->head.kind, sizeof h->kind));
     if (from->head.level > h->level) h->level = from->head.level;
     h->first = fmin(h->first, from->head.first);
@@ -58,20 +58,20 @@ enum status row_sample_merge(struct row_sample *to, const struct row_sample *fro
     return add_fingerprints(to, from->v, from->n, err);
 }
 
-void row_sample_pack(const struct row_sample *s, struct buffer *out)
+void learnt_sample_pack(const struct learnt_sample *s, struct buffer *out)
 {
     pack(out, &s->head, sizeof s->head);
     pack_u64(out, s->n);
     pack(out, s->v, s->n * sizeof *s->v);
 }
 
-enum status row_sample_unpack(struct unpacker *u, struct row_sample *out,
-                              struct error *err)
+enum status learnt_sample_unpack(struct unpacker *u, struct learnt_sample *out,
+                                 struct error *err)
 {
-    const struct row_sample_head *head = unpack(u, 1, sizeof *head);
+    const struct learnt_sample_head *head = unpack(u, 1, sizeof *head);
     uint64_t n = unpack_u64(u);
     const uint64_t *v = unpack(u, n, sizeof *v);
-    *out = (struct row_sample){0};
+    *out = (struct learnt_sample){0};
     if (!head || !v) return ST_OK;
     out->head = *head;
     return add_fingerprints(out, v, n, err);
@@ -85,7 +85,7 @@ struct sampled_row {
 };
 
 struct sampling {
-    struct row_sample_head *head;
+    struct learnt_sample_head *head;
     struct key_set keys;
     struct sampled_row *rows; /* [keys.n] */
     size_t capacity;
@@ -103,7 +103,7 @@ static enum status add_row(struct sampling *s, struct sampled_row row, struct er
     return ST_OK;
 }
 
-static void add_time(struct row_sample_head *h, double time)
+static void add_time(struct learnt_sample_head *h, double time)
 {
     if (!isfinite(time)) return;
     if (!(h->first <= time)) h->first = time;
@@ -124,7 +124,7 @@ static enum status add_slice(void *sampling, const struct page_slice *slice,
 
 static void fold_times(void *own_head, void *all)
 {
-    const struct row_sample_head *own = own_head;
+    const struct learnt_sample_head *own = own_head;
     add_time(all, own->first);
     add_time(all, own->last);
 }
@@ -132,7 +132,7 @@ static void fold_times(void *own_head, void *all)
 static enum status exchange(struct sampling *s, const struct team *team,
                             struct error *err)
 {
-    struct row_sample_head own = *s->head;
+    struct learnt_sample_head own = *s->head;
     struct buffer rows = {0};
     if (team_size(team) == 1) return ST_OK;
     TRY(team_fold(team, s->head, sizeof own, fold_times, &own, err));
@@ -147,7 +147,7 @@ static enum status exchange(struct sampling *s, const struct team *team,
 }
 
 /* A new row looks like a learnt one about as often as a learnt row looks like another. */
-static enum status sum_up(const struct sampling *s, struct row_sample *out,
+static enum status sum_up(const struct sampling *s, struct learnt_sample *out,
                           struct error *err)
 {
     struct counter_timeline timeline = {0};
@@ -167,12 +167,12 @@ static enum status sum_up(const struct sampling *s, struct row_sample *out,
 }
 
 static enum status take_kind(const struct dataset *d, struct fingerprint_kind kind,
-                             struct row_sample *out, struct error *err)
+                             struct learnt_sample *out, struct error *err)
 {
     struct sampling s = {.head = &out->head};
-    out->head = (struct row_sample_head){.kind = kind, .first = NAN, .last = NAN};
+    out->head = (struct learnt_sample_head){.kind = kind, .first = NAN, .last = NAN};
     out->n = 0;
-    while (dataset_rows(d) >> out->head.level > ROW_SAMPLE_MOST) out->head.level++;
+    while (dataset_rows(d) >> out->head.level > LEARNT_SAMPLE_MOST) out->head.level++;
     enum status st = fingerprints_visit(d, kind, add_slice, &s, err);
     if (st == ST_OK) st = exchange(&s, d->spec.team, err);
     if (st == ST_OK) st = team_agree(d->spec.team, sum_up(&s, out, err), err);
@@ -181,11 +181,11 @@ static enum status take_kind(const struct dataset *d, struct fingerprint_kind ki
     return st;
 }
 
-enum status row_sample_take(const struct dataset *d, struct row_sample *out,
-                            struct error *err)
+enum status learnt_sample_take(const struct dataset *d, struct learnt_sample *out,
+                               struct error *err)
 {
     struct fingerprint_kind kind = {0};
-    *out = (struct row_sample){0};
+    *out = (struct learnt_sample){0};
     TRY(team_agree(d->spec.team, fingerprint_choose(d, &kind, err), err));
     TRY(take_kind(d, kind, out, err));
     if (!kind.is_timed || (out->n && out->head.chance <= MOST_CHANCE)) return ST_OK;

@@ -5,10 +5,10 @@
 
 #include "data/prepared/learnt/fingerprint.h"
 
-enum { ROW_SAMPLE_MOST = 1 << 18 };
+enum { LEARNT_SAMPLE_MOST = 1 << 18 };
 
-struct row_sample {
-    struct row_sample_head {
+struct learnt_sample {
+    struct learnt_sample_head {
         struct fingerprint_kind kind;
         uint64_t level;     /* as in fingerprint_is_sampled() */
         double first, last; /* the times of all rows, or NaN */
@@ -20,15 +20,16 @@ struct row_sample {
 };
 
 /* Collective. Gives every worker the sample of the selected rows, which must be freed also after a failure. */
-enum status row_sample_take(const struct dataset *d, struct row_sample *out,
-                            struct error *err) MUST_USE;
+enum status learnt_sample_take(const struct dataset *d, struct learnt_sample *out,
+                               struct error *err) MUST_USE;
 /* Adds a sample of the same kind. */
-enum status row_sample_merge(struct row_sample *to, const struct row_sample *from,
-                             struct error *err) MUST_USE;
+enum status learnt_sample_merge(struct learnt_sample *to,
+                                const struct learnt_sample *from,
+                                struct error *err) MUST_USE;
 
-void row_sample_pack(const struct row_sample *s, struct buffer *out);
+void learnt_sample_pack(const struct learnt_sample *s, struct buffer *out);
 /* Makes a copy. Damaged bytes set u->bad. */
-enum status row_sample_unpack(struct unpacker *u, struct row_sample *out,
-                              struct error *err) MUST_USE;
+enum status learnt_sample_unpack(struct unpacker *u, struct learnt_sample *out,
+                                 struct error *err) MUST_USE;
 
 #endif
