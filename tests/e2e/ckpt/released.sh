@@ -14,6 +14,8 @@
 #   bundles' lists for users.csv; a followed job that has erased a user. Its store/ is for mirror/released.sh.
 # released/5.tar.zst, by 0.5.0: a paused chain of increments from two servers; a bundle with a large table,
 #   whose log wide.sh prints; a drafted feed with a holdout, also as a followed job; and a log of served lists.
+# released/6.tar.zst, by 0.6.0: a run that ends within an epoch; a paused hot start from it with one more task;
+#   drafts for a log of impressions and for a blended feed, the latter also as a followed job.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/ckpt/released_lib.sh
@@ -143,22 +145,49 @@ scores "  gives the same scores" scores/chain.csv --ckpt hot --input test.csv
 expect_exit 0 "0.5.0, chain: the paused run resumes" "$MTPS" train -c chain.yaml --run-dir runs/chain
 check "  from its last increment" grep -qE 'resum.*step-0*30\b' "$err"
 expect_exit 0 "  and its checkpoints are sound" "$MTPS" ckpt verify runs/chain
-for name in feed stream; do
-    same "0.5.0, $name: the digest is the same to the bit" "$(digest "runs/$name")" "$(cat "scores/$name.digest")"
-    lists "0.5.0, $name: the bundle gives the lists that it gave" "scores/lists-$name.csv" "bundles/$name"
-    expect_exit 0 "0.5.0, $name: a bundle is exported from the checkpoint" "$MTPS" export "runs/$name" -o "$name.again" \
-        --with-joins --with-counters
-    lists "  and gives the same lists" "scores/lists-$name.csv" "$name.again"
-done
-expect_exit 0 "0.5.0, feed: the finished run is started again" "$MTPS" train -c feed.yaml --run-dir runs/feed
-same "  and keeps its model" "$(cat scores/feed.digest)" "$(digest runs/feed)"
-cp later/* events
-expect_exit 0 "0.5.0: a followed job goes on" "$MTPS" train -c feed.yaml --follow --publish bundles/stream \
-    --set follow.stop_when_idle=0 --run-dir runs/stream
-same "  to pass 20" "20 learnt" "$(outcomes)"
-expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream/20 -i users.csv
+feeds() { # RELEASE
+    for name in feed stream; do
+        same "$1, $name: the digest is the same to the bit" "$(digest "runs/$name")" "$(cat "scores/$name.digest")"
+        lists "$1, $name: the bundle gives the lists that it gave" "scores/lists-$name.csv" "bundles/$name"
+        expect_exit 0 "$1, $name: a bundle is exported from the checkpoint" "$MTPS" export "runs/$name" -o "$name.again" \
+            --with-joins --with-counters
+        lists "  and gives the same lists" "scores/lists-$name.csv" "$name.again"
+    done
+    expect_exit 0 "$1, feed: the finished run is started again" "$MTPS" train -c feed.yaml --run-dir runs/feed
+    same "  and keeps its model" "$(cat scores/feed.digest)" "$(digest runs/feed)"
+    cp later/* events
+    expect_exit 0 "$1: a followed job goes on" "$MTPS" train -c feed.yaml --follow --publish bundles/stream \
+        --set follow.stop_when_idle=0 --run-dir runs/stream
+    same "  to pass 20" "20 learnt" "$(outcomes)"
+    expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream/20 -i users.csv
+}
+feeds 0.5.0
+newer_keys_marked 0.5.0
 
-# ---- flags, keys and C functions. The lists of 0.5.0 include those of all earlier releases.
+unpack 6
+for name in half grown; do
+    checkpoint "0.6.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done
+expect_exit 0 "0.6.0, half: a hot start from it" "$MTPS" train -c half.yaml --run-dir hot \
+    --set 'hot_start={from: runs/half, mode: all}' --set train.max_steps=0 --set data.eval=null
+scores "  gives the same scores" scores/half.csv --ckpt hot --input test.csv
+for name in grown half; do
+    expect_exit 0 "0.6.0, $name: the run resumes" "$MTPS" train -c "$name.yaml" --set train.epochs=2 --json
+    check "  from its checkpoint" grep -qE 'resum.*step-0*[1-9]' "$err"
+    same "  and ends with its second epoch" 76 "$(json steps <"$out")"
+done
+run "$MTPS" eval runs/lists lists.csv --json
+check "0.6.0, lists: the checkpoint knows the rows that it has learnt" grep -q '"learnt":{"eval"' "$out"
+scores "  and gives the scores that it gave" scores/lists.csv --ckpt runs/lists --input lists-test.csv
+scores "  as does its bundle" scores/bundle-lists.csv --bundle bundles/lists --input lists-test.csv
+expect_exit 0 "  and a bundle that is exported now" "$MTPS" export runs/lists -o lists.again
+scores "  gives the same scores" scores/bundle-lists.csv --bundle lists.again --input lists-test.csv
+expect_exit 0 "  the finished run is started again" "$MTPS" train -c lists.yaml
+same "  and has its digest" "$(cat scores/lists.digest)" "$(digest runs/lists)"
+lists "0.6.0, feed: the bundle gives the new items that it gave" scores/lists-new.csv bundles/feed --drop-seen
+feeds 0.6.0
+
+# ---- flags, keys and C functions. The lists of 0.6.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -174,12 +203,13 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-offered 0.5.0
-newer_keys_marked 0.5.0
+sed -i '/^key mtpsconfig/d' surface.txt # as in 0.4.0
+offered 0.6.0
+newer_keys_marked 0.6.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.5.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.6.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"

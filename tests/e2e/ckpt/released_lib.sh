@@ -23,9 +23,9 @@ scores() { # SENTENCE EXPECTED.csv predict-option...
     check "$sentence" close got.csv "$expected"
 }
 
-lists() { # SENTENCE EXPECTED.csv BUNDLE
+lists() { # SENTENCE EXPECTED.csv BUNDLE [OPTION...]
     rm -f got.csv
-    run "$MTPS" recommend "$3" -i users.csv --top-k 5 -o got.csv
+    run "$MTPS" recommend "${@:3}" -i users.csv --top-k 5 -o got.csv
     check "$1" close got.csv "$2"
 }
 
