@@ -91,7 +91,7 @@ endfunction()
 #   TIMEOUT   the time after which the test counts as hung if it has the machine to itself
 #   COST      its usual duration, roughly; long tests start first, so that none is left for the end
 #   ALONE     the reason why no other test may run beside it
-#   EXTENDED  the reason why it belongs to tests/extended.sh instead of tests/run.sh
+#   EXTENDED  the reason why it belongs to tests/extended.sh instead of tests/full.sh
 #   THOROUGH  it belongs to tests/thorough.sh
 function(mtps_test_properties test)
   cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT;COST;ALONE;EXTENDED" "LABELS" ${ARGN})
@@ -135,13 +135,35 @@ function(mtps_pass_test_options test)
   mtps_test_properties(${test} ${options} LABELS ${ARGN})
 endfunction()
 
-# mtps_test(KIND NAME LINK targets [SOURCES more.c] [options of mtps_test_properties]): test_NAME.c
-# of the calling folder becomes the test KIND.NAME. Its labels are KIND and the folder's `rooms`.
+# mtps_test_objects(OUT source...): the object files of sources that tests share, each compiled once.
+function(mtps_test_objects out)
+  set(objects "")
+  foreach(source IN LISTS ARGN)
+    get_filename_component(name ${source} NAME_WE)
+    if(NOT TARGET test_part_${name})
+      add_library(test_part_${name} OBJECT ${source})
+      target_link_libraries(test_part_${name} PRIVATE mtps::testlib PkgConfig::JANSSON)
+    endif()
+    list(APPEND objects $<TARGET_OBJECTS:test_part_${name}>)
+  endforeach()
+  set(${out} ${objects} PARENT_SCOPE)
+endfunction()
+
+# mtps_test(KIND NAME LINK targets [SOURCES more.c] [OPTIMISED] [options of mtps_test_properties]):
+# test_NAME.c of the calling folder becomes the test KIND.NAME. Its labels are KIND and the folder's
+# `rooms`. Optimising most tests takes longer than running them; OPTIMISED marks the others.
 function(mtps_test kind name)
-  cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT;COST;ALONE;EXTENDED" "LINK;SOURCES" ${ARGN})
+  cmake_parse_arguments(ARG "THOROUGH;OPTIMISED" "TIMEOUT;COST;ALONE;EXTENDED" "LINK;SOURCES" ${ARGN})
   set(target test_${kind}_${name})
-  add_executable(${target} test_${name}.c ${ARG_SOURCES})
+  mtps_test_objects(objects ${ARG_SOURCES})
+  add_executable(${target} test_${name}.c ${objects})
   target_link_libraries(${target} PRIVATE mtps_options ${ARG_LINK} mtps::testlib cmocka::cmocka)
+  if(NOT ARG_OPTIMISED)
+    set_property(SOURCE test_${name}.c APPEND PROPERTY COMPILE_OPTIONS -O0 -U_FORTIFY_SOURCE)
+  endif()
+  if(kind STREQUAL "unit")
+    add_dependencies(quick_tests ${target})
+  endif()
   add_test(NAME ${kind}.${name} COMMAND ${target} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   mtps_pass_test_options(${kind}.${name} ${kind} ${rooms})
 endfunction()

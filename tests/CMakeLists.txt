@@ -1,3 +1,10 @@
+# Tests keep their own assertions beside a release build.
+add_compile_options(-UNDEBUG)
+
+# What tests/run.sh builds. Each unit test adds itself.
+add_custom_target(quick_tests)
+add_dependencies(quick_tests mtps mtps_infer mtps_faults mtps_site)
+
 # testlib: what test programs share (tests/lib).
 add_library(mtps_testlib STATIC lib/tmpdir.c)
 add_library(mtps::testlib ALIAS mtps_testlib)

@@ -8,7 +8,7 @@
 #   clang      the system's clang and libraries, without libmicrohttpd
 #   aarch64    cross-compiled, under qemu: tests/aarch64.sh, which has its own set of tests
 #
-# A short set of tests runs; --all builds everything and runs the default set. A stack lies in
+# A short set of tests runs; --all builds everything and runs the full set. A stack lies in
 # build/stacks/NAME, and its results in build/stacks/NAME.xml (JUnit). For root, a user without
 # rights builds the stacks from conda-forge, in a copy of the tree that is removed afterwards.
 # With --hosts, root then launches jobs of that build on emulated hosts and under Slurm.

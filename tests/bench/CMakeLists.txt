@@ -30,7 +30,7 @@ if(NOT MTPS_SANITIZE)
   mtps_test_properties(bench.instructions EXTENDED "needs valgrind" TIMEOUT 400 COST 150 LABELS bench)
 endif()
 
-# Experiments with a verdict: long, outside of the default set.
+# Experiments with a verdict: long, outside of the full set.
 add_test(NAME bench.synth_mmoe COMMAND bench_synth_mmoe)
 set_tests_properties(bench.synth_mmoe PROPERTIES
   LABELS "bench;thorough" TIMEOUT 1800 PROCESSORS 2)

@@ -1,5 +1,9 @@
 # The program as a user runs it.
-#
+
+# One test of each main use, which tests/run.sh runs after the quick start.
+set(quick train golden_digests mpirun resume hot_start page_init page_compare page_deployment
+          page_follow recommend python)
+
 # mtps_e2e(NAME SCRIPT [ARGS argument...] [ROOMS folder...] [options of mtps_test_properties]):
 # SCRIPT.sh of the calling folder becomes the test e2e.NAME. ROOMS names the source folders that
 # it checks, in place of those that its folder has below.
@@ -10,6 +14,10 @@ function(mtps_e2e name script)
   endif()
   if(NOT ARG_COST AND NOT ARG_TIMEOUT)
     set(ARG_COST 4) # before the unit tests, most of which take a moment
+  endif()
+  if(name IN_LIST quick)
+    list(APPEND ARG_ROOMS quick)
+    set_property(GLOBAL APPEND PROPERTY MTPS_QUICK_TESTS ${name})
   endif()
   add_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${ARG_ARGS})
   mtps_pass_test_options(e2e.${name} e2e ${ARG_ROOMS})
@@ -39,3 +47,9 @@ mtps_test_folder(python serve/python)
 mtps_test_folder(retrieval data/prepared worker)
 mtps_test_folder(serve serve)
 mtps_test_folder(train worker)
+
+get_property(found GLOBAL PROPERTY MTPS_QUICK_TESTS)
+list(REMOVE_ITEM quick ${found})
+if(quick)
+  message(FATAL_ERROR "the quick set names tests that do not exist: ${quick}")
+endif()

@@ -1,4 +1,4 @@
-# Shared by the scripts that run a set of tests (run.sh, extended.sh, thorough.sh, stacks.sh). Sourced.
+# Shared by the scripts that run a set of tests (run.sh, full.sh, extended.sh, thorough.sh, stacks.sh). Sourced.
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
@@ -18,7 +18,7 @@ provide() {
 build_tests() {
     local strict=OFF
     if [[ $("${CC:-cc}" -dumpversion 2>/dev/null) =~ ^12(\.|$) ]]; then strict=ON; fi
-    launch/build.sh build/tests -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
+    launch/build.sh build/tests -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g1" \
         -DMTPS_TESTS=ON -DMTPS_WERROR=$strict
 }
 

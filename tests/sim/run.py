@@ -91,7 +91,7 @@ def find_program(build, mtps=None, library=None):
     preload = [f"{build}/tests/libmtps_faults.so", f"{build}/tests/sim/libmtps_sim_clock.so"]
     for path in (mtps, library, *preload):
         if not os.path.exists(path):
-            sys.exit(f"error: sim: {path} is missing\nhint: tests/run.sh -L sim builds it")
+            sys.exit(f"error: sim: {path} is missing\nhint: tests/full.sh -L sim builds it")
     return Program(mtps, library, ":".join(preload), find_mpirun(mtps))
 
 

@@ -1,7 +1,7 @@
 mtps_test(unit prepare LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit prepare_contents LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit dataset LINK mtps::prepared SOURCES data_sample.c)
-mtps_test(unit stream LINK mtps::prepared SOURCES data_sample.c)
+mtps_test(unit stream OPTIMISED LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit scan LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit fit LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit distinct LINK mtps::prepared)

@@ -1,5 +1,5 @@
 mtps_test(unit server LINK mtps::ps mtps::worker mtps::math SOURCES ../../lib/toy.c)
-mtps_test(unit table LINK mtps::ps)
+mtps_test(unit table OPTIMISED LINK mtps::ps)
 mtps_test(unit table_snapshot LINK mtps::ps)
 mtps_test(unit heap LINK mtps::ps -Wl,--wrap=sysconf,--wrap=madvise)
 mtps_test(unit pulls LINK mtps::ps)
