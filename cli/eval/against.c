@@ -32,6 +32,7 @@ struct comparison {
 struct task_means {
     char metric[48];
     double pairs, candidate, served;
+    double tolerance; /* as a share of `served` */
     double harm,
         error; /* by how much the candidate is worse, and the standard error of that */
 };
@@ -77,6 +78,7 @@ static enum status compare_lists(const struct comparison *c, size_t task,
     if (st == ST_OK)
         st = outcomes_of_users(&c->served.spec, served_task, top_k, &other, err);
     *out = pair_users(&own, &other);
+    out->tolerance = c->candidate.spec.settings->guard.tolerance;
     snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
     mem_free(own.v);
     mem_free(other.v);
@@ -105,8 +107,9 @@ static enum status compare_scores(const struct comparison *c, size_t task,
         if (isnan(own.label) || own.weight == 0 || !isfinite(served)) continue;
         pairs[n++] = (struct paired_row){own.label, own.weight, own.score, served};
     }
-    const struct loss_pair sums = contest_losses(cfg, pairs, n, scratch);
-    *out = means_of(&sums);
+    const struct task_evidence e = contest_losses(cfg, pairs, n, scratch);
+    *out = means_of(&e.learnt);
+    out->tolerance = task_tolerance(&e, c->candidate.spec.settings->guard.tolerance);
     snprintf(out->metric, sizeof out->metric, "%s",
              cfg->loss == LOSS_BCE ? "logloss" : "mse");
     arena_close(&arena);
@@ -120,8 +123,7 @@ static const char *judge(struct comparison *c, const char *task,
     if (settings_names_fit(&s->guard.ignore, task)) return "ignored";
     if (m->pairs < LEAST_PAIRS) return "too few";
     c->n_judged++;
-    if (m->harm <= fmax(s->guard.tolerance * m->served, CLEARLY_WORSE * m->error))
-        return "ok";
+    if (m->harm <= fmax(m->tolerance * m->served, CLEARLY_WORSE * m->error)) return "ok";
     c->is_worse = true;
     return "worse";
 }

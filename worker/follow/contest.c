@@ -218,9 +218,9 @@ static struct loss_pair recalls_of(const struct paired_scores *hits)
     return p;
 }
 
-struct loss_pair contest_losses(const struct task_cfg *task,
-                                const struct paired_row *pairs, size_t n,
-                                struct scored_row *rows)
+struct task_evidence contest_losses(const struct task_cfg *task,
+                                    const struct paired_row *pairs, size_t n,
+                                    struct scored_row *rows)
 {
     const struct task_cfg plain = {.loss = task->loss == LOSS_BCE ? LOSS_BCE : LOSS_MSE};
     struct task_evidence e;
@@ -233,15 +233,16 @@ struct loss_pair contest_losses(const struct task_cfg *task,
                                       .after = output_of(plain.loss, r->candidate)};
     }
     task_evidence_of(&plain, rows, n, &e);
-    return e.learnt;
+    return e;
 }
 
-static struct loss_pair losses_of(const struct task_cfg *task,
-                                  const struct paired_scores *scores,
-                                  struct scored_row *rows)
+static struct task_evidence losses_of(const struct task_cfg *task,
+                                      const struct paired_scores *scores,
+                                      struct scored_row *rows)
 {
     assert(scores->n <= SERVED_MOST_ROWS);
-    if (task->loss == LOSS_SOFTMAX) return recalls_of(scores);
+    if (task->loss == LOSS_SOFTMAX)
+        return (struct task_evidence){.learnt = recalls_of(scores), .is_recall = true};
     return contest_losses(task, scores->rows, scores->n, rows);
 }
 
@@ -280,13 +281,15 @@ static void judge_round(const struct settings *s, struct round *r)
     for (size_t k = 0; k < s->n_tasks; k++) {
         bool has_few_labels = r->scores[k].n < most_labels / 10;
         const char *name = s->tasks[k].name;
-        const struct loss_pair more = losses_of(&s->tasks[k], &r->scores[k], r->rows);
+        const struct task_evidence e = losses_of(&s->tasks[k], &r->scores[k], r->rows);
         const struct loss_pair before = earlier_losses(r, name);
         struct loss_pair sums = before;
         char why[VERDICT_TEXT / 2];
-        bool matches = task_matches(&sums, &more, s->tasks[k].loss == LOSS_SOFTMAX,
-                                    needs_proof && !has_few_labels, s->guard.tolerance,
-                                    why, sizeof why);
+        const bool must_prove = needs_proof && !has_few_labels;
+        bool matches =
+            task_matches(&sums, &e.learnt, e.is_recall, must_prove, s->guard.tolerance,
+                         why, sizeof why) &&
+            !task_falls_short(&sums, must_prove, task_tolerance(&e, s->guard.tolerance));
         r->outcome.tasks.v[r->outcome.tasks.n++] =
             (struct task_losses){name, r->is_fresh ? sums : before};
         has_evidence |= sums.rows > 0;

@@ -8,6 +8,7 @@
 #ifndef MTPS_WORKER_FOLLOW_CONTEST_H
 #define MTPS_WORKER_FOLLOW_CONTEST_H
 
+#include "worker/guard/fitness.h"
 #include "worker/follow/early_tables.h"
 
 /* The model as it is now, with these side tables, which it borrows. */
@@ -20,11 +21,10 @@ uint64_t contest_hash_tables(const struct follow_run *f,
 uint64_t contest_hash_ranking(const struct settings *s);
 
 /* The losses of both models in a ranking task. They may have been trained with different losses, so
- * a number is judged by its squared error. rows[n] is scratch. */
-struct scored_row;
-struct loss_pair contest_losses(const struct task_cfg *task,
-                                const struct paired_row *pairs, size_t n,
-                                struct scored_row *rows);
+ * a number is judged by its squared error. The pair is in `learnt`. rows[n] is scratch. */
+struct task_evidence contest_losses(const struct task_cfg *task,
+                                    const struct paired_row *pairs, size_t n,
+                                    struct scored_row *rows);
 
 /* Valid until the next record or version. */
 struct contest {

@@ -150,10 +150,28 @@ double loss_pair_deviation(const struct loss_pair *p)
 
 /* A model is worse only if enough rows show a loss that exceeds both the tolerance and the
  * noise. */
-static bool is_worse(const struct loss_pair *p, double tolerance)
+static bool exceeds(const struct loss_pair *p, double tolerance, double deviations)
 {
     return p->rows >= LEAST_ROWS && p->own > p->other * (1 + tolerance) &&
-           p->own - p->other > CLEARLY_WORSE * loss_pair_deviation(p);
+           p->own - p->other > deviations * loss_pair_deviation(p);
+}
+
+static bool is_worse(const struct loss_pair *p, double tolerance)
+{
+    return exceeds(p, tolerance, CLEARLY_WORSE);
+}
+
+double task_tolerance(const struct task_evidence *e, double tolerance)
+{
+    const double served = e->learnt.other, constant = e->worth.other;
+    const double share_of_gain = 10 * tolerance;
+    if (e->is_recall || share_of_gain >= 1 || !(served > 0)) return tolerance;
+    return fmin(tolerance, share_of_gain * fmax(constant - served, 0) / served);
+}
+
+bool task_falls_short(const struct loss_pair *p, bool needs_proof, double tolerance)
+{
+    return exceeds(p, tolerance, needs_proof ? CLEARLY_BETTER : CLEARLY_WORSE);
 }
 
 static double bias(double scores, double labels)
@@ -208,7 +226,8 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
 
 bool task_is_harmed(const struct task_evidence *e, double tolerance)
 {
-    return is_worse(&e->unlearnt, tolerance) || is_worse(&e->learnt, tolerance);
+    const double allowed = task_tolerance(e, tolerance);
+    return is_worse(&e->unlearnt, allowed) || is_worse(&e->learnt, allowed);
 }
 
 /* A pass has done harm if the loss is worse than before it, on rows not yet learnt or on all, or
@@ -286,14 +305,14 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e,
                  struct standing standing, double tolerance, char *why, size_t size)
 {
     bool fit = false;
-    double allowed = tolerance_with_lead(&standing.losses, tolerance);
+    double allowed = tolerance_with_lead(&standing.losses, task_tolerance(e, tolerance));
     if (!e->finite)
         snprintf(why, size, "has scores that are not finite");
     else if (r->state == TASK_NEW)
         fit = new_task_is_fit(r, e, why, size);
     else if (r->state == TASK_HELD && !e->skill.rows)
         snprintf(why, size, "has no labels, so it is not known whether it has recovered");
-    else if (is_unproven_leap(r, e, allowed))
+    else if (is_unproven_leap(r, e, tolerance_with_lead(&standing.losses, tolerance)))
         snprintf(
             why, size,
             "has changed its scores far more than usual, which the next pass must confirm");

@@ -53,6 +53,15 @@ double loss_pair_deviation(const struct loss_pair *p);
 void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
                       size_t n, struct task_evidence *out);
 
+/* The share by which a loss may exceed the one before the pass, which stands for the served model.
+ * All that a model knows of a rare label can be worth less than guard.tolerance of its loss, so this
+ * is at most ten times that share of what it gains over a constant: a fifth by default. */
+double task_tolerance(const struct task_evidence *e, double tolerance);
+
+/* Whether these losses of a model and of the served one exceed such a tolerance beyond noise. A
+ * model that `needs_proof` gets less benefit of the doubt. */
+bool task_falls_short(const struct loss_pair *p, bool needs_proof, double tolerance);
+
 enum task_state {
     TASK_NEW,     /* it is not served yet */
     TASK_TRUSTED, /* the model before the pass was fit */

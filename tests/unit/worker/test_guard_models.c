@@ -119,6 +119,31 @@ static void test_a_worse_model_is_held_until_it_has_recovered(void **state)
     assert_true(is_fit(&t, good, good, good));
 }
 
+/* The served model knows the rates of two kinds of rows, and the new one only their mean. */
+static void test_a_model_may_lose_a_fifth_of_a_small_gain(void **state)
+{
+    (void)state;
+    enum { N = 40000 };
+    static struct scored_row rows[N];
+    struct task_evidence e;
+    for (size_t i = 0; i < N; i++) {
+        const double rate = i % 2 ? 0.028 : 0.012;
+        rows[i] = (struct scored_row){(double)(i / 2 % 250) + 0.5 < 250 * rate, 1,
+                                      (float)log(rate / (1 - rate)), NAN,
+                                      (float)log(0.02 / 0.98)};
+    }
+    task_evidence_of(&click, rows, N, &e);
+    const double served = -(0.028 * log(0.028) + 0.972 * log(0.972) + 0.012 * log(0.012) +
+                            0.988 * log(0.988)) /
+                          2;
+    const double gain = -(0.02 * log(0.02) + 0.98 * log(0.98)) / served - 1;
+    assert_true(gain < 0.02);
+    assert_float_equal(task_tolerance(&e, 0.02), (gain / 5), 1e-6);
+    assert_true(task_is_harmed(&e, 0.02));
+    assert_true(task_falls_short(&e.learnt, false, task_tolerance(&e, 0.02)));
+    assert_false(task_is_harmed(&e, 0.5));
+}
+
 /* Compares a model with the served one on new rows, as a contest does. */
 static void meet(struct trial *t, struct model_like own, struct model_like served)
 {
@@ -281,6 +306,7 @@ static void test_small_passes_add_up_to_a_match_but_luck_does_not(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_model_may_lose_a_fifth_of_a_small_gain),
         cmocka_unit_test(test_evidence_has_the_weighted_losses),
         cmocka_unit_test(test_equal_models_are_fit_on_few_rows_and_on_many),
         cmocka_unit_test(test_a_few_rows_without_a_positive_prove_nothing),
