@@ -17,50 +17,25 @@
 # (tables.*.admit) and the steps after training, and each task's AUC on that day before training.
 # Running the command again resumes an interrupted day and skips finished days. Every other day
 # continues from the last day in the table, also a day that arrives late.
-set -euo pipefail
-export LC_ALL=C
+runs=runs/daily keep=7 from='' days=()
+# shellcheck source=launch/days.sh
+. "$(dirname "$(readlink -f "$0")")/days.sh"
 
-fail() { # what, hint, code
-    printf 'error: daily: %s\nhint: %s\n' "$1" "$2" >&2
-    exit "${3:-64}"
-}
-
-mtps=${MTPS:-mtps}
-config='' runs=runs/daily from='' keep=7 launch=()
-sets=() days=()
-while [ $# -gt 0 ]; do
+own_option() {
     case $1 in
-    -c | --config | --runs | --from | --keep | --set | --launch)
-        [ $# -ge 2 ] || fail "$1 needs a value" "usage: launch/daily.sh -c FILE DAY..."
-        case $1 in
-        --runs) runs=$2 ;;
-        --from) from=$2 ;;
-        --keep) keep=$2 ;;
-        --set) sets+=(--set "$2") ;;
-        --launch) read -ra launch <<<"$2" ;;
-        *) config=$2 ;;
-        esac
-        shift 2
-        ;;
-    -*) fail "$1: unknown option" "usage: launch/daily.sh -c FILE DAY..." ;;
-    *)
-        days+=("$1")
-        shift
-        ;;
+    --from) take_value && from=$2 ;;
+    -*) usage "$1: unknown option" ;;
+    *) days+=("$1") ;;
     esac
-done
-[ -n "$config" ] || fail "no configuration is given" "usage: launch/daily.sh -c FILE DAY..."
-[ ${#days[@]} -gt 0 ] || fail "no days are given" "list the days in order: launch/daily.sh -c $config 20220425 20220426"
-[[ $keep =~ ^[0-9]+$ ]] && [ "$keep" -ge 2 ] || fail "--keep $keep: expected a whole number of at least 2" "for example: --keep 7"
+}
+read_options "$@"
+[ ${#days[@]} -gt 0 ] || fail 64 "no days are given" "list the days in order: launch/daily.sh -c $config 20220425 20220426"
+check_keep 2
 for day in "${days[@]}"; do
-    [[ $day =~ ^[A-Za-z0-9._-]+$ ]] || fail "'$day' is not a valid name for a day" "use only letters, digits, '.', '_' and '-'"
+    [[ $day =~ ^[A-Za-z0-9._-]+$ ]] || fail 64 "'$day' is not a valid name for a day" "use only letters, digits, '.', '_' and '-'"
 done
-
 table=$runs/daily.tsv
-mkdir -p "$runs"
-# Two commands at a time would both continue from the same day.
-exec {lock}>>"$runs/daily.lock"
-flock -w 3 "$lock" || [ $? != 1 ] || fail "$runs: another daily.sh is training here" "wait for it to finish" 77
+lock_runs daily.lock 3
 
 # FILE: "TASK<tab>AUC" of every task in the JSON of eval.
 auc_of() {
@@ -68,42 +43,36 @@ auc_of() {
         sed -E 's/^"([^"]+)": ?\{"auc": ?/\1\t/'
 }
 
-# KEY FILE: the first whole number with this key.
-number() {
-    grep -oE "\"$1\": ?[0-9]+" "$2" | head -n 1 | grep -oE '[0-9]+$'
-}
+# SECTION: that section of the day's configuration, without its first line.
+section() { settings | sed -n "/^$1:/,/^[a-z]/{/^ /p}"; }
 
-# DAY SECTION: that section of the day's configuration, without its first line.
-section() {
-    "$mtps" config show -c "$config" "${sets[@]}" --set "vars.day=$1" | sed -n "/^$2:/,/^[a-z]/{/^ /p}"
-}
+# KEY: the value of that key under `data`.
+data_value() { section data | sed -n "/^  $1:/,/^  [a-z]/{s/^  $1: //p;/^   /p}"; }
 
 # DAY FILE: empties this JSON of eval if the model has learnt some of the day's rows.
 drop_learnt() {
     local learnt
     learnt=$(number learnt "$2") || return 0
     if [ "$learnt" = 0 ]; then
-        echo "warning: daily: the AUC of day $1 may be too high, because the previous model was trained on a version of its files" >&2
+        warn "the AUC of day $1 may be too high, because the previous model was trained on a version of its files"
         return
     fi
-    echo "warning: daily: day $1 has no AUC, because the previous model has learnt $learnt of its rows" >&2
+    warn "day $1 has no AUC, because the previous model has learnt $learnt of its rows"
     echo '{}' >"$2"
 }
 
 # DAY BEFORE: AUC of the day before's model on this day's rows, kept so that it is measured once.
-# If the model's configuration has changed since then (exit code 78), it is measured with its own.
+# It is measured with its own configuration, and with the day's side tables if they fit that.
 evaluate() {
-    local out=$runs/day-$1.before.json code=0
-    local eval=("$mtps" eval -q --ckpt "$2" --on train --json)
+    local out=$runs/day-$1.before.json rows
     [ -s "$out" ] && return
-    "${eval[@]}" -c "$config" "${sets[@]}" --set "vars.day=$1" >"$out.tmp" 2>"$out.err" </dev/null || code=$?
-    [ $code = 78 ] || cat "$out.err" >&2
-    rm "$out.err"
-    [ $code = 0 ] || [ $code = 78 ] || exit $code
-    if [ $code = 78 ] && ! "${eval[@]}" --set "data=$(section "$1" data)" >"$out.tmp" 2>/dev/null </dev/null; then
-        echo "warning: daily: day $1 has no AUC, because the previous model cannot read its data" >&2
+    rows=(--set data.eval=null --set "data.eval=$(data_value train)")
+    if ! test_model "$2" "${rows[@]}" --set "data.joins=$(data_value joins)" >"$out.tmp" 2>/dev/null &&
+        ! test_model "$2" "${rows[@]}" >"$out.tmp" 2>"$out.err"; then
+        warn "day $1 has no AUC, because the previous model cannot read its data: $(sed -n 's/^error: //p' "$out.err")"
         echo '{}' >"$out.tmp"
     fi
+    rm -f "$out.err"
     drop_learnt "$1" "$out.tmp"
     mv "$out.tmp" "$out"
 }
@@ -118,13 +87,11 @@ drop_stale() {
     mv "$origin.tmp" "$origin"
 }
 
-# DAY BEFORE: train, or go on with it.
+# DAY: train, or go on with it.
 train() {
-    local run=$runs/day-$1 hot=()
+    local run=$runs/day-$1
     [ -s "$run/daily.json" ] && return
-    [ -z "$2" ] || hot=(--set "hot_start.from=$2" --set hot_start.mode=all)
-    "${launch[@]}" "$mtps" train -q -c "$config" "${sets[@]}" --set "vars.day=$1" "${hot[@]}" \
-        --run-dir "$run" --json >"$runs/day-$1.tmp" </dev/null
+    train_day "$run" --json >"$runs/day-$1.tmp"
     "$mtps" ckpt digest "$run" --json >>"$runs/day-$1.tmp"
     mv "$runs/day-$1.tmp" "$run/daily.json"
 }
@@ -140,11 +107,11 @@ column() {
     esac
 }
 
-# DAY: gives the table a column for each of the day's tasks.
+# Gives the table a column for each of the day's tasks.
 add_columns() {
     local task
     [ -s "$table" ] || printf 'day\trows\twaiting\tsteps\n' >"$table"
-    section "$1" tasks | sed -nE "s/^  ['\"]?([^ '\"#:]+)['\"]?:.*/\1/p" | while read -r task; do
+    section tasks | sed -nE "s/^  ['\"]?([^ '\"#:]+)['\"]?:.*/\1/p" | while read -r task; do
         awk -F '\t' -v name="auc.$task" 'NR == 1 { for (i = 1; i <= NF; i++) known += $i == name }
             { print $0 (known ? "" : "\t" (NR == 1 ? name : "-")) }' "$table" >"$table.tmp"
         mv "$table.tmp" "$table"
@@ -154,7 +121,7 @@ add_columns() {
 # DAY: appends its line.
 add_line() {
     local name value line=
-    add_columns "$1"
+    add_columns
     while read -r name; do
         value=$(column "$name" "$1") || value=
         line+=${line:+$'\t'}${value:--}
@@ -184,13 +151,15 @@ for day in "${days[@]}"; do
     previous=$from
     if [ -n "$(last_day)" ]; then
         previous=$runs/day-$(last_day)
-        [ -d "$previous" ] || fail "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder" 66
+        [ -d "$previous" ] || fail 66 "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder"
     fi
     drop_stale "$day"
+    plan_day "$previous" --set "vars.day=$day"
     [ -z "$previous" ] || [ -s "$runs/day-$day/daily.json" ] || evaluate "$day" "$previous"
-    train "$day" "$previous"
+    train "$day"
     add_line "$day"
     rm -f "$runs/day-$day.before.json" "$runs/day-$day.from"
     clean_up
+    trim_cache
 done
 [ ! -s "$table" ] || clean_up

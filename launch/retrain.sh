@@ -7,7 +7,7 @@
 #   --publish DIR  the folder or address that `mtps serve` reads
 #   --runs DIR     the folder for the runs, which are numbered (default: runs/retrain)
 #   --keep N       so many runs are kept, and also the served one (default: 3)
-#   --hot          start from the served run; data.train then names only the new files
+#   --hot          start from the served run; it learns only the rows that are new to it
 #   --count-test   the counters of the published version also get the test rows
 #   --force        publish without comparing
 #   --set K=V      override a key; may be repeated
@@ -15,58 +15,38 @@
 #
 # The exit code is 0 if the model is published, 1 if it is worse, and otherwise one of mtps.
 # $MTPS names the program if it is not in the PATH.
-set -euo pipefail
+runs=runs/retrain keep=3 test='' publish='' hot='' force='' count_test=''
+# shellcheck source=launch/days.sh
+. "$(dirname "$(readlink -f "$0")")/days.sh"
 
-fail() { # CODE WHAT HINT
-    printf 'error: retrain: %s\nhint: %s\n' "$2" "$3" >&2
-    exit "$1"
-}
-usage() { fail 64 "$1" "see $0 --help"; }
-
-mtps=${MTPS:-mtps} config='' test='' publish='' runs=runs/retrain keep=3 hot='' force='' count_test=''
-sets=() launch=() start=()
-while [ $# -gt 0 ]; do
-    option=$1
-    shift
-    case $option in
-    -h | --help) exec sed -n '2,/^set/s/^# \?//p' "$0" ;;
-    --hot) hot=yes && continue ;;
-    --count-test) count_test=yes && continue ;;
-    --force) force=yes && continue ;;
-    -c | --config) config=${1-} ;;
-    --test) test=${1-} ;;
-    --publish) publish=${1-} ;;
-    --runs) runs=${1-} ;;
-    --keep) keep=${1-} ;;
-    --set) sets+=(--set "${1-}") ;;
-    --launch) read -ra launch <<<"${1-}" ;;
-    *) usage "$option: unknown option" ;;
+own_option() {
+    case $1 in
+    --hot) hot=yes ;;
+    --count-test) count_test=yes ;;
+    --force) force=yes ;;
+    --test) take_value && test=$2 ;;
+    --publish) take_value && publish=$2 ;;
+    *) usage "$1: unknown option" ;;
     esac
-    [ -n "${1-}" ] || usage "$option needs a value"
-    shift
-done
-[[ $config && $test && $publish ]] || usage "-c, --test and --publish are all needed"
-[[ $keep =~ ^[1-9][0-9]*$ ]] || usage "--keep $keep: expected a whole number above 0"
-command -v "$mtps" >/dev/null || fail 66 "$mtps: no such program" "set MTPS to the path of mtps"
+}
+read_options "$@"
+[[ $test && $publish ]] || usage "-c, --test and --publish are all needed"
+check_keep 1
 
 # Tools such as mkdir fail with 1, which here means that the model is worse.
 trap 'code=$?; exit $((code == 1 ? 74 : code))' ERR
-mkdir -p "$runs"
+set -o errtrace
+lock_runs lock 0
 [[ $publish == *://* ]] || mkdir -p "$publish"
-exec {lock}>>"$runs/lock"
-flock -n "$lock" || fail 77 "$runs: another retrain.sh is running here" "wait for it to finish"
 
-job=(-q -c "$config" "${sets[@]}" --set data.eval=null --set data.holdout=null)
-settings=$("$mtps" config show "${job[@]}" | cksum)" $publish"
 served=$(readlink "$runs/served" || true)
-[[ ! $hot || ! $served ]] || start=(--set "hot_start.from=$runs/$served" --set hot_start.mode=all)
+plan_day "${hot:+${served:+$runs/$served}}" --set data.eval=null --set data.holdout=null --set follow.publish=null
+# A run must not look outdated because a line of the file has moved, or because it is now the served one.
+settings=$(settings --json --set hot_start.from=any --set hot_start.mode=all | cksum)" $publish"
 
 run_numbers() { find "$runs/" -mindepth 1 -maxdepth 1 -printf '%f\n' | sed -n 's/^run-\([1-9][0-9]*\)$/\1/p' | sort -n; }
 has_versions() { [[ $publish == *://* || $(find "$publish/" -name model.mtps) ]]; }
-train() {
-    "${launch[@]}" "$mtps" train "${job[@]}" "${start[@]}" --run-dir "$run" --set "data.cache=$run/cache" \
-        --set follow.publish=null "$@" >/dev/null </dev/null
-}
+train() { train_day "$run" "$@" >/dev/null; }
 
 # The last run resumes if its files and settings still hold. Otherwise mtps refuses it with 78.
 number=$(run_numbers | tail -n 1)
@@ -80,7 +60,7 @@ if [ "$(cat "$run/settings" 2>/dev/null)" = "$settings" ]; then
     [ $code = 78 ] || cat "$runs/messages" >&2
 fi
 if [ $code = 78 ]; then
-    rm -rf "${run:?}/cache" "$run/candidate"
+    rm -rf "${run:?}/candidate"
     run=$runs/run-$((++number))
     mkdir "$run"
     echo "$settings" >"$run/settings"
@@ -91,7 +71,8 @@ if [ $code = 78 ]; then
 fi
 [ $code = 0 ] || exit $((code == 1 ? 70 : code))
 
-"$mtps" eval -q "$run" "$test" --set data.eval_counters=continued --json >"$run/test.json"
+test_model "$run" --data "$test" >"$run/test.json"
+trim_cache
 if [ ! "$force" ]; then
     if grep -q '"learnt":{"eval"' "$run/test.json"; then
         fail 65 "$test: the new model has learnt some of these rows" "keep them out of data.train until the next day"
@@ -104,7 +85,7 @@ if [ ! "$force" ]; then
     [ $code != 1 ] || fail 1 "$run is worse than the served model, which stays" "check the newest files, or use --force"
     [ $code = 0 ] || exit $code
 fi
-[ ! "$count_test" ] || job+=(--set "data.eval={files: ['${test//\'/\'\'}']}" --set data.eval_counters=continued)
+[ ! "$count_test" ] || job+=(--set "data.eval={files: [$(quoted "$test")]}" --set data.eval_counters=continued)
 train --publish "$publish"
 ln -sfn "run-$number" "$runs/served"
 rm -rf "${run:?}/candidate"
