@@ -16,6 +16,7 @@
 #include "common/base/os/file.h"
 #include "data/feature/feature.h"
 #include "common/base/text/raw_text.h"
+#include "data/prepared/read/newest.h"
 #include "data/prepared/read/dataset_stats.h"
 #include "worker/session/data_warnings.h"
 #include "worker/session/session.h"
@@ -131,6 +132,7 @@ static enum status open_source(const struct args *a, const struct schema *schema
                                       .progress = on_progress,
                                       .arg = (void *)(uintptr_t)a};
     bad_rows_init(bad, &schema->settings->data);
+    TRY(newest_resolve(&spec, false, err));
     enum status st = dataset_open(&spec, bad, out, err);
     if (!team_self(a->team)) warn_bad_rows(bad);
     return st == ST_OK ? st : error_wrap(err, st, "data.%s", source->name);

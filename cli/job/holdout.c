@@ -9,6 +9,8 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/text/raw_text.h"
+#include "common/config/check/splits.h"
 #include "common/config/print/flat.h"
 #include "common/config/table/options.h"
 #include "common/store/earlier_run.h"
@@ -138,8 +140,9 @@ static enum status compare_with(const struct settings *s, struct settings *then,
         *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
         return ST_OK;
     }
-    const char *rows = then->data.eval.where.text;
-    if (!rows || strcmp(rows, s->holdout->data.eval.where.text) != 0) return ST_OK;
+    if (!raw_text_equal(splits_written(then, &then->data.eval.where),
+                        splits_written(s->holdout, &s->holdout->data.eval.where)))
+        return ST_OK;
     TRY(find_first_reached(s, &first, err));
     if (first.step > first.last) return ST_OK;
     if (!run->can_resume && first.has_other_hot_start) return ST_OK;

@@ -10,7 +10,7 @@ mtps_library(prepared
     items/seen_places.c
     cache/cache_file.c cache/catalog.c cache/contents.c cache/inputs.c cache/prepare.c cache/segment.c
     read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
-    read/loader.c read/scan.c
+    read/loader.c read/newest.c read/scan.c
     read/select.c read/store.c read/survey.c
     fit/carried.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
     fit/extremes.c fit/repeats.c fit/summary.c

@@ -67,6 +67,11 @@ const struct parse_report *dataset_report(const struct dataset *d);
 /* The cache's file that lists the segments ("" if none). */
 const char *dataset_path(const struct dataset *d);
 
+/* Leader. Gives the newest of several files if no row of it is selected, and otherwise NULL, as it
+ * does with one_pass. That is the last file by its name, or `by_time` the last one written. */
+enum status dataset_unused_newest_file(const struct dataset *d, bool by_time,
+                                       const char **out, struct error *err) MUST_USE;
+
 /* Names the schema and the contents of the files, for checkpoints. */
 enum { DATASET_DIGEST = 33 }; /* with the final 0 */
 const char *dataset_digest(const struct dataset *d);

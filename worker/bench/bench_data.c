@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "data/prepared/read/newest.h"
 #include "worker/bench/bench.h"
 
 enum { MAX_ROUNDS = 101, BATCH_ROWS = 4096 };
@@ -50,6 +51,7 @@ static enum status one_round(const struct schema *schema, struct speeds *out,
     struct dataset *d;
     struct bad_rows bad;
     bad_rows_init(&bad, &schema->settings->data);
+    TRY(newest_resolve(&spec, false, err));
     double start = clock_seconds();
     TRY(dataset_open(&spec, &bad, &d, err));
     out->prepare[out->n] = (double)(bad.n_good + bad.n_bad) / (clock_seconds() - start);

@@ -10,6 +10,8 @@
 #include "common/config/seen.h"
 #include "common/store/earlier_run.h"
 #include "data/feature/schema_plan.h"
+#include "data/prepared/read/newest.h"
+#include "data/prepared/rows/layout.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/objects/object_patience.h"
@@ -166,6 +168,9 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
                        ? error_set(err, ST_STOPPED, "stopped before the first step")
                        : ST_OK,
                    err));
+    /* A training always finds its own limits, even if its file is that of an earlier run. */
+    const bool begins_training = s->spec.carried && !s->train && !s->valid && !s->eval;
+    TRY(newest_resolve(&spec, begins_training, err));
     TRY(dataset_open(&spec, &bad, out, err));
     /* One pass reports bad rows when it comes to them. */
     if (leads(s) && !spec.one_pass) warn_bad_rows(&bad);
@@ -358,6 +363,41 @@ static enum status check_eval(const struct session *s, struct error *err)
     return st;
 }
 
+/* Whether this data set holds out the newest training file, as a part that is smaller than the rest. */
+static bool holds_out_newest(const struct session *s, const struct dataset *d,
+                             enum use use, bool by_time)
+{
+    const char *unused;
+    struct error ignored;
+    return d &&
+           layout_shares_filters(source_of(&s->spec, use),
+                                 &s->spec.settings->data.train) &&
+           dataset_rows(d) <= dataset_rows(s->train) &&
+           dataset_unused_newest_file(d, by_time, &unused, &ignored) == ST_OK && !unused;
+}
+
+/* An upper limit that once fitted the log keeps every later day from the model. */
+static enum status warn_of_fixed_limit(const struct session *s, struct error *err)
+{
+    const char *where = s->spec.settings->data.train.where.text, *file = NULL;
+    if (!leads(s) || !s->spec.carried || s->spec.settings->split_by || !where ||
+        !strchr(where, '<'))
+        return ST_OK;
+    for (int by_time = 0; !file && by_time < 2; by_time++) {
+        TRY(dataset_unused_newest_file(s->train, by_time, &file, err));
+        if (file && (holds_out_newest(s, s->eval, USE_EVAL, by_time) ||
+                     holds_out_newest(s, s->valid, USE_VALID, by_time)))
+            file = NULL;
+    }
+    if (file)
+        log_line(
+            LOG_WARN, "data",
+            "data.train.where: '%.200s' leaves out every row of the newest file, %s; "
+            "for a split that moves with the log, use data.holdout: 'newest(TIME, 0.1)'",
+            where, file);
+    return ST_OK;
+}
+
 enum status session_open_data(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -382,6 +422,7 @@ enum status session_open_data(struct session *s, struct error *err)
     if (!(uses & SESSION_TRAIN)) return ST_OK;
     TRY(team_agree(s->team, count_lists(s, err), err));
     TRY(open_source(s, USE_TRAIN, &s->train, err));
+    TRY(team_agree(s->team, warn_of_fixed_limit(s, err), err));
     join_digests(s, dataset_digest(s->train), s->valid ? dataset_digest(s->valid) : "",
                  s->data_digest);
     return count_states(s, err);

@@ -1,5 +1,6 @@
 /* Gives every source and expression a pointer to data.values, so that code which parses one
  * of them does not need the whole settings. */
+#include "common/config/check/splits.h"
 #include "common/config/config.h"
 
 static void link_task(struct task_cfg *t, const struct values_cfg *values)
@@ -26,6 +27,7 @@ void check_values(struct settings *s)
 {
     struct data_cfg *d = &s->data;
     const struct values_cfg *values = &d->values;
+    splits_adopt(s);
     link_source(&d->train, s);
     link_source(&d->eval, s);
     link_source(&d->valid.source, s);

@@ -1,4 +1,5 @@
 #include "common/config/auto_epochs.h"
+#include "common/config/check/splits.h"
 #include "common/config/print/flat.h"
 
 #include <stdio.h>
@@ -129,10 +130,11 @@ static void put_value(struct flattening *f, const struct option *o, const void *
         memcpy(&text, field, sizeof text);
         buffer_puts(out, text ? text : "");
         return;
-    case OPTION_TEXT:
-        text = ((const struct text_cfg *)field)->text;
-        buffer_puts(out, text ? text : "");
+    case OPTION_TEXT: {
+        const struct text written = splits_written(f->s, field);
+        buffer_add(out, written.s, written.n);
         return;
+    }
     case OPTION_STRINGS:
         if (o->word && flag) buffer_puts(out, o->word);
         put_strings(f, field);

@@ -75,6 +75,7 @@ enum expr_op {
     OP_WEEKDAY,
     OP_DATE,
     OP_SECONDS,
+    OP_NEWEST, /* it is replaced before rows are read (data/prepared/read/newest.h) */
     OP_IF,
     OP_COALESCE /* known to the parser only */
 };

@@ -319,6 +319,9 @@ static enum status apply(const struct expr *e, const struct expr_instr *at, stru
                          struct expr_cell *a, struct error *err)
 {
     enum expr_op op = (enum expr_op)at->op;
+    if (op == OP_NEWEST)
+        return error_set(err, ST_USAGE, "newest() only splits the files of a training without --follow, "
+                                        "in data.holdout or the `where` of data.train, data.eval or data.valid");
     if (op == OP_N_ITEMS && a->kind == VALUE_MISSING)
         *a = expr_cell_int(0);
     else if (any_missing(a, at->n_args))

@@ -71,6 +71,7 @@ static const struct function {
     {"weekday", "t?n", TYPE_NUMBER, OP_WEEKDAY},
     {"date", "t?n", TYPE_NUMBER, OP_DATE},
     {"seconds", "t", TYPE_NUMBER, OP_SECONDS},
+    {"newest", "tn?a", TYPE_NUMBER, OP_NEWEST},
 };
 enum { N_FUNCTIONS = sizeof functions / sizeof *functions };
 

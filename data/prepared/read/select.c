@@ -1,4 +1,5 @@
 /* Counts the selected rows of each block. Each worker counts those of its segments. */
+#include <assert.h>
 #include <stdio.h>
 
 #include "common/base/log.h"
@@ -127,5 +128,37 @@ enum status dataset_select(struct dataset *d, struct error *err)
             d->before[b] = b < d->n_blocks ? b * BLOCK_ROWS : dataset_rows_all(d);
     enum status st = all ? ST_OK : count_selected(d, &message, err);
     buffer_close(&message);
+    return st;
+}
+
+static enum status note_selected(void *is_used, UNUSED const struct page_slice *s,
+                                 UNUSED struct error *err)
+{
+    *(bool *)is_used = true;
+    return ST_OK;
+}
+
+enum status dataset_unused_newest_file(const struct dataset *d, bool by_time,
+                                       const char **out, struct error *err)
+{
+    const struct inputs *in = &d->inputs;
+    *out = NULL;
+    if (d->spec.one_pass || in->n_files < 2) return ST_OK;
+    assert(d->n_segments == in->n_ranges);
+    size_t newest = in->n_files - 1;
+    for (size_t i = newest; by_time && i-- > 0;)
+        if (in->files[i].guard.modified_ns > in->files[newest].guard.modified_ns)
+            newest = i;
+    struct cursor *c;
+    bool has_rows = false, is_used = false;
+    enum status st = ST_OK;
+    TRY(cursor_open(d, &c, err));
+    for (size_t i = 0; st == ST_OK && !is_used && i < d->n_segments; i++) {
+        if (in->ranges[i].file != newest) continue;
+        has_rows |= d->segments[i].n_rows > 0;
+        st = cursor_walk_segment(c, i, note_selected, &is_used, err);
+    }
+    cursor_close(c);
+    if (st == ST_OK && has_rows && !is_used) *out = in->files[newest].path;
     return st;
 }

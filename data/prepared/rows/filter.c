@@ -120,6 +120,15 @@ enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
     return ST_OK;
 }
 
+enum status row_expr_number(struct row_expr *e, size_t row, double *out,
+                            struct error *err)
+{
+    struct value v;
+    TRY(evaluate(e, row, &v, err));
+    if (!value_number(&v, out)) *out = NAN;
+    return ST_OK;
+}
+
 enum status row_expr_open_time(const struct layout *l, struct row_expr *out,
                                struct error *err)
 {

@@ -40,6 +40,10 @@ void row_expr_begin(struct row_expr *e, const struct page *p);
 enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
                           struct error *err) MUST_USE;
 
+/* Gives a row's value as a number, or NaN. */
+enum status row_expr_number(struct row_expr *e, size_t row, double *out,
+                            struct error *err) MUST_USE;
+
 /* Opens the time that orders the log (seen_clock()). It is not given if there is none, or if the rows
  * lack its columns. */
 enum status row_expr_open_time(const struct layout *l, struct row_expr *out,

@@ -1,5 +1,6 @@
 mtps_e2e(configs configs COST 30 ROOMS common/config)
 mtps_e2e(train train ROOMS cli worker)
+mtps_e2e(newest newest ROOMS data/prepared worker)
 mtps_e2e(holdout holdout COST 10 ROOMS cli common/config worker)
 mtps_e2e(short_files short_files COST 5 ROOMS cli common/config)
 mtps_e2e(all_errors all_errors ROOMS cli common/config)

@@ -1,0 +1,22 @@
+/* The three conditions that split the rows: the `where` of data.train, data.eval and data.valid.
+ *
+ * One that calls newest() is resolved on the data (data/prepared/read/newest.h). The tree then has
+ * "WRITTEN #= RESOLVED", so a checkpoint or a bundle selects the same rows after the log has grown.
+ * Rows are selected by the resolved text, and configurations are compared by the written one. */
+#ifndef MTPS_CONFIG_CHECK_SPLITS_H
+#define MTPS_CONFIG_CHECK_SPLITS_H
+
+#include "common/base/text/text.h"
+#include "common/config/settings.h"
+
+/* The text of any expression of these settings, as the user wrote it. */
+struct text splits_written(const struct settings *s, const struct text_cfg *expression);
+
+/* Gives one of the three conditions a resolved text, which is copied. */
+enum status splits_resolve(struct settings *s, struct text_cfg *where,
+                           const char *resolved, struct error *err) MUST_USE;
+
+/* Takes up what a stored configuration has resolved. */
+void splits_adopt(struct settings *s);
+
+#endif

@@ -1,0 +1,324 @@
+#include "data/prepared/read/newest.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/log.h"
+#include "common/base/text/raw_text.h"
+#include "common/config/check/splits.h"
+#include "data/feature/expr/expr_call.h"
+#include "data/prepared/read/survey.h"
+
+enum { SAMPLED_ROWS = 1 << 18 };
+/* Each list that a limit would tear is named in the resolved text. */
+enum { MOST_NAMED_LISTS = 200 };
+#define LIST_KEY "abs(hash(%.*s) %% 1000000000000)"
+#define TEXT(t) (int)(t).n, (t).s
+
+struct resolver {
+    struct settings *settings;
+    struct dataset_spec spec;
+    struct dataset *rows; /* of which shares are taken */
+    const struct text_cfg *where;
+    struct arena arena;
+};
+
+/* ---- the values of an expression ---- */
+
+struct collection {
+    struct text_cfg text;
+    uint64_t one_in;      /* rows; 0 takes each value that differs from the one before */
+    struct buffer values; /* doubles */
+};
+
+struct segment_values {
+    uint64_t one_in;
+    struct row_expr expr;
+    double last;
+    struct buffer *out;
+};
+
+static enum status add_slice(void *arg, const struct page_slice *s, struct error *err)
+{
+    struct segment_values *v = arg;
+    row_expr_begin(&v->expr, s->page);
+    for (size_t i = 0; i < s->n; i++) {
+        double x;
+        if (v->one_in && (s->first_row + s->rows[i]) % v->one_in) continue;
+        TRY(row_expr_number(&v->expr, s->rows[i], &x, err));
+        if (!isnan(x) && (v->one_in || x != v->last)) buffer_add(v->out, &x, sizeof x);
+        v->last = x;
+    }
+    return ST_OK;
+}
+
+static enum status read_segment(void *arg, struct cursor *c, size_t segment,
+                                struct buffer *out, struct error *err)
+{
+    const struct collection *all = arg;
+    struct segment_values v = {.one_in = all->one_in, .last = NAN, .out = out};
+    enum status st =
+        row_expr_open(&c->d->inputs.layout, &all->text, "newest()", &v.expr, err);
+    if (st == ST_OK) st = cursor_walk_segment(c, segment, add_slice, &v, err);
+    row_expr_close(&v.expr);
+    return st;
+}
+
+static enum status add_segment(void *arg, UNUSED size_t segment, struct unpacker *u,
+                               UNUSED struct error *err)
+{
+    struct collection *all = arg;
+    const size_t n = u->left;
+    if (n) buffer_add(&all->values, unpack(u, n, 1), n);
+    return ST_OK;
+}
+
+static int by_value(const void *a, const void *b)
+{
+    const double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
+struct sorted {
+    double *v;
+    size_t n;
+};
+
+/* Gives every worker the values of all workers. The text is NULL if memory was short. */
+static enum status collect(struct resolver *r, const char *text, uint64_t one_in,
+                           struct sorted *out, struct error *err)
+{
+    const struct team *team = r->spec.team;
+    struct collection c = {{text, r->where->at, r->where->values}, one_in, {0}};
+    TRY(team_agree(team, text ? ST_OK : mem_error(err, "newest()", 0), err));
+    enum status st =
+        survey_run(r->rows, &(struct survey){NULL, read_segment, add_segment, &c}, err);
+    if (st == ST_OK) st = team_concatenate(team, &c.values, err);
+    out->n = c.values.n / sizeof *out->v;
+    out->v = arena_take(&r->arena, out->n + 1, sizeof *out->v);
+    if (st == ST_OK && out->v && out->n) {
+        memcpy(out->v, c.values.text, c.values.n);
+        qsort(out->v, out->n, sizeof *out->v, by_value);
+    }
+    buffer_close(&c.values);
+    TRY(st);
+    return team_agree(team, arena_status(&r->arena, "times of rows", err), err);
+}
+
+/* ---- one call ---- */
+
+/* Rows with equal times stay together, so this is the change of time that comes nearest to the
+ * share. It is NaN if none is near, as in one day's rows that have only a date. */
+static double find_limit(struct sorted times, double share)
+{
+    double limit = NAN, nearest = INFINITY;
+    for (size_t i = 1; i < times.n; i++) {
+        const double newer = (double)(times.n - i) / (double)times.n;
+        bool is_near = newer >= share / 5 && newer <= (1 + share) / 2;
+        if (times.v[i] == times.v[i - 1] || !is_near || fabs(newer - share) >= nearest)
+            continue;
+        nearest = fabs(newer - share);
+        limit = times.v[i];
+    }
+    return limit;
+}
+
+/* Leaves the lists that have rows on both sides of the limit to the older side. A row's value is
+ * twice its list's key, plus 1 if it is newer, so such a list has two neighbouring values. */
+static enum status keep_lists_whole(struct resolver *r, struct text list,
+                                    const char *is_newer, struct buffer *out,
+                                    struct error *err)
+{
+    struct sorted sides;
+    size_t n = 0;
+    TRY(collect(r, arena_printf(&r->arena, "2 * " LIST_KEY " + %s", TEXT(list), is_newer),
+                0, &sides, err));
+    for (size_t i = 1; i < sides.n; i++)
+        if (sides.v[i] == sides.v[i - 1] + 1 && fmod(sides.v[i], 2) == 1)
+            sides.v[n++] = sides.v[i - 1] / 2;
+    if (n > MOST_NAMED_LISTS && !team_self(r->spec.team) &&
+        r->where == &r->settings->data.eval.where)
+        log_line(
+            LOG_WARN, "data",
+            "%zu lists of '%.*s' have both training and test rows, because the split "
+            "goes by time; give the test rows as data.eval to keep them whole",
+            n, TEXT(list));
+    if (n == 0 || n > MOST_NAMED_LISTS) return ST_OK;
+    buffer_printf(out, " and coalesce(" LIST_KEY " not in [", TEXT(list));
+    for (size_t i = 0; i < n; i++)
+        buffer_printf(out, "%s%.0f", i ? ", " : "", sides.v[i]);
+    buffer_puts(out, "], 1)");
+    return ST_OK;
+}
+
+static enum status read_share(const struct resolver *r, struct text t, double *out,
+                              struct error *err)
+{
+    struct value v;
+    if (t.s && text_number(t, &v) && value_number(&v, out) && *out > 0 && *out < 1)
+        return ST_OK;
+    const struct origin at = r->where->at;
+    error_set(err, ST_USAGE, "%s:%u: newest(): '%.*s' is not a share between 0 and 1",
+              at.file, (unsigned)at.line, TEXT(t));
+    return error_hint(err, ST_USAGE, "newest(time, 0.1) chooses the newest tenth");
+}
+
+/* Chooses by a hash of the list, or else of the row's first columns. Validation has a hash of its own. */
+static void put_by_chance(const struct resolver *r, const struct expr_call *call,
+                          double share, struct buffer *out)
+{
+    enum { MOST_COLUMNS = 8 };
+    const struct raw_columns columns = schema_columns(r->spec.schema);
+    const struct data_cfg *data = &r->settings->data;
+    const struct text list = call->arguments[2];
+    buffer_printf(out, "(abs(hash(concat(\"%s\"",
+                  r->where == &data->valid.where ? "valid" : "test");
+    if (list.s) buffer_printf(out, ", coalesce(hash(%.*s), 0)", TEXT(list));
+    for (size_t i = 0; !list.s && i < columns.n && i < MOST_COLUMNS; i++)
+        if (columns.owner[i] == -1 && !strchr(columns.names[i], '`'))
+            buffer_printf(out, ", coalesce(hash(`%s`), 0)", columns.names[i]);
+    buffer_printf(out, ")) %% 1000000) < %.0f)", 1000000 * share);
+    if (r->where != &data->train.where && !team_self(r->spec.team))
+        log_line(LOG_INFO, "data",
+                 "%.*s chooses its rows by chance, because too many have the same time",
+                 TEXT(call->whole));
+}
+
+static enum status put_resolved(struct resolver *r, const struct expr_call *call,
+                                struct buffer *out, struct error *err)
+{
+    const struct text time = call->arguments[0], list = call->arguments[2];
+    struct sorted times;
+    double share;
+    TRY(read_share(r, call->arguments[1], &share, err));
+    TRY(collect(r, arena_printf(&r->arena, "seconds(%.*s)", TEXT(time)),
+                1 + dataset_rows(r->rows) / SAMPLED_ROWS, &times, err));
+    const double limit = find_limit(times, share);
+    if (isnan(limit)) {
+        put_by_chance(r, call, share, out);
+        return ST_OK;
+    }
+    const char *is_newer =
+        arena_printf(&r->arena, "coalesce(seconds(%.*s) >= %.17g, 0)", TEXT(time), limit);
+    TRY(team_agree(r->spec.team, is_newer ? ST_OK : mem_error(err, "newest()", 0), err));
+    buffer_printf(out, "(%s", is_newer);
+    if (list.s) TRY(keep_lists_whole(r, list, is_newer, out, err));
+    buffer_puts(out, ")");
+    return ST_OK;
+}
+
+/* ---- the conditions ---- */
+
+/* Appends the text before the next call, and moves past the call. Without one, it appends all. */
+static bool skip_to_call(const struct settings *s, struct text *rest,
+                         struct expr_call *call, struct buffer *out)
+{
+    bool is_found = expr_call_find(*rest, &s->data.values, "newest", call);
+    const size_t before = is_found ? (size_t)(call->whole.s - rest->s) : rest->n;
+    buffer_add(out, rest->s, before);
+    if (is_found)
+        *rest = (struct text){call->whole.s + call->whole.n,
+                              rest->n - before - call->whole.n};
+    return is_found;
+}
+
+static bool has_call(const struct settings *s, const struct text_cfg *where, bool again)
+{
+    struct expr_call call;
+    return where->text &&
+           expr_call_find(again ? splits_written(s, where) : raw_text_of(where->text),
+                          &s->data.values, "newest", &call);
+}
+
+static enum status adopt(struct resolver *r, struct text_cfg *where,
+                         const struct buffer *text, struct error *err)
+{
+    return team_agree(r->spec.team,
+                      text->failed ? mem_error(err, "newest()", text->n)
+                                   : splits_resolve(r->settings, where, text->text, err),
+                      err);
+}
+
+static enum status resolve(struct resolver *r, struct text_cfg *where, struct error *err)
+{
+    if (!has_call(r->settings, where, true)) return ST_OK;
+    struct text rest = splits_written(r->settings, where);
+    struct buffer text = {0};
+    struct expr_call call;
+    enum status st = ST_OK;
+    r->where = where;
+    while (st == ST_OK && skip_to_call(r->settings, &rest, &call, &text))
+        st = put_resolved(r, &call, &text, err);
+    if (st == ST_OK) st = adopt(r, where, &text, err);
+    buffer_close(&text);
+    return st;
+}
+
+/* Lets data.train.where pass the rows on both sides of its limit. The calls stay in the text
+ * without being evaluated, so that the prepared rows keep their columns. */
+static enum status widen_training_rows(struct resolver *r, struct error *err)
+{
+    struct text_cfg *where = &r->settings->data.train.where;
+    struct buffer text = {0};
+    struct expr_call call;
+    if (!has_call(r->settings, where, true)) return ST_OK;
+    for (int is_newest = 0; is_newest < 2; is_newest++) {
+        struct text rest = splits_written(r->settings, where);
+        buffer_puts(&text, is_newest ? " or coalesce(" : "coalesce(");
+        while (skip_to_call(r->settings, &rest, &call, &text))
+            buffer_printf(&text, "if(1, %d, %.*s)", is_newest, TEXT(call.whole));
+        buffer_puts(&text, ", 0)");
+    }
+    enum status st = adopt(r, where, &text, err);
+    buffer_close(&text);
+    return st;
+}
+
+static enum status open_rows(struct resolver *r, struct error *err)
+{
+    struct bad_rows bad;
+    bad_rows_init(&bad, &r->settings->data);
+    dataset_close(r->rows);
+    r->rows = NULL;
+    return dataset_open(&r->spec, &bad, &r->rows, err);
+}
+
+static enum status resolve_all(struct resolver *r, struct error *err)
+{
+    struct data_cfg *data = &r->settings->data;
+    TRY(widen_training_rows(r, err));
+    TRY(open_rows(r, err));
+    /* The order matters, because r->rows follows data.train.where. */
+    TRY(resolve(r, &data->eval.where, err));
+    TRY(resolve(r, &data->train.where, err));
+    if (has_call(r->settings, &data->train.where, true) &&
+        has_call(r->settings, &data->valid.where, true))
+        TRY(open_rows(r, err));
+    return resolve(r, &data->valid.where, err);
+}
+
+enum status newest_resolve(const struct dataset_spec *spec, bool again, struct error *err)
+{
+    /* The limits are a part of the settings, which all readers of the data share. */
+    struct settings *s = (struct settings *)(uintptr_t)spec->schema->settings;
+    const struct data_cfg *data = &s->data;
+    if (!has_call(s, &data->train.where, again) &&
+        !has_call(s, &data->eval.where, again) && !has_call(s, &data->valid.where, again))
+        return ST_OK;
+    /* Other rows can be scored when the training files are gone. */
+    if (!again && spec->source != &data->train &&
+        !has_call(s, &spec->source->where, false))
+        return ST_OK;
+    struct resolver r = {.settings = s, .spec = *spec};
+    r.spec.source = &data->train;
+    r.spec.use = USE_EVAL; /* which leaves out neither validation rows nor negatives */
+    r.spec.keep = (struct keep_request){0};
+    r.spec.one_pass = data->one_pass;
+    r.spec.force = false;
+    enum status st = resolve_all(&r, err);
+    dataset_close(r.rows);
+    arena_close(&r.arena);
+    return st;
+}

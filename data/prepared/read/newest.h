@@ -1,0 +1,17 @@
+/* Resolves newest(TIME, SHARE[, LIST]) in the conditions that split the rows: it becomes a
+ * comparison of TIME with a limit, which this finds in the training files.
+ *
+ * In data.train.where and data.eval.where, the share is of the rows that the rest of
+ * data.train.where lets pass, so that both get the same limit. In data.valid.where it is of the rows
+ * that data.train.where then selects. The limit does not depend on workers or threads. */
+#ifndef MTPS_DATA_PREPARED_READ_NEWEST_H
+#define MTPS_DATA_PREPARED_READ_NEWEST_H
+
+#include "data/prepared/dataset.h"
+
+/* Collective. It changes the settings of the spec's schema (common/config/check/splits.h), and
+ * ignores the spec's source and use. What a checkpoint has resolved stays, unless `again`. */
+enum status newest_resolve(const struct dataset_spec *spec, bool again,
+                           struct error *err) MUST_USE;
+
+#endif
