@@ -27,9 +27,10 @@ static void warn_skipped(void *n_skipped, const char *text)
 static enum status none_usable(const char *dir, size_t n, struct error *err)
 {
     error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
-    return error_hint(err, ST_NOINPUT,
-                      "restore a checkpoint from a backup, or add --fresh to start "
-                      "anew and move the old run aside");
+    return error_hint(
+        err, ST_NOINPUT,
+        "restore a checkpoint from a backup, or add --fresh to start "
+        "anew and move the old run aside (--run-dir NEW leaves it in place)");
 }
 
 enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
@@ -46,8 +47,7 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
     if ((*path || skipped) && mode == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: %s already contains checkpoints",
                   dir);
-        return earlier_run_hint(err, ST_CANTCREATE, "name another folder with --run-dir",
-                                run_dir);
+        return earlier_run_hint(err, ST_CANTCREATE, "leave --resume out", run_dir);
     }
     if (!*path && skipped) return none_usable(dir, skipped, err);
     if (!*path && mode == RESUME_REQUIRE)

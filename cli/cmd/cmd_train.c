@@ -692,7 +692,7 @@ static enum status take_followed_place(const struct args *a, struct job *j, stru
     TRY(lock_run_dir(a, j, p, err));
     if (a->resume == RESUME_NEVER && journal_exists(dir)) {
         error_set(err, ST_CANTCREATE, "--resume never: %s already contains a journal", dir);
-        return earlier_run_hint(err, ST_CANTCREATE, "name another folder with --run-dir", dir);
+        return earlier_run_hint(err, ST_CANTCREATE, "leave --resume out", dir);
     }
     if (a->resume == RESUME_REQUIRE && !journal_exists(dir))
         return error_set(err, ST_NOINPUT, "--resume require: no journal in %s", dir);

@@ -359,6 +359,12 @@ static enum status run_local(struct launch *l, int argc, char **command, int *co
     if (lacks_program(*command)) {
         TRY(make_command(l, argc, command, err));
         command = l->command;
+    } else if (**command != '-' &&
+               !mpirun_can_start(*command)) { /* '-': an option of mpirun */
+        error_set(err, ST_USAGE,
+                  "--local: '%s' is no program, and no command that runs on ranks",
+                  *command);
+        return error_hint(err, ST_USAGE, "usage: mtps launch --local 3 train FILE");
     }
     attempt_signals();
     return attempt_run_local(&l->mpirun, l->args.local, command, code, err);

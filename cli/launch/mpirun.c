@@ -55,6 +55,12 @@ static bool in_path(const char *name, char path[PATH_MAX])
     return false;
 }
 
+bool mpirun_can_start(const char *program)
+{
+    char path[PATH_MAX];
+    return is_program(program) || in_path(program, path);
+}
+
 /* Asks a launcher what it is; LAUNCHER_NONE if the answer is unknown. */
 static enum launcher_kind kind_of(const char *path)
 {

@@ -61,4 +61,7 @@ struct mpirun_login {
 /* This may run ompi_info, which knows the files of parameters. */
 void mpirun_describe_login(const struct mpirun *m, struct mpirun_login *out);
 
+/* Whether this is a program on this host, by its path or in PATH. */
+bool mpirun_can_start(const char *program);
+
 #endif

@@ -263,7 +263,10 @@ static enum status build_task(struct schema *s, const struct task_cfg *t, enum p
     bool absent = purpose == FOR_EVALUATION && is_unmeasured(s, t);
     if (p->labels_optional) TRY(find_label(s, t, &absent, err));
     if (absent) return ST_OK;
-    TRY(parse_of(s, t, "label", &t->label, &plan->label, err));
+    enum status st = parse_of(s, t, "label", &t->label, &plan->label, err);
+    if (st == ST_USAGE && strchr(t->label.text, ',') && !strpbrk(t->label.text, "([`'\""))
+        return error_hint(err, st, "a task has one label; for several, write tasks: [%s]", t->label.text);
+    TRY(st);
     if (p->labels_optional) /* nothing is learned from these rows */
         return parse_if_there(s, &t->present, &plan->present, err);
     if (t->present.text) TRY(parse_of(s, t, "present", &t->present, &plan->present, err));

@@ -180,13 +180,17 @@ static enum status describe(const struct raw_form *form, const char *path, size_
 }
 
 /* The columns are not those of the file, and its first lines say nothing about them. */
-static void describe_items(const struct items_cfg *items, const char *path, struct raw_columns *c)
+static void describe_items(const struct items_cfg *items, const char *path,
+                           struct raw_columns *c)
 {
     char subject[sizeof c->found / 2];
-    size_t at = (size_t)snprintf(subject, sizeof subject, "`items` drops the list%s %s", items->in.n ? "s" : "", items->of);
+    size_t at = (size_t)snprintf(subject, sizeof subject, "`items` drops the list%s %s",
+                                 items->in.n ? "s" : "", items->of);
     for (size_t i = 0; i < items->in.n && at < sizeof subject; i++)
-        at += (size_t)snprintf(subject + at, sizeof subject - at, ", %s", items->in.value[i]);
-    if (at < sizeof subject) snprintf(subject + at, sizeof subject - at, " of %s, and each new row", path);
+        at += (size_t)snprintf(subject + at, sizeof subject - at, ", %s",
+                               items->in.value[i]);
+    if (at < sizeof subject)
+        snprintf(subject + at, sizeof subject - at, " of %s, and each new row", path);
     list_names(subject, c, c->found, sizeof c->found);
 }
 

@@ -415,8 +415,7 @@ static enum status check_refusal(const struct planning *p, struct error *err)
         error_set(err, ST_MISMATCH,
                   "%s already has a journal, but that journal has no pass to replay",
                   run_dir);
-        return earlier_run_hint(err, ST_MISMATCH, "name another folder with --run-dir",
-                                run_dir);
+        return earlier_run_hint(err, ST_MISMATCH, "add --follow", run_dir);
     default:
         return ST_OK;
     }

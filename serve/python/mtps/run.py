@@ -80,7 +80,7 @@ def train(
 def _as_arguments(hint: str) -> str:
     """A hint of `mtps train`, with the arguments of train() in place of its options."""
     hint = re.sub(r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}', hint)
-    return hint.replace("--fresh", "fresh=True").replace("--run-dir", "run_dir")
+    return hint.replace("--fresh", "fresh=True").replace("--run-dir NEW", "another run_dir")
 
 
 def _write_id(folder: str, setup: Setup) -> None:

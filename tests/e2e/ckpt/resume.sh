@@ -166,7 +166,7 @@ left=$(find runs/damaged/checkpoints | sort)
 expect_error 66 'runs/damaged/checkpoints: none of [0-9]+' "a run without a usable checkpoint ends" \
     "$MTPS" train "${common[@]}" --run-dir runs/damaged
 check "naming each" grep -q "$(basename "$newest").*MANIFEST" "$err"
-check "and a way out" grep -q '^hint: .*--fresh' "$err"
+check "and a way out" grep -q '^hint: .*--fresh.*--run-dir NEW' "$err"
 expect_error 66 'runs/damaged/checkpoints: none of [0-9]+' "also on several ranks, once" \
     ranks 3 "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/damaged
 expect_error 73 'runs/damaged' "--resume never does not either" \

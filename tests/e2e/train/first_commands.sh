@@ -11,6 +11,7 @@ expect_exit 0 "train -o" "$MTPS" train small.yaml -o wanted
 check "  names the option that was meant" grep -q -e '--run-dir wanted' "$err"
 expect_exit 0 "launch --local takes a command of mtps" "$MTPS" launch --local 2 train small.yaml --run-dir two
 same "  and trains the same model" "$(digest runs/small)" "$(digest two)"
+expect_error 64 "'trian' is no program" "a mistyped one is refused" "$MTPS" launch --local 2 trian small.yaml
 
 # ---- files to score
 run "$MTPS" export runs/small -o bundle
@@ -27,7 +28,7 @@ tr , ';' <eval.csv | gzip >semicolons.csv.gz
 for model in bundle runs/small; do
     run "$MTPS" predict $model eval.csv -o want.csv
     for file in eval.jsonl eval.tsv semicolons.csv.gz; do
-        same_bytes "$model scores $file" want.csv <("$MTPS" predict -q $model $file)
+        same_bytes "$model scores $file" want.csv <("$MTPS" predict $model $file 2>"$err")
     done
 done
 
@@ -41,6 +42,7 @@ for format in csv jsonl; do
         says 'JSON array' "$file.json as $format" --set "data.train={files: $file.json, format: $format}"
     done
 done
+says 'a task has one label' "a list of labels" --set 'tasks.click.label="click,like"'
 says '16 levels' "deep JSON" --set 'data.train={files: deep.jsonl, format: jsonl}'
 tr ,. ';,' <train.csv >commas.csv
 says 'data.decimal' "a decimal comma" --set 'data.train={files: commas.csv, delimiter: ";"}'
