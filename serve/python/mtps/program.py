@@ -123,7 +123,7 @@ def _error(messages: list[str], code: int) -> Error:
     for line in messages:
         key, colon, text = line.partition(": ")
         if colon and key in ("error", "hint"):
-            found[key] = f"{found[key]}\n{text}" if key in found else text
+            found[key] = f"{found[key]}; {text}" if key in found else text
     if code == _STOPPED:
         messages = [line for line in messages if not line.startswith("hint: ")][-1:]
     text = found.get("error") or " ".join(messages[-3:])
