@@ -229,14 +229,15 @@ static enum status check_against_data(struct error_search *x)
     const struct data_cfg *d = &s->data;
     TRY(check_files(x, "train", &d->train));
     TRY(check_files(x, "valid", &d->valid.source));
-    if (!open_keys_hashed_share(s)) TRY(check_files(x, "eval", &d->eval));
+    if (!open_keys_share(s)) TRY(check_files(x, "eval", &d->eval));
     /* A sparse format has no header, and any name may still come. */
     if (can_read(x, "train", &d->train) && !source_is_sparse(d->train.format) &&
         raw_columns_read(d, &d->train, &x->columns, &x->why) != ST_OK)
         x->columns = (struct raw_columns){0};
     for (size_t k = 0; k < s->n_tasks; k++) TRY(check_task(x, &s->tasks[k]));
     for (size_t i = 0; i < s->n_features; i++) TRY(check_feature(x, &s->features[i]));
-    for (size_t i = 0; i < d->n_counters; i++) TRY(check_counter(x, &d->counters[i]));
+    for (size_t i = 0; d->counters && i < d->n_counters; i++)
+        TRY(check_counter(x, &d->counters[i]));
     TRY(check_scores(x));
     return check_filters(x);
 }

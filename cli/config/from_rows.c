@@ -172,13 +172,25 @@ static bool splits_by_group(const struct settings *s)
            !(guess_hints(group) & HINT_USER);
 }
 
-/* The inner concat() leaves the column's type open, as the source's filter may need a number. */
-static void put_column(struct buffer *values, const char *name)
+/* Writes a column or an expression so that it can be a part of another expression. */
+static void put_operand(const struct settling *x, const char *text, struct buffer *out)
 {
-    buffer_puts(values, values->n ? ", '/', coalesce(concat(`" : "coalesce(concat(`");
-    for (const char *c = name; *c; c++)
-        buffer_add(values, *c == '`' ? "``" : c, *c == '`' ? 2 : 1);
-    buffer_puts(values, "`), '')");
+    if (!has_column(&x->columns, text)) {
+        buffer_puts(out, text);
+        return;
+    }
+    buffer_puts(out, "`");
+    for (const char *c = text; *c; c++)
+        buffer_add(out, *c == '`' ? "``" : c, *c == '`' ? 2 : 1);
+    buffer_puts(out, "`");
+}
+
+/* The inner concat() leaves a column's type open, as the source's filter may need a number. */
+static void put_hashed(const struct settling *x, const char *text, struct buffer *values)
+{
+    buffer_puts(values, values->n ? ", '/', coalesce(concat(" : "coalesce(concat(");
+    put_operand(x, text, values);
+    buffer_puts(values, "), '')");
 }
 
 /* Takes the files' most varied columns, until they tell most rows apart. The choice ignores the
@@ -201,7 +213,7 @@ static bool put_varied_columns(const struct settling *x, struct buffer *values)
         if (!best) break;
         taken[n] = best;
         keys *= (double)best->distinct.n;
-        put_column(values, best->name);
+        put_hashed(x, best->name, values);
     }
     return keys >= FEWEST_KEYS;
 }
@@ -209,24 +221,37 @@ static bool put_varied_columns(const struct settling *x, struct buffer *values)
 static enum status refuse_share(const struct settings *s, const char *why,
                                 struct error *err)
 {
-    config_fail(err, *open_keys_hashed_share(s),
-                "a share of test rows is chosen by a hash of their columns, but %s", why);
+    config_fail(err, *open_keys_share(s),
+                "a share of test rows is chosen by their columns, but %s", why);
     return error_hint(err, ST_USAGE,
                       "give the share to data.valid, which chooses by row number, "
                       "or name test files in data.eval");
 }
 
+static enum status settle_newest(const struct settling *x, const char *group,
+                                 struct error *err)
+{
+    struct buffer time = {0}, list = {0};
+    put_operand(x, x->s->data.time.text, &time);
+    if (group) put_operand(x, group, &list);
+    enum status st = time.failed || list.failed
+                         ? config_no_memory(err)
+                         : open_keys_note_newest(x->s, time.text, list.text, err);
+    buffer_close(&time);
+    buffer_close(&list);
+    return st;
+}
+
 static enum status settle_share(const struct settling *x, struct error *err)
 {
     const char *group = splits_by_group(x->s) ? x->s->data.group.text : NULL;
+    if (x->s->data.time.text) return settle_newest(x, group, err);
     struct buffer values = {0};
     bool is_varied = true;
     if (!group)
         is_varied = put_varied_columns(x, &values);
-    else if (has_column(&x->columns, group))
-        put_column(&values, group);
     else
-        buffer_puts(&values, group);
+        put_hashed(x, group, &values);
     enum status st = values.failed ? config_no_memory(err) : ST_OK;
     if (st == ST_OK)
         st = is_varied ? open_keys_note_hash(x->s, values.text, err)
@@ -250,7 +275,7 @@ static enum status read_sample(struct settling *x, struct error *err)
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
         if (open_keys_has_loss(s, t) && has_column(&x->columns, t->label.text))
             TRY(row_sample_want(&x->sample, t->label.text, err));
-    bool hashes_rows = open_keys_hashed_share(s) && !splits_by_group(s);
+    bool hashes_rows = open_keys_share(s) && !s->data.time.text && !splits_by_group(s);
     for (size_t i = 0; hashes_rows && i < x->columns.n && x->columns.owner[i] == -1; i++)
         TRY(row_sample_want(&x->sample, x->columns.names[i], err));
     return row_sample_read(&x->sample, &s->data, err);
@@ -265,14 +290,14 @@ static enum status note_findings(struct settling *x, struct error *err)
     if (x->tells) tell_features(x);
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
         if (open_keys_has_loss(s, t)) TRY(settle_loss(x, t, err));
-    return open_keys_hashed_share(s) ? settle_share(x, err) : ST_OK;
+    return open_keys_share(s) ? settle_share(x, err) : ST_OK;
 }
 
 static enum status settle_unread(const struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
     bool has_plain = false;
-    if (open_keys_hashed_share(s))
+    if (open_keys_share(s))
         return refuse_share(s, "these rows cannot be read before training", err);
     for (size_t i = 0; i < s->n_features; i++)
         has_plain |= open_keys_has_feature(s, &s->features[i]);

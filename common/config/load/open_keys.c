@@ -91,7 +91,7 @@ bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t)
     return is_open_task(child(child(s->tree->written, "tasks"), t->name));
 }
 
-const struct origin *open_keys_hashed_share(const struct settings *s)
+const struct origin *open_keys_share(const struct settings *s)
 {
     const struct node *share = find_share(s->tree->written);
     bool is_ignored = s->follow.enabled && !s->data.eval.files.n;
@@ -154,6 +154,17 @@ enum status open_keys_note_hash(struct settings *s, const char *values, struct e
     TRY(find_section(s, "data", &data, err));
     const char *text = arena_printf(s->arena, "%s%s%s", HASH_BEGIN, values, HASH_END);
     return derived_put_text(s->arena, data, "holdout", text, data->at, err);
+}
+
+enum status open_keys_note_newest(struct settings *s, const char *time, const char *list,
+                                  struct error *err)
+{
+    struct node *data;
+    TRY(find_section(s, "data", &data, err));
+    const double share = open_keys_share_of(find_share(s->tree->written));
+    const char *text = arena_printf(s->arena, "newest(%s, %.9g%s%s)", time, share,
+                                    list ? ", " : "", list ? list : "");
+    return derived_put_text(s->arena, data, "newest", text, data->at, err);
 }
 
 /* ---- filling in ---- */
@@ -281,11 +292,23 @@ static struct text find_hash(const struct node *root)
 static enum status share_condition(const struct filling *f, double share,
                                    const char **out)
 {
+    *out = text_of(child(child(f->found, "data"), "newest"));
+    if (*out) return ST_OK;
     struct text hash = find_hash(f->earlier);
     if (!hash.s) hash = find_hash(f->found);
     if (!hash.s) return ST_OK;
     *out = arena_printf(f->arena, "%.*s%.0f", (int)hash.n, hash.s, share * HASH_PARTS);
     return *out ? ST_OK : config_no_memory(f->err);
+}
+
+/* Scoring reads no training rows, so a share by time stands for the checkpoint's test rows. */
+static enum status take_earlier_rows(const struct filling *f, struct node *data)
+{
+    const char *const keys[] = {node_get(data, "eval") ? "eval" : "holdout", NULL};
+    const struct node *earlier = child(f->earlier, "data");
+    if (!child(earlier, keys[0])) return ST_OK;
+    node_take(data, keys[0]);
+    return copy_missing(f, earlier, keys, data);
 }
 
 static enum status fill_share(const struct filling *f, struct node *root)
@@ -294,6 +317,7 @@ static enum status fill_share(const struct filling *f, struct node *root)
     struct node *data = node_get(root, "data");
     struct text_cfg chosen = {0};
     if (share) TRY(share_condition(f, open_keys_share_of(share), &chosen.text));
+    if (share && !f->found && node_get(data, "time")) return take_earlier_rows(f, data);
     if (!chosen.text) return ST_OK;
     chosen.at = share->at;
     if (share == node_get(data, "eval"))

@@ -2,7 +2,7 @@
  *
  *   features: [price]     whether the column has ids, numbers or lists
  *   tasks: [watch_time]   the loss
- *   holdout: 0.2          the columns whose hash chooses the rows; the same for `eval: 0.2`
+ *   holdout: 0.2          the condition that chooses the rows; the same for `eval: 0.2`
  *
  * Loading reads no rows, so these have the defaults of the option table at first. A command then
  * notes what it finds in the rows (cli/config/from_rows.h), and settings_inherit() fills it in. The
@@ -19,8 +19,8 @@ bool open_keys_exist(const struct settings *s);
 /* These two hold until the keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
-/* Where the file asks for a share that a hash must choose, or NULL. */
-const struct origin *open_keys_hashed_share(const struct settings *s);
+/* Where the file asks for a share of test rows, or NULL. */
+const struct origin *open_keys_share(const struct settings *s);
 
 /* `keys` is a mapping as flow text, such as {bucketize: 32}. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys,
@@ -30,6 +30,9 @@ enum status open_keys_note_task(struct settings *s, const char *name, const char
 /* `values` are arguments of concat(). Rows with the same values stay together. */
 enum status open_keys_note_hash(struct settings *s, const char *values,
                                 struct error *err) MUST_USE;
+/* The arguments of newest(), whose `list` may be NULL. */
+enum status open_keys_note_newest(struct settings *s, const char *time, const char *list,
+                                  struct error *err) MUST_USE;
 
 /* "a random 20% of the rows" for the condition of a share, and otherwise "the rows where ...". */
 const char *open_keys_describe_rows(const char *condition, char *out, size_t size);

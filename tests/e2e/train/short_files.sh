@@ -44,6 +44,10 @@ same "a user's rows are divided" "$(value_of where short.yaml)" "$(value_of wher
 check "another group stays whole" grep -qE "concat\(coalesce\(concat\(.day.\), ''\)\)" <(shown short.yaml --set data.group=day)
 expect_exit 0 "filters may read the hashed columns as numbers" "$MTPS" train short.yaml --run-dir filtered \
     --set 'data.train.where=play >= 0' --set 'data.valid.where=price > 10'
+expect_exit 0 "a share of a log with times" "$MTPS" train short.yaml --run-dir timed --set 'data.time=20240300 + day'
+"$MTPS" predict timed -c short.yaml --set 'data.time=20240300 + day' --keep day -o held.csv 2>"$err" >"$out"
+same "  is its newest rows" "$(awk -F, 'NR > 1 && $1 >= 5 { print $1 }' log.csv)" "$(tail -n +2 held.csv | cut -d, -f1)"
+expect_exit 0 "  and the run resumes" "$MTPS" train short.yaml --run-dir timed --set 'data.time=20240300 + day' --set train.epochs=2
 same "data.valid takes a share" 0.1 "$(value_of fraction short.yaml --set data.valid=0.1)"
 expect_error 64 'between 0 and 1, not 20' "20 is no share" "$MTPS" train short.yaml --set data.eval= --set data.holdout=20
 expect_error 64 'true for every row' "a share is no filter" "$MTPS" train short.yaml --set data.train.where=0.8
