@@ -198,7 +198,7 @@ def fails(code, text, call, *arguments, **options):
 
 fails(64, "did you mean", mtps.train, {"data": {"train": {"files": ["train.csv"]}}, "modle": 1})
 fails(66, "nowhere.csv", mtps.train, "small.yaml", "nowhere.csv")
-fails(78, "--run-dir", mtps.train, "small.yaml", rows, set={"seed": 9}, run_dir="runs/small")
+fails(78, "another run_dir", mtps.train, "small.yaml", rows, set={"seed": 9}, run_dir="runs/small")
 os.environ["MTPS_PROGRAM"], program = "/nowhere/mtps", os.environ["MTPS_PROGRAM"]
 fails(64, "MTPS_PROGRAM: /nowhere/mtps is not an executable file", mtps.train, "small.yaml")
 del os.environ["MTPS_PROGRAM"]
