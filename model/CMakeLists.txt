@@ -18,7 +18,7 @@ mtps_library(model
     metrics/list_hits.c metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op.c ops/own_ops.c
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
-    plan/tensors.c plan/values.c
+    plan/own_term.c plan/tensors.c plan/values.c
     retrieval/sides.c retrieval/softmax.c
     sequence/heads.c sequence/sequence.c sequence/transformer.c
     train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/loss_formula.c

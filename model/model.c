@@ -101,6 +101,7 @@ static void copy_inputs(struct model *m, const struct model_spec *s)
         struct model_input *in = &m->inputs[i];
         *in = s->inputs[i];
         in->name = arena_strdup(m->arena, in->name);
+        if (in->own_feature) in->own_feature = arena_strdup(m->arena, in->own_feature);
         if (in->kind == INPUT_ID && in->place >= m->n_ids) m->n_ids = in->place + 1;
         if (model_input_attends(in)) in->project = false;
     }

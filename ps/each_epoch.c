@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/math/optim_convert.h"
 #include "ps/server_impl.h"
 
 static enum wire_epoch_start epoch_start_of(const struct server *s, size_t table)
@@ -28,25 +27,9 @@ static enum status stamp(const struct server *s, struct shard *h, size_t table,
     return table_set_usage(store, row, usage, err);
 }
 
-/* Large weights and full accumulators would leave a new task little say in one epoch. */
-static void halve_row(const struct server_table *info, struct table *rows,
-                      struct row *row, float *room)
-{
-    float *state, *weights = table_change(rows, row, room, &state);
-    for (size_t j = 0; j < info->dim; j++) weights[j] /= 2;
-    for (size_t j = 0; j < info->layout.floats; j++)
-        state[j] = optim_initial_state(&info->optimizer);
-    for (size_t j = 0; info->optimizer.kind == OPT_FTRL && j < info->dim; j++)
-        state[j] =
-            optim_anchor(&info->optimizer, weights[j], state[j], state[info->dim + j]);
-    table_changed(rows, row, weights);
-}
-
 static enum status copy_row(const struct server *s, struct shard *h, size_t table,
                             struct row *row, struct row **copy, struct error *err)
 {
-    if (epoch_start_of(s, table) == EPOCH_RESTORES_HALVED)
-        halve_row(&s->tables[table], h->tables[table], row, h->weights);
     const float *state, *weights = table_read(h->tables[table], row, h->before, &state);
     float *copied_state;
     TRY(table_insert(h->copies[table], row->key, weights, copy, err));

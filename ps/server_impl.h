@@ -137,7 +137,7 @@ enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
 /* Empties or restores the tables with evict.each_epoch, if this step begins an epoch (each_epoch.c). */
 enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err) MUST_USE;
 bool each_epoch_restores(const struct server *s, size_t table);
-/* Copies those of rows[in->n] that have no copy yet, after halving them for a new task. A row may be NULL. */
+/* Copies those of rows[in->n] that have no copy yet. A row may be NULL. */
 enum status each_epoch_copy(const struct server *s, struct shard *h, size_t table,
                             const struct join_rows *in, struct row *const *rows,
                             struct error *err) MUST_USE;

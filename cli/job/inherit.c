@@ -1,24 +1,47 @@
 #include "cli/job/inherit.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/store/history.h"
+
+static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt,
+                                    struct error *err)
+{
+    if (!ckpt || s->hot_start.mode == HOT_COLD) return ST_OK;
+    const char *config = ckpt_meta(ckpt)->config;
+    TRY(settings_inherit(s, config, INHERIT_WEIGHTS, err));
+    if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
+    /* Imported rows serve no old task, so all tasks may shape them. */
+    return hot_is_imported(ckpt) ? ST_OK : own_dim_for_hot_start(s, config, err);
+}
+
+/* A followed job hot-starts from its own model when it gains a task. */
+static enum status inherit_from_config(struct settings *s, const char *config,
+                                       bool may_change, struct error *err)
+{
+    TRY(settings_inherit(s, config, INHERIT_RUN, err));
+    return may_change ? own_dim_for_hot_start(s, config, err) : ST_OK;
+}
+
+static enum status inherit_from_path(struct settings *s, const char *path,
+                                     bool may_change, struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    enum status st = inherit_from_config(s, ckpt_meta(ckpt)->config, may_change, err);
+    ckpt_close(ckpt);
+    return st;
+}
 
 enum status inherit_from_checkpoint(struct settings *s, const char *resume,
                                     const struct hot_start *hot, struct error *err)
 {
-    struct ckpt *ckpt;
-    if (!settings_can_inherit(s)) return ST_OK;
-    if (!resume) {
-        if (!hot->ckpt || s->hot_start.mode == HOT_COLD) return ST_OK;
-        return settings_inherit(s, ckpt_meta(hot->ckpt)->config, INHERIT_WEIGHTS, err);
-    }
-    TRY(ckpt_open(resume, false, &ckpt, err));
-    enum status st = settings_inherit(s, ckpt_meta(ckpt)->config, INHERIT_RUN, err);
-    ckpt_close(ckpt);
-    return st;
+    return resume ? inherit_from_path(s, resume, false, err)
+                  : inherit_from_hot(s, hot->ckpt, err);
 }
 
 /* A journal that has lost its newest configuration has a checkpoint of it. */
@@ -26,10 +49,11 @@ static enum status inherit_from_newest(struct settings *s, const char *run_dir,
                                        bool *found, struct error *err)
 {
     char folder[PATH_MAX], *path = NULL;
+    const bool is_own = !strcmp(run_dir, s->run_dir);
     snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
     TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
     *found = path != NULL;
-    enum status st = path ? inherit_from_checkpoint(s, path, NULL, err) : ST_OK;
+    enum status st = path ? inherit_from_path(s, path, is_own, err) : ST_OK;
     mem_free(path);
     return st;
 }
@@ -41,7 +65,7 @@ static enum status inherit_from_run(struct settings *s, const char *run_dir, boo
     enum status st = journal_exists(run_dir) ? history_read(run_dir, &h, err) : ST_OK;
     const char *config = st == ST_OK ? history_config(&h) : NULL;
     *found = config != NULL;
-    if (config) st = settings_inherit(s, config, INHERIT_RUN, err);
+    if (config) st = inherit_from_config(s, config, !strcmp(run_dir, s->run_dir), err);
     history_close(&h);
     return st != ST_OK || *found ? st : inherit_from_newest(s, run_dir, found, err);
 }
@@ -50,7 +74,6 @@ enum status inherit_from_journal(struct settings *s, const char *replay,
                                  struct hot_start *hot, struct error *err)
 {
     bool found;
-    if (!settings_can_inherit(s)) return ST_OK;
     TRY(inherit_from_run(s, s->run_dir, &found, err));
     if (!found && replay) TRY(inherit_from_run(s, replay, &found, err));
     if (found || replay || !s->hot_start.from) return ST_OK;
@@ -62,7 +85,6 @@ enum status inherit_share(struct job *j, struct mirror *mirror, struct error *er
 {
     const char *what = "the configuration";
     char *config = NULL;
-    if (!settings_can_inherit(j->settings)) return ST_OK;
     enum status st = j->leader ? settings_print(j->settings, false, &config, err) : ST_OK;
     if (st == ST_OK && j->leader) st = mirror_set_config(mirror, config, err);
     st = job_agree(j, st, what, err);

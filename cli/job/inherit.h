@@ -1,5 +1,6 @@
 /* A run that continues from a checkpoint takes from it the keys for which retrieval has defaults
- * (common/config/load/retrieval_defaults.h). The leader does so first, and then tells the others. */
+ * (common/config/load/retrieval_defaults.h), and own_dim (own_dim.h there).
+ * The leader does so first, and then tells the others. */
 #ifndef MTPS_CLI_JOB_INHERIT_H
 #define MTPS_CLI_JOB_INHERIT_H
 

@@ -29,6 +29,20 @@ bool same_meaning_is_declared(const struct hot_start_cfg *now,
     return false;
 }
 
+const char *rename_old_name(const struct hot_start_cfg *now,
+                            const struct hot_start_cfg *then, const char *kind,
+                            const char *name)
+{
+    const struct pairs_cfg *r = &now->rename;
+    size_t n = strlen(kind);
+    for (size_t i = 0; i < r->n; i++)
+        if (!strncmp(r->key[i], kind, n) && !strcmp(r->key[i] + n, name) &&
+            !strncmp(r->value[i], kind, n) &&
+            !rename_has_entry(then, r->key[i], r->value[i]))
+            return r->value[i] + n;
+    return same_meaning_is_declared(now, then, kind, name) ? name : NULL;
+}
+
 const char *same_meaning_hint(struct arena *arena, const struct hot_start_cfg *then,
                               const char *kind, const char *name)
 {

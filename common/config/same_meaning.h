@@ -18,6 +18,11 @@ bool same_meaning_is_declared(const struct hot_start_cfg *now,
                               const struct hot_start_cfg *then, const char *kind,
                               const char *name);
 
+/* The old name that an unspent entry gives to this name, or NULL. */
+const char *rename_old_name(const struct hot_start_cfg *now,
+                            const struct hot_start_cfg *then, const char *kind,
+                            const char *name);
+
 /* The end of a hint, "set hot_start.rename={...}", with an entry that is not spent. A failed
  * allocation shows in the arena. */
 const char *same_meaning_hint(struct arena *arena, const struct hot_start_cfg *then,

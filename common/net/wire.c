@@ -333,7 +333,7 @@ void wire_get_rates(struct wire_reader *r, struct wire_rate *rates, struct wire_
         rates[i].open = wire_get(r);
         rates[i].opened = wire_get(r);
         uint64_t epoch_start = wire_get(r);
-        if (epoch_start > EPOCH_RESTORES_HALVED) r->bad = true;
+        if (epoch_start > EPOCH_RESTORES) r->bad = true;
         rates[i].epoch_start = (enum wire_epoch_start)epoch_start;
     }
     uint64_t n_dense = wire_get(r);

@@ -256,8 +256,7 @@ void wire_get_dense(struct wire_reader *r, struct wire_dense *d);
 /* What a later epoch does to a table with evict.each_epoch. Checkpoints store these numbers. */
 enum wire_epoch_start {
     EPOCH_EMPTIES,
-    EPOCH_RESTORES,       /* the rows return to their values before the run's first update */
-    EPOCH_RESTORES_HALVED /* likewise, but that update first halves them and resets their state */
+    EPOCH_RESTORES /* the rows return to their values before the run's first update */
 };
 
 /* How a group of parameters learns beside what its optimiser says. In steps before `from`

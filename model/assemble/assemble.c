@@ -48,6 +48,24 @@ static void fill_inputs(const struct assembly *a, struct model_input *inputs,
     }
 }
 
+static enum status fill_task_inputs(const struct assembly *a, struct arena *arena,
+                                    struct model_input *inputs, struct error *err)
+{
+    const struct model_tables *t = a->tables;
+    for (size_t i = 0; i < t->n_task_inputs; i++) {
+        const struct task_input *own = &t->task_inputs[i];
+        struct model_input *in = &inputs[own->input];
+        *in = make_input(a, own->feature, t->deep_table);
+        in->own_feature = in->name;
+        in->own_task = own->task;
+        in->name = arena_printf(arena, MODEL_OWN_PREFIX "%s/%s",
+                                a->settings->tasks[own->task].name, in->own_feature);
+        in->table = own->table;
+        in->width = t->dim[own->table];
+    }
+    return arena_status(arena, "model", err);
+}
+
 static size_t fill_bias_inputs(const struct assembly *a, struct model_input *inputs)
 {
     size_t n = 0;
@@ -116,7 +134,7 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
 static enum status assemble(const struct assembly *a, struct arena *arena,
                             struct model **out, struct error *err)
 {
-    size_t n = 2 * a->schema->n_features;
+    size_t n = 2 * a->schema->n_features + a->tables->n_task_inputs;
     struct model_input *inputs = arena_take(arena, n, sizeof *inputs);
     struct model_input *bias_inputs = arena_take(arena, n, sizeof *bias_inputs);
     struct model_task *tasks = arena_take(arena, a->settings->n_tasks, sizeof *tasks);
@@ -129,6 +147,7 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
     for (size_t k = 0; k < a->settings->n_tasks; k++)
         TRY(assemble_loss(arena, &a->settings->tasks[k], &tasks[k].formula, err));
     fill_inputs(a, inputs, names);
+    TRY(fill_task_inputs(a, arena, inputs, err));
     struct model_spec spec = {.cfg = a->settings->model,
                               .features = graph.features,
                               .n_features = graph.n_features,

@@ -6,6 +6,7 @@
 #include "model/assemble/describe.h"
 
 static const char wide_prefix[] = "wide/"; /* no name of a table has a slash */
+enum { LONGEST_NAME = 255 };               /* of a table, in bytes */
 
 static enum status no_memory(struct error *err)
 {
@@ -100,7 +101,56 @@ static enum status add_wide(const struct settings *s, const struct schema *schem
     return ST_OK;
 }
 
-/* Embeddings in the schema's order, then wide ones. */
+/* Marks the features that get the task's own embeddings: the ids whose shared ones it reads. A history
+ * is left out if its table also has a single id, since a bias of that item says little about a
+ * user who once saw it. `reached` has a flag for each block, and `has_single` for each table. */
+static void choose_own_features(const struct schema *schema, const struct model_tables *t, size_t task,
+                                bool *reached, bool *has_single, bool *chosen)
+{
+    const struct block_list *output = &t->graph->tasks[task].output;
+    for (size_t i = 0; i < output->n; i++) reached[output->v[i]->index] = true;
+    graph_mark_sources(t->graph, reached);
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        if (f->cfg->training_only) continue;
+        chosen[i] = *reached++ && f->kind == FEATURE_ID && t->deep[i] && !t->own[i] && f->pool != POOL_ATTENTION;
+        if (chosen[i] && !f->multi) has_single[f->table] = true;
+    }
+    for (size_t i = 0; i < schema->n_features; i++)
+        if (chosen[i] && schema->features[i].multi) chosen[i] = !has_single[schema->features[i].table];
+}
+
+static enum status add_own_tables(const struct task_cfg *cfg, size_t task, const struct schema *schema,
+                                  struct model_tables *t, struct error *err)
+{
+    bool *reached, *has_single, *chosen;
+    size_t *place; /* by the schema's table; 0, which is a shared table's, for none */
+    ARENA_ARRAY(t->arena, reached, t->graph->n_blocks);
+    ARENA_ARRAY(t->arena, has_single, schema->n_tables + 1);
+    ARENA_ARRAY(t->arena, chosen, schema->n_features);
+    ARENA_ARRAY(t->arena, place, schema->n_tables + 1);
+    TRY(arena_status(t->arena, "tables of the model", err));
+    choose_own_features(schema, t, task, reached, has_single, chosen);
+    for (size_t i = 0; i < schema->n_features; i++) {
+        if (!chosen[i]) continue;
+        const size_t source = schema->features[i].table;
+        if (place[source] == 0) {
+            const char *name = arena_printf(t->arena, MODEL_OWN_PREFIX "%s/%s", cfg->name, schema->table_names[source]);
+            if (name == NULL) return no_memory(err);
+            if (strlen(name) > LONGEST_NAME) {
+                config_fail(err, cfg->at, "the name of the table %.80s... has more than %d bytes", name, LONGEST_NAME);
+                return error_hint(err, ST_USAGE, "give the task a shorter name, or own_dim: 0");
+            }
+            place[source] = add_table(t, name, cfg->own_dim, source);
+        }
+        struct task_input *in = &t->task_inputs[t->n_task_inputs++];
+        *in = (struct task_input){task, i, place[source], t->n_inputs++, t->task_inputs_of[i]};
+        t->task_inputs_of[i] = in;
+    }
+    return ST_OK;
+}
+
+/* Embeddings in the schema's order, then the tasks' own, then wide ones. */
 static enum status add_tables(const struct settings *s, const struct schema *schema,
                               struct model_tables *t, struct error *err)
 {
@@ -113,6 +163,8 @@ static enum status add_tables(const struct settings *s, const struct schema *sch
         t->deep_table[i] = add_table(t, schema->table_names[i], dim, i);
     }
     t->same = t->n == schema->n_tables;
+    for (size_t k = 0; k < s->n_ranking_tasks; k++)
+        if (s->tasks[k].own_dim > 0) TRY(add_own_tables(&s->tasks[k], k, schema, t, err));
     for (size_t i = 0; i < schema->n_tables; i++)
         if (is_read(schema, t->wide, i)) TRY(add_wide(s, schema, i, t, err));
     t->same &= t->n == schema->n_tables;
@@ -122,7 +174,11 @@ static enum status add_tables(const struct settings *s, const struct schema *sch
 static enum status make(const struct settings *s, const struct schema *schema,
                         struct model_tables *t, struct error *err)
 {
-    size_t n = 2 * schema->n_tables + 1;
+    size_t n_owners = 0;
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) n_owners += s->tasks[k].own_dim > 0;
+    size_t n = (2 + n_owners) * schema->n_tables + 1;
+    t->task_inputs = arena_take(t->arena, n_owners * schema->n_ids + 1, sizeof *t->task_inputs);
+    t->task_inputs_of = arena_take(t->arena, schema->n_features, sizeof *t->task_inputs_of);
     t->name = arena_take(t->arena, n, sizeof *t->name);
     t->dim = arena_take(t->arena, n, sizeof *t->dim);
     t->source = arena_take(t->arena, n, sizeof *t->source);
@@ -177,7 +233,7 @@ size_t model_tables_of(const struct model_tables *t, const struct schema *schema
 
 bool model_tables_have_wide(const struct model_tables *t)
 {
-    return t->n > 0 && model_tables_source(t->name[t->n - 1]) != t->name[t->n - 1];
+    return t->n > 0 && !strncmp(t->name[t->n - 1], wide_prefix, strlen(wide_prefix));
 }
 
 /* ---- how rows start and learn ---- */
@@ -189,14 +245,22 @@ static const struct table_cfg *written(const struct settings *s, const char *nam
     return &s->tables[0];
 }
 
+bool model_tables_is_of_task(const char *name)
+{
+    size_t n = strlen(MODEL_OWN_PREFIX);
+    return !strncmp(name, MODEL_OWN_PREFIX, n) && strchr(name + n, '/');
+}
+
 const char *model_tables_source(const char *name)
 {
+    if (model_tables_is_of_task(name)) return strchr(name + strlen(MODEL_OWN_PREFIX), '/') + 1;
     size_t n = strlen(wide_prefix);
     return strncmp(name, wide_prefix, n) ? name : name + n;
 }
 
 /* Weights of a wide part start from 0, as those of any linear model, and have an
- * optimiser of their own. */
+ * optimiser of their own. A task's own embeddings start from 0 too, and learn like the shared ones,
+ * unless those are fixed. */
 struct table_cfg model_tables_cfg(const struct settings *s, const char *name)
 {
     const char *source = model_tables_source(name);
@@ -207,7 +271,10 @@ struct table_cfg model_tables_cfg(const struct settings *s, const char *name)
     }
     cfg.dtype = ROWS_F32; /* sums of many small steps, and only one float a task */
     cfg.init = (struct init_cfg){.kind = INIT_ZERO};
-    cfg.optimizer = s->model.wide_optimizer;
+    if (!model_tables_is_of_task(name))
+        cfg.optimizer = s->model.wide_optimizer;
+    else if (cfg.optimizer.lr <= 0)
+        cfg.optimizer = s->tables[0].optimizer;
     return cfg;
 }
 

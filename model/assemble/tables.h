@@ -3,13 +3,20 @@
  *
  * Data has one table per name in the configuration; its batches say which keys of it
  * occur. A model has, of each, the embeddings, or the weights of a wide part, "wide/NAME",
- * with one float per task, or both: then two tables have the same keys. */
+ * with one float per task, or both: then two tables have the same keys. So have a task's own
+ * embeddings, "own_dim/TASK/NAME". */
 #ifndef MTPS_MODEL_ASSEMBLE_TABLES_H
 #define MTPS_MODEL_ASSEMBLE_TABLES_H
 
 #include "data/feature/schema.h"
 #include "model/blocks/graph.h"
 #include "model/model.h"
+
+/* A feature, as a task reads it from a table of its own. */
+struct task_input {
+    size_t task, feature, table, input;
+    const struct task_input *next; /* of the same feature, or NULL */
+};
 
 struct model_tables {
     size_t n;
@@ -22,6 +29,9 @@ struct model_tables {
      * features and then the wide ones, so a feature's own number is not that of its input. */
     size_t *deep_input, *wide_input;
     size_t n_inputs;
+    struct task_input *task_inputs; /* [n_task_inputs] the last of the inputs */
+    size_t n_task_inputs;
+    const struct task_input **task_inputs_of; /* [n_features] the first of a chain, or NULL */
     bool *own;           /* [n_features] deep, but an id's rows are a weight for each task */
     bool *side[N_SIDES]; /* [n_features] this side's vectors are computed from the feature */
     struct graph *graph; /* the model's, without the numbers of levels */
@@ -36,8 +46,10 @@ enum status model_tables_make(const struct settings *s, const struct schema *sch
 void model_tables_destroy(struct model_tables *t);
 
 /* The schema's table whose keys the model's table of this name has: "user_id" of
- * "wide/user_id". */
+ * "wide/user_id" and of "own_dim/like/user_id". */
 const char *model_tables_source(const char *name);
+/* Whether the table or tensor of this name belongs to a task's own embeddings. */
+bool model_tables_is_of_task(const char *name);
 /* The table of an id feature's embeddings, or else of its wide weights. SIZE_MAX if the model does
  * not read the feature. */
 size_t model_tables_of(const struct model_tables *t, const struct schema *schema, size_t feature);

@@ -37,6 +37,7 @@ static void pool_lists(const struct ensemble *e, const struct batch *b,
     for (size_t i = 0; i < m->n_inputs; i++) {
         struct model_input full = m->inputs[i];
         if (full.kind != INPUT_ID || full.direct || model_input_attends(&full)) continue;
+        if (full.own_feature != NULL) continue; /* its place is the feature's */
         const struct batch_id *id = &b->ids[full.place];
         w->pooled[full.place] = id->off != NULL ? to : NULL;
         if (id->off == NULL) continue;

@@ -13,7 +13,7 @@ void gather_pooled(const struct batch_id *f, const struct model_input *in,
                    const struct model_rows *rows, size_t r, float *out)
 {
     size_t first = gather_first(f, r), end = gather_first(f, r + 1);
-    if (rows->pooled != NULL && rows->pooled[in->place] != NULL) {
+    if (rows->pooled != NULL && rows->pooled[in->place] != NULL && in->own_feature == NULL) {
         const struct model_part part = rows->part[in->table];
         memcpy(out, rows->pooled[in->place] + r * part.width + part.first,
                in->width * sizeof *out);
@@ -63,12 +63,59 @@ ALWAYS_INLINE void pool_tile(const struct batch_id *f, const struct model_input 
     for (size_t j = 0; j < TILE / 8; j++) ((v8 *)(out + col))[j] = sum[j] * scale;
 }
 
+/* A table's rows for loops in which the look-ups of gather_row() would take longer than a short row. */
+struct short_rows {
+    const float *const *at;
+    const float *all;
+    const uint32_t *place, *row_of;
+    struct model_part part;
+};
+
+ALWAYS_INLINE struct short_rows short_rows_of(size_t width, size_t table, const struct batch_id *f,
+                                              const struct model_rows *rows)
+{
+    const float *const *at = rows->at != NULL ? rows->at[table] : NULL;
+    return (struct short_rows){.at = at,
+                               .all = at == NULL ? rows->rows[table] : NULL,
+                               .place = at == NULL && rows->place != NULL ? rows->place[table] : NULL,
+                               .row_of = gather_has_all_rows(f) ? NULL : f->row,
+                               .part = rows->part != NULL ? rows->part[table] : (struct model_part){0, width}};
+}
+
+ALWAYS_INLINE const float *short_row(const struct short_rows *s, uint32_t distinct)
+{
+    const size_t u = s->row_of != NULL ? s->row_of[distinct] : distinct;
+    if (s->at != NULL) return s->at[u] + s->part.first;
+    return s->all + (s->place != NULL ? s->place[u] : u) * s->part.width + s->part.first;
+}
+
+/* The bits of gather_pooled(), for rows of one float without factors. */
+static void pool_floats(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
+                        struct range examples, float *out, size_t ld)
+{
+    const struct short_rows s = short_rows_of(1, in->table, f, rows);
+    const uint32_t *idx = f->idx, *off = f->off;
+    if (off == NULL) {
+        for (size_t r = examples.first; r < examples.end; r++, out += ld) *out = 0.0f + *short_row(&s, idx[r]);
+        return;
+    }
+    for (size_t r = examples.first; r < examples.end; r++, out += ld) {
+        float sum = 0;
+        for (size_t o = off[r]; o < off[r + 1]; o++) sum += *short_row(&s, idx[o]);
+        *out = sum * gather_scale(in->pool, off[r + 1] - off[r]);
+    }
+}
+
 VECTOR_CLONES
 void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
                         size_t ld)
 {
     size_t width = in->width;
+    if (width == 1 && f->factor == NULL) {
+        pool_floats(f, in, rows, (struct range){first, first + n}, out, ld);
+        return;
+    }
     if (f->off != NULL && f->factor == NULL && rows->pooled == NULL && width % TILE == 0) {
         for (size_t r = first; r < first + n; r++, out += ld)
             for (size_t col = 0; col < width; col += TILE)
@@ -205,19 +252,11 @@ ALWAYS_INLINE void add_direct_rows(size_t width, const struct model_input *in, c
                                    const struct model_rows *rows, size_t first, size_t n,
                                    float *restrict z, size_t ldz)
 {
-    /* This is gather_row() with the table's look-ups outside the loop, as they would take longer
-     * than a short row. */
-    const size_t t = in->table;
-    const struct model_part part = rows->part != NULL ? rows->part[t] : (struct model_part){0, width};
-    const float *const *at = rows->at != NULL ? rows->at[t] : NULL;
-    const uint32_t *row_of = f->row, *idx = f->idx + first;
-    const uint32_t *place = at == NULL && rows->place != NULL ? rows->place[t] : NULL;
-    const float *all = at == NULL ? rows->rows[t] : NULL;
-    const bool has_all = gather_has_all_rows(f);
+    const struct short_rows s = short_rows_of(width, in->table, f, rows);
+    const uint32_t *idx = f->idx + first;
     for (size_t r = 0; r < n; r++, z += ldz) {
-        size_t u = has_all ? idx[r] : row_of[idx[r]];
-        const float *row = at != NULL ? at[u] : all + (place != NULL ? place[u] : u) * part.width;
-        for (size_t k = 0; k < width; k++) z[k] += row[part.first + k];
+        const float *row = short_row(&s, idx[r]);
+        for (size_t k = 0; k < width; k++) z[k] += row[k];
     }
 }
 

@@ -84,6 +84,7 @@ struct plan {
     size_t n_early_nodes;      /* the first ones make up the early level (net.h) */
     size_t *order;             /* [n_nodes] each node after those that it reads */
     struct plan_piece *logits; /* [K] */
+    bool *has_own_term;        /* [K] own_term_take() has been called; or NULL */
     size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */
     size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
     struct plan_retrieval {
@@ -140,6 +141,11 @@ struct plan_piece node_source(struct plan *p, struct plan_value v);
 /* A value of one piece and one field. */
 struct plan_value value_of_piece(struct plan *p, struct plan_piece piece,
                                  const char *name);
+
+/* ---- own_term.c ---- */
+
+/* The term of a task's own embeddings. It is empty if there are none, and from the second call on. */
+struct plan_value own_term_take(struct plan *p, size_t task);
 
 /* ---- the passes ---- */
 

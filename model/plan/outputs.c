@@ -17,12 +17,14 @@ static struct terms list_terms(struct plan *p)
 {
     const struct graph *g = p->m->graph;
     size_t most = 0;
-    for (size_t k = 0; k < g->n_tasks; k++) most += g->tasks[k].output.n;
+    for (size_t k = 0; k < g->n_tasks; k++) most += g->tasks[k].output.n + 1;
     struct terms t = {plan_scratch(p, most, sizeof *t.piece),
                       plan_take(p, most, sizeof *t.task), 0};
     for (size_t k = 0; k < g->n_tasks && p->status == ST_OK; k++)
-        for (size_t i = 0; i < g->tasks[k].output.n; i++) {
-            struct plan_value v = plan_of(p, g->tasks[k].output.v[i]);
+        for (size_t i = 0; i <= g->tasks[k].output.n; i++) {
+            struct plan_value v = i < g->tasks[k].output.n
+                                      ? plan_of(p, g->tasks[k].output.v[i])
+                                      : own_term_take(p, k);
             if (v.width == 0) continue;
             t.piece[t.n] = node_source(p, v);
             t.task[t.n++] = k;

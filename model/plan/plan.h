@@ -61,6 +61,8 @@ enum status plan_give(struct plan *p, const struct block *b, struct plan_value v
 enum status plan_give_columns(struct plan *p, const struct block *b, struct plan_value v) MUST_USE;
 /* Where the block's last bias starts: at the base rate of block.base_task, or at 0. */
 double plan_base(const struct plan *p, const struct block *b);
+/* Adds the term of a task's own embeddings here, instead of to the task's output. */
+struct plan_value plan_add_own_term(struct plan *p, size_t task, struct plan_value logit);
 
 struct plan_value plan_concat(struct plan *p, const struct plan_value *values, size_t n);
 /* Columns [col, col + width), with the parts of the fields that they have. */
@@ -74,6 +76,7 @@ struct plan_value plan_stop_gradient(struct plan *p, struct plan_value v);
 enum plan_start {
     START_RANDOM,
     START_ZERO,    /* its output is its bias */
+    START_EVEN,    /* all its weights are equal and above 0 */
     START_IDENTITY /* it copies the first columns of its input */
 };
 

@@ -66,6 +66,13 @@ struct model_tensor tensor_with_cols_of(struct plan *p, struct model_tensor t, c
     return t;
 }
 
+/* Glorot and Bengio 2010: uniform within sqrt(6 / (fan_in + fan_out)). The square
+ * root is correctly rounded by IEEE 754, so it is the same on every machine. */
+static double glorot(const struct model_tensor *t)
+{
+    return __builtin_sqrt(6.0 / (double)(t->fan_in + t->fan_out));
+}
+
 /* Layer i of a stack that has its place in the net. */
 struct placed_layer {
     const struct plan_node *node;
@@ -84,6 +91,9 @@ static struct model_tensor layer_weights(const struct placed_layer *at, size_t r
     enum plan_start start = at->is_last ? at->node->stack.start : START_RANDOM;
     if (start == START_ZERO) {
         t.init = TENSOR_ZERO;
+    } else if (start == START_EVEN) {
+        t.init = TENSOR_CONSTANT;
+        t.constant = glorot(&t);
     } else if (start == START_IDENTITY) {
         t.init = TENSOR_DIAGONAL;
         t.constant = (double)col;
@@ -235,13 +245,6 @@ const struct model_tensor *model_tensors(const struct model *m, size_t *n)
 
 /* ---- values ---- */
 
-/* Glorot and Bengio 2010: uniform within sqrt(6 / (fan_in + fan_out)). The square
- * root is correctly rounded by IEEE 754, so it is the same on every machine. */
-static double glorot(const struct model_tensor *t)
-{
-    return __builtin_sqrt(6.0 / (double)(t->fan_in + t->fan_out));
-}
-
 static void init_uniform(const struct model_tensor *t, double bound, uint64_t seed,
                          float *params)
 {
@@ -349,7 +352,7 @@ static size_t count_params(const struct model *m)
 static size_t input_width(const struct model *m)
 {
     size_t sum = 0;
-    for (size_t i = 0; i < m->n_inputs; i++) sum += m->inputs[i].direct ? 0 : m->inputs[i].width;
+    for (size_t i = 0; i < m->n_inputs; i++) sum += m->inputs[i].direct || m->inputs[i].own_feature ? 0 : m->inputs[i].width;
     return sum;
 }
 

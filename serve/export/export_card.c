@@ -10,6 +10,7 @@
 #include "data/feature/schema_index.h"
 #include "common/store/ckpt/ckpt.h"
 #include "model/assemble/calibration.h"
+#include "model/net.h"
 #include "serve/export/onnx/onnx.h"
 #include "serve/infer/lookup.h"
 
@@ -172,19 +173,19 @@ static const char *key_name(const struct export *e, size_t i)
     return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? "the number itself" : "XXH3-64 of the text";
 }
 
-static void put_onnx_input(struct buffer *b, const struct export *e, const struct mtps_model *m, size_t i, bool wide)
+static void put_onnx_input(struct buffer *b, const struct export *e, const struct mtps_model *m, size_t i, size_t input)
 {
     const struct schema_feature *f = &e->schema->features[i];
     bool tables = export_onnx_has_tables(e), number = e->schema->plan->features[i].store == STORE_NUMBER;
-    size_t table = wide ? e->kinds->wide_table[f->table] : e->kinds->deep_table[f->table];
-    buffer_puts(b, wide ? "| wide/" : "| ");
-    export_put_cell(b, f->name);
+    size_t table = m->model->inputs[input].table;
+    buffer_puts(b, "| ");
+    export_put_cell(b, f->kind == FEATURE_ID && !number && !tables ? m->model->inputs[input].name : f->name);
     if (number) {
         buffer_printf(b, " | float [batch, %zu] | raw values, before transforms; NaN means missing |\n",
                          f->kind == FEATURE_ID ? 1 : f->width);
     } else if (f->kind == FEATURE_ONE_HOT) {
         buffer_printf(b, " | int64 [batch] | key of the category: %s |\n", key_name(e, i));
-    } else if (!tables && !wide && onnx_reads_items(m, m->kinds->deep_input[i])) {
+    } else if (!tables && onnx_reads_items(m, input)) {
         buffer_printf(b, " | float [n, %zu], and `.offsets` int64 [batch + 1]%s | the embeddings of all examples' items, "
                          "concatenated, from table ", e->kinds->dim[table], f->weighted ? ", `.weights` float [n]" : "");
         export_put_cell(b, e->kinds->name[table]);
@@ -228,8 +229,11 @@ static void put_onnx(struct buffer *b, const struct export *e, const struct mtps
         if (!e->kinds->deep[i] && !e->kinds->wide[i]) continue;
         bool by_vector = e->schema->features[i].kind == FEATURE_ID &&
                        e->schema->plan->features[i].store != STORE_NUMBER && !export_onnx_has_tables(e);
-        if (!by_vector || e->kinds->deep[i]) put_onnx_input(b, e, m, i, false);
-        if (by_vector && e->kinds->wide[i]) put_onnx_input(b, e, m, i, true);
+        const struct model_tables *t = m->kinds;
+        if (t->deep[i]) put_onnx_input(b, e, m, i, t->deep_input[i]);
+        if (t->wide[i] && (by_vector || !t->deep[i])) put_onnx_input(b, e, m, i, t->wide_input[i]);
+        for (const struct task_input *own = t->task_inputs_of[i]; by_vector && own; own = own->next)
+            put_onnx_input(b, e, m, i, own->input);
     }
     for (size_t k = 0; k < e->settings->n_tasks; k++)
         if (e->settings->tasks[k].loss == LOSS_COMPLETION) {

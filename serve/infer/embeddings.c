@@ -31,18 +31,20 @@ static bool make_room(struct embeddings *e)
 {
     const struct schema *schema = e->model->schema;
     const struct model_tables *kinds = e->model->kinds;
-    size_t occurrences = 0;
+    size_t occurrences = 0, own = 0;
     for (size_t t = 0; t < schema->n_tables; t++) e->n_slots[t] = 0;
     for (size_t i = 0; i < schema->n_ids; i++) {
         size_t feature = schema->plan->ids[i];
         occurrences += e->chunk->ids[i].n;
-        if (!e->model->tables.projected[feature])
+        for (const struct task_input *in = kinds->task_inputs_of[feature]; in; in = in->next)
+            own += e->chunk->ids[i].n;
+        if (!e->model->tables.projected[feature] || kinds->task_inputs_of[feature])
             e->n_slots[schema->features[feature].table] += e->chunk->ids[i].n;
     }
     for (size_t t = 0; t < kinds->n; t++)
         if (!grow_slots(e, t, e->n_slots[kinds->source[t]], kinds->dim[t])) return false;
-    /* A feature's keys may be asked of two tables. */
-    return ARRAY_RESERVE(e->places, e->max_places, 2 * occurrences) &&
+    /* A feature's keys may be asked of two tables, and of the tasks' own. */
+    return ARRAY_RESERVE(e->places, e->max_places, 2 * occurrences + own) &&
            grow_identity(e, occurrences);
 }
 
@@ -79,17 +81,21 @@ static void request_rows(struct embeddings *e, const bool *is_small)
         size_t feature = schema->plan->ids[i], t = schema->features[feature].table,
                slot = e->n_slots[t];
         struct chunk_ids *ids = &e->chunk->ids[i];
-        if (is_small && is_small[feature]) continue;
+        const struct task_input *own = kinds->task_inputs_of[feature];
+        bool is_found = is_small && is_small[feature];
+        if (is_found && !own) continue;
         size_t n = period_of(ids, e->chunk->n_rows);
-        if (n == 0 && !m->tables.projected[feature]) continue;
         if (m->tables.projected[feature]) {
             request(e, i, n, kinds->deep_table[t], SIZE_MAX, &place);
             e->requests[e->n_requests - 1].table = &m->tables.of_projected[feature];
-            continue;
+            is_found = true;
         }
+        if (n == 0 || (is_found && !own)) continue;
         for (size_t j = 0, k = 0; j < ids->n; j++, k = k + 1 < n ? k + 1 : 0)
             ids->idx[j] = (uint32_t)(slot + k);
-        if (kinds->deep[feature]) request(e, i, n, kinds->deep_table[t], slot, &place);
+        for (; own; own = own->next) request(e, i, n, own->table, slot, &place);
+        if (kinds->deep[feature] && !is_found)
+            request(e, i, n, kinds->deep_table[t], slot, &place);
         if (kinds->wide[feature]) request(e, i, n, kinds->wide_table[t], slot, &place);
         e->n_slots[t] += n;
     }
@@ -298,8 +304,8 @@ enum status embeddings_open(struct embeddings *e, struct chunk *chunk,
     e->model = chunk->model;
     e->chunk = chunk;
     e->meter = meter;
-    ARENA_ARRAY(&e->arena, e->requests, 2 * schema->n_ids + 1);
-    ARENA_ARRAY(&e->arena, e->wanted, 2 * schema->n_ids + 1);
+    ARENA_ARRAY(&e->arena, e->requests, e->model->kinds->n_inputs + 1);
+    ARENA_ARRAY(&e->arena, e->wanted, e->model->kinds->n_inputs + 1);
     ARENA_ARRAY(&e->arena, e->rows, n_tables);
     ARENA_ARRAY(&e->arena, e->at, n_tables);
     ARENA_ARRAY(&e->arena, e->n_slots, schema->n_tables + 1);

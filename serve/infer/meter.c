@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "model/assemble/tables.h"
 #include "model/ops/op.h"
 
 enum {
@@ -63,6 +64,8 @@ static void price_keys(struct meter *m, const struct mtps_model *model)
     const struct schema *s = model->schema;
     for (size_t i = 0; i < s->n_ids; i++) {
         size_t dim = s->features[s->plan->ids[i]].width * n_members(model->model);
+        const struct task_input *own = model->kinds->task_inputs_of[s->plan->ids[i]];
+        for (; own; own = own->next) dim += model->kinds->dim[own->table];
         m->keys[i].in_row = KEY_STEPS + dim / 2;
         m->keys[i].if_unknown = DRAWN_FLOAT_STEPS * dim;
     }

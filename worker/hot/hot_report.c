@@ -14,11 +14,8 @@
 /* What each epoch does to a loaded table with evict.each_epoch, or NULL. */
 static const char *epoch_note(const struct hot_plan *p, const struct hot_target *t)
 {
-    static const char *const notes[] = {
-        [EPOCH_RESTORES] = "trained rows begin each epoch as loaded",
-        [EPOCH_RESTORES_HALVED] = "trained rows begin each epoch halved and with a fresh state, "
-                                  "because a task is new"};
-    return t->is_table ? notes[rates_epoch_start(p, t)] : NULL;
+    bool restores = t->is_table && rates_epoch_start(p, t) == EPOCH_RESTORES;
+    return restores ? "trained rows begin each epoch as loaded" : NULL;
 }
 
 static const char *mode_name(const struct hot_start *h)

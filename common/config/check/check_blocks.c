@@ -20,10 +20,10 @@ static bool is_valid_name(const char *name)
     return word > 0 && strlen(name) <= MAX_BLOCK_NAME;
 }
 
-/* The bias tower and the balance of losses have tensors that begin with these words. */
+/* The tensors outside the graph of blocks begin with these words. */
 static bool is_reserved(const char *name)
 {
-    static const char *const reserved[] = {"bias", "balance"};
+    static const char *const reserved[] = {"bias", "balance", "own_dim"};
     size_t n = strcspn(name, "/");
     for (size_t i = 0; i < sizeof reserved / sizeof *reserved; i++)
         if (strlen(reserved[i]) == n && !strncmp(name, reserved[i], n)) return true;

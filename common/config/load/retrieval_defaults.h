@@ -23,7 +23,7 @@ enum inheritance {
  *
  * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier
  * settings stay valid. Nothing happens after a failure, without such keys, or to settings
- * that were not loaded from a file. */
+ * that were not loaded from a file. INHERIT_RUN includes own_dim_keep(), for any settings. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
                              struct error *err) MUST_USE;
 /* Whether there may be such keys, so that opening a checkpoint is worth it. */

@@ -3,6 +3,7 @@
 
 #include "common/config/config.h"
 #include "common/config/load/open_keys.h"
+#include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/short_forms.h"
 #include "common/config/load/unsaved.h"
@@ -243,8 +244,8 @@ bool settings_can_inherit(const struct settings *s)
     return s->retrieve || open_keys_exist(s);
 }
 
-enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
-                             struct error *err)
+static enum status inherit_keys(struct settings *s, const char *config, enum inheritance how,
+                                struct error *err)
 {
     if (!settings_can_inherit(s) || !s->tree->written) return ST_OK;
     const struct settings before = *s;
@@ -262,4 +263,11 @@ enum status settings_inherit(struct settings *s, const char *config, enum inheri
     s->tree->root = effective;
     s->log = before.log;
     return st;
+}
+
+enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
+                             struct error *err)
+{
+    TRY(inherit_keys(s, config, how, err));
+    return how == INHERIT_RUN ? own_dim_keep(s, config, err) : ST_OK;
 }

@@ -393,6 +393,14 @@ static const struct option task_rows[] = {
      FLAG(task_cfg, has_own), .models = OWN_EXPERTS, .flags = OPTION_INHERITS,
      .def_text = "model.experts.own", .shapes = SHAPES_MODEL,
      .help = "Task-specific experts of this task."},
+    {"own_dim", OPTION_COUNT, .def = "auto", .word = "auto", .min = 0, .max = 64,
+     AT(task_cfg, own_dim), FLAG(task_cfg, own_dim_is_auto), .shapes = SHAPES_MODEL,
+     .since = "0.7.0", .unhashed = "0",
+     .help =
+         "Dimension of the task's own embeddings, which add a term to its logit alone; 0 "
+         "gives it none. With 1, each id has a bias for the task. Wider ones go through "
+         "a hidden layer, so ids can interact. auto: 1 for a task that a hot start adds, "
+         "the checkpoint's value for an old task, and 0 in a cold start."},
     {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve),
      FLAG(task_cfg, retrieve.given), .def_text = "none: a ranking task",
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,

@@ -111,6 +111,9 @@ enum status settings_print_flow(const struct settings *s, char **out, struct err
     struct buffer b = {0};
     struct node *root = node_copy(&a, s->tree->root);
     if (root) drop_unread_blocks(s, root);
+    for (size_t k = 0; root && k < s->n_tasks; k++)
+        if (!s->tasks[k].own_dim) /* which is what auto means to a reader */
+            node_take(node_get(node_get(root, "tasks"), s->tasks[k].name), "own_dim");
     /* Older readers do not know this word, and scoring has no epochs. */
     if (root && auto_epochs_is_set(s)) node_take(node_get(root, "train"), "epochs");
     enum status st =

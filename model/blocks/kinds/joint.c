@@ -83,6 +83,9 @@ static enum status plan(struct plan *p, const struct block *b)
     struct plan_value *in = plan_take(p, K, sizeof *in);
     if (in == NULL) return plan_status(p);
     for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);
+    /* After the product, such a term could make a step likelier than the one before. */
+    for (const size_t *k = steps->v; k < steps->v + steps->n; k++)
+        in[*k] = plan_add_own_term(p, *k, in[*k]);
     const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
     return plan_give_columns(
         p, b,

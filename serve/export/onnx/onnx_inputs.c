@@ -283,8 +283,8 @@ static const char *id_input(struct onnx_graph *g, size_t input, size_t i)
     if (g->m->features[i].kind == MTPS_FEATURE_NUMBERS) return bucket(g, i, t);
     if (f->multi && (g->opt->tables || onnx_reads_items(g->m, input))) return list_input(g, input, i);
     if (!g->opt->tables) {
-        bool wide = strcmp(in->name, f->name) != 0;
-        onnx_input(g->o, in->name, wide ? "the wide part of feature" : "feature", f->name, ONNX_FLOAT, "batch", t->dim);
+        const char *what = in->own_feature ? "a task's own embedding of feature" : "the wide part of feature";
+        onnx_input(g->o, in->name, strcmp(in->name, f->name) != 0 ? what : "feature", f->name, ONNX_FLOAT, "batch", t->dim);
         return in->name;
     }
     declare(g, i, f->name, ONNX_INT64, "batch", 0);
@@ -377,6 +377,10 @@ void onnx_inputs(struct onnx_graph *g)
             size_t input = places[part][i];
             if (input != SIZE_MAX) g->of_all[input] = make_input(g, input, i);
         }
+    for (size_t i = 0; i < g->m->kinds->n_task_inputs; i++) {
+        const struct task_input *own = &g->m->kinds->task_inputs[i];
+        g->of_all[own->input] = id_input(g, own->input, own->feature);
+    }
 }
 
 const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width)

@@ -273,6 +273,9 @@ void onnx_rows(struct onnx_graph *g)
             add_input(g, m->kinds->deep_input[i], f->name, tables, &all);
         if (m->kinds->wide[i])
             add_input(g, m->kinds->wide_input[i], f->name, tables, &all);
+        for (const struct task_input *own = m->kinds->task_inputs_of[i]; own;
+             own = own->next)
+            add_input(g, own->input, f->name, tables, &all);
     }
     if (all.n == 0) return;
     put_branches(g, &all, rows);

@@ -314,6 +314,8 @@ static void fill_inputs(const struct mtps_model *m, const enum infer_role *of_fe
     const struct model_tables *t = m->kinds;
     for (size_t i = 0; i < m->schema->n_features; i++) {
         if (t->wide[i]) role[t->wide_input[i]] = of_feature[i];
+        for (const struct task_input *own = t->task_inputs_of[i]; own; own = own->next)
+            role[own->input] = of_feature[i];
         if (!t->deep[i]) continue;
         role[t->deep_input[i]] = of_feature[i];
         projected[t->deep_input[i]] =

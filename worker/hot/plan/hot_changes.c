@@ -45,26 +45,11 @@ static struct text text_of(const char *s)
     return (struct text){s, strlen(s)};
 }
 
-/* The old name that hot_start.rename gives to a feature or task, or NULL. kind ends
- * with a slash. */
-static const char *old_name(const struct hot_start_cfg *now,
-                            const struct hot_start_cfg *then, const char *kind,
-                            const char *name)
-{
-    const struct pairs_cfg *r = &now->rename;
-    size_t n = strlen(kind);
-    for (size_t i = 0; i < r->n; i++)
-        if (!strncmp(r->key[i], kind, n) && !strcmp(r->key[i] + n, name) &&
-            !strncmp(r->value[i], kind, n) &&
-            !rename_has_entry(then, r->key[i], r->value[i]))
-            return r->value[i] + n;
-    return same_meaning_is_declared(now, then, kind, name) ? name : NULL;
-}
-
 static const char *declared_name(const struct comparing *g, const char *kind,
                                  const char *name)
 {
-    return old_name(&g->settings->hot_start, &g->c->old_settings->hot_start, kind, name);
+    return rename_old_name(&g->settings->hot_start, &g->c->old_settings->hot_start, kind,
+                           name);
 }
 
 static const char *rename_hint(struct comparing *g, const struct hot_note *note)
@@ -596,7 +581,8 @@ const struct named_array *hot_past_task(void *past, const char *name)
     if (p->settings->hot_start.rename.n &&
         settings_parse(ckpt_meta(p->ckpt)->config, ckpt_path(p->ckpt), NULL, 0, &old,
                        &unused) == ST_OK) {
-        declared = old_name(&p->settings->hot_start, &old->hot_start, "task/", task);
+        declared =
+            rename_old_name(&p->settings->hot_start, &old->hot_start, "task/", task);
         settings_destroy(old);
     }
     char then[HOT_NAME];

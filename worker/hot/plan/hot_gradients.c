@@ -427,14 +427,6 @@ const char *hot_gradients_relabelled(const struct hot_gradients *g, const char *
     return NULL;
 }
 
-const char *hot_gradients_added(const struct hot_gradients *g, const char *part)
-{
-    for (size_t k = 0; k < g->now.n_tasks; k++)
-        if (g->changes->tasks[k].old == SIZE_MAX && trains(&g->now, k, part))
-            return g->now.settings->tasks[k].name;
-    return NULL;
-}
-
 struct hot_factor hot_gradients_share(const struct hot_gradients *g)
 {
     return g->share;

@@ -39,8 +39,6 @@ struct hot_factor hot_gradients_factor(const struct hot_gradients *g,
                                        const struct hot_gradient_of *part);
 /* The name of a task that trains the part and has other labels than before, or NULL. */
 const char *hot_gradients_relabelled(const struct hot_gradients *g, const char *part);
-/* The name of a task that trains the part and that the checkpoint lacks, or NULL. */
-const char *hot_gradients_added(const struct hot_gradients *g, const char *part);
 /* The factor on the share that one example of the log has in the mean over a batch. */
 struct hot_factor hot_gradients_share(const struct hot_gradients *g);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
 /* ---- parts of a name ---- */
@@ -55,8 +56,24 @@ static bool is_of_feature(struct hot_part unit)
     return (hot_part_is(unit, "vector") || hot_part_is(unit, "attention")) && unit.at[unit.n];
 }
 
+static const char table_prefix[] = "table/";
+
+/* The TABLE of table/own_dim/TASK/TABLE, or NULL for any other name. */
+static const char *shared_table(const char *name)
+{
+    size_t n = strlen(table_prefix);
+    bool is_own = !strncmp(name, table_prefix, n) && model_tables_is_of_task(name + n);
+    return is_own ? model_tables_source(name + n) : NULL;
+}
+
+bool hot_is_own(const char *name)
+{
+    return shared_table(name) || model_tables_is_of_task(name + hot_member(name).n);
+}
+
 struct hot_part hot_task(const char *name)
 {
+    if (shared_table(name)) return component(name + strlen(table_prefix) + strlen(MODEL_OWN_PREFIX));
     const struct hot_part none = {name, 0};
     struct hot_part p = component(name + hot_member(name).n);
     if (hot_part_is(p, "table") || is_of_feature(p) || !p.at[p.n]) return none;
@@ -181,6 +198,11 @@ bool hot_fits(const char *pattern, const char *name, const struct settings *s,
             if (glob(pattern + 8, p[i].at, p[i].n)) return true;
         return false;
     }
+    if (shared_table(name)) {
+        char shared[HOT_NAME];
+        snprintf(shared, sizeof shared, "%s%s", table_prefix, shared_table(name));
+        if (glob(pattern, shared, strlen(shared))) return true;
+    }
     name = seen_by(pattern, name);
     for (const char *end = name; *end;) {
         end += strcspn(end, "/");
@@ -247,6 +269,11 @@ static const char *rename_parts(struct arena *a, const struct pairs_cfg *renames
     const char *out = name;
     size_t n = 1 + hot_features(name, features, p + 1);
     p[0] = hot_task(name);
+    size_t table = shared_table(name) ? pair_of(renames, table_prefix, rest_of(shared_table(name))) : SIZE_MAX;
+    if (table != SIZE_MAX && !strncmp(renames->value[table], table_prefix, strlen(table_prefix))) {
+        *by = table;
+        out = replace(a, name, rest_of(shared_table(name)), renames->value[table] + strlen(table_prefix));
+    }
     for (size_t i = n; i-- > 0 && out;) {
         size_t pair = pair_of(renames, i ? "feature/" : "task/", p[i]);
         if (pair == SIZE_MAX) continue;

@@ -60,4 +60,8 @@ const char *hot_renamed(struct arena *a, const struct pairs_cfg *renames, const 
 /* One side of a rename (NEW, or OLD) has to do with the name. */
 bool hot_concerns(const char *side, const char *name, const struct text_set *features);
 
+/* Whether the table or tensor belongs to a task's own embeddings. Patterns and renames of a shared
+ * table apply to these tables of the same ids too. */
+bool hot_is_own(const char *name);
+
 #endif

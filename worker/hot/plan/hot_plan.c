@@ -266,6 +266,7 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     const char *reason;
     bool wanted = is_wanted(pl, t->name, true, &reason);
     t->reason = wanted ? "not in the checkpoint" : reason;
+    if (wanted && t->task != SIZE_MAX && pl->p->new_task[t->task]) t->reason = "new task";
     if (!wanted || !t->source) return ST_OK;
     /* Rows that were imported without a model can serve a linear block, too. */
     bool is_linear = name_index_find(&pl->now.by_task, t->name + strlen("table/")) != SIZE_MAX;
@@ -349,6 +350,16 @@ static bool is_loaded(const struct planning *pl, const char *name)
     return i != SIZE_MAX && pl->p->targets[i].action == HOT_LOADED;
 }
 
+/* A task's own table starts at zero. With weights of zero too, neither would ever get a gradient. */
+static bool reads_empty_own_table(struct planning *pl, const struct hot_target *t)
+{
+    if (!hot_is_own(t->name)) return false;
+    const struct graph_feature *f = pl->now.graph.graph->features;
+    while (strcmp(f->name, t->tensor->of_rows.feature) != 0) f++;
+    return !is_loaded(pl, hot_text(pl, "table/" MODEL_OWN_PREFIX "%s/%s", pl->now.settings->tasks[t->task].name,
+                                   f->table));
+}
+
 /* A new feature's weights into what is loaded: zeros leave it as it was. The names of what
  * they go into are those of biases: P/w/NEW into P/b, P/w/NEW/OLD into P/b/OLD, P/v/NEW into
  * all that P/b/... stand for. */
@@ -365,7 +376,7 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
              n == 2 ? p[1].at : "");
     bool zero = kind == 'v' ? text_set_find(&pl->loaded, (struct text){t->name, stem + 2}) != SET_NONE
                             : kind == 'w' && is_loaded(pl, bias);
-    if (!zero) return;
+    if (!zero || reads_empty_own_table(pl, t)) return;
     t->zero = true;
     if (!t->restarted) t->reason = "new feature: its weights in a loaded layer start at zero";
 }

@@ -97,13 +97,26 @@ static bool rows_are_output(const struct planning *pl)
     return g->graph->n_tasks == 1 && fm && g->blocks[fm->index].output_of == 0;
 }
 
+/* Other dimensions have other layers, so nothing can be padded or cut. */
+static bool restart_other_own_dim(struct planning *pl, struct hot_target *t)
+{
+    if (!hot_is_own(t->name)) return false;
+    const size_t old = hot_task_of(pl->then.settings, t->source);
+    const struct task_cfg *now = &pl->now.settings->tasks[t->task];
+    if (old == SIZE_MAX || pl->then.settings->tasks[old].own_dim == now->own_dim)
+        return false;
+    hot_restart(pl, t, "`own_dim` changed");
+    return true;
+}
+
 /* A table is loaded if its rows still apply to at least one feature that reads it. */
 void hot_change_table(struct planning *pl, struct hot_target *t)
 {
     const struct hot_changes *c = pl->changes;
-    if (!c) return;
+    if (!c || restart_other_own_dim(pl, t)) return;
     const char *table = model_tables_source(t->name + strlen("table/"));
     bool declared = is_renamed(pl, t->name), applies = false;
+    if (hot_is_own(t->name)) declared |= is_renamed(pl, hot_text(pl, "table/%s", table));
     for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX;
          i = pl->next_reader[i]) {
         bool own = rows_apply(pl, t, i, declared);
@@ -114,6 +127,8 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     }
     if (!applies)
         hot_restart(pl, t, "its ids have another meaning in the checkpoint");
+    else if (hot_is_own(t->name) && hot_change_column(pl, t->task))
+        hot_restart(pl, t, "its task has changed");
     else if (rows_are_output(pl) && hot_change_column(pl, 0))
         hot_restart(pl, t, "its task has changed");
 }
@@ -200,7 +215,8 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
         t->zero |= is_of(t, &block_fm) && !hot_is_bias(t->name);
     } else if (t->tensor->init == TENSOR_CONSTANT && hot_is_bias(t->name)) {
         /* Of several terms, one moves. */
-        if (!t->block || t->block->base_task == task) t->shift = k->bias_shift;
+        if (t->block ? t->block->base_task == task : !hot_is_own(t->name))
+            t->shift = k->bias_shift;
     }
 }
 
@@ -253,7 +269,7 @@ void hot_change_tensors(struct planning *pl)
         why_all_restart = "every task has changed";
     for (size_t i = 0; i < pl->p->n_tensors; i++) {
         struct hot_target *t = &pl->p->targets[pl->p->n_tables + i];
-        if (t->action != HOT_LOADED) continue;
+        if (t->action != HOT_LOADED || restart_other_own_dim(pl, t)) continue;
         change_features(pl, t);
         if (t->action == HOT_LOADED) hot_follow_fields(pl, t);
         if (served_task(pl, t) != SIZE_MAX) change_task(pl, t, served_task(pl, t));
@@ -295,7 +311,7 @@ enum status hot_begin_changes(struct planning *pl)
 {
     size_t n = pl->changes ? pl->changes->now->n_features + pl->now.settings->n_tasks : 0;
     size_t n_blocks = pl->changes ? pl->now.graph.graph->n_blocks : 0;
-    pl->most_notes = n + n_blocks + 1 + MOST_SINGLE_NOTES;
+    pl->most_notes = n + pl->now.settings->n_tasks + n_blocks + 1 + MOST_SINGLE_NOTES;
     pl->noted = arena_take(pl->p->arena, n + 1, sizeof *pl->noted);
     pl->p->notes = arena_take(pl->p->arena, pl->most_notes, sizeof *pl->p->notes);
     if (!pl->noted || !pl->p->notes) return hot_no_memory(pl);
@@ -313,12 +329,27 @@ void hot_note_once(struct planning *pl, struct hot_note note)
     p->notes[p->n_notes++] = note;
 }
 
+static void note_lost_own_dim(struct planning *pl, size_t task)
+{
+    const struct task_cfg *now = &pl->now.settings->tasks[task];
+    const size_t old = pl->changes->tasks[task].old;
+    const size_t was = old == SIZE_MAX ? 0 : pl->then.settings->tasks[old].own_dim;
+    if (was == 0 || was == now->own_dim || pl->h->mode == HOT_COLD) return;
+    pl->p->notes[pl->p->n_notes++] = (struct hot_note){
+        hot_text(pl, MODEL_OWN_PREFIX "%s", now->name),
+        now->own_dim ? "restarted" : "skipped",
+        hot_text(pl, "`own_dim` was %zu, and the task loses what those embeddings learnt",
+                 was),
+        true};
+}
+
 void hot_list_notes(struct planning *pl)
 {
     const struct hot_changes *c = pl->changes;
     struct hot_plan *p = pl->p;
     if (!c) return;
     size_t n = c->now->n_features;
+    for (size_t k = 0; k < p->settings->n_tasks; k++) note_lost_own_dim(pl, k);
     bool has_ids = c->now->n_ids + c->now->n_one_hot > 0;
     if (c->reading.reason && has_ids) p->notes[p->n_notes++] = c->reading;
     for (size_t i = 0; i < n + p->settings->n_tasks; i++) {

@@ -191,7 +191,7 @@ enum status hot_check_patterns(struct planning *pl)
 enum status hot_check_frozen(struct planning *pl)
 {
     const struct hot_start_cfg *h = pl->h;
-    for (size_t i = 0; i < pl->p->n; i++) {
+    for (size_t i = pl->p->n_tables; i < pl->p->n; i++) {
         const struct hot_target *t = &pl->p->targets[i];
         if (t->task == SIZE_MAX || !pl->p->new_task[t->task]) continue;
         for (size_t f = 0; f < h->n_freeze; f++)

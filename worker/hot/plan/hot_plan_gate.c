@@ -132,6 +132,7 @@ enum status hot_gate_columns(struct planning *pl, struct hot_target *t, bool *kn
 bool hot_is_by_task(const struct hot_side *side, const char *name)
 {
     const char *table = name + strlen("table/");
+    if (hot_is_own(name)) return false;
     return name_index_find(&side->by_task, table) != SIZE_MAX || model_tables_source(table) != table;
 }
 

@@ -54,7 +54,7 @@ static const char *part_of(struct planning *pl, const struct hot_side *side,
 {
     const size_t at = hot_side_find(side, name);
     assert(at < side->n);
-    if (at < side->n_tables)
+    if (at < side->n_tables && !hot_is_own(name))
         return hot_text(pl, "table/%s", model_tables_source(table_of(name)));
     const struct model_tensor *m = side->tensors[at];
     const struct block *b = m ? hot_graph_find(&side->graph, m->block) : NULL;
@@ -94,17 +94,11 @@ static struct hot_factor with_clipping(const struct planning *pl, struct hot_fac
                                now == then ? f.cause : "`train.clip_norm` changed"};
 }
 
-/* Embeddings must move to fit new labels, and the accumulators of the old labels slow that down.
- * For an added task, a reset would cost accuracy on real logs, so the steps are only doubled. */
+/* Embeddings must move to fit new labels, and the accumulators of the old labels slow that down. */
 static struct hot_factor for_new_labels(struct planning *pl, const char *table)
 {
     const struct hot_gradients *g = pl->changes->gradients;
-    if (pl->now.settings->hot_start.mode == HOT_SPARSE) {
-        const char *task = hot_gradients_added(g, table);
-        if (!task) return HOT_SAME_SIZE;
-        const char *cause = hot_text(pl, "the new task %s needs larger steps", task);
-        return (struct hot_factor){0.5, 0.5, cause};
-    }
+    if (pl->now.settings->hot_start.mode == HOT_SPARSE) return HOT_SAME_SIZE;
     const char *task = hot_gradients_relabelled(g, table);
     if (!task) return HOT_SAME_SIZE;
     return hot_factor_up_to(0, hot_text(pl, "the labels of task %s changed", task));

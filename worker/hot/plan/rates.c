@@ -43,6 +43,8 @@ void rates_destroy(struct rates *r)
 
 /* ---- values in a checkpoint ---- */
 
+enum { STORED_AS_HALVED = 2 }; /* in checkpoints of release 0.6.0; it continues as EPOCH_RESTORES */
+
 static const void *find(struct ckpt *c, const char *name, enum dtype type, size_t rows, size_t cols)
 {
     const struct named_array *a = name ? ckpt_find_state(c, name) : NULL;
@@ -65,11 +67,11 @@ static enum status read_values(struct rates *r, struct ckpt *c, size_t n, struct
     const uint8_t *epoch_start = find(c, "rates/epoch_start", DTYPE_U8, n, 0);
     if (!values || !steps || !ramp || !n || n > WIRE_MAX_RATES) return damaged(err);
     for (size_t i = 0; epoch_start && i < n; i++)
-        if (epoch_start[i] > EPOCH_RESTORES_HALVED) return damaged(err);
+        if (epoch_start[i] > STORED_AS_HALVED) return damaged(err);
     r->n = n;
     for (size_t i = 0; i < n; i++)
         r->v[i] = (struct wire_rate){values[i], steps[2 * i], steps[2 * i + 1],
-                                     opened ? opened[i] : 0, epoch_start ? epoch_start[i] : EPOCH_EMPTIES};
+                                     opened ? opened[i] : 0, epoch_start && epoch_start[i] ? EPOCH_RESTORES : EPOCH_EMPTIES};
     r->ramp_from = ramp[0];
     r->ramp = ramp[1];
     return ST_OK;
@@ -102,6 +104,7 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
     const struct hot_start_cfg *h = &s->hot_start;
     struct wire_rate rate = {.scale = 1};
     if (t->restarted) return rate; /* the patterns protect old values, and it has none */
+    if (t->is_table && t->task != SIZE_MAX && plan->new_task[t->task]) return rate;
     for (size_t i = 0; i < h->lr_scale.n; i++)
         if (hot_fits(h->lr_scale.key[i], t->name, s, &plan->features)) rate.scale = h->lr_factor[i];
     for (size_t i = 0; i < h->n_freeze; i++)
@@ -117,13 +120,7 @@ enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struc
     if (table->action != HOT_LOADED || s->data.one_pass || s->follow.enabled) return EPOCH_EMPTIES;
     const struct table_cfg cfg = model_tables_cfg(s, table->name + strlen("table/"));
     if (!cfg.evict.each_epoch) return EPOCH_EMPTIES;
-    const struct wire_rate rate = rate_of(plan, table);
-    if (rate.from == UINT64_MAX) return EPOCH_EMPTIES; /* which spares a frozen table */
-    if (rate.scale < 1) return EPOCH_RESTORES;         /* the user protects its values */
-    if (cfg.optimizer.lr <= 0) return EPOCH_RESTORES;  /* it could not learn them back */
-    if (!ckpt_n_tensors(plan->ckpt)) return EPOCH_RESTORES; /* imported rows have no old tasks */
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (plan->new_task[k]) return EPOCH_RESTORES_HALVED;
+    if (rate_of(plan, table).from == UINT64_MAX) return EPOCH_EMPTIES; /* which spares a frozen table */
     return EPOCH_RESTORES;
 }
 

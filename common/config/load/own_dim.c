@@ -1,0 +1,77 @@
+#include "common/config/load/own_dim.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/config/config.h"
+#include "common/config/presets/presets.h"
+#include "common/config/same_meaning.h"
+
+static enum status set_dim(struct settings *s, size_t k, size_t dim, struct error *err)
+{
+    if (s->tasks[k].own_dim == dim) return ST_OK;
+    s->tasks[k].own_dim = dim;
+    struct node *task = node_get(config_node(s, "tasks"), s->tasks[k].name);
+    const size_t i = node_find(task, "own_dim");
+    assert(i < task->n);
+    const char *text = dim ? arena_printf(s->arena, "%zu", dim) : "auto";
+    struct node *value =
+        text ? node_scalar(s->arena, text, strlen(text), true, task->items[i]->at) : NULL;
+    if (!value) return config_no_memory(err);
+    task->items[i] = value;
+    return ST_OK;
+}
+
+static size_t dim_after(const struct settings *s, const char *task,
+                        const struct settings *then, bool is_hot_start)
+{
+    const char *renamed =
+        is_hot_start ? rename_old_name(&s->hot_start, &then->hot_start, "task/", task)
+                     : NULL;
+    for (size_t k = 0; k < then->n_tasks; k++)
+        if (!strcmp(then->tasks[k].name, renamed ? renamed : task))
+            return then->tasks[k].own_dim;
+    /* Pretrained embeddings are made for the tasks that follow. */
+    const bool is_pretrained = s->pretrain.given && !then->pretrain.given;
+    return is_hot_start && !is_pretrained ? 1 : 0;
+}
+
+static enum status set_dims(struct settings *s, const struct settings *then,
+                            bool is_hot_start, struct error *err)
+{
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
+        if (!s->tasks[k].own_dim_is_auto) continue;
+        const size_t dim = then ? dim_after(s, s->tasks[k].name, then, is_hot_start) : 0;
+        TRY(set_dim(s, k, dim, err));
+        if (!s->holdout) continue;
+        /* The first training must measure the run's model, whatever it starts from. */
+        s->holdout->tasks[k].own_dim_is_auto = false;
+        TRY(set_dim(s->holdout, k, dim, err));
+    }
+    return ST_OK;
+}
+
+static enum status resolve(struct settings *s, const char *config, bool is_hot_start,
+                           struct error *err)
+{
+    struct settings *then = NULL;
+    struct error unused;
+    if (preset_has_vectors(s)) return ST_OK;
+    if (config &&
+        settings_parse(config, "checkpoint", NULL, 0, &then, &unused) == ST_NOMEM)
+        return config_no_memory(err);
+    enum status st = set_dims(s, then, is_hot_start, err);
+    settings_destroy(then);
+    return st;
+}
+
+enum status own_dim_keep(struct settings *s, const char *config, struct error *err)
+{
+    return resolve(s, config, false, err);
+}
+
+enum status own_dim_for_hot_start(struct settings *s, const char *config,
+                                  struct error *err)
+{
+    return resolve(s, config, s->hot_start.mode != HOT_COLD, err);
+}

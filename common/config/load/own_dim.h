@@ -1,0 +1,19 @@
+/* What tasks.TASK.own_dim: auto stands for when a run continues from a checkpoint.
+ *
+ * The effective configuration gets each number above 0. So in a stored configuration auto means 0,
+ * as in a cold start. A `config` that cannot be parsed is left for its other readers to report. */
+#ifndef MTPS_CONFIG_LOAD_OWN_DIM_H
+#define MTPS_CONFIG_LOAD_OWN_DIM_H
+
+#include "common/config/settings.h"
+
+/* Each task takes the value of its namesake in the stored configuration `config`. Without one, or
+ * if `config` is NULL, it takes 0. */
+enum status own_dim_keep(struct settings *s, const char *config,
+                         struct error *err) MUST_USE;
+
+/* The same for a hot start, which follows hot_start.rename, and gives new tasks 1. */
+enum status own_dim_for_hot_start(struct settings *s, const char *config,
+                                  struct error *err) MUST_USE;
+
+#endif
