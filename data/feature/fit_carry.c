@@ -14,6 +14,7 @@ enum {
     MOVED_SCALES = 10,  /* factor or distance by which a fitted scale has moved */
     MOVED_RANGES = 100, /* the same for a range, which one outlier decides */
     MOVED_BUCKETS = 4,  /* new buckets that fall into one old bucket, on average */
+    SPAN_REACH = 2,     /* widths of a span by which a constant may lie outside it */
     FEW_EXTREMES = 10   /* a deviation that fewer values explain comes from outliers */
 };
 
@@ -46,6 +47,41 @@ static const char *poor_values(const struct fit_observed *old,
     if (old->count < FEW_VALUES && now->count >= MORE_VALUES * old->count)
         return "very few values";
     return NULL;
+}
+
+/* ---- one value for each run ---- */
+
+/* A number such as a day's discount is constant in each run of a chain. Its statistics then come
+ * from a span: the lowest and highest constant, which count as two values. */
+static bool continues_span(const struct fit_observed *old, const struct fit_observed *now)
+{
+    return now->count > 0 && now->low == now->high && old->count > 0 &&
+           (old->count == 2 || old->low == old->high);
+}
+
+/* Makes `now` a wider span and returns why, unless the old one serves. Each widening restarts the
+ * feature's weights, but at least triples the span, so there are few. */
+static const char *widen_span(const struct fit_observed *old, struct fit_observed *now)
+{
+    const double x = now->low, reach = SPAN_REACH * (old->high - old->low);
+    const struct fit_observed span = {2, fmin(old->low, x), fmax(old->high, x)};
+    if (x >= old->low - reach && x <= old->high + reach) return NULL;
+    if (fit_is_rounding_noise(span.low, span.high)) return NULL;
+    *now = span;
+    return reach > 0 ? "constants far from the new one" : "a constant";
+}
+
+static void fit_column_to_span(struct fit_column *c, const struct fit_observed *span)
+{
+    if (c->cfg->default_mean) c->default_value = (span->low + span->high) / 2;
+    for (size_t t = 0; t < c->cfg->n_transforms; t++) {
+        const enum transform_kind kind = c->cfg->transform[t].kind;
+        if (kind != TRANSFORM_STANDARDIZE && kind != TRANSFORM_MINMAX) continue;
+        const double low = fit_transform_first(c, span->low, t);
+        const double high = fit_transform_first(c, span->high, t);
+        c->stat[t][0] = kind == TRANSFORM_MINMAX ? low : (low + high) / 2;
+        c->stat[t][1] = kind == TRANSFORM_MINMAX ? high : (high - low) / 2;
+    }
 }
 
 /* ---- numbers ---- */
@@ -135,6 +171,20 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     return constant && !same ? "a constant" : NULL;
 }
 
+/* Returns why the column's old statistics give way to those that it has now, or NULL. */
+static const char *refit_column(const struct fit_pair *p, size_t j, bool keep)
+{
+    struct fit_column *now = column(p->now, p->feature, j);
+    struct fit_observed *values = observed(p->now, p->feature, j);
+    const struct fit_observed *then = observed(p->old, p->old_feature, j);
+    struct scale unused;
+    if (!keep || !fitted_scale(now, &unused) || !continues_span(then, values))
+        return unfounded_column(p, j);
+    const char *why = widen_span(then, values);
+    if (why) fit_column_to_span(now, values);
+    return why;
+}
+
 static enum status carry_numbers(const struct fit_pair *p, bool keep,
                                  struct fit_carried *out, struct error *err)
 {
@@ -142,7 +192,7 @@ static enum status carry_numbers(const struct fit_pair *p, bool keep,
     int *inputs = arena_take(p->now->arena, width, sizeof *inputs);
     if (!inputs) return no_memory(err);
     for (size_t j = 0; j < width; j++) {
-        const char *unfounded = unfounded_column(p, j);
+        const char *unfounded = refit_column(p, j, keep);
         inputs[j] = unfounded ? FIT_NEW_INPUT : (int)j;
         if (unfounded) {
             out->unfounded = unfounded;
@@ -243,9 +293,22 @@ bool fit_has_similar_buckets(const struct fit_pair *p)
            !buckets_have_moved(p);
 }
 
+/* As refit_column(). The buckets divide a span evenly. */
+static const char *refit_buckets(const struct fit_pair *p, bool keep)
+{
+    struct fit_observed *values = observed(p->now, p->feature, 0);
+    const struct fit_observed *then = observed(p->old, p->old_feature, 0);
+    if (!keep || !continues_span(then, values)) return unfounded_buckets(p);
+    const char *why = widen_span(then, values);
+    const double width = (values->high - values->low) / (double)(n_boundaries(p) + 1);
+    for (size_t i = 0; why && i < n_boundaries(p); i++)
+        p->now->borders[p->feature][i] = (float)(values->low + (double)(i + 1) * width);
+    return why;
+}
+
 static void carry_buckets(const struct fit_pair *p, bool keep, struct fit_carried *out)
 {
-    out->unfounded = unfounded_buckets(p);
+    out->unfounded = refit_buckets(p, keep);
     out->other_buckets = out->unfounded || (!keep && !fit_has_similar_buckets(p));
     if (out->unfounded || !keep) return;
     memcpy(p->now->borders[p->feature], p->old->borders[p->old_feature],
