@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/base/containers/name_index.h"
 #include "data/feature/schema_plan.h"
 
 static bool reads(const struct text_cfg *text, const char *column)
@@ -32,6 +33,13 @@ static bool feature_reads(const struct feature_cfg *f, const char *column)
     return f->column ? !strcmp(f->column, column) : is_listed(&f->names, column);
 }
 
+static bool is_of_features(const struct settings *s, const char *column)
+{
+    for (size_t i = 0; i < s->n_features; i++)
+        if (feature_reads(&s->features[i], column)) return true;
+    return false;
+}
+
 static bool is_needed_elsewhere(const struct settings *s, const char *column)
 {
     const struct data_cfg *d = &s->data;
@@ -40,22 +48,32 @@ static bool is_needed_elsewhere(const struct settings *s, const char *column)
         &d->holdout,     &d->time,       &d->group,       NULL};
     for (size_t i = 0; texts[i]; i++)
         if (reads(texts[i], column)) return true;
-    for (size_t i = 0; i < s->n_features; i++)
-        if (feature_reads(&s->features[i], column)) return true;
     for (size_t i = 0; i < d->n_joins; i++)
         if (is_listed(&d->joins[i].keys, column)) return true;
     return false;
 }
 
-const struct task_cfg *task_columns_reader(const struct settings *s, const char *column)
+static const struct task_cfg *first_task_of(const struct settings *s, const char *column)
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct task_cfg *t = &s->tasks[k];
         if (reads(&t->label, column) || reads(&t->present, column) ||
             reads(&t->row_weight, column) || reads(&t->duration, column))
-            return is_needed_elsewhere(s, column) ? NULL : t;
+            return t;
     }
     return NULL;
+}
+
+const struct task_cfg *task_columns_reader(const struct settings *s, const char *column)
+{
+    const struct task_cfg *t = first_task_of(s, column);
+    return t && !is_of_features(s, column) && !is_needed_elsewhere(s, column) ? t : NULL;
+}
+
+bool task_columns_only_features_read(const struct settings *s, const char *column)
+{
+    return !s->follow.enabled && is_of_features(s, column) && !first_task_of(s, column) &&
+           !is_needed_elsewhere(s, column);
 }
 
 static bool suffice(const char *const *columns, size_t n, const struct text_cfg *text)
@@ -85,6 +103,34 @@ bool task_columns_are_complete(const struct settings *s, const char *const *colu
             return false;
     }
     return true;
+}
+
+static bool covers(const struct name_index *index, const char *const *columns, size_t n,
+                   const struct feature_cfg *f)
+{
+    struct expr *e = NULL;
+    if (f->cross.n) return true;
+    if (f->expr.text) {
+        bool is_known = expr_parse_indexed(&f->expr, columns, n, &index->names, &e, NULL) == ST_OK;
+        if (is_known) expr_destroy(e);
+        return is_known;
+    }
+    if (f->column) return name_index_find(index, f->column) != SIZE_MAX;
+    for (const char *const *name = f->names.v; name < f->names.v + f->names.n; name++)
+        if (!strpbrk(*name, "*?[") && name_index_find(index, *name) == SIZE_MAX)
+            return false;
+    return true;
+}
+
+bool task_columns_cover_features(const struct settings *s, const char *const *columns,
+                                 size_t n)
+{
+    struct name_index index = {0};
+    bool all = name_index_add_all(&index, columns, n, NULL) == ST_OK;
+    for (size_t i = 0; all && i < s->n_features; i++)
+        all = covers(&index, columns, n, &s->features[i]);
+    name_index_close(&index);
+    return all;
 }
 
 bool task_columns_came_later(const struct schema *s, size_t task)

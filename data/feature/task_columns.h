@@ -1,5 +1,6 @@
 /* The columns that a file may lack. A label is often added to a log on some day, so a file needs
- * only the label of one task. The other columns of tasks are then missing in all its rows. */
+ * only the label of one task. The other columns of tasks are then missing in all its rows.
+ * The same goes for a column that only features read. */
 #ifndef MTPS_DATA_FEATURE_TASK_COLUMNS_H
 #define MTPS_DATA_FEATURE_TASK_COLUMNS_H
 
@@ -9,6 +10,9 @@
  * It is NULL if there is none, and also if a feature, a filter, a join, data.time or data.group
  * names the column, because then no file may lack it. */
 const struct task_cfg *task_columns_reader(const struct settings *s, const char *column);
+/* Whether features name the column, and nothing else of the above does. It is false in a followed
+ * job, which leaves a file without such a column out until it is repaired. */
+bool task_columns_only_features_read(const struct settings *s, const char *column);
 
 /* Whether these columns suffice for the label of at least one task. */
 bool task_columns_have_a_label(const struct settings *s, const char *const *columns,
@@ -16,6 +20,9 @@ bool task_columns_have_a_label(const struct settings *s, const char *const *colu
 /* Whether they suffice for everything that the tasks read. */
 bool task_columns_are_complete(const struct settings *s, const char *const *columns,
                                size_t n);
+/* The same for the features. */
+bool task_columns_cover_features(const struct settings *s, const char *const *columns,
+                                 size_t n);
 
 /* Whether the header of the schema's first file lacked a column of the task's label. */
 bool task_columns_came_later(const struct schema *s, size_t task);

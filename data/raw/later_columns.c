@@ -1,4 +1,4 @@
-/* Searches the headers of a source's files for the columns that tasks still lack. */
+/* Searches the headers of a source's files for the columns that tasks or features still lack. */
 #include "data/raw/later_columns.h"
 
 #include "data/feature/task_columns.h"
@@ -16,10 +16,18 @@ static enum status add_of_file(const struct source_cfg *source, const char *file
     enum status st = ST_OK;
     const bool is_readable = raw_reader_names(&want, &own, NULL) == ST_OK;
     for (size_t i = 0; is_readable && st == ST_OK && i < own.n; i++)
-        if (task_columns_reader(source->settings, own.v[i]))
+        if (task_columns_reader(source->settings, own.v[i]) ||
+            task_columns_only_features_read(source->settings, own.v[i]))
             st = raw_columns_append(columns, own.v[i], err);
     raw_names_close(&own);
     return st;
+}
+
+static bool needs_more(const struct settings *s, const struct raw_columns *c)
+{
+    if (!s->follow.enabled && !task_columns_cover_features(s, c->names, c->n)) return true;
+    return !task_columns_are_complete(s, c->names, c->n) &&
+           task_columns_have_a_label(s, c->names, c->n);
 }
 
 enum status later_columns_add(const struct source_cfg *source,
@@ -29,15 +37,14 @@ enum status later_columns_add(const struct source_cfg *source,
     const char **files;
     size_t n;
     if (!s || source_is_sparse(source->format)) return ST_OK;
-    if (task_columns_are_complete(s, columns->names, columns->n)) return ST_OK;
-    if (!task_columns_have_a_label(s, columns->names, columns->n)) return ST_OK;
+    if (!needs_more(s, columns)) return ST_OK;
     if (raw_expand(source, &files, &n, NULL) != ST_OK) return ST_OK;
     /* A command would have to run for each file, so it gets only the last. */
     const size_t step = source->command.n ? n : (n + MOST_FILES - 1) / MOST_FILES;
     enum status st = ST_OK;
     for (size_t back = 0; n > 1 && back < n && st == ST_OK; back += step) {
         st = add_of_file(source, files[n - 1 - back], columns, err);
-        if (task_columns_are_complete(s, columns->names, columns->n)) break;
+        if (!needs_more(s, columns)) break;
     }
     mem_free(files);
     return st;

@@ -204,7 +204,18 @@ static void warn_of_absent_column(const struct settings *s, const struct task_cf
              path, name, task->name);
 }
 
-/* Accepts that the file lacks a task's column, if the rows can have the label of some task. */
+static void warn_of_absent_feature(const char *path, const char *name)
+{
+    enum { SLOTS = 1024 };
+    static _Atomic uint64_t said[SLOTS];
+    const uint64_t hash = hash_id(name, strlen(name));
+    if (atomic_exchange(&said[hash % SLOTS], hash) == hash) return;
+    log_line(LOG_WARN, "data",
+             "%s has no column '%s', which a feature reads: its values are missing in all files without it",
+             path, name);
+}
+
+/* Accepts that the file lacks a feature's column, or a task's if the rows can have the label of some task. */
 static enum status no_column(struct raw_csv *c, const char *path, const char *name,
                              struct error *err)
 {
@@ -218,6 +229,9 @@ static enum status no_column(struct raw_csv *c, const char *path, const char *na
     }
     if (st == ST_OK && task && task_columns_have_a_label(s, known.v, known.n)) {
         warn_of_absent_column(s, task, path, name);
+        c->lacks_columns = true;
+    } else if (st == ST_OK && s && task_columns_only_features_read(s, name)) {
+        warn_of_absent_feature(path, name);
         c->lacks_columns = true;
     } else if (st == ST_OK) {
         st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);
