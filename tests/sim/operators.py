@@ -95,6 +95,9 @@ def new_configuration(w, rng):
         c["tables"]["default"]["optimizer"]["adagrad"]["lr"] = 0.15
     elif how.startswith("a new"):
         c["features"].append({"name": "pair", "cross": ["hint", "slot"]})
+        for task in c["tasks"].values():  # Each version and checkpoint then has further tables.
+            if "retrieve" not in task:
+                task["own_dim"] = 1
     else:
         c["features"][1] = {"name": "hint"}
     c["hot_start"] = {"mode": "all"}

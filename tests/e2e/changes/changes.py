@@ -68,8 +68,7 @@ MEMORY = {
 # ---- hot starts: tasks and the scale of gradients ----
 
 GRADIENTS = {"topic": "gradients", "unchecked": "optimiser/dense"}
-# The tables' state depends on the mode and on the optimiser; hot_optimizer.py checks it.
-NEW_TASK = {"topic": "gradients", "unchecked": "optimiser/sparse"}
+NEW_TASK = {"topic": "gradients"}
 hot("task added", CARRIED, "", {"tasks.share": {"label": "share"}}, **NEW_TASK)
 hot("task removed", CARRIED, "", {"tasks.like": None}, **GRADIENTS)
 hot("regression removed", RESET, "optimiser/sparse", {"tasks.watch": None, "hot_start.mode": "sparse"},
@@ -137,7 +136,7 @@ hot("expert added", CARRIED, "", {"model.experts.count": 3},
 hot("eviction by epoch", CARRIED, "", {}, {"tables.default.evict.each_epoch": True, "train.epochs": 2},
     says="trained rows begin each epoch")
 hot("task added under eviction by epoch", CARRIED, "", {"tasks.share": {"label": "share"}},
-    {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch halved", **NEW_TASK)
+    {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch as loaded", **NEW_TASK)
 
 # ---- hot starts: counters ----
 

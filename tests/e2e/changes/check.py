@@ -17,6 +17,7 @@ from draw import draw
 from runs import Broken, Folder, blocks_of, counters_of, require
 
 AUC_TOLERANCE = 0.02
+OLD_TASK_TOLERANCE = 0.005
 LEAST_COLD_AUC = 0.7  # The best is about 0.85. A comparison with a model that has learnt nothing could not fail.
 COUNTER_TOLERANCE = 5e-6  # relative; a counter is served as a float, and may have the longest half-life
 PARTS = ("table/user", "table/item", "input/item", "input/price", "tower/click", "optimiser/sparse", "optimiser/dense")
@@ -169,12 +170,29 @@ def check_resume(d, folder, source, earlier):
     return check_model(d, folder, "earlier", done, cold)
 
 
+def check_old_tasks(d, folder, done):
+    """The change costs no old task much, and one that restarts nothing costs next to nothing."""
+    if d.unchanged == d.new or d.new["run"].get("all_learnt"):
+        return ""
+    changed = json.loads(done.stdout)["eval"]
+    unchanged = json.loads(folder.train("unchanged", d.unchanged, "earlier").stdout)["eval"]
+    tolerance = OLD_TASK_TOLERANCE if all(c.outcome == CARRIED for c in d.changes) else AUC_TOLERANCE
+    gains = []
+    for task, keys in d.unchanged["tasks"].items():
+        if "loss" in keys or d.new["tasks"].get(task, {}).get("label") != keys["label"]:
+            continue
+        auc, without = changed[task]["auc"], unchanged[task]["auc"]
+        require(auc >= without - tolerance, f"{task} has an AUC of {auc:.4f}, but {without:.4f} without the change")
+        gains.append(auc - without)
+    return f", worst old task {min(gains):+.4f}" if gains else ""
+
+
 def check_hot_start(d, folder):
     done = folder.train("new", d.new, "earlier")
     figures = check_model(d, folder, "new", done, folder.train("cold", d.new))
     check_retired_item(d, folder)
     check_plan(d, folder)
-    return figures
+    return figures + check_old_tasks(d, folder, done)
 
 
 def check(d, folder):

@@ -56,6 +56,7 @@ class Draw(NamedTuple):
     changes: list
     earlier: list  # the settings of one run, or of two, of which the second is a hot start
     new: dict
+    unchanged: dict  # the new run with its own files, but with the earlier settings
 
     @property
     def resumes(self):
@@ -107,4 +108,5 @@ def draw(seed):
         first_day = {"run.files": {"day0.csv": DAYS[0]}, "run.until": None}
         earlier.insert(0, edited(before, first_day, *(c.oldest for c in drawn)))
     onwards = {"run.until": None} if first.resumes else {"run.files": {"day2.csv": DAYS[2]}}
-    return Draw(drawn, earlier, edited(before, onwards, *(c.after for c in drawn)))
+    new = edited(before, onwards, *(c.after for c in drawn))
+    return Draw(drawn, earlier, new, edited(before, {"run": new["run"], "hot_start.mode": new["hot_start"]["mode"]}))

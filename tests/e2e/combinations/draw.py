@@ -130,6 +130,7 @@ VALUES = {
     "data.slot.separator": [";"],
     "data.slot.fixed": [["id", "click"]],
     "data.group": ["user", "concat(user, '/', 1)", "floor(ts / 30)"],
+    "tasks.own_dim": [0, 1, 1, 3],
     "tasks.list_weight": [0.5, 5],
     "data.time": ["ts"],
     "data.negatives.keep": [0.5],
@@ -494,6 +495,8 @@ def repair_needs(c, _):
         has_log_odds = "retrieve" not in task and task.get("loss", "bce") in ("bce", "completion", "weighted_logistic")
         if "group" not in data or not has_log_odds:
             drop(task, "list_weight")
+        if "retrieve" in task or c.get("model", {}).get("type") == "two_tower":
+            drop(task, "own_dim")
     for join in data.get("joins", []):
         if join["files"] != ["items.txt"]:
             drop(join, "as_of")

@@ -103,6 +103,7 @@ RECIPES = {
     "HUBER": task(loss="huber"),
     "HUBER_DELTA": task(huber_delta=2),
     "WEIGHTED_LOGISTIC": task(loss="weighted_logistic", label="play"),
+    "OWN_DIM": task(own_dim=1),
     "LIST_WEIGHT": task(list_weight=2, loss="bce"),
     "SOFTMAX": task(loss="softmax"),
     "RETRIEVE": task("RETRIEVAL", retrieve={"item": "item", "negatives": 5, "user_side": {"of": ["user"]}}),

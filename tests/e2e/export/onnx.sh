@@ -192,10 +192,13 @@ part deepfm --set model.funnel=null --set model.type=deepfm --set 'model.cross={
 part two_tower --set model.funnel=null --set model.type=two_tower
 part two_tower_cross --set model.funnel=null --set model.type=two_tower --set 'model.cross={layers: 1}'
 part esmm --set model.type=esmm
+part own_dim --set model.type=esmm --set tasks.like.own_dim=1 --set tasks.finish.own_dim=3 --set model.members=2
 part aitm --set model.type=aitm
 part one_task --set model.funnel=null --set model.type=deepfm --set tasks.like=null --set tasks.finish=null
 expect_exit 0 "a wide part without tables" "$MTPS" export --ckpt runs/wide_deep -o t/wide_deep --to onnx --onnx-rows 0 --version 2
 check "has vectors of its own" grep -q '^| wide/user | float \[batch, 3\]' t/wide_deep/2/MODEL_CARD.md
+expect_exit 0 "a task's own embeddings without tables" "$MTPS" export --ckpt runs/own_dim -o t/own_dim --to onnx --onnx-rows 0 --version 2
+check "are inputs too" grep -q '^| own_dim/finish/tags | float \[batch, 6\]' t/own_dim/2/MODEL_CARD.md
 cat >more.yaml <<'YAML'
 version: 1
 name: more

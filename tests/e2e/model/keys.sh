@@ -187,6 +187,7 @@ for part in tower gate; do
     key "tasks.like.$part.norm" layer
     key "tasks.like.$part.dropout" 0.3
 done
+key tasks.like.own_dim 1
 on data.group=day
 key tasks.like.list_weight 5
 on tasks.finish.label=play tasks.finish.loss=huber

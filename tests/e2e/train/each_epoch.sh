@@ -68,7 +68,7 @@ same "keeps the loaded rows" 1024 "$(ids hot | wc -l)"
 weights anew >anew.weights
 weights hot >hot.weights
 same "and changes those of its data" 512 "$(comm -13 anew.weights hot.weights | wc -l)"
-check "the plan says how" grep -q 'table/id .* each epoch halved' "$err"
+check "the plan says how" grep -q 'table/id .* each epoch as loaded' "$err"
 same "it knows that no row is new" 1 "$(grep -c 'none of the 1024 training rows is new.*id < 512' "$err")"
 
 # A step changes at most 64 of the 512 rows after they have been restored.
@@ -79,8 +79,8 @@ scaled_by() { # FACTOR RUN: counts the rows that are this multiple of the loaded
 in_parts=("${hot[@]}" --run-dir hot-stopped --set checkpoint.increments=8
     --set checkpoint.increments_share=10 --set 'checkpoint.every=8 steps')
 expect_exit 75 "one step into the third epoch" "${in_parts[@]}" --until 33
-check "the trained rows are half the loaded ones" test "$(scaled_by 0.5 hot-stopped)" -ge 448
-same "and the others are as loaded" 512 "$(scaled_by 1 hot-stopped)"
+n=$(scaled_by 1 hot-stopped)
+check "all rows but those of that step are as loaded" test "$n" -ge 960 -a "$n" -lt 1024
 expect_exit 0 "its increments are whole" "$MTPS" ckpt verify hot-stopped
 expect_exit 0 "it resumes on other ranks" ranks 4 "${in_parts[@]}" --servers 2
 same "to the same bits" "$(digest hot)" "$(digest hot-stopped)"
@@ -93,14 +93,13 @@ check "the rows return to the loaded values" test "$n" -ge 960 -a "$n" -lt 1024
 
 expect_exit 0 "a table with a learning rate of 0" "${hot[@]}" --run-dir still \
     --set tables.id.optimizer.adagrad.lr=0
-same "is not halved" 1024 "$(scaled_by 1 still)"
+same "stays as loaded" 1024 "$(scaled_by 1 still)"
 for limit in tables.id.evict.max_rows=2048 'train.table_memory=900 KiB'; do
     run=${limit%%=*}
     expect_exit 0 "a hot start with $limit" "${hot[@]}" --run-dir "$run" --set "$limit" \
         --set tables.id.optimizer.adagrad.lr=1e-20 --set 'data.train.where=part < 1'
     check "evicts rows" test "$(ids "$run" | wc -l)" -lt 1024
-    check "halves others" test "$(scaled_by 0.5 "$run")" -gt 100
-    same "and none of them twice" 0 "$(scaled_by 0.25 "$run")"
+    check "and restores others" test "$(scaled_by 1 "$run")" -gt 100
 done
 
 copies() { "$MTPS" ckpt dump --table id/epoch_start "$1" 2>/dev/null | tail -n +2 | wc -l; }

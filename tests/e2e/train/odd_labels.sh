@@ -56,6 +56,12 @@ expect_exit 0 "  and scores all files" "$MTPS" predict --bundle bundle -i 'lacki
 alike "expressions, present and row_weight" empty lacking \
     --set 'tasks.like={label: like * click > 0, present: w < 3, row_weight: w}'
 alike "one pass" empty lacking --set data.one_pass=true
+for feature in '{name: w}' '{name: v, column: w, kind: dense}' '{name: v, expr: w + 1}'; do
+    alike "only it has the feature $feature" empty lacking --set tasks.like=null \
+        --set "features=[{name: item}, $feature]"
+    check "  which a warning says" grep -q "has no column 'w', which a feature reads" "$err"
+done
+expect_error 64 '"ww" is not in the data' "a misspelt feature is refused" train lacking --set 'features=[{name: ww}]'
 expect_error 64 "no column 'lkie'" "a misspelt label is refused" train lacking --set tasks.like.label=lkie
 expect_error 65 "3.csv: has no column 'like'" "so is a file without any label" \
     train lacking/2.csv,lacking/3.csv --set tasks.click=null
