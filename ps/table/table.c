@@ -12,6 +12,7 @@
 #include "common/base/bfloat16.h"
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/row_bytes.h"
 #include "common/math/row_init.h"
 #include "ps/table/table_impl.h"
 
@@ -196,6 +197,7 @@ size_t table_row_bytes(const struct table *t)
 
 size_t table_shape_row_bytes(const struct table_shape *shape)
 {
+    _Static_assert(sizeof(struct row) + INDEX_BYTES == ROW_OVERHEAD_BYTES, "estimates use it");
     return stride_of(shape) + INDEX_BYTES;
 }
 

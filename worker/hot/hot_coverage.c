@@ -152,6 +152,8 @@ static bool reads_table(const struct session *s, size_t feature, size_t table)
 {
     const struct model_tables *m = s->tables;
     size_t source = m->source[table];
+    /* A task's own table gets a row for each id of the shared one. */
+    if (model_tables_is_of_task(m->name[table])) return m->deep[feature];
     return (m->deep[feature] && m->deep_table[source] == table) ||
            (m->wide[feature] && m->wide_table[source] == table);
 }
@@ -201,6 +203,7 @@ static void warn_of_unused_rows(const struct hot_plan *p, const struct hot_cover
     for (size_t i = 0; i < p->n_tables; i++) finds_any |= c->tables[i].distinct_found > 0;
     for (size_t i = 0; i < p->n_tables; i++) {
         const struct hot_share *share = &c->tables[i];
+        if (model_tables_is_of_task(share->name)) continue;
         if (!c->rows[i] || !share->distinct || share->distinct_found) continue;
         if (finds_any && !is_imported(p, &p->targets[i])) continue;
         log_line(LOG_WARN, "hot", "hot start: none of the %llu ids of the training data has a loaded row in table "

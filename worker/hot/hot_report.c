@@ -7,6 +7,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/row_bytes.h"
 #include "model/blocks/block.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
@@ -27,6 +28,53 @@ static const char *state_name(const struct hot_target *t)
 {
     if (t->converts_state) return "converted";
     return t->keep_state ? "kept" : "fresh";
+}
+
+/* ---- a task's own embeddings ---- */
+
+/* Their size with the loaded rows and a row for each id of the training data, before admission and eviction. */
+struct own_size {
+    size_t tables;
+    uint64_t rows, bytes;
+};
+
+static struct own_size own_size_of(const struct hot_plan *p, const struct hot_coverage *c, size_t task)
+{
+    struct own_size size = {0};
+    for (size_t i = 0; c && i < p->n_tables; i++) {
+        const struct hot_target *t = &p->targets[i];
+        if (t->task != task) continue;
+        const uint64_t rows = c->rows[i] + c->tables[i].distinct - c->tables[i].distinct_found;
+        const size_t floats = t->cols + optim_layout(t->optimizer.kind, t->cols).floats;
+        size.tables++;
+        size.rows += rows;
+        size.bytes += rows * (ROW_OVERHEAD_BYTES + floats * sizeof(float));
+    }
+    return size;
+}
+
+static json_t *own_json(const struct hot_plan *p, const struct hot_coverage *c)
+{
+    json_t *tasks = json_object();
+    for (size_t k = 0; k < p->settings->n_tasks; k++) {
+        const struct task_cfg *t = &p->settings->tasks[k];
+        const struct own_size size = own_size_of(p, c, k);
+        if (size.tables)
+            json_object_set_new(tasks, t->name, json_pack("{s:I, s:I, s:I}", "dim", (json_int_t)t->own_dim, "rows",
+                                                          (json_int_t)size.rows, "bytes", (json_int_t)size.bytes));
+    }
+    return tasks;
+}
+
+/* False if the task has none. */
+static bool own_line(const struct hot_plan *p, const struct hot_coverage *c, size_t task, char out[HOT_NAME])
+{
+    const struct task_cfg *t = &p->settings->tasks[task];
+    const struct own_size size = own_size_of(p, c, task);
+    if (!size.tables) return false;
+    snprintf(out, HOT_NAME, "task %s has embeddings of its own (own_dim: %zu): %s%llu rows, %.2f MB", t->name, t->own_dim,
+             c->sampled ? "at least " : "", (unsigned long long)size.rows, (double)size.bytes / 1e6);
+    return true;
 }
 
 /* ---- JSON ---- */
@@ -109,6 +157,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
     if (doc && p->advice) json_object_set_new(doc, "advice", json_string(p->advice));
+    if (doc) json_object_set_new(doc, "own_embeddings", own_json(p, coverage));
     if (doc && coverage) json_object_set_new(doc, "coverage", coverage_json(coverage));
     return doc;
 }
@@ -195,7 +244,8 @@ static void put_coverage(FILE *f, const struct hot_coverage *c)
     fputs(":\n", f);
     for (size_t i = 0; i < c->n_features; i++)
         if (c->features[i].table != SIZE_MAX) put_share(f, "feature", &c->features[i]);
-    for (size_t i = 0; i < c->n_tables; i++) put_share(f, "table", &c->tables[i]);
+    for (size_t i = 0; i < c->n_tables; i++)
+        if (!model_tables_is_of_task(c->tables[i].name)) put_share(f, "table", &c->tables[i]);
 }
 
 enum status hot_report_text(const struct hot_start *h, const struct hot_coverage *coverage,
@@ -212,6 +262,9 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
     put_notes(f, p->notes, p->n_notes);
     for (size_t i = 0; i < p->n;) i += put_line(f, p, coverage, i);
     put_notes(f, h->state.v, h->state.n);
+    char line[HOT_NAME];
+    for (size_t k = 0; k < p->settings->n_tasks; k++)
+        if (own_line(p, coverage, k, line)) fprintf(f, "%s\n", line);
     if (p->advice) fprintf(f, "%s\n", p->advice);
     if (coverage) put_coverage(f, coverage);
     bool written = fclose(f) == 0;
@@ -277,12 +330,18 @@ static void log_summary(const struct hot_start *h, const struct hot_coverage *co
 {
     const struct hot_plan *p = h->plan;
     struct buffer tasks = {0};
+    size_t n_tables = 0; /* those of a new task have a line below */
+    for (const struct hot_target *t = p->targets; t < p->targets + p->n_tables; t++)
+        n_tables += t->task == SIZE_MAX || !p->new_task[t->task];
     for (size_t k = 0; p->n_loaded && p->new_task && k < p->settings->n_tasks; k++)
         if (p->new_task[k]) buffer_printf(&tasks, "%s%s", tasks.n ? ", " : "; new tasks: ", p->settings->tasks[k].name);
     log_line(LOG_BRIEF, "hot", "hot_start.mode=%s loads %zu of %zu tables and %zu of %zu dense tensors%s", mode_name(h),
-             count_loaded(p->targets, p->n_tables), p->n_tables,
+             count_loaded(p->targets, p->n_tables), n_tables,
              count_loaded(p->targets + p->n_tables, p->n_tensors), p->n_tensors, tasks.n ? tasks.text : "");
     buffer_close(&tasks);
+    char line[HOT_NAME];
+    for (size_t k = 0; k < p->settings->n_tasks; k++)
+        if (p->new_task[k] && own_line(p, coverage, k, line)) log_line(LOG_BRIEF, "hot", "%s", line);
     if (p->advice) log_line(LOG_BRIEF, "hot", "%s", p->advice);
     if (coverage) log_lowest_coverage(p, coverage);
     log_line(LOG_BRIEF, "hot", "the whole plan is in %s/logs, and `mtps hotstart plan` prints it", run_dir);

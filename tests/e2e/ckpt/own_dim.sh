@@ -121,7 +121,7 @@ same "  keeps the second step less likely" 2000 "$("$MTPS" predict -q --ckpt esm
 
 mkdir log
 follow=("$MTPS" train -c m.yaml --run-dir followed --follow --publish versions --set data.train=log
-    --set data.eval=null --set 'follow={stop_when_idle: 0, complete: rename}')
+    --set data.eval=null --set follow.stop_when_idle=0 --set follow.complete=rename)
 cp new.csv log/1.csv
 expect_exit 0 "a followed job" "${follow[@]}" --set tasks.like=null
 cp next.csv log/2.csv
