@@ -10,11 +10,11 @@ mtps_library(init
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
-    impressions/roles.c impressions/roles_find.c impressions/roles_split.c impressions/shown_lists.c
+    impressions/roles.c impressions/roles_split.c impressions/shown_lists.c
     retrieval/feed_blend.c retrieval/feed_data.c retrieval/feed_model.c retrieval/feed_plan.c
     retrieval/feed_trials.c retrieval/guess_roles.c
     log/event_table.c log/log_behaviours.c log/log_context.c log/log_holdout.c log/log_ids.c
-    log/log_failures.c log/log_false_ids.c log/log_kinds.c
+    log/log_failures.c log/log_false_ids.c log/log_kinds.c log/log_lists.c log/log_roles.c
     log/log_measure.c log/log_order.c log/log_patterns.c
     lists/step.c lists/step_actions.c lists/step_joins.c lists/step_yaml.c
     sniff/guess_head.c sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
@@ -23,4 +23,4 @@ mtps_library(init
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
     write/guess_features.c write/guess_text.c write/guess_yaml.c
   PUBLIC mtps::base mtps::config mtps::raw
-  PRIVATE mtps::math mtps::store PkgConfig::JANSSON)
+  PRIVATE mtps::math mtps::prepared mtps::store PkgConfig::JANSSON)

@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess.h"
+#include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/tune/guess_search.h"
 #include "cli/init/import/paddlerec.h"
@@ -30,10 +31,10 @@ struct argument_list {
 struct args {
     struct common_args common;
     struct argument_list files, eval, labels, joins, columns, ids;
-    const char *output, *paddlerec, *easyrec, *command, *user, *item, *session, *time, *event, *goal, *group;
-    uint64_t rows;
+    const char *output, *paddlerec, *easyrec;
+    struct guess_request q; /* without its lists and dates */
     int dates; /* enum date_order */
-    bool force, each_class, quick;
+    bool force, quick;
     const char *feed;
     struct argument_list actions;
 };
@@ -49,8 +50,8 @@ static enum status check_step_options(struct cli_parser *p)
     if (!a->feed || !a->files.n || !a->actions.n)
         return cli_refuse(p, "the step to a log of lists needs three options: "
                              "--from-feed FILE --data LISTS --actions EVENTS");
-    bool names_roles = a->user || a->item || a->session || a->goal || a->labels.n || a->ids.n || a->each_class;
-    if (names_roles || a->group || a->dates || a->eval.n || a->joins.n || a->command || a->paddlerec || a->easyrec)
+    bool names_roles = a->q.user || a->q.item || a->q.session || a->q.goal || a->labels.n || a->ids.n || a->q.each_class;
+    if (names_roles || a->q.group || a->dates || a->eval.n || a->joins.n || a->q.command || a->paddlerec || a->easyrec)
         return cli_refuse(p, "--from-feed takes the tasks, ids and side tables from the feed; "
                              "only --event, --time, --columns and --rows can describe the events");
     return ST_OK;
@@ -60,18 +61,18 @@ static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
     if (a->feed || a->actions.n) return check_step_options(p);
-    if (!a->files.n && a->command) a->files.v[a->files.n++] = SOURCE_STREAM;
+    if (!a->files.n && a->q.command) a->files.v[a->files.n++] = SOURCE_STREAM;
     if (!a->files.n && !a->paddlerec && !a->easyrec)
         return cli_refuse(p, "no training data: give the files with --data FILE...");
-    bool only_of_feed = a->session || a->event || a->goal;
-    bool names_role = only_of_feed || a->user || a->item || a->time || a->group;
+    bool only_of_feed = a->q.session || a->q.event || a->q.goal;
+    bool names_role = only_of_feed || a->q.user || a->q.item || a->q.time || a->q.group;
     if (names_role && (a->paddlerec || a->easyrec))
         return cli_refuse(p, "--user, --item, --time, --group, --session, --event and --goal cannot be used with "
                              "an imported model; edit the draft instead");
-    if (only_of_feed && (a->labels.n || a->group))
+    if (only_of_feed && (a->labels.n || a->q.group))
         return cli_refuse(p, "--session, --event and --goal draft retrieval, so they cannot be used with labels "
                              "or --group; add a `label` to the draft instead");
-    if (names_role && a->each_class && !a->labels.n)
+    if (names_role && a->q.each_class && !a->labels.n)
         return cli_refuse(p, "--each-class needs a label: name it with --label COLUMN");
     return ST_OK;
 }
@@ -81,28 +82,28 @@ static const struct cli_option options[] = {
     {"data", 'd', "FILE...", AS_LIST(files.v, files.n, VALUES), .address = true, .several = true,
      .help = "training files, folders or glob patterns (CSV, JSON Lines, Parquet, libsvm and more, "
              "optionally compressed); - reads standard input"},
-    {"command", 0, "ARGS", AS_TEXT(command),
+    {"command", 0, "ARGS", AS_TEXT(q.command),
      .help = "read the rows from this command's output; if ARGS contains {file}, the command runs once for "
              "each --data file"},
     {"label", 'l', "COL...", AS_LIST(labels.v, labels.n, VALUES), .several = true,
      .help = "the labels to predict, one task each: a column, an expression, or NAME=EXPRESSION (default: "
              "detected from the columns)"},
-    {"each-class", AS_FLAG(each_class), .help = "turn a multi-class label into one binary task per class"},
-    {"user", 0, "COL", AS_TEXT(user),
+    {"each-class", AS_FLAG(q.each_class), .help = "turn a multi-class label into one binary task per class"},
+    {"user", 0, "COL", AS_TEXT(q.user),
      .help = "the column of the user (default: detected); without --label or --group, it asks for a retrieval task"},
-    {"item", 0, "COL", AS_TEXT(item),
+    {"item", 0, "COL", AS_TEXT(q.item),
      .help = "the column of the item (default: detected); without --label or --group, it asks for a retrieval task"},
-    {"group", 0, "COL", AS_TEXT(group),
+    {"group", 0, "COL", AS_TEXT(q.group),
      .help = "for ranking, the column with the id of the list, request or query that a row was shown in (default: detected)"},
-    {"session", 0, "COL", AS_TEXT(session), .help = "for retrieval, the column of the session or basket (default: detected)"},
-    {"time", 0, "COL", AS_TEXT(time),
+    {"session", 0, "COL", AS_TEXT(q.session), .help = "for retrieval, the column of the session or basket (default: detected)"},
+    {"time", 0, "COL", AS_TEXT(q.time),
      .help = "the column with the time or position of an event (default: detected); without --label or --group, "
              "it asks for a retrieval task"},
     {"dates", 0, "open|day_first|month_first", AS_CHOICE(dates),
      .help = "how to read dates such as 05/03/2026 (default: open, which lets the values decide)"},
-    {"event", 0, "COL", AS_TEXT(event),
+    {"event", 0, "COL", AS_TEXT(q.event),
      .help = "for retrieval, the column with the kind of event, such as view or purchase (default: detected)"},
-    {"goal", 0, "VALUE", AS_TEXT(goal),
+    {"goal", 0, "VALUE", AS_TEXT(q.goal),
      .help = "for retrieval, the kind of event that matters most (default: purchases, or the nearest to them)"},
     {"eval", 0, "FILE...", AS_LIST(eval.v, eval.n, VALUES), .address = true, .several = true,
      .help = "evaluation files (default: hold out a part of --data)"},
@@ -112,7 +113,7 @@ static const struct cli_option options[] = {
      .help = "column names, for files without a header line"},
     {"ids", 0, "NAME,...", AS_NAMES(ids.v, ids.n, VALUES),
      .help = "treat these columns as categorical ids, even if their values look like numbers or timestamps"},
-    {"rows", 0, "N", AS_WHOLE(rows, 1, UINT64_MAX), .help = "number of rows to inspect (default: 100000)"},
+    {"rows", 0, "N", AS_WHOLE(q.rows, 1, UINT64_MAX), .help = "number of rows to inspect (default: 100000)"},
     {"quick", AS_FLAG(quick),
      .help = "skip the trial training runs and choose layer sizes and training length by rule"},
     {"from-feed", 0, "FILE", AS_TEXT(feed),
@@ -142,8 +143,6 @@ static const struct cli_syntax command_line = {
              "  mtps init --data events.csv -o feed.yaml\n"
              "  mtps init --from-feed feed.yaml --data served/feed --actions actions\n"
              "  mtps init --data 'train*.csv' --label click buy -o my.yaml"};
-
-/* ---- options that take several words ---- */
 
 /* ---- the first lines of the draft ---- */
 
@@ -230,6 +229,7 @@ static void tell_of_log(const struct guess_retrieval *r)
 {
     log_line(LOG_INFO, "init", "the draft has a retrieval task, with '%s' as the user and '%s' as the item",
              r->user.column->name, r->item.column->name);
+    if (!r->user.why || !r->item.why) log_line(LOG_INFO, "init", GUESS_UNSURE_IDS);
     if (r->session.column)
         log_line(LOG_INFO, "init", "'%s' is the session, because %s", r->session.column->name, r->session.why);
     if (r->time.column)
@@ -254,25 +254,26 @@ static void tell_of_log(const struct guess_retrieval *r)
              in_hours ? r->log.lifetime / 3600 : fmax(2, r->log.lifetime / 60), in_hours ? "hours" : "minutes");
 }
 
-static void tell(const struct args *a, const struct guess *g)
+static void tell(const struct args *a, struct guess *g)
 {
+    const char *labels = NULL, *outcomes = NULL;
     size_t n_left_out = 0, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
     if (g->retrieval) tell_of_log(g->retrieval);
     if (g->impressions) impressions_tell_roles(g);
     if (!a->paddlerec && !a->easyrec) times_tell(g);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
-        log_line(LOG_INFO, "init",
-                 "no --label was given: using '%s' as a label because it is %s",
-                 g->tasks[k].name, g->picked);
+        labels = guess_append(g, labels, ", ", g->tasks[k].name);
+    if (labels) log_line(LOG_INFO, "init", "the labels are %s; --label names others", labels);
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         if (c->kind != GUESS_OUT) continue;
         n_left_out++;
         if (!strncmp(c->why, GUESS_LEAK, strlen(GUESS_LEAK)))
-            log_line(LOG_WARN, "init", "dropped column '%s' as a %s", c->name, c->why);
-        if (!strcmp(c->why, GUESS_OUTCOME))
-            log_line(LOG_INFO, "init", "dropped column '%s': %s", c->name, c->why);
+            log_line(LOG_WARN, "init", "dropped column '%s' as a %s; --ids keeps it", c->name, c->why);
+        if (!strcmp(c->why, GUESS_OUTCOME)) outcomes = guess_append(g, outcomes, ", ", c->name);
     }
+    if (outcomes) log_line(LOG_INFO, "init", "names that suggest outcomes are no features: %s; --ids keeps one", outcomes);
+    drafted_counters_tell(g);
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)
         log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; pass --eval FILE "
                  "to get final metrics", g->split_note);
@@ -281,6 +282,7 @@ static void tell(const struct args *a, const struct guess *g)
              rows_read(g), g->n_columns, n_left_out, n_tasks,
              n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
+    log_line(LOG_INFO, "init", "next: %s%s", a->output ? "" : "save the draft with -o FILE, then run ", g->command);
 }
 
 /* What `mtps config check` says of the draft. */
@@ -300,24 +302,15 @@ static enum status check_draft(const char *text, struct error *err)
 
 static enum status run(const struct args *a, struct error *err)
 {
-    struct guess_request q = {.files = list(&a->files),
-                              .eval = list(&a->eval),
-                              .labels = list(&a->labels),
-                              .joins = list(&a->joins),
-                              .columns = list(&a->columns),
-                              .ids = list(&a->ids),
-                              .command = a->command,
-                              .user = a->user,
-                              .item = a->item,
-                              .session = a->session,
-                              .time = a->time,
-                              .event = a->event,
-                              .goal = a->goal,
-                              .group = a->group,
-                              .dates = (enum date_order)a->dates,
-                              .may_retrieve = !a->paddlerec && !a->easyrec,
-                              .rows = a->rows,
-                              .each_class = a->each_class};
+    struct guess_request q = a->q;
+    q.files = list(&a->files);
+    q.eval = list(&a->eval);
+    q.labels = list(&a->labels);
+    q.joins = list(&a->joins);
+    q.columns = list(&a->columns);
+    q.ids = list(&a->ids);
+    q.dates = (enum date_order)a->dates;
+    q.may_retrieve = !a->paddlerec && !a->easyrec;
     struct guess *g = NULL;
     char *text = NULL;
     TRY(check_output(a, err));
@@ -346,9 +339,9 @@ static enum status run_step(const struct args *a, struct error *err)
                                    .lists = list(&a->files),
                                    .actions = {.files = list(&a->actions),
                                                .columns = list(&a->columns),
-                                               .time = a->time,
-                                               .event = a->event,
-                                               .rows = a->rows}};
+                                               .time = a->q.time,
+                                               .event = a->q.event,
+                                               .rows = a->q.rows}};
     char *text = NULL;
     TRY(check_output(a, err));
     TRY(step_draft(&q, &text, err));

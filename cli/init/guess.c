@@ -68,7 +68,8 @@ void guess_plan_default(struct guess *g)
     if (one) return;
     p->experts = g->n_tasks < 2 ? 4 : g->n_tasks > 8 ? 16 : 2 * g->n_tasks;
     if (p->experts < 4) p->experts = 4;
-    p->own = p->levels = 1;
+    p->own = 1;
+    p->levels = 2; /* Only ple reads it, and would be cgc with one level. */
     p->shared = p->experts / 2;
     p->expert = "64";
     p->tower = "32";
@@ -123,6 +124,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
 {
     g->data.values.dates = q->dates;
     TRY(guess_layout(g, q, err));
+    TRY(guess_split_labels(g, q, err));
     TRY(shown_lists_find(g, q, err));
     TRY(guess_profile(g, q->rows, err));
     TRY(step_refuse_bare_lists(g, q, err));
@@ -135,9 +137,8 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     mark_role(g, q->user);
     mark_role(g, q->item);
     TRY(guess_kinds(g, err));
-    TRY(guess_leaks(g, q->rows, err));
+    TRY(impressions_read(g, q, err));
     TRY(guess_drop_constant(g, q->keep_constant, err));
-    if (q->may_retrieve) TRY(impressions_find_roles(g, q, err));
     TRY(check_inputs(g, err));
     TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));

@@ -235,6 +235,7 @@ void guess_plan_default(struct guess *g);
 
 /* The reason of a dropped column begins so when the column reveals a label. */
 #define GUESS_LEAK "label leak: "
+#define GUESS_UNSURE_IDS "the user and the item are a guess from the values; --user and --item name others"
 #define GUESS_OUTCOME "its name suggests an outcome, unknown at prediction time"
 
 /* The configuration as text; caller frees with mem_free. It parses, which is

@@ -8,9 +8,9 @@
  *   times_prepare        times/prepare.c          times in parts, or with placeholders
  *   guess_tasks          columns/guess_task.c     labels, from --label or by name
  *   guess_kinds          columns/guess_kind.c     id, list, number, time, or dropped
+ *   impressions_read     impressions/roles.c      the user, item, time and list (log/); it calls the next
  *   guess_leaks          columns/guess_leak.c     losses; columns that reveal a label
  *   guess_drop_constant  columns/guess_leak.c     labels that never vary
- *   impressions_find_roles  impressions/roles.c   the user, item, time and list
  *   guess_split          columns/guess_split.c    evaluation and validation rows
  *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
  *   guess_plan_default   guess.c                  a plain model
@@ -90,6 +90,7 @@ struct guess_profile {
     uint64_t fewest, most;  /* values of a row that has some */
     uint64_t numbers, whole, zero_led, keys, tokens;
     uint64_t times[TIME_OTHER]; /* values that read as one */
+    uint64_t hours, days;       /* in which there are times: a bit for each remainder of 61 */
     bool token_seen[GUESS_TOKENS];
     /* What settles data.decimal and data.dates (guess_locale.c). */
     uint64_t forms[N_FORMS], day_first, month_first, dates_unclear;
@@ -114,6 +115,7 @@ struct guess_profile {
     struct list_profile lists[LIST_SEPARATORS];
 };
 
+void guess_note_time(struct guess_profile *p, double seconds);
 /* Frees the tallies; p may be NULL. */
 void guess_profile_close(struct guess_profile *p);
 /* Whether n of so many values are stray ones, which must not affect a decision. */
@@ -142,10 +144,17 @@ struct guess_head {
     uint64_t most_rows;
     const char *const *columns;
     size_t n_columns;
+    /* Only times_head() computes these. During a visit, numbers[i] is the value of expressions[i]:
+     * NaN if that is missing or no number, and 1 for a NULL expression. */
+    const char *const *expressions;
+    double *numbers;
+    size_t n_expressions;
     enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
     void *arg;
     /* Results: */
     uint64_t n_rows, n_bad;
+    uint64_t n_true;     /* rows in which the first expression holds; `visit` may then be NULL */
+    char first_bad[512]; /* the place and the fault of the first malformed row */
     bool whole;      /* the files have no further rows */
     double all_rows; /* an estimate unless whole */
 };
@@ -177,12 +186,15 @@ enum status guess_layout(struct guess *g, const struct guess_request *q,
 enum status guess_profile(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 /* Renews the profiles after a change of how values are read. */
 enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
+/* Makes two labels of "a,b", unless a column has that name. */
+enum status guess_split_labels(struct guess *g, struct guess_request *q, struct error *err) MUST_USE;
 enum status guess_tasks(struct guess *g, const struct guess_request *q,
                         struct error *err) MUST_USE;
 /* Whether the column has two values, or numbers and the name of an outcome. */
 bool guess_may_be_label(const struct guess_column *c);
 enum status guess_kinds(struct guess *g, struct error *err) MUST_USE;
-enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
+struct log_reading;
+enum status guess_leaks(struct log_reading *log, struct error *err) MUST_USE;
 /* Labels that are one value throughout, to g->idle. keep: no error when none is left. */
 enum status guess_drop_constant(struct guess *g, bool keep, struct error *err) MUST_USE;
 enum status guess_split(struct guess *g, struct error *err) MUST_USE;
@@ -219,6 +231,8 @@ enum status guess_newest_rows(struct guess *g, double share, const char **where,
 void guess_learn_all_rows(struct guess *g);
 /* Are the training files small enough to be read once more? */
 bool guess_is_small(const struct guess *g);
+/* Are they so large that training should read them only once? */
+bool guess_is_huge(const struct guess *g);
 
 /* Fits boosted trees to the training rows. *shapes has an entry for each column and is
  * owned by the guess (guess_bin_edges.c). */
@@ -267,6 +281,9 @@ const char *guess_constant(struct guess *g, const char *text);
 enum status guess_copy_list(struct guess *g, const char *const *v, size_t n,
                             struct list_cfg *out, struct error *err) MUST_USE;
 bool guess_contains(const char *const *v, size_t n, const char *text);
+
+/* For qsort(): compares doubles, or structs that begin with one. */
+int guess_by_number(const void *a, const void *b);
 
 /* NULL when there is no such column. */
 struct guess_column *guess_find(const struct guess *g, const char *name);

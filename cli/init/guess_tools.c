@@ -142,6 +142,12 @@ bool guess_contains(const char *const *v, size_t n, const char *text)
     return false;
 }
 
+int guess_by_number(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
 enum status guess_leave_out(struct guess_column *c, const char *why)
 {
     assert(why);

@@ -26,8 +26,8 @@ enum {
     MOST_WARNINGS = 5,   /* about users, in one check */
     LONGEST_SHOWN = 200  /* bytes of an id */
 };
-/* The least shares of all rows. */
-static const double USER_SHARE = 0.02, ITEM_SHARE = 0.05;
+/* The least share of all rows. */
+static const double ITEM_SHARE = 0.05;
 
 struct id_counts {
     const char *column; /* or NULL */
@@ -211,9 +211,10 @@ static void warn_of_busy_users(struct dominant_ids *d)
 {
     struct id_counts *users = &d->users;
     const double ordinary = latest_users_ordinary(users->rows, users->ids.n);
-    const double least = fmax(FACTOR * ordinary, USER_SHARE * (double)d->n_positive);
     for (size_t i = 0, n = 0; i < users->ids.n && n < MOST_WARNINGS; i++) {
-        if (users->rows[i] < fmax(least, FEWEST_ROWS) || !report_once(users, i)) continue;
+        if (!latest_users_dominates(users->rows[i], ordinary, (double)d->n_positive) ||
+            !report_once(users, i))
+            continue;
         const struct shown_id user = show(users, i);
         log_line(
             LOG_WARN, "data",

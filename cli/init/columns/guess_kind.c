@@ -2,9 +2,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "cli/init/columns/guess_vocabulary.h"
 #include "cli/init/guess_impl.h"
-#include "cli/init/times/times.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
@@ -39,8 +37,9 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
     if (fine && all(p->times[TIME_MILLIS], values)) return TIME_MILLIS;
     /* A column that is just called "time" may be a duration, unless it mostly grows. */
     bool moment = strcasecmp(c->name, "time") != 0 || p->falls * 4 < p->numbers;
-    if (hints & HINT_TIME && moment && guess_is_number(p) && p->tally.n * 4 > p->values &&
-        p->tally.n > 24)
+    /* The rows of a list repeat their time, so then it must grow from one value to the next. */
+    bool varied = p->tally.n * 4 > p->values || p->falls * 4 < p->tally.n;
+    if (hints & HINT_TIME && moment && guess_is_number(p) && varied && p->tally.n > 24)
         return TIME_OTHER;
     return c->placeholder ? TIME_OTHER : TIME_NONE;
 }
@@ -295,71 +294,6 @@ static enum status decide(struct guess *g, struct guess_column *c)
 
 /* ---- all of them ---- */
 
-/* The column whose rows belong together: a user. */
-static void find_group(struct guess *g)
-{
-    for (size_t i = 0; i < g->n_columns && !g->group; i++) {
-        const struct guess_column *c = &g->columns[i];
-        const struct guess_profile *p = c->profile;
-        if (c->kind == GUESS_ID && !c->doubt && guess_hints(c->name) & HINT_USER &&
-            p->tally.n * 10 < p->values * 9)
-            g->group = c->name;
-    }
-}
-
-/* A session's id never comes again, so its embedding would be of no use. Columns with such a name
- * may also hold a few categories or an amount, or number a user's visits. */
-static bool is_session(const struct guess *g, const struct guess_column *c)
-{
-    enum { FEWEST_SESSIONS = 50, MOST_ROWS = 500 };
-    const struct guess_profile *p = c->profile;
-    const struct guess_column *user = g->group ? guess_find(g, g->group) : NULL;
-    if (!name_says(c->name, ROLE_SESSION) || c->said != SAID_NOTHING || c->join || c->read) return false;
-    if (c->kind != GUESS_ID && c->kind != GUESS_OUT) return false;
-    if (guess_is_number(p) && (p->whole < p->numbers || guess_is_skewed(p))) return false;
-    if (p->tally.n < FEWEST_SESSIONS || p->values > MOST_ROWS * p->tally.n) return false;
-    return !user || p->tally.n >= user->profile->tally.n;
-}
-
-static void find_session(struct guess *g)
-{
-    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
-        if (!is_session(g, c)) continue;
-        const struct guess_profile *p = c->profile;
-        bool is_group = 2 * (p->tally.n + p->tally.n_more) <= p->values && all(p->present, p->rows);
-        if (is_group) g->group = c->name;
-        if (is_group || c->kind == GUESS_ID)
-            guess_leave_out(c, "the id of a session or basket, which does not come again");
-    }
-}
-
-/* The time of the row, of several: a moment before a day, a good name before others. */
-static int time_rank(const struct guess_column *c)
-{
-    if (c->kind != GUESS_TIME || !times_cover_rows(c)) return 0;
-    unsigned hints = guess_hints(c->name);
-    int rank = hints & HINT_TIME || c->has_parts ? 5 : hints & HINT_DAY ? 3 : 1;
-    return c->time == TIME_DATE || c->time == TIME_OTHER ? rank : rank + 1;
-}
-
-static void find_time(struct guess *g)
-{
-    struct guess_column *best = NULL;
-    for (size_t i = 0; i < g->n_columns; i++)
-        if (time_rank(&g->columns[i]) > (best ? time_rank(best) : 0))
-            best = &g->columns[i];
-    if (best) g->when = best->name;
-    for (size_t i = 0; i < g->n_columns; i++) {
-        struct guess_column *c = &g->columns[i];
-        if (c->kind != GUESS_TIME || c == best) continue;
-        const char *why = "a timestamp that is missing in some rows";
-        if (times_cover_rows(c))
-            why = guess_print(g, "another timestamp; %s is used as the time of the row",
-                              g->when);
-        guess_leave_out(c, why);
-    }
-}
-
 static enum status add_missing(struct guess *g, const char *text, struct error *err)
 {
     struct list_cfg *missing = &g->data.train.missing;
@@ -408,9 +342,5 @@ enum status guess_kinds(struct guess *g, struct error *err)
     for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i]));
     if (g->data.train.format == SOURCE_LIBSVM) g->sparse = !is_full(g);
     for (size_t i = 0; i < g->n_columns; i++) TRY(take_tokens(g, &g->columns[i], err));
-    if (g->retrieval) return ST_OK; /* guess_roles() has found the group and the time. */
-    find_group(g);
-    find_session(g);
-    find_time(g);
     return ST_OK;
 }

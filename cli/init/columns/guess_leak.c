@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/log/log_reading.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/math/fmath.h"
@@ -13,10 +14,8 @@
 enum { VALUES_IN_ALL = 8 << 20 };
 /* A column orders a label too well from this AUC on, if there are enough rows of
  * both kinds to say so. */
-static const double too_well = 0.999;
+static const double too_well = 0.999, very_well = 0.95;
 enum { ENOUGH_ORDER = 20, ENOUGH_PURE = 10, ROWS_A_VALUE = 5 };
-/* Ids that may explain a doubtful column, and the columns that they may explain. */
-enum { MOST_KEYS = 16, MOST_DOUBTS = 8 };
 
 /* Sums per value of a column and task. */
 enum { LABELLED, POSITIVES, LABELS, N_SUMS };
@@ -27,18 +26,9 @@ struct suspect {
     double *filled;     /* [n_tasks][2] rows with a value, or a number but 0, by label */
 };
 
-/* Tests whether a doubtful column is an attribute of an id, as the duration is of a video.
- * Each row is compared with the first row of its id. */
-struct attribute_test {
-    size_t key, column;       /* indexes into g->columns */
-    struct value_tally first; /* width 2: hashes of the column's value and of the labels */
-    double repeats, changes, label_changes;
-};
-
 struct leak {
     struct guess *g;
-    struct attribute_test tests[MOST_KEYS * MOST_DOUBTS];
-    size_t n_tests;
+    struct log_reading *log;
     struct suspect *suspects;
     size_t n_suspects;
 };
@@ -52,29 +42,9 @@ static bool is_suspect(const struct guess_column *c)
     return input && c->profile->most <= 1 && c->width <= 1;
 }
 
-static void set_up_tests(struct leak *l)
-{
-    const struct guess *g = l->g;
-    size_t n_doubts = 0;
-    for (size_t i = 0; i < g->n_columns && n_doubts < MOST_DOUBTS; i++) {
-        const struct guess_column *c = &g->columns[i];
-        if (!c->doubt || !is_suspect(c) || (!c->read && c->distinct <= 2)) continue;
-        n_doubts++;
-        for (size_t k = 0, n_keys = 0; k < g->n_columns && n_keys < MOST_KEYS; k++) {
-            const struct guess_column *key = &g->columns[k];
-            if (key->kind != GUESS_ID || key->doubt || key->distinct < ENOUGH_ORDER) continue;
-            n_keys++;
-            struct attribute_test *t = &l->tests[l->n_tests++];
-            *t = (struct attribute_test){.key = k, .column = i};
-            tally_init(&t->first, tally_limit(VALUES_IN_ALL / (4 * MOST_KEYS * MOST_DOUBTS)), 2);
-        }
-    }
-}
-
 static enum status set_up(struct leak *l, struct error *err)
 {
     struct guess *g = l->g;
-    set_up_tests(l);
     l->suspects = arena_take(g->arena, g->n_columns, sizeof *l->suspects);
     if (!l->suspects) return guess_no_memory(err);
     size_t limit =
@@ -108,35 +78,11 @@ static void add_labels(struct guess *g, const double *labels)
     }
 }
 
-/* 52 bits of a hash, which a double holds. */
-static double digest(const void *bytes, size_t n)
-{
-    return (double)(hash_id(bytes, n) >> 12);
-}
-
-static enum status add_to_test(struct attribute_test *t, const struct raw_row *row,
-                               double labels, struct error *err)
-{
-    const struct raw_field *key = &row->fields[t->key], *f = &row->fields[t->column];
-    size_t i;
-    if (!key->n || !f->n) return ST_OK;
-    TRY(tally_add(&t->first, hash_id(key->v[0].s, key->v[0].n), 0, &i, err));
-    if (i == SIZE_MAX) return ST_OK;
-    double *first = t->first.sums + 2 * i, value = digest(f->v[0].s, f->v[0].n);
-    if (t->first.v[i].n == 1) first[0] = value, first[1] = labels;
-    t->repeats += t->first.v[i].n > 1;
-    t->changes += first[0] != value;
-    t->label_changes += first[1] != labels;
-    return ST_OK;
-}
-
 static enum status add_row(void *arg, const struct raw_row *row, const double *y,
                            struct error *err)
 {
     struct leak *l = arg;
     add_labels(l->g, y);
-    for (size_t i = 0; i < l->n_tests; i++)
-        TRY(add_to_test(&l->tests[i], row, digest(y, l->g->n_tasks * sizeof *y), err));
     for (size_t i = 0; i < l->n_suspects; i++) {
         struct suspect *s = &l->suspects[i];
         const struct raw_field *f = &row->fields[s->c - l->g->columns];
@@ -210,12 +156,6 @@ struct point {
     double x, positives, negatives;
 };
 
-static int by_x(const void *a, const void *b)
-{
-    double x = ((const struct point *)a)->x, y = ((const struct point *)b)->x;
-    return (x > y) - (x < y);
-}
-
 /* AUC of the number as a score, ties as one half; 0.5 when there is too little. */
 static enum status auc_of(const struct suspect *s, size_t k, double *auc,
                           struct error *err)
@@ -231,7 +171,7 @@ static enum status auc_of(const struct suspect *s, size_t k, double *auc,
         v[n++] = (struct point){s->tally.v[i].number, sums[POSITIVES],
                                 sums[LABELLED] - sums[POSITIVES]};
     }
-    qsort(v, n, sizeof *v, by_x);
+    qsort(v, n, sizeof *v, guess_by_number);
     for (size_t i = 0; i < n; i++) {
         sum += v[i].positives * (below + v[i].negatives / 2);
         below += v[i].negatives;
@@ -244,110 +184,158 @@ static enum status auc_of(const struct suspect *s, size_t k, double *auc,
     return ST_OK;
 }
 
-/* Whether rows that were chosen without the label, with[label] of each, have one label only.
- * They must be too many for chance, and most of their class unless that is the rarer one:
- * a feature may well rule out a rare event. Returns that label, or -1. */
-static int only_label(const struct guess_task *t, const double with[2], double tries)
+/* ---- some rows against the others ---- */
+
+/* The rows of each class in a part of the data, and in all of it. */
+struct part {
+    double with[2], all[2];
+};
+
+static struct part part_of(const struct guess_task *t, double labelled, double positives)
 {
-    double rows[2] = {(double)(t->labelled - t->positives), (double)t->positives};
-    int label = with[1] > with[0];
-    double share = rows[label] / (double)t->labelled;
-    if (with[label] < ENOUGH_ORDER || rows[!label] < ENOUGH_ORDER ||
-        !guess_few((uint64_t)with[!label], (uint64_t)with[label]))
-        return -1;
-    bool unlikely = with[label] * fmath_log(share) < fmath_log(1e-7 / tries);
-    bool rarer = share < 0.5 || label == 1;
-    return 2 * with[label] >= rows[label] || (rarer && unlikely) ? label : -1;
+    return (struct part){{labelled - positives, positives},
+                         {(double)(t->labelled - t->positives), (double)t->positives}};
 }
 
-/* A column that leaves its usual value only on rows of one label records what happened
- * afterwards, such as the reason of a refund. Returns that label, or -1. */
-static int aftermath(const struct suspect *s, const struct guess_task *t, size_t k,
-                     const char **what)
+static struct part others_than(struct part p)
 {
-    *what = "has a non-zero value";
-    int label = only_label(t, s->filled + 2 * k, 1);
-    if (label >= 0 || !s->tally.n) return label;
-    size_t usual = 0;
-    for (size_t i = 0; i < s->tally.n; i++)
-        if (s->tally.v[i].n > s->tally.v[usual].n) usual = i;
-    const double *sums = sums_of(s, usual, k);
-    double with[2] = {(double)(t->labelled - t->positives) - sums[LABELLED] + sums[POSITIVES],
-                      (double)t->positives - sums[POSITIVES]};
-    *what = "differs from its most frequent value";
-    return only_label(t, with, 1);
+    for (int y = 0; y < 2; y++) p.with[y] = p.all[y] - p.with[y];
+    return p;
 }
 
-/* One value that settles the label may be a leak or a true rule, so the column stays. */
-static void warn_of_pure_value(const struct suspect *s, const struct guess_task *t, size_t k)
+/* A likelihood-ratio test of whether the part has another rate than the other rows. Its level is far below
+ * the usual one, because many parts are tried, and rows of one user are not independent. */
+static bool is_beyond_chance(struct part p)
 {
-    for (size_t i = 0; i < s->tally.n; i++) {
-        const double *sums = sums_of(s, i, k);
-        double with[2] = {sums[LABELLED] - sums[POSITIVES], sums[POSITIVES]};
-        if (2 * t->positives > t->labelled || only_label(t, with, (double)s->tally.n) != 1)
-            continue;
-        log_line(LOG_WARN, "init",
-                 "column '%s' may leak the label: one of its values occurs in %.0f rows with "
-                 "%s = 1 and in %.0f others; remove the feature if the value is unknown at "
-                 "prediction time",
-                 s->c->name, with[1], t->name, with[0]);
-        return;
-    }
+    double evidence = 0, rows = p.all[0] + p.all[1];
+    for (int side = 0; side < 2; side++, p = others_than(p))
+        for (int y = 0; y < 2; y++)
+            if (p.with[y] > 0)
+                evidence += p.with[y] * fmath_log(p.with[y] * rows / (p.all[y] * (p.with[0] + p.with[1])));
+    return evidence > fmath_log(1e8);
 }
 
-/* Whether the column hardly changes within an id, although its values vary and the labels
- * change. It is then known before the example. */
-static bool is_attribute(const struct guess *g, const struct attribute_test *t)
+/* Whether the part has only rows of class y. The others must also be few beside those that their rate
+ * would give it. */
+static bool has_only(struct part p, int y)
 {
-    const struct guess_profile *p = g->columns[t->column].profile;
-    double same = 0; /* the chance that two rows have the same value */
-    for (size_t i = 0; i < p->tally.n; i++) {
-        double share = (double)p->tally.v[i].n / (double)p->values;
-        same += share * share;
-    }
-    double expected = t->repeats * (1 - same);
-    return g->columns[t->key].kind == GUESS_ID && expected >= ENOUGH_ORDER &&
-           20 * t->changes <= expected && t->label_changes >= ENOUGH_PURE + 5 * t->changes;
+    return p.with[y] >= ENOUGH_PURE && guess_few((uint64_t)p.with[!y], (uint64_t)p.with[y]) &&
+           20 * p.with[!y] * p.all[y] <= p.with[y] * p.all[!y] && is_beyond_chance(p);
 }
 
-static void settle_doubts(struct leak *l)
+/* Whether the part has nearly all rows of class y, but at most this share of the others. */
+static bool has_all(struct part p, int y, double share)
+{
+    return p.with[y] >= fmax(ENOUGH_PURE, 0.99 * p.all[y] - 1) && p.with[!y] <= share * p.all[!y] &&
+           is_beyond_chance(p);
+}
+
+struct finding {
+    const char *why; /* NULL: the column looks harmless */
+    bool is_sure;
+};
+
+/* A column that leaves its usual value only on rows of one class records a later step, such as a refund.
+ * One that does so on all rows of a class records an earlier step, such as the click before a booking.
+ * Outside a log, a frequent value may be a true condition. Any feature may rule out a rare event. */
+static struct finding find_step(const struct leak *l, const struct suspect *s, size_t k)
 {
     struct guess *g = l->g;
-    for (size_t i = 0; i < l->n_tests; i++)
-        if (is_attribute(g, &l->tests[i])) g->columns[l->tests[i].column].doubt = NULL;
-    for (size_t i = 0; i < g->n_columns; i++) {
-        struct guess_column *c = &g->columns[i];
-        if (c->doubt && c->kind != GUESS_LABEL) guess_leave_out(c, c->doubt);
+    const struct guess_task *t = &g->tasks[k];
+    const int rare = 2 * t->positives <= t->labelled;
+    const char *classes[] = {"0", t->loss == LOSS_BCE ? "1" : "positive"}, *doubt = NULL;
+    const char *on_all = guess_print(g, "nearly all rows where %s is %s", t->name, classes[rare]);
+    struct part usual = part_of(t, 0, 0);
+    for (size_t i = 0; i < s->tally.n; i++) {
+        const struct part p = part_of(t, sums_of(s, i, k)[LABELLED], sums_of(s, i, k)[POSITIVES]);
+        if (p.with[0] + p.with[1] > usual.with[0] + usual.with[1]) usual = p;
+        /* Among many ids, some are always chosen. */
+        if (s->c->kind == GUESS_ID && s->tally.n <= SHOWN_TEXTS && rare && has_only(p, 1))
+            doubt = guess_print(g, "one of its values occurs only when %s is %s", t->name, classes[1]);
+        if (has_all(p, rare, 0.5)) doubt = guess_print(g, "it has one value in %s", on_all);
     }
+    const double *filled = s->filled + 2 * k, share = l->log->item.c || l->log->list.c ? 0.5 : 0.25;
+    const struct part parts[] = {part_of(t, filled[0] + filled[1], filled[1]), others_than(usual)};
+    for (int i = 0; i < 2; i++) {
+        const char *what = i ? "differs from its most frequent value" : "has a non-zero value";
+        for (int y = 0; y < 2; y++)
+            if (has_only(parts[i], y) && (y || !rare || 2 * parts[i].with[0] >= parts[i].all[0]))
+                return (struct finding){guess_print(g, "it %s only when %s is %s", what, t->name, classes[y]), true};
+        if (has_all(parts[i], rare, share))
+            return (struct finding){guess_print(g, "it %s in %s, and in %.2g%% of the others", what, on_all,
+                                                100 * parts[i].with[!rare] / parts[i].all[!rare]), true};
+    }
+    return (struct finding){doubt, false};
 }
 
-static enum status judge(struct guess *g, const struct suspect *s, size_t k,
-                         struct error *err)
+/* ---- columns ---- */
+
+/* Whether the id comes again, in other lists and with other labels. */
+static bool outlasts_labels(struct log_reading *l, const struct event_column *id)
 {
+    if (l->item.c ? id != l->item.c && id != l->user.c : id->keys.n < ENOUGH_ORDER) return false;
+    if (id->column->kind != GUESS_ID || id->column->doubt || id->keys.n + ENOUGH_ORDER > id->present) return false;
+    if (l->list.c && pattern_dependence(&l->table, id, l->list.c) > 0.8) return false;
+    LOG_COLUMNS (label, l)
+        if (label->column->read && !log_decides(l, id, label)) return true;
+    return false;
+}
+
+/* A property of such an id is known before the row, as the duration of a video is. */
+static bool is_known_before(struct log_reading *l, const struct guess_column *column)
+{
+    const struct event_column *c = event_table_find(&l->table, column);
+    if (c && (c == l->user.c || c == l->item.c)) return !column->doubt;
+    LOG_COLUMNS (id, l) {
+        bool is_key = column->join && !strcmp(column->join->key.text, id->column->name);
+        if (id != c && outlasts_labels(l, id) && (is_key || (c && pattern_dependence(&l->table, id, c) >= 0.95)))
+            return true;
+    }
+    return false;
+}
+
+static enum status find_leak(const struct leak *l, const struct suspect *s, size_t k, struct finding *f,
+                             struct error *err)
+{
+    struct guess *g = l->g;
     const struct guess_task *t = &g->tasks[k];
+    const bool is_binary = t->loss == LOSS_BCE;
+    double auc = 0.5;
+    *f = (struct finding){.is_sure = true};
     if (is_equal(s, k, false))
-        return guess_leave_out(
-            s->c, guess_print(g, GUESS_LEAK "it equals %s in every row", t->name));
-    if (t->loss != LOSS_BCE) return ST_OK;
-    if (is_equal(s, k, true))
-        return guess_leave_out(
-            s->c, guess_print(g, GUESS_LEAK "it equals 1 - %s in every row", t->name));
-    if (is_pure(s, k))
-        return guess_leave_out(
-            s->c, guess_print(g, GUESS_LEAK "each of its %zu values fully determines %s",
-                              s->tally.n, t->name));
-    const char *what;
-    int label = aftermath(s, t, k, &what);
-    if (label >= 0)
-        return guess_leave_out(
-            s->c, guess_print(g, GUESS_LEAK "it %s only when %s is %d", what, t->name, label));
-    if (s->c->kind != GUESS_NUMBER && !guess_is_number(s->c->profile)) return ST_OK;
-    double auc;
-    TRY(auc_of(s, k, &auc, err));
-    if (auc < too_well && auc > 1 - too_well) return ST_OK;
-    return guess_leave_out(
-        s->c, guess_print(g, GUESS_LEAK "by itself it predicts %s with AUC %.4f", t->name,
-                          auc > 0.5 ? auc : 1 - auc));
+        f->why = guess_print(g, "it equals %s in every row", t->name);
+    else if (is_binary && is_equal(s, k, true))
+        f->why = guess_print(g, "it equals 1 - %s in every row", t->name);
+    else if (is_binary && is_pure(s, k))
+        f->why = guess_print(g, "each of its %zu values fully determines %s", s->tally.n, t->name);
+    if (f->why) return ST_OK;
+    /* An amount that is mostly 0, such as a revenue, has two classes too. */
+    if (is_binary || (t->low == 0 && 2 * t->positives < t->labelled)) *f = find_step(l, s, k);
+    if (is_binary && !f->is_sure && guess_is_number(s->c->profile)) TRY(auc_of(s, k, &auc, err));
+    auc = fmax(auc, 1 - auc);
+    /* A measurement may nearly settle a diagnosis, but hardly what a user will do. */
+    if (auc >= (l->log->item.c ? very_well : too_well))
+        *f = (struct finding){guess_print(g, "by itself it predicts %s with AUC %.4f", t->name, auc), auc >= too_well};
+    if (f->why && is_known_before(l->log, s->c)) f->why = NULL;
+    return ST_OK;
+}
+
+static enum status judge(const struct leak *l, const struct suspect *s, struct error *err)
+{
+    struct guess_column *c = s->c;
+    const char *doubt = NULL;
+    if (c->doubt && (c->read || c->distinct > 2) && is_known_before(l->log, c)) c->doubt = NULL;
+    for (size_t k = 0; k < l->g->n_tasks && !c->doubt; k++) {
+        struct finding f;
+        TRY(find_leak(l, s, k, &f, err));
+        if (f.why && f.is_sure && !guess_contains(l->log->q->ids.v, l->log->q->ids.n, c->name))
+            return guess_leave_out(c, guess_print(l->g, GUESS_LEAK "%s", f.why));
+        if (!doubt) doubt = f.why;
+    }
+    if (doubt)
+        log_line(LOG_WARN, "init", "column '%s' may leak the label: %s; if it is unknown at prediction time, "
+                 "remove the feature, or name it with --label", c->name, doubt);
+    return ST_OK;
 }
 
 /* ---- what the labels are ---- */
@@ -379,24 +367,18 @@ static enum status look_again(struct leak *l, uint64_t rows, struct error *err)
     TRY(set_up(l, err));
     TRY(guess_label_values(g, guess_rows(g, rows), add_row, l, err));
     for (size_t k = 0; k < g->n_tasks; k++) TRY(decide_loss(g, &g->tasks[k], err));
-    for (size_t i = 0; i < l->n_suspects; i++)
-        for (size_t k = 0; k < g->n_tasks; k++)
-            if (l->suspects[i].c->kind != GUESS_OUT)
-                TRY(judge(g, &l->suspects[i], k, err));
-    settle_doubts(l);
-    for (size_t i = 0; i < l->n_suspects; i++)
-        for (size_t k = 0; k < g->n_tasks; k++)
-            if (l->suspects[i].c->kind == GUESS_ID && g->tasks[k].loss == LOSS_BCE)
-                warn_of_pure_value(&l->suspects[i], &g->tasks[k], k);
+    for (size_t i = 0; i < l->n_suspects; i++) TRY(judge(l, &l->suspects[i], err));
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++)
+        if (c->doubt && c->kind != GUESS_LABEL && !(c->kind == GUESS_TIME && l->log->q->time))
+            guess_leave_out(c, c->doubt);
     return ST_OK;
 }
 
-enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err)
+enum status guess_leaks(struct log_reading *log, struct error *err)
 {
-    struct leak l = {.g = g};
-    enum status st = look_again(&l, rows, err);
+    struct leak l = {.g = log->g, .log = log};
+    enum status st = look_again(&l, log->q->rows, err);
     for (size_t i = 0; i < l.n_suspects; i++) tally_close(&l.suspects[i].tally);
-    for (size_t i = 0; i < l.n_tests; i++) tally_close(&l.tests[i].first);
     return st;
 }
 

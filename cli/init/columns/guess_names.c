@@ -58,10 +58,12 @@ WORD_LIST(outcome_names, "label", "labels", "target", "y", "click", "clicks", "c
           "install", "installed", "follow", "followed", "forward", "comment", "commented",
           "share", "shared", "favorite", "favourite", "fav", "collect", "cart", "addtocart",
           "atc", "finish", "finished", "complete", "completed", "longview", "effectiveview",
-          "hate", "churn", "profileenter", "clickbuy", "validplay", "longplay");
+          "hate", "churn", "profileenter", "clickbuy", "validplay", "longplay", "booking",
+          "booked", "relevant", "applied", "addedtocart");
 WORD_LIST(amount_names, "rating", "stars", "watchtime", "watchratio", "playtime", "playratio",
           "dwelltime", "dwell", "staytime", "viewtime", "playduration", "watchduration",
-          "profilestaytime", "commentstaytime", "playprogress", "completionratio");
+          "profilestaytime", "commentstaytime", "playprogress", "completionratio",
+          "relevance");
 
 /* The last word that says id or number decides: price_bucket, category_count. */
 static unsigned by_words(const struct words *w)
@@ -81,24 +83,18 @@ static unsigned by_words(const struct words *w)
     return 0;
 }
 
-/* is_click, label_click and click_label are the outcome click; play_time_ms is
- * play_time. A number behind a name is left away: label0. */
-static const char *core(char *joined)
+/* Words that only give a column's type or unit do not count, nor does a number: is_click, label_click,
+ * click_bool and click2 are the outcome click, and play_time_ms is play_time. */
+static bool is_core_one_of(const struct words *w, const char *const *list)
 {
-    size_t n = strlen(joined);
-    while (n > 1 && isdigit((unsigned char)joined[n - 1])) joined[--n] = '\0';
-    if (n > 7 && !strcmp(joined + n - 2, "ms")) joined[n -= 2] = '\0';
-    static const char *const ends[] = {"label", "flag"};
-    for (size_t i = 0; i < 2; i++) {
-        size_t m = strlen(ends[i]);
-        if (n > m && !strcmp(joined + n - m, ends[i])) joined[n -= m] = '\0';
-    }
-    static const char *const starts[] = {"is", "has", "label"};
-    for (size_t i = 0; i < 3; i++) {
-        size_t m = strlen(starts[i]);
-        if (n > m && !strncmp(joined, starts[i], m)) return joined + m;
-    }
-    return joined;
+    WORD_LIST(types, "is", "has", "was", "did", "label", "target", "flag", "flg", "bool", "binary", "ind",
+              "indicator", "yn", "ms", "s", "sec", "secs", "seconds");
+    char core[MAX_WORDS * MAX_WORD] = "";
+    for (size_t i = 0; i < w->n; i++)
+        if (!word_is_one_of(w->v[i], types) && !isdigit((unsigned char)w->v[i][0])) strcat(core, w->v[i]);
+    /* The words may also be run together, as in isclick. */
+    size_t start = !strncmp(core, "is", 2) ? 2 : !strncmp(core, "has", 3) ? 3 : 0;
+    return word_is_one_of(*core ? core + start : w->v[0], list);
 }
 
 unsigned guess_hints(const char *name)
@@ -112,12 +108,9 @@ unsigned guess_hints(const char *name)
     if (word_is_one_of(w.joined, time_names)) hints |= HINT_TIME;
     if (word_is_one_of(w.joined, day_names)) hints |= HINT_DAY;
     if (word_is_one_of(w.joined, position_names)) hints |= HINT_POSITION;
-    char whole[sizeof w.joined];
-    strcpy(whole, w.joined);
-    const char *what = core(w.joined);
-    if (word_is_one_of(what, outcome_names) || word_is_one_of(whole, outcome_names))
+    if (is_core_one_of(&w, outcome_names))
         hints |= HINT_OUTCOME;
-    else if (word_is_one_of(what, amount_names))
+    else if (is_core_one_of(&w, amount_names))
         hints |= HINT_AMOUNT;
     if (!(hints & (HINT_TIME | HINT_DAY))) hints |= by_words(&w);
     if (hints & (HINT_USER | HINT_ITEM | HINT_ROW)) hints |= HINT_ID | HINT_KEY;

@@ -32,6 +32,13 @@ static bool is_seconds(double x)
     return x >= 315532800.0 && x < 2208988800.0;
 }
 
+void guess_note_time(struct guess_profile *p, double seconds)
+{
+    if (!is_seconds(seconds)) return;
+    p->hours |= UINT64_C(1) << (uint64_t)seconds / 3600 % 61;
+    p->days |= UINT64_C(1) << (uint64_t)seconds / 86400 % 61;
+}
+
 static enum guess_time time_of(const struct profiler *p, struct text t,
                                const struct value *v)
 {
@@ -231,6 +238,7 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
     if (!number) add_word(r->g, p, t);
     enum guess_time time = time_of(r, t, plain ? &v : NULL);
     if (time != TIME_NONE) p->times[time]++;
+    if (time != TIME_NONE && values_time(&r->g->data.values, t, &x) == VALUES_OK) guess_note_time(p, x);
     /* 1,234 is one number, once the file's decimal sign is known. */
     bool one = plain || (number && r->g->data.values.decimal != DECIMAL_OPEN);
     struct values_items items;
@@ -321,14 +329,14 @@ void guess_profile_close(struct guess_profile *p)
     for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_close(&p->lists[k].tally);
 }
 
-/* Everything that was counted. */
+/* Everything that was counted, but for the periods, which times_prepare() takes from all rows. */
 static void forget(struct guess *g)
 {
     for (size_t i = 0; i < g->n_columns; i++) {
         struct guess_profile *p = g->columns[i].profile;
         size_t limit = p->tally.limit;
         guess_profile_close(p);
-        *p = (struct guess_profile){0};
+        *p = (struct guess_profile){.hours = p->hours, .days = p->days};
         create_tallies(p, limit);
     }
 }
@@ -341,13 +349,6 @@ static enum status add_row(void *arg, const struct raw_row *row, struct error *e
     return ST_OK;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    double x = ((const struct tally_value *)a)->number;
-    double y = ((const struct tally_value *)b)->number;
-    return (x > y) - (x < y);
-}
-
 static enum status summarize(struct guess_profile *p, struct error *err)
 {
     for (size_t i = 0; i < PROFILE_WORDS; i++)
@@ -358,7 +359,7 @@ static enum status summarize(struct guess_profile *p, struct error *err)
     uint64_t all = 0, kept = 0;
     for (size_t i = 0; i < p->tally.n; i++)
         if (!isnan(p->tally.v[i].number)) all += (v[n++] = p->tally.v[i]).n;
-    qsort(v, n, sizeof *v, by_number);
+    qsort(v, n, sizeof *v, guess_by_number);
     for (uint64_t cut = 0; first < n && guess_few(cut += v[first].n, all);) first++;
     for (uint64_t cut = 0; first < n && guess_few(cut += v[n - 1].n, all);) n--;
     double sum = 0;
@@ -384,26 +385,16 @@ static enum status read_rows(struct profiler *r, uint64_t rows, struct error *er
                               .visit = add_row,
                               .arg = r};
     TRY(times_head(g, &g->data, &head, err));
+    if (head.n_bad * 10 > head.n_rows)
+        return error_set(err, ST_DATA, "%llu of the first %llu rows are malformed, for example %s",
+                         (unsigned long long)head.n_bad, (unsigned long long)(head.n_rows + head.n_bad), head.first_bad);
+    if (!head.n_rows)
+        return error_set(err, ST_DATA, "%s: the file contains no readable data row", g->data.train.files.v[0]);
     g->rows_seen = head.n_rows;
     g->bad_seen = head.n_bad;
     g->whole = head.whole;
     g->rows = head.all_rows;
     for (size_t i = 0; i < g->n_columns; i++) TRY(summarize(g->columns[i].profile, err));
-    return ST_OK;
-}
-
-static enum status check_rows(const struct guess *g, struct error *err)
-{
-    const char *file = g->data.train.files.v[0];
-    if (!g->rows_seen)
-        return error_set(err, ST_DATA, "%s: the file contains no readable data row",
-                         file);
-    if (g->bad_seen * 10 > g->rows_seen)
-        return error_set(err, ST_DATA,
-                         "%s: %llu of the first %llu rows are malformed: their columns "
-                         "do not match those of the other rows",
-                         file, (unsigned long long)g->bad_seen,
-                         (unsigned long long)(g->rows_seen + g->bad_seen));
     return ST_OK;
 }
 
@@ -458,8 +449,7 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     raw_columns_close(&known);
     TRY(st);
     TRY(guess_profile_again(g, rows, err));
-    if (guess_locale(g)) TRY(guess_profile_again(g, rows, err));
-    return check_rows(g, err);
+    return guess_locale(g) ? guess_profile_again(g, rows, err) : ST_OK;
 }
 
 /* ---- questions to a profile ---- */

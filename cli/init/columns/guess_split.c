@@ -9,7 +9,7 @@
 #include "cli/init/times/times.h"
 #include "data/raw/convert/raw_convert.h"
 
-enum { SAMPLE = 1 << 16, ENOUGH_ROWS = 10, DAY_SECONDS = 86400 };
+enum { SAMPLE = 1 << 16, ENOUGH_ROWS = 10 };
 static const uint64_t most_bytes = UINT64_C(1)
                                    << 28; /* files up to this are read for times */
 static const double part = 0.1, least_part = 0.02, most_part = 0.4;
@@ -33,12 +33,6 @@ static void add_time(struct times *t, double x)
         if ((t->seen - 1) % t->step) return;
     }
     t->v[t->n++] = x;
-}
-
-static int by_value(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
 }
 
 /* `function` turns a time that is written as text into a number. */
@@ -80,7 +74,7 @@ static enum status read_times(struct guess *g, const struct source_cfg *source, 
     c->formula = text;
     enum status st = times_head(g, &data, &head, err);
     c->formula = formula;
-    qsort(t->v, t->n, sizeof *t->v, by_value);
+    qsort(t->v, t->n, sizeof *t->v, guess_by_number);
     return st;
 }
 
@@ -142,6 +136,14 @@ bool guess_is_small(const struct guess *g)
     for (size_t i = 0; i < n; i++) total += raw_convert_bytes(&g->data.train, files[i]);
     mem_free(files);
     return total <= most_bytes;
+}
+
+bool guess_is_huge(const struct guess *g)
+{
+    double bytes = 0;
+    for (size_t i = 0; i < g->n_own; i++)
+        bytes += (double)(g->columns[i].profile->bytes + g->columns[i].profile->values);
+    return bytes * g->rows / (double)g->rows_seen >= 4e9;
 }
 
 static void cut_by_time(struct guess *g, const struct times *t, const char *name)
@@ -249,17 +251,21 @@ const char *guess_row_hash(struct guess *g)
     return guess_print(g, "%s))", text);
 }
 
-static void split_by_hash(struct guess *g)
+static enum status split_by_hash(struct guess *g, struct error *err)
 {
-    const char *hash = source_is_sparse(g->data.train.format) ? NULL : guess_row_hash(g);
-    if (!hash || !is_enough(g, g->rows * part)) return;
-    /* Of a few lists, a hash might choose none. */
-    if (has_lists(g) && g->rows < 50 * g->impressions->mean_length) return;
+    const char *hash = source_is_sparse(g->data.train.format) && !has_lists(g) ? NULL : guess_row_hash(g);
+    if (!hash || !is_enough(g, g->rows * part)) return ST_OK;
+    const char *tenth = guess_print(g, "%s %% 10", hash);
+    double chosen = 0, n_lists = has_lists(g) ? g->rows / g->impressions->mean_length : HUGE_VAL;
+    if (n_lists < 10) return ST_OK;
+    /* Of a few lists, a fixed remainder might choose none, so the first row's is taken. */
+    struct guess_head first = {1, .expressions = &tenth, .numbers = &chosen, .n_expressions = 1};
+    if (n_lists < 100) TRY(times_head(g, &g->data, &first, err));
     g->split_note =
         has_lists(g) ? "10% of the lists, chosen by a hash" :
         "10% of the rows, chosen by a hash of the columns with the most distinct values";
-    wheres(g, guess_print(g, "%s %% 10 != 0", hash),
-           guess_print(g, "%s %% 10 == 0", hash));
+    wheres(g, guess_print(g, "%s != %g", tenth, chosen), guess_print(g, "%s == %g", tenth, chosen));
+    return ST_OK;
 }
 
 /* ---- the rest ---- */
@@ -267,13 +273,10 @@ static void split_by_hash(struct guess *g)
 static void find_time_features(struct guess *g)
 {
     const struct guess_column *c = g->when ? guess_find(g, g->when) : NULL;
-    if (!c) return;
-    double span = c->profile->usual_high - c->profile->usual_low;
-    if (c->time == TIME_MILLIS) span /= 1000;
-    bool number = c->time == TIME_SECONDS || c->time == TIME_MILLIS;
-    g->hours = c->time == TIME_TEXT || (number && span > DAY_SECONDS);
-    g->weekdays = c->time == TIME_TEXT || (number && span > 7.0 * DAY_SECONDS) ||
-                  (c->time == TIME_DATE && c->distinct > 7);
+    if (!c || c->time == TIME_OTHER) return;
+    /* Until its values come again, such a feature only names a period that later rows do not have. */
+    g->hours = c->time != TIME_DATE && __builtin_popcountll(c->profile->hours) > 30;
+    g->weekdays = __builtin_popcountll(c->profile->days) >= 14;
 }
 
 /* What the configuration reads must be in the evaluation files too. */
@@ -315,7 +318,7 @@ enum status guess_split(struct guess *g, struct error *err)
         if (g->when && guess_is_small(g)) TRY(split_by_time(g, err));
         TRY(impressions_keep_lists_whole(g, &g->data.eval.where.text, &g->data.train.where.text, err));
         TRY(impressions_keep_lists_whole(g, &g->valid_where, NULL, err));
-        if (!g->data.eval.files.n) split_by_hash(g);
+        if (!g->data.eval.files.n) TRY(split_by_hash(g, err));
     }
     bool held = g->data.eval.files.n > 0;
     if (!g->valid_where && g->rows <= many_rows &&

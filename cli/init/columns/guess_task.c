@@ -22,12 +22,6 @@ static uint64_t rarer(const struct guess_profile *p)
     return guess_two_values(p, two);
 }
 
-/* One value a row. */
-static bool is_single(const struct guess_profile *p)
-{
-    return p->present > 0 && p->most == 1;
-}
-
 /* ---- labels that were asked for ---- */
 
 /* NAME of NAME=EXPRESSION, or 0. */
@@ -96,6 +90,9 @@ static enum status label_of_expression(struct guess *g, struct guess_task *t,
             err, ST_USAGE,
             "the label expression '%s' gives a string, but a label must be a number",
             t->label);
+    if (!expr_n_columns(e))
+        st = error_set(err, ST_USAGE, "the label '%s' reads no column; a comma separates labels, "
+                       "so write numbers with a decimal point", t->label);
     for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++) {
         struct guess_column *c = guess_find(g, expr_column(e, i));
         c->read = true;
@@ -161,6 +158,42 @@ static enum status add_asked(struct guess *g, const struct guess_request *q,
     return label_of_expression(g, t, err);
 }
 
+/* The length up to the first comma outside brackets and quotes. */
+static size_t first_label(const char *text)
+{
+    const char *c = text;
+    for (int depth = 0, quote = 0; *c; c++) {
+        if (*c == ',' && !depth && !quote) break;
+        if (quote && *c == '\\' && c[1]) c++;
+        else if (quote ? *c == quote : strchr("\"'`", *c) != NULL) quote = quote ? 0 : *c;
+        else if (!quote) depth += (*c == '(' || *c == '[') - (*c == ')' || *c == ']');
+    }
+    return (size_t)(c - text);
+}
+
+enum status guess_split_labels(struct guess *g, struct guess_request *q, struct error *err)
+{
+    struct raw_columns known;
+    struct list_cfg labels = {0};
+    size_t n_commas = 0;
+    for (size_t i = 0; i < q->labels.n; i++)
+        for (const char *c = q->labels.v[i]; *c; c++) n_commas += *c == ',';
+    if (!n_commas) return ST_OK;
+    if (!ARENA_ARRAY(g->arena, labels.v, q->labels.n + n_commas)) return guess_no_memory(err);
+    TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
+    for (size_t i = 0; i < q->labels.n; i++)
+        for (const char *text = q->labels.v[i]; *text; text += strspn(text, ", ")) {
+            size_t name = given_name(text);
+            bool is_column = guess_contains(known.names, known.n, name ? text + name + 1 : text);
+            size_t n = is_column ? strlen(text) : first_label(text);
+            labels.v[labels.n++] = guess_print(g, "%.*s", (int)n, text);
+            text += n;
+        }
+    raw_columns_close(&known);
+    q->labels = labels;
+    return ST_OK;
+}
+
 /* ---- labels that stand out ---- */
 
 /* What a column is called as an outcome, if it can be a label; 0: it cannot. */
@@ -168,7 +201,7 @@ static unsigned outcome_of(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     unsigned hints = guess_hints(c->name);
-    if (!is_single(p)) return 0;
+    if (p->most != 1) return 0;
     if (rarer(p)) return hints & HINT_OUTCOME ? HINT_OUTCOME : HINT_ID;
     if (guess_is_number(p) && p->tally.n > 1 && hints & (HINT_AMOUNT | HINT_OUTCOME))
         return HINT_AMOUNT;

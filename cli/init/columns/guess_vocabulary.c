@@ -75,6 +75,20 @@ enum name_match name_says(const char *name, enum column_role role)
     return NAME_OTHER;
 }
 
+bool name_tells_role(const char *name)
+{
+    for (int role = 0; role < N_ROLES; role++)
+        if (name_says(name, (enum column_role)role)) return true;
+    return false;
+}
+
+bool guess_has_name_of(const struct guess *g, enum column_role role)
+{
+    for (size_t i = 0; i < g->n_own; i++)
+        if (name_says(g->names[i], role)) return true;
+    return false;
+}
+
 static bool has_word(const char *name, const char *const *list)
 {
     struct words w;
@@ -82,6 +96,14 @@ static bool has_word(const char *name, const char *const *list)
     for (size_t i = 0; i < w.n; i++)
         if (word_is_one_of(w.v[i], list)) return true;
     return word_is_one_of(w.joined, list);
+}
+
+bool name_tells_place(const char *name)
+{
+    WORD_LIST(places, "position", "pos", "slot", "displayrank", "resultrank",
+              "searchrank", "listrank");
+    return (has_word(name, places) || !strncasecmp(name, "rank", 4)) &&
+           !has_word(name, other_ones) && !name_tells_reaction(name);
 }
 
 bool name_tells_future(const char *name)
@@ -122,7 +144,8 @@ bool name_tells_context(const char *name)
 {
     WORD_LIST(shared, "country", "region", "state", "province", "city", "zip", "postal",
               "postcode", "language", "locale", "currency", "browser", "os", "platform",
-              "agent", "gender", "referrer", "medium", "campaign", "status");
+              "agent", "gender", "referrer", "medium", "campaign", "status",
+              "destination", "keyword", "term");
     static const struct role_words words = {shared, kind_endings, 0};
     struct words w;
     words_split(name, &w);

@@ -2,7 +2,7 @@
 #ifndef MTPS_CLI_INIT_COLUMNS_GUESS_VOCABULARY_H
 #define MTPS_CLI_INIT_COLUMNS_GUESS_VOCABULARY_H
 
-#include <stdbool.h>
+#include "cli/init/guess.h"
 
 enum column_role {
     ROLE_USER,
@@ -23,6 +23,11 @@ enum name_match {
 
 /* How well a column's name fits the role. A name may fit several: order_number. */
 enum name_match name_says(const char *name, enum column_role role);
+bool name_tells_role(const char *name);
+/* Whether some column of the log itself has a name of the role. */
+bool guess_has_name_of(const struct guess *g, enum column_role role);
+/* Whether it is the name of the place at which an item was shown. */
+bool name_tells_place(const char *name);
 /* Whether the name speaks of later events, as from_end and next_page do. */
 bool name_tells_future(const char *name);
 /* Whether it is the name of a week, a month or a longer period, such as week_no. */

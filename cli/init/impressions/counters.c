@@ -408,11 +408,11 @@ void drafted_counters_tell(struct guess *g)
 {
     if (!g->plan.counters) return;
     if (g->survey->is_short_lived)
-        log_line(LOG_INFO, "init",
+        log_line(LOG_DETAIL, "init",
                  "items are short-lived: the item of a typical row is about %s old",
                  duration(g, fmax(g->survey->lifetime, MINUTE)));
     log_line(LOG_INFO, "init", "the draft has %zu counters, which %s", draft_of(g).n,
              freshness(g));
     const char *needs = candidate_needs(g);
-    if (needs) log_line(LOG_INFO, "init", "each candidate of a request %s", needs);
+    if (needs) log_line(LOG_DETAIL, "init", "each candidate of a request %s", needs);
 }

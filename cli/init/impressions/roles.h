@@ -4,7 +4,7 @@
 
 #include "cli/init/guess.h"
 
-/* A log has an item or lists, or both. The column of a role that it lacks is NULL. */
+/* A log has an item, lists or positions. The column of a role that it lacks is NULL. */
 struct guess_impressions {
     const struct guess_column *user, *item;
     const struct guess_column *time;     /* g->when, if it can be data.time */
@@ -17,14 +17,14 @@ struct guess_impressions {
     bool may_be_torn; /* lists have no id, and rows that stand alone may belong to one */
     double mean_length; /* in rows; 0 without lists */
     const char
-        *list_text;  /* with lists: an expression with a text for each, never missing */
-    const char *why; /* with lists: completes "this is the list, because" */
+        *list_text; /* with lists: an expression with a text for each, never missing */
+    bool is_user_unsure, is_position_unsure;
 };
 
-/* Sets g->impressions if the rows are such a log, and then g->group and g->when. It drops the list's
- * id and outcomes from the features. It runs after guess_leaks(). ST_USAGE if an option does not fit. */
-enum status impressions_find_roles(struct guess *g, const struct guess_request *q,
-                                   struct error *err) MUST_USE;
+/* Sets g->group and g->when for any rows with labels, and drops leaks and the ids of visits. For such a
+ * log it also sets g->impressions and g->survey. ST_USAGE if an option does not fit. */
+enum status impressions_read(struct guess *g, const struct guess_request *q,
+                             struct error *err) MUST_USE;
 
 /* `newer` is a condition for the rows after some time, and `older` its opposite. Both are extended so
  * that a list with rows on either side counts as older. `*newer` and `older` may be NULL. */
@@ -35,6 +35,6 @@ enum status impressions_keep_lists_whole(struct guess *g, const char **newer,
  * `features`, and log the roles. */
 void impressions_write_roles(const struct guess *g, struct buffer *b);
 void impressions_write_position(struct guess *g, struct buffer *b);
-void impressions_tell_roles(const struct guess *g);
+void impressions_tell_roles(struct guess *g);
 
 #endif

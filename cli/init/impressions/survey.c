@@ -4,7 +4,6 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
-#include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
 #include "common/math/fmath.h"
 
@@ -62,53 +61,19 @@ static double typical_rows(const struct event_column *c)
     return fmath_exp(sum / (double)c->present);
 }
 
-static double share_of_repeats(struct log_reading *l)
-{
-    struct event_table *t = &l->table;
-    const struct event_groups *users = event_table_group(t, l->user.c);
-    size_t n_repeats = 0;
-    /* An item's mark is the last user who had it, counted from 1. */
-    memset(t->marks, 0, l->item.c->keys.n * sizeof *t->marks);
-    for (uint32_t user = 0; user < users->n; user++) {
-        for (size_t i = users->start[user]; i < users->start[user + 1]; i++) {
-            uint32_t item = l->item.c->codes[users->rows[i]];
-            if (item == NO_VALUE) continue;
-            n_repeats += t->marks[item] == user + 1;
-            t->marks[item] = user + 1;
-        }
-    }
-    return (double)n_repeats / (double)t->n_rows;
-}
-
 /* ---- the log ---- */
 
-/* NULL for a column of a side table, which the table does not read. */
-static struct event_column *add_column(struct log_reading *l,
-                                       const struct guess_column *c)
-{
-    if (!c || c->join) return NULL;
-    event_table_add(&l->table, &l->g->columns[c - l->g->columns]);
-    return event_table_find(&l->table, c);
-}
-
-static enum status read_log(struct log_reading *l, struct error *err)
-{
-    enum {
-        HEAD_ROWS = 10000
-    }; /* they tell whether there are users enough for a sample */
-    const struct guess *g = l->g;
-    for (size_t i = 0; i < g->n_own; i++)
-        if (g->columns[i].kind == GUESS_ID) add_column(l, &g->columns[i]);
-    TRY(event_table_read_head(&l->table, HEAD_ROWS, err));
-    TRY(event_table_read_users(&l->table, l->user.c, l->item.c, err));
-    return event_table_sort(&l->table, l->time.c, err);
-}
-
-static enum status measure(struct log_reading *l, struct error *err)
+enum status survey_log(struct log_reading *l, struct error *err)
 {
     struct guess *g = l->g;
     const struct event_table *t = &l->table;
     struct guess_retrieval measured = {.is_real_time = true};
+    /* Without users, each time stands for one visitor. */
+    if (!g->impressions->user) l->user = l->time;
+    LOG_COLUMNS (c, l) c->is_idle = c->column->kind != GUESS_ID && c != l->time.c;
+    TRY(log_read_usable(l, &measured, err));
+    if (!l->user.c->present) return ST_OK;
+    TRY(log_describe_behaviours(l, &measured, err));
     TRY(log_measure(l, &measured, err));
     if (!l->n_times || !l->item.c->present) return ST_OK;
     /* A few stray times must not set the span. */
@@ -124,27 +89,10 @@ static enum status measure(struct log_reading *l, struct error *err)
                              .span = span,
                              .item_rows = typical_rows(l->item.c) * (double)t->all_rows /
                                           (double)t->n_rows,
-                             .repeats = l->user.c == l->time.c ? 0 : share_of_repeats(l),
+                             .repeats = measured.log.repeat_share,
                              .columns = columns};
     for (size_t i = 0; i < g->n_columns; i++)
         if (g->columns[i].kind == GUESS_ID) columns[i] = survey_column(l, &g->columns[i]);
     g->survey = s;
     return ST_OK;
-}
-
-enum status survey_log(struct guess *g, struct error *err)
-{
-    if (!g->impressions) return ST_OK;
-    struct log_reading l = {.g = g, .table = {.g = g}};
-    l.item.c = add_column(&l, g->impressions->item);
-    l.time.c = add_column(&l, g->impressions->time);
-    l.user.c = add_column(&l, g->impressions->user);
-    if (!l.item.c || !l.time.c || !l.time.c->is_clock) return ST_OK;
-    /* Without users, each time stands for one visitor. */
-    if (!l.user.c) l.user = l.time;
-    enum status st = read_log(&l, err);
-    if (st == ST_OK) st = measure(&l, err);
-    mem_free(l.times);
-    event_table_close(&l.table);
-    return st;
 }

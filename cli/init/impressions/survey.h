@@ -2,7 +2,7 @@
 #ifndef MTPS_CLI_INIT_IMPRESSIONS_SURVEY_H
 #define MTPS_CLI_INIT_IMPRESSIONS_SURVEY_H
 
-#include "cli/init/guess.h"
+#include "cli/init/log/log_reading.h"
 
 struct surveyed_column {
     bool is_passing;  /* most of the newest rows have a value that no earlier row has */
@@ -21,7 +21,7 @@ struct log_survey {
     struct surveyed_column *columns; /* [g->n_columns] */
 };
 
-/* Reads the training files and sets g->survey, if the rows have an item and times that differ. */
-enum status survey_log(struct guess *g, struct error *err) MUST_USE;
+/* Reads the training files and sets g->survey, if the times differ. The log has an item and a clock. */
+enum status survey_log(struct log_reading *l, struct error *err) MUST_USE;
 
 #endif

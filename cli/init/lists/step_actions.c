@@ -4,6 +4,7 @@
 #include "cli/init/columns/guess_vocabulary.h"
 #include "cli/init/columns/guess_words.h"
 #include "cli/init/lists/step_plan.h"
+#include "cli/init/times/times.h"
 #include "common/base/text/raw_text.h"
 
 static const char *place_of(const struct step *s)
@@ -27,57 +28,19 @@ static bool has_value(const struct guess_column *c, bool (*fits)(const char *))
     return false;
 }
 
-/* ---- counting ---- */
-
-struct counting {
-    struct expr *where;
-    struct expr_scratch *scratch;
-    struct text *cells; /* [expr_n_columns(where)] */
-    uint64_t n;
-};
-
-static enum status count_event(void *arg, const struct raw_row *row, struct error *err)
-{
-    struct counting *c = arg;
-    struct value result;
-    for (size_t i = 0; i < expr_n_columns(c->where); i++)
-        c->cells[i] = row->fields[i].n ? row->fields[i].v[0] : (struct text){0};
-    enum status st = expr_eval(c->where, c->cells, c->scratch, &result, err);
-    c->n += st == ST_OK && value_is_true(&result);
-    return st == ST_DATA ? ST_OK : st; /* Training reports bad rows. */
-}
-
-static enum status count_all(struct step *s, struct counting *c, struct error *err)
-{
-    const size_t n = expr_n_columns(c->where);
-    const char **names = arena_take(s->g->arena, n, sizeof *names);
-    c->cells = arena_take(s->g->arena, n, sizeof *c->cells);
-    if (!names || !c->cells) return guess_no_memory(err);
-    for (size_t i = 0; i < n; i++) names[i] = expr_column(c->where, i);
-    struct data_cfg data = s->g->data;
-    data.train = s->actions;
-    struct guess_head head = {.most_rows = guess_rows(s->g, s->q->actions.rows),
-                              .columns = names,
-                              .n_columns = n,
-                              .visit = count_event,
-                              .arg = c};
-    return guess_head(&data, &head, err);
-}
-
 enum status step_count_events(struct step *s, const char *where, uint64_t *n,
                               struct error *err)
 {
-    const struct text_cfg text = {
-        .text = guess_print(s->g, "%s != \"\" and (%s)", s->request, where ? where : "1"),
-        .values = &s->feed->data.values};
-    struct counting c = {0};
-    TRY(expr_parse(&text, NULL, 0, &c.where, err));
-    enum status st = expr_scratch_create(&c.scratch, err);
-    if (st == ST_OK) st = count_all(s, &c, err);
-    expr_scratch_destroy(c.scratch);
-    expr_destroy(c.where);
-    *n = c.n;
-    return st;
+    const char *text =
+        guess_print(s->g, "%s != \"\" and (%s)", s->request, where ? where : "1");
+    struct guess events = *s->g;
+    events.data.train = s->actions;
+    events.data.values = s->feed->data.values;
+    struct guess_head head = {guess_rows(s->g, s->q->actions.rows), .expressions = &text,
+                              .numbers = &(double){0}, .n_expressions = 1};
+    TRY(times_head(&events, &events.data, &head, err));
+    *n = head.n_true;
+    return ST_OK;
 }
 
 /* ---- the keys ---- */
@@ -98,9 +61,8 @@ static enum status rename_request(struct step *s, struct error *err)
     while (n && g->columns[n - 1].of_path) n--;
     for (size_t i = 0; i < n && !source_names_values(s->actions.format); i++) {
         if (!has_value(&g->columns[i], is_request_id)) continue;
-        TRY(guess_copy_list(g, g->names, n, &s->actions.columns, err));
-        s->actions.columns.v[i] = s->request;
-        break;
+        g->names[i] = s->request;
+        return guess_copy_list(g, g->names, n, &s->actions.columns, err);
     }
     return ST_OK;
 }
@@ -115,8 +77,7 @@ static enum status find_keys(struct step *s, struct error *err)
                          "add it, or name the columns with --columns",
                          place_of(s), item);
     if (!guess_find(s->g, s->request)) TRY(rename_request(s, err));
-    if (guess_find(s->g, s->request) ||
-        guess_contains(s->actions.columns.v, s->actions.columns.n, s->request))
+    if (guess_contains(s->g->names, s->g->n_columns, s->request))
         TRY(step_count_events(s, NULL, &n, err));
     if (n) return ST_OK;
     return error_set(

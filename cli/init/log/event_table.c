@@ -54,7 +54,8 @@ static void drop_rows(struct event_table *t)
         mem_free(c->codes);
         mem_free(c->values);
         key_set_close(&c->keys);
-        *c = (struct event_column){.column = c->column, .is_clock = c->is_clock};
+        *c = (struct event_column){
+            .column = c->column, .is_clock = c->is_clock, .is_idle = c->is_idle};
     }
     mem_free(t->order);
     mem_free(t->marks);
@@ -137,7 +138,8 @@ static enum status add_row(void *arg, const struct raw_row *row, struct error *e
 {
     struct event_table *t = arg;
     for (size_t i = 0; i < t->n_columns; i++)
-        TRY(add_cell(t, &t->columns[i], &row->fields[i], err));
+        if (!t->columns[i].is_idle)
+            TRY(add_cell(t, &t->columns[i], &row->fields[i], err));
     t->n_rows++;
     return ST_OK;
 }
@@ -167,7 +169,9 @@ static enum status read_rows(struct event_table *t, struct guess_head head,
 
 static double most_rows(const struct event_table *t)
 {
-    return fmin(MOST_ROWS, MOST_CELLS / (double)t->n_columns);
+    double n = 0;
+    for (size_t i = 0; i < t->n_columns; i++) n += !t->columns[i].is_idle;
+    return fmin(MOST_ROWS, MOST_CELLS / n);
 }
 
 enum status event_table_read_head(struct event_table *t, uint64_t rows, struct error *err)
@@ -282,6 +286,7 @@ static int by_time(const void *a, const void *b)
 enum status event_table_sort(struct event_table *t, const struct event_column *time,
                              struct error *err)
 {
+    if (!time) return ST_OK;
     struct timed_row *rows = mem_array(t->n_rows + 1, sizeof *rows);
     if (!rows) return mem_error(err, "rows of the log", t->n_rows * sizeof *rows);
     for (size_t i = 0; i < t->n_rows; i++)

@@ -22,6 +22,7 @@ struct event_value {
 struct event_column {
     struct guess_column *column;
     bool is_clock;   /* its values can be read as real times, though they may be ids */
+    bool is_idle;    /* later readings leave it without codes and values */
     uint32_t *codes; /* [n_rows] index in `values`, or NO_VALUE */
     struct event_value *values; /* [keys.n] */
     struct key_set keys;        /* hashes of the values */
@@ -85,7 +86,7 @@ void event_table_close(struct event_table *t);
 enum status event_table_merge(struct event_table *t, struct event_column *c,
                               const uint32_t *into, struct error *err) MUST_USE;
 
-/* Orders the rows by this column. Rows without a number come first, and equal ones keep the
+/* Orders the rows by this column, unless it is NULL. Rows without a number come first, and equal ones keep the
  * order of the files. */
 enum status event_table_sort(struct event_table *t, const struct event_column *time,
                              struct error *err) MUST_USE;

@@ -156,13 +156,6 @@ static enum status merit_of_event(struct log_reading *l, const struct event_colu
 
 enum status log_find_event(struct log_reading *l, struct error *err)
 {
-    static const char *const reasons[] = {
-        NULL,
-        "its values follow one another for a user and an item",
-        "its name says so",
-        "its values are words for kinds of events",
-        "its name and its values say so",
-        "it has the value of --goal"};
     struct event_column *best = NULL;
     int most = 0;
     if (l->event.c) return ST_OK;
@@ -173,7 +166,7 @@ enum status log_find_event(struct log_reading *l, struct error *err)
         most = merit;
         best = c;
     }
-    l->event = (struct log_role){best, reasons[most < GOAL_MERIT ? most : GOAL_MERIT]};
+    l->event.c = best;
     return ST_OK;
 }
 

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
-#include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
 #include "common/config/seen.h"
 
@@ -16,9 +15,7 @@ static const struct event_column *visit_of(const struct log_reading *l)
 
 bool log_is_attribute(struct log_reading *l, const struct event_column *c)
 {
-    const double always = 0.98;
-    return pattern_dependence(&l->table, visit_of(l), c) >= always ||
-           pattern_dependence(&l->table, l->item.c, c) >= always;
+    return log_decides(l, visit_of(l), c) || log_decides(l, l->item.c, c);
 }
 
 /* ---- columns that give the future away ---- */
@@ -113,7 +110,6 @@ static const char *sort_column(struct log_reading *l, struct guess_retrieval *r,
 static const char *sort_joined(struct guess_retrieval *r, struct guess_column *c)
 {
     if (c->join != r->items) return "its side table is not that of the items";
-    add_to(&r->item_filters, c, NULL);
     if (c->kind == GUESS_OUT) return c->why;
     if (c->doubt) return c->doubt;
     if (c->kind == GUESS_TIME) return "a time of the item, which filters can read";
@@ -143,8 +139,7 @@ enum status log_describe_columns(struct log_reading *l, struct guess_retrieval *
 {
     struct guess *g = l->g;
     struct guess_columns *lists[] = {&r->user_context, &r->event_context,
-                                     &r->item_columns, &r->item_features,
-                                     &r->item_filters};
+                                     &r->item_columns, &r->item_features};
     for (size_t i = 0; i < sizeof lists / sizeof(struct guess_columns *); i++) {
         lists[i]->v = arena_take(g->arena, g->n_columns, sizeof(struct guess_column *));
         if (!lists[i]->v) return guess_no_memory(err);

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
-#include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
 #include "common/base/log.h"
 #include "data/feature/values/values.h"
@@ -71,13 +70,28 @@ static bool is_word_against(enum verdict verdict, const char *text)
     return text_tells_failure(text);
 }
 
-static const char *mark_words(struct guess *g, struct event_column *c,
+/* Most loans end as returned, and most subscriptions as expired. Most songs may well be skipped. */
+static bool is_usual_end(const struct log_reading *l, const struct event_column *c,
+                         const struct event_value *v, enum verdict verdict)
+{
+    bool is_status = verdict == VERDICT_STATUS || strcasestr(c->column->name, "return");
+    if (!is_status || 2 * v->rows <= l->table.n_rows) return false;
+    log_line(LOG_INFO, "init",
+             "'%s' is '%.40s' in most rows, so these count as positive; "
+             "if they are failures, give the tasks a `label`",
+             c->column->name, v->text);
+    return true;
+}
+
+static const char *mark_words(struct log_reading *l, struct event_column *c,
                               enum verdict verdict)
 {
+    struct guess *g = l->g;
     const char *list = NULL;
     if (c->keys.n > EVENT_TEXTS) return NULL;
     for (struct event_value *v = c->values; v < c->values + c->keys.n; v++) {
-        v->is_against = is_word_against(verdict, v->text);
+        v->is_against =
+            is_word_against(verdict, v->text) && !is_usual_end(l, c, v, verdict);
         if (v->is_against) list = guess_append(g, list, ", ", guess_constant(g, v->text));
     }
     return list ? log_is_none_of(g, c, list) : NULL;
@@ -118,7 +132,7 @@ static const char *mark_values(struct log_reading *l, struct event_column *c,
     if (verdict == VERDICT_FAILED && c->is_clock) return mark_all(l, c);
     /* A count such as results_returned is no flag. */
     if (has_numbers && c->column->profile->high > 1) return NULL;
-    return mark_words(l->g, c, verdict);
+    return mark_words(l, c, verdict);
 }
 
 /* An item's mean rating says nothing of one event, nor does the status of a user's account. The
@@ -146,7 +160,7 @@ static void take_column(struct log_reading *l, struct event_column *c, const cha
     guess_leave_out(c->column, "it tells which events are positive");
     log_line(
         LOG_INFO, "init",
-        "'%s' marks %.2g%% of the rows as dislikes or failures; a positive row needs %s",
+        "'%s' marks %.2g%% of the rows as dislikes or failures, unless --ids names it; a positive row needs %s",
         c->column->name, 100.0 * (double)rows / (double)l->table.n_rows, test);
 }
 
@@ -154,6 +168,7 @@ void log_find_failures(struct log_reading *l, struct guess_retrieval *r)
 {
     LOG_COLUMNS (c, l) {
         enum verdict verdict = name_tells_verdict(c->column->name);
+        if (guess_contains(l->q->ids.v, l->q->ids.n, c->column->name)) continue;
         bool is_event = c == l->event.c;
         if (!verdict || (log_has_role(l, c) && !is_event) || !is_of_event(l, c, verdict))
             continue;

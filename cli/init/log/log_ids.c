@@ -1,6 +1,5 @@
 /* Finds the user, the item and the session of a log. */
 #include "cli/init/guess_impl.h"
-#include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
 #include "common/base/log.h"
 
@@ -13,6 +12,7 @@ static bool may_hold_ids(const struct log_reading *l, const struct event_column 
 {
     const struct guess_profile *p = c->column->profile;
     if (log_has_role(l, c) || log_is_position(l, c) || c->keys.n < 2) return false;
+    if (c->column->kind == GUESS_NUMBER || c->column->read) return false;
     if (is_declared_id(c)) return true;
     bool has_fractions =
         guess_is_number(p) && !guess_few(p->numbers - p->whole, p->numbers);
@@ -20,18 +20,6 @@ static bool may_hold_ids(const struct log_reading *l, const struct event_column 
     bool is_named_id =
         guess_hints(c->column->name) & HINT_KEY && name_says(c->column->name, ROLE_USER);
     return !log_is_time(c) && (!has_fractions || is_named_id);
-}
-
-static const char *why_name_unfit(const char *name, enum column_role role)
-{
-    if (name_says(name, role)) return NULL;
-    if (guess_hints(name) & (HINT_NUMBER | HINT_AMOUNT))
-        return "its name is that of an amount";
-    if (name_tells_context(name))
-        return "its name is that of a place, a device or a group";
-    if (role == ROLE_ITEM && name_says(name, ROLE_SESSION))
-        return "its name is that of a session or an order";
-    return NULL;
 }
 
 const char *log_why_unfit(const struct log_reading *l, const struct event_column *c,
@@ -50,7 +38,14 @@ const char *log_why_unfit(const struct log_reading *l, const struct event_column
         return "each row has another value";
     if (c->present >= TELLING_ROWS && c->keys.n <= GUESS_BEHAVIOURS && !is_named_item)
         return guess_print(l->g, "it has only %zu values", c->keys.n);
-    return why_name_unfit(name, role);
+    if (name_says(name, role)) return NULL;
+    if (guess_hints(name) & (HINT_NUMBER | HINT_AMOUNT))
+        return "its name is that of an amount";
+    if (name_tells_context(name))
+        return "its name is that of a place, a device or a group";
+    if (role == ROLE_ITEM && name_says(name, ROLE_SESSION))
+        return "its name is that of a session or an order";
+    return NULL;
 }
 
 static bool decides(struct log_reading *l, const struct event_column *owner,
@@ -61,87 +56,42 @@ static bool decides(struct log_reading *l, const struct event_column *owner,
 
 /* ---- by name ---- */
 
-enum status log_take_asked(struct log_reading *l, const char *option, const char *name,
-                           struct log_role *role, struct error *err)
+/* Fitting values count for more than any name, so a mostly empty user_id gives way to a visitor's id. */
+static double merit_of_named(struct log_reading *l, const struct event_column *c,
+                             enum column_role role, unsigned hint)
 {
-    struct guess *g = l->g;
-    if (!name) return ST_OK;
-    struct guess_column *column = guess_find(g, name);
-    if (!column || column >= g->columns + g->n_own) {
-        error_set(err, ST_USAGE, "%s: the log has no column '%s'", option, name);
-        return column ? error_hint(err, ST_USAGE,
-                                   "name a column of --data, not of a side table")
-                      : raw_columns_tell(g->found, g->cause, err);
-    }
-    if (event_table_find(&l->table, column))
-        return error_set(
-            err, ST_USAGE,
-            "%s: another option also names '%s', but two roles need two columns", option,
-            name);
-    event_table_add(&l->table, column);
-    *role = (struct log_role){event_table_find(&l->table, column),
-                              guess_print(g, "%s names it", option)};
-    return ST_OK;
+    int match = (int)name_says(c->column->name, role);
+    if (guess_hints(c->column->name) & hint && c->present)
+        match = NAME_PLAIN + 1;
+    else if (!match || !may_hold_ids(l, c) ||
+             (match == NAME_QUALIFIED && c->keys.n <= GUESS_BEHAVIOURS))
+        return 0;
+    return log_why_unfit(l, c, role) ? match : match + NAME_PLAIN + 1;
 }
 
-/* Of qualified names, the column with the most values wins: click_article_id over top_article. */
-static struct event_column *best_named(struct log_reading *l, enum column_role role,
-                                       bool must_fit)
+static double as_named_user(struct log_reading *l, const struct event_column *c)
 {
-    struct event_column *best = NULL;
-    enum name_match best_match = NAME_OTHER;
-    unsigned surely = role == ROLE_USER ? HINT_USER : HINT_ITEM;
-    LOG_COLUMNS (c, l)
-        if (!log_has_role(l, c) && guess_hints(c->column->name) & surely && c->present &&
-            !(must_fit && log_why_unfit(l, c, role)))
-            return c;
-    LOG_COLUMNS (c, l) {
-        enum name_match match = name_says(c->column->name, role);
-        if (!match || match < best_match || !may_hold_ids(l, c)) continue;
-        if (must_fit && log_why_unfit(l, c, role)) continue;
-        if (match == NAME_QUALIFIED && c->keys.n <= GUESS_BEHAVIOURS) continue;
-        if (best && match == best_match && c->keys.n <= best->keys.n) continue;
-        best = c;
-        best_match = match;
-    }
-    return best;
+    return merit_of_named(l, c, ROLE_USER, HINT_USER);
 }
 
-/* A mostly empty user_id gives way to a visitor's id. Without another choice, the name decides. */
-static struct event_column *find_named(struct log_reading *l, enum column_role role)
+static double as_named_item(struct log_reading *l, const struct event_column *c)
 {
-    struct event_column *c = best_named(l, role, true);
-    return c ? c : best_named(l, role, false);
+    return merit_of_named(l, c, ROLE_ITEM, HINT_ITEM);
 }
 
-static bool may_be_session(struct log_reading *l, const struct event_column *c)
+static double as_named_session(struct log_reading *l, const struct event_column *c)
 {
-    if (!may_hold_ids(l, c) || 10 * c->present < 9 * l->table.n_rows) return false;
+    if (!name_says(c->column->name, ROLE_SESSION) || c->keys.n == c->present) return 0;
+    if (!may_hold_ids(l, c) || 10 * c->present < 9 * l->table.n_rows) return 0;
     if (!l->user.c) return c->keys.n > GUESS_BEHAVIOURS;
-    return (double)c->keys.n >= 0.9 * (double)l->user.c->keys.n &&
-           decides(l, c, l->user.c);
-}
-
-static void find_named_session(struct log_reading *l)
-{
-    struct event_column *best = NULL;
-    LOG_COLUMNS (c, l) {
-        bool groups_rows = c->keys.n < c->present;
-        if (!name_says(c->column->name, ROLE_SESSION) || !groups_rows ||
-            !may_be_session(l, c))
-            continue;
-        if (!best || c->keys.n > best->keys.n) best = c;
-    }
-    l->session = (struct log_role){best, "its name says so"};
+    return 10 * c->keys.n >= 9 * l->user.c->keys.n && decides(l, c, l->user.c);
 }
 
 void log_find_named_ids(struct log_reading *l)
 {
-    if (!l->user.c)
-        l->user = (struct log_role){find_named(l, ROLE_USER), "its name says so"};
-    if (!l->item.c)
-        l->item = (struct log_role){find_named(l, ROLE_ITEM), "its name says so"};
-    if (!l->session.c) find_named_session(l);
+    log_choose(l, &l->user, as_named_user, "its name says so");
+    log_choose(l, &l->item, as_named_item, "its name says so");
+    log_choose(l, &l->session, as_named_session, "its name says so");
 }
 
 /* ---- the columns that describe no other ---- */
@@ -223,87 +173,53 @@ static double evenness(const struct event_column *c)
     return pattern_variety(c) / (double)c->keys.n;
 }
 
-/* Each test returns why a rather than b is the user, or NULL. */
-
-static const char *by_position(struct log_reading *l, const struct event_column *a,
-                               const struct event_column *b)
-{
-    return is_numbered(l, a) && !is_numbered(l, b) ? "another column numbers its rows"
-                                                   : NULL;
-}
-
-static const char *by_visits(struct log_reading *l, const struct event_column *a,
-                             const struct event_column *b)
+bool log_has_visits(struct log_reading *l, const struct event_column *a,
+                    const struct event_column *b)
 {
     enum { LONG_VISIT = 30 };
-    if (!l->time.c || !l->time.c->is_clock) return NULL;
+    if (!a || !b || !log_has_clock(l)) return false;
     /* An item with many rows in a short life looks like a long visit. */
     if (a->present > LONG_VISIT * a->keys.n && evenness(a) < 1.15 * evenness(b))
-        return NULL;
+        return false;
     double lead = pattern_burstiness(&l->table, a, l->time.c) -
                   pattern_burstiness(&l->table, b, l->time.c);
     /* Chance alone gives a lead of about the root of 1 / rows. */
-    bool is_clear = lead > 0.1 + 3 / sqrt((double)l->table.n_rows);
-    return is_clear ? "its rows come in short visits" : NULL;
+    return lead > 0.1 + 3 / sqrt((double)l->table.n_rows);
 }
 
-static bool is_more_even(const struct event_column *a, const struct event_column *b)
-{
-    return evenness(a) > 1.4 * evenness(b);
-}
+enum user_sign { USER_NONE, USER_FIRST, USER_EVEN, USER_SORTED, USER_VISITS, USER_STEPS };
 
-/* The last two tests are weak, and a wide table without times is rarely a log of events. */
-static bool looks_like_log(const struct log_reading *l)
+/* The strongest sign that a rather than b is the user. */
+static enum user_sign sign_of_user(struct log_reading *l, const struct event_column *a,
+                                   const struct event_column *b)
 {
-    return l->time.c || l->g->n_own <= 5;
-}
-
-static const char *by_files(struct log_reading *l, const struct event_column *a,
-                            const struct event_column *b)
-{
-    bool is_sorted =
-        pattern_is_contiguous(&l->table, a) && !pattern_is_contiguous(&l->table, b);
-    return is_sorted && looks_like_log(l) && !is_more_even(b, a)
-               ? "the files keep its rows together"
-               : NULL;
-}
-
-static const char *by_popularity(struct log_reading *l, const struct event_column *a,
-                                 const struct event_column *b)
-{
-    return looks_like_log(l) && is_more_even(a, b)
-               ? "it has no few values with most of the rows, as items have"
-               : NULL;
-}
-
-static void take_pair(struct log_reading *l, struct event_column *user,
-                      struct event_column *item, const char *why)
-{
-    if (log_why_unfit(l, user, ROLE_USER) || log_why_unfit(l, item, ROLE_ITEM)) return;
-    l->user = (struct log_role){user, why};
-    l->item = (struct log_role){item, "it is the other column with many ids"};
+    if (is_numbered(l, a) && !is_numbered(l, b)) return USER_STEPS;
+    if (log_has_visits(l, a, b)) return USER_VISITS;
+    /* The other signs are weak, and a wide table without times is rarely a log of events. */
+    if ((!l->time.c && l->g->n_own > 5) || evenness(b) > 1.4 * evenness(a))
+        return USER_NONE;
+    if (pattern_is_contiguous(&l->table, a) && !pattern_is_contiguous(&l->table, b))
+        return USER_SORTED;
+    /* A few items have most of the rows. */
+    if (evenness(a) > 1.4 * evenness(b)) return USER_EVEN;
+    /* Files of bare pairs have the user first by convention. */
+    return l->g->n_own == 2 && a < b ? USER_FIRST : USER_NONE;
 }
 
 static void tell_pair_apart(struct log_reading *l, struct event_column *pair[2])
 {
-    static const char *(*const tests[])(struct log_reading *, const struct event_column *,
-                                        const struct event_column *) = {
-        by_position, by_visits, by_files, by_popularity};
-    for (size_t i = 0; i < sizeof tests / sizeof *tests; i++)
-        for (size_t k = 0; k < 2; k++) {
-            const char *why = tests[i](l, pair[k], pair[1 - k]);
-            if (!why) continue;
-            take_pair(l, pair[k], pair[1 - k], why);
-            return;
-        }
-    /* Files of bare pairs have the user first by convention. */
-    if (l->g->n_own != 2) return;
-    take_pair(l, &l->table.columns[0], &l->table.columns[1],
-              "it is the first of two columns of ids");
-    if (!l->user.c) return;
-    log_line(
-        LOG_WARN, "init",
-        "neither names nor values tell the user from the item; if the first column is not the user, give --user COLUMN");
+    enum user_sign signs[] = {sign_of_user(l, pair[0], pair[1]),
+                              sign_of_user(l, pair[1], pair[0])};
+    bool user = signs[1] > signs[0];
+    if (!signs[user] || log_why_unfit(l, pair[user], ROLE_USER) ||
+        log_why_unfit(l, pair[!user], ROLE_ITEM))
+        return;
+    l->user.c = pair[user];
+    l->item.c = pair[!user];
+    if (signs[user] == USER_FIRST)
+        log_line(LOG_WARN, "init",
+                 "neither names nor values tell the user from the item; "
+                 "if the first column is not the user, give --user COLUMN");
 }
 
 /* ---- sessions and their users ---- */
@@ -311,9 +227,8 @@ static void tell_pair_apart(struct log_reading *l, struct event_column *pair[2])
 static bool is_session_of(struct log_reading *l, const struct event_column *session,
                           const struct event_column *user)
 {
-    if (pattern_dependence(&l->table, session, user) < 0.98) return false;
-    if (l->time.c && l->time.c->is_clock)
-        return pattern_is_brief(&l->table, session, l->time.c);
+    if (!log_decides(l, session, user)) return false;
+    if (log_has_clock(l)) return pattern_is_brief(&l->table, session, l->time.c);
     return log_numbers_sessions(l, user, session);
 }
 
@@ -327,81 +242,72 @@ static bool runs_with_clock(const struct log_reading *l, const struct event_colu
     return 2 * near > l->table.n_rows;
 }
 
-/* A region also belongs to the session, but has far fewer values than there are users. */
-static struct event_column *find_user_of(struct log_reading *l,
-                                         const struct event_column *session)
+/* What a search asks for also comes again, but it is an amount, or it limits the items. Small numbers
+ * do not show whether they are days or people. */
+static bool is_of_request(struct log_reading *l, const struct event_column *c)
 {
-    struct event_column *best = NULL;
-    double most = fmax(30, pattern_variety(session) / 50);
-    LOG_COLUMNS (c, l) {
-        if (!is_candidate(l, c) || c->keys.n >= session->keys.n ||
-            pattern_variety(c) <= most)
-            continue;
-        if (log_why_unfit(l, c, ROLE_USER)) continue;
-        if (runs_with_clock(l, c) || !is_session_of(l, session, c)) continue;
-        best = c;
-        most = pattern_variety(c);
-    }
-    return best;
+    const struct guess_profile *p = c->column->profile;
+    if (name_tells_role(c->column->name)) return true;
+    return (guess_is_number(p) && p->usual_high < 1000) || pattern_is_amount(c) ||
+           pattern_dependence(&l->table, l->item.c, c) > 0.3 || !log_has_clock(l) ||
+           pattern_is_brief(&l->table, c, l->time.c);
 }
 
-static void find_session_of_user(struct log_reading *l)
+/* A region also belongs to a list or a session, but has far fewer values than there are users. */
+static double as_user_of_visits(struct log_reading *l, const struct event_column *c)
 {
-    struct event_column *best = NULL;
-    LOG_COLUMNS (c, l) {
-        if (!is_candidate(l, c) || c->keys.n <= l->user.c->keys.n ||
-            (best && c->keys.n <= best->keys.n))
-            continue;
-        if (is_session_of(l, c, l->user.c)) best = c;
-    }
-    l->session = (struct log_role){best, "it divides the rows of each user into visits"};
+    const struct event_column *visit = l->list.c ? l->list.c : l->session.c;
+    if (!is_candidate(l, c) || c->keys.n >= visit->keys.n ||
+        log_why_unfit(l, c, ROLE_USER))
+        return 0;
+    if (pattern_variety(c) <= fmax(30, pattern_variety(visit) / 50)) return 0;
+    if (runs_with_clock(l, c) || !is_session_of(l, visit, c)) return 0;
+    return l->has_labels && is_of_request(l, c) ? 0 : pattern_variety(c);
+}
+
+static double as_session_of_user(struct log_reading *l, const struct event_column *c)
+{
+    return is_candidate(l, c) && c->keys.n > l->user.c->keys.n &&
+           is_session_of(l, c, l->user.c);
 }
 
 /* ---- by the values ---- */
 
-/* The column that was taken for the user may be a session, with the user in another column. */
-static void look_above_user(struct log_reading *l)
-{
-    struct event_column *user = find_user_of(l, l->user.c);
-    if (user) {
-        l->session =
-            (struct log_role){l->user.c, "it divides the rows of each user into visits"};
-        l->user = (struct log_role){user, "each session belongs to one of its values"};
-    } else if (l->time.c && l->time.c->is_clock) {
-        l->user_is_session = pattern_is_brief(&l->table, l->user.c, l->time.c);
-    }
-}
+static const char DIVIDES_USERS[] = "it divides the rows of each user into visits";
 
 static void fill_open_roles(struct log_reading *l)
 {
     bool has_user = l->user.c || l->session.c;
-    if (has_user && l->item.c) return;
+    if (l->list.c || (has_user && l->item.c)) return;
     struct free_ids ids = find_free_ids(l);
     if (!has_user && !l->item.c) {
         if (stand_out(&ids, 2)) tell_pair_apart(l, ids.v);
     } else if (stand_out(&ids, 1) &&
                !log_why_unfit(l, ids.v[0], has_user ? ROLE_ITEM : ROLE_USER)) {
-        *(has_user ? &l->item : &l->user) =
-            (struct log_role){ids.v[0], "it is the only other column with many ids"};
+        (has_user ? &l->item : &l->user)->c = ids.v[0];
     }
-    if (!has_user && l->user.c) look_above_user(l);
+    if (has_user || !l->user.c) return;
+    /* The column that was taken for the user may be a session, with the user in another column. */
+    l->session = (struct log_role){l->user.c, DIVIDES_USERS};
+    l->user.c = NULL;
+    log_choose(l, &l->user, as_user_of_visits, NULL);
+    if (l->user.c) return;
+    l->user.c = l->session.c;
+    l->session.c = NULL;
+    l->user_is_session =
+        log_has_clock(l) && pattern_is_brief(&l->table, l->user.c, l->time.c);
 }
 
 void log_find_other_ids(struct log_reading *l)
 {
     fill_open_roles(l);
-    if (!l->session.c) {
-        if (l->user.c && l->item.c && !l->user_is_session) find_session_of_user(l);
-        return;
-    }
-    if (!l->user.c)
-        l->user = (struct log_role){find_user_of(l, l->session.c),
-                                    "each session belongs to one of its values"};
+    if (l->session.c || l->list.c) log_choose(l, &l->user, as_user_of_visits, NULL);
+    if (l->user.c && l->item.c && !l->user_is_session)
+        log_choose(l, &l->session, as_session_of_user, DIVIDES_USERS);
     bool is_mostly_known = l->user.c && 2 * l->user.c->present >= l->table.n_rows;
-    if (is_mostly_known || l->q->user) return;
-    l->user = (struct log_role){
-        l->session.c, l->user.c ? "it is the session, and most rows have no user"
-                                : "it is the session, and the log has no user"};
+    if (is_mostly_known || l->q->user || l->has_labels || !l->session.c) return;
+    /* A feed needs someone to have a history. */
+    l->user = l->session;
     l->session.c = NULL;
     l->user_is_session = true;
 }

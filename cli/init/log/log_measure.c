@@ -5,15 +5,9 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
 
-static int by_value(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 static double median(double *v, size_t n)
 {
-    qsort(v, n, sizeof *v, by_value);
+    qsort(v, n, sizeof *v, guess_by_number);
     return v[n / 2];
 }
 
@@ -163,7 +157,6 @@ enum status log_measure(struct log_reading *l, struct guess_retrieval *r,
     log->users = (double)l->user.c->keys.n * scale;
     log->items = (double)t->items.n;
     log->sessions = l->session.c ? (double)l->session.c->keys.n * scale : 0;
-    log->events_per_user = (double)l->user.c->present / (double)l->user.c->keys.n;
     log->lifetime = (double)INFINITY;
     if (l->time.c) TRY(collect_times(l, err));
     log->return_share = measure_returns(l, r);

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
-#include "cli/init/log/log_patterns.h"
 #include "cli/init/log/log_reading.h"
 #include "cli/init/times/times.h"
 
@@ -45,33 +44,38 @@ static bool may_be_clock(struct log_reading *l, const struct event_column *c)
     return n_ids >= 2 && !(guess_hints(c->column->name) & (HINT_ID | HINT_NUMBER));
 }
 
-/* The day on which a user joined or an item appeared does not order a user's events. */
+/* The day on which a user joined or an item appeared is not the time of a row. Visitors who get only
+ * one list also have one time, which its name or the order of the files then shows. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c)
 {
     const double always = 0.99;
     if (!l->user.c || !l->item.c) return true;
-    return pattern_dependence(&l->table, l->user.c, c) < always &&
-           pattern_dependence(&l->table, l->item.c, c) < always;
+    if (pattern_dependence(&l->table, l->item.c, c) >= always) return false;
+    if (pattern_dependence(&l->table, l->user.c, c) < always) return true;
+    return l->has_labels &&
+           (name_says(c->column->name, ROLE_TIME) == NAME_PLAIN ||
+            10 * pattern_falls(&l->table, c) * (double)c->present < (double)c->keys.n);
 }
 
 /* The event's own time has more values than its day or the start of its session. */
-static double merit_of_clock(const struct event_column *c)
+static double merit_of_time(const struct guess_column *c)
 {
-    double merit = (double)c->keys.n;
-    if (log_is_time(c)) merit *= 4;
-    if (guess_hints(c->column->name) & HINT_TIME) merit *= 1.5;
-    return name_tells_future(c->column->name) ? merit / 2 : merit;
+    double merit = (double)(c->profile->tally.n + c->profile->tally.n_more);
+    if (!guess_is_number(c->profile) || name_says(c->name, ROLE_TIME)) merit *= 4;
+    if (guess_hints(c->name) & HINT_TIME) merit *= 1.5;
+    return name_tells_future(c->name) ? merit / 2 : merit;
+}
+
+static double as_clock(struct log_reading *l, const struct event_column *c)
+{
+    return may_be_clock(l, c) && !c->column->doubt && is_of_event(l, c)
+               ? merit_of_time(c->column)
+               : 0;
 }
 
 void log_find_clock(struct log_reading *l)
 {
-    struct event_column *best = NULL;
-    if (l->time.c) return;
-    LOG_COLUMNS (c, l)
-        if (may_be_clock(l, c) && (!best || merit_of_clock(c) > merit_of_clock(best)) &&
-            is_of_event(l, c))
-            best = c;
-    l->time = (struct log_role){best, "it holds the time of each event"};
+    log_choose(l, &l->time, as_clock, "it holds the time of each event");
 }
 
 /* ---- positions ---- */
@@ -90,14 +94,6 @@ static bool may_count(const struct log_reading *l, const struct event_column *c)
            2 * c->keys.n <= c->present;
 }
 
-static size_t rows_of_commonest(const struct event_column *c)
-{
-    size_t most = 0;
-    for (size_t k = 0; k < c->keys.n; k++)
-        if (c->values[k].rows > most) most = c->values[k].rows;
-    return most;
-}
-
 static bool counts_steps(struct log_reading *l, const struct event_column *owner,
                          const struct event_column *session, const struct event_column *c)
 {
@@ -109,7 +105,7 @@ void log_find_positions(struct log_reading *l)
     LOG_COLUMNS (c, l) {
         if (!may_count(l, c)) continue;
         /* Each owner has a number at most once, and there are few that lack the commonest. */
-        double owners = (double)rows_of_commonest(c);
+        double owners = (double)pattern_commonest(c);
         LOG_COLUMNS (owner, l) {
             bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
             if (owner != c && fits && !log_is_position(l, c) &&
@@ -119,19 +115,13 @@ void log_find_positions(struct log_reading *l)
     }
 }
 
-static bool counts_sessions(struct log_reading *l, const struct event_column *user,
-                            const struct event_column *session,
-                            const struct event_column *c)
-{
-    return c != user && c != session && may_count(l, c) &&
-           counts_steps(l, user, session, c);
-}
-
 bool log_numbers_sessions(struct log_reading *l, const struct event_column *user,
                           const struct event_column *session)
 {
     LOG_COLUMNS (c, l)
-        if (counts_sessions(l, user, session, c)) return true;
+        if (c != user && c != session && may_count(l, c) &&
+            counts_steps(l, user, session, c))
+            return true;
     return false;
 }
 
@@ -168,7 +158,7 @@ static bool numbers_periods(struct log_reading *l, const struct event_column *c,
 }
 
 /* The strongest sign that the column orders a user's events. */
-static enum order_sign sign_of_order(struct log_reading *l, const struct event_column *c)
+static double sign_of_order(struct log_reading *l, const struct event_column *c)
 {
     const char *name = c->column->name;
     if (!holds_numbers(l, c) || name_tells_future(name)) return ORDER_NONE;
@@ -197,17 +187,7 @@ void log_find_order(struct log_reading *l)
     if (l->q->time) return;
     l->time.c = NULL;
     log_find_clock(l);
-    if (l->time.c) return;
-    enum order_sign best = ORDER_NONE;
-    LOG_COLUMNS (c, l) {
-        enum order_sign sign = sign_of_order(l, c);
-        if (sign <= best) continue;
-        best = sign;
-        l->time.c = c;
-    }
-    l->time.why = best == ORDER_GROWS    ? "it grows through the files"
-                  : best == ORDER_COUNTS ? "it numbers the events of each user"
-                                         : "its name says so";
+    log_choose(l, &l->time, sign_of_order, "it numbers them or their periods");
 }
 
 /* ---- the result ---- */
@@ -215,6 +195,7 @@ void log_find_order(struct log_reading *l)
 static enum guess_time form_of_clock(const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
+    if (!c->is_clock) return TIME_OTHER;
     if (!guess_is_number(p) || p->times[TIME_DATE] || p->times[TIME_TEXT])
         return p->times[TIME_TEXT] ? TIME_TEXT : TIME_DATE;
     /* Only as a text does each value get its own unit. */
@@ -277,7 +258,7 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     r->time = (struct guess_role){c, l->time.why};
     r->is_real_time = l->time.c->is_clock;
     c->kind = GUESS_TIME;
-    c->time = r->is_real_time ? form_of_clock(l->time.c) : TIME_OTHER;
+    c->time = form_of_clock(l->time.c);
     /* The sum makes it a plain number, which is not read as a date. */
     r->order = guess_print(g, r->is_real_time ? "%s" : "%s + 0", times_expression(g, c));
     r->seconds = in_seconds(g, c);
@@ -289,4 +270,44 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
         c->read = true;
         guess_leave_out(c, "the position of an event, which orders the history");
     }
+}
+
+/* A time with gaps may be that of a click, unless the rows of a list share it. A plain table may have
+ * several dates, or large numbers that only look like times. */
+static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
+{
+    if (l->q->time ||
+        (is_in_most_rows(l, c) && pattern_dependence(&l->table, l->list.c, c) == 1))
+        return true;
+    return times_cover_rows(c->column) &&
+           (l->list.c ||
+            (l->item.c && (c->column->time || log_has_visits(l, l->user.c, l->item.c))));
+}
+
+/* Rows without such a time are split by any other, and first by one with a plain name. */
+static double merit_for_split(const struct guess_column *c)
+{
+    if (!c || c->kind != GUESS_TIME || !times_cover_rows(c)) return 0;
+    return (c->has_parts || name_says(c->name, ROLE_TIME) == NAME_PLAIN ? 4 : 2) -
+           1 / merit_of_time(c);
+}
+
+void log_settle_time(struct log_reading *l)
+{
+    struct guess *g = l->g;
+    if (l->time.c && !is_time_of_rows(l, l->time.c)) l->time.c = NULL;
+    struct guess_column *best = l->time.c ? l->time.c->column : NULL;
+    if (best && !best->time) best->time = form_of_clock(l->time.c);
+    for (size_t i = 0; !l->time.c && i < g->n_columns; i++)
+        if (merit_for_split(&g->columns[i]) > merit_for_split(best))
+            best = &g->columns[i];
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++)
+        if (c->kind == GUESS_TIME && c != best)
+            guess_leave_out(c, times_cover_rows(c)
+                                   ? "another timestamp than that of the row"
+                                   : "a timestamp that is missing in some rows");
+    if (!best) return;
+    best->kind = GUESS_TIME;
+    best->unsure = false;
+    g->when = best->name;
 }

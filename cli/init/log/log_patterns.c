@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/init/guess_impl.h"
 #include "common/math/fmath.h"
 
 static double share_of(size_t part, size_t whole)
@@ -34,21 +35,54 @@ static double chance_to_differ(const struct event_column *c)
 double pattern_dependence(struct event_table *t, const struct event_column *owner,
                           const struct event_column *c)
 {
-    enum { FEWEST_PAIRS = 10 };
+    enum {
+        LEAST_EXPECTED = 7
+    }; /* chance gives none of so many differences once in 1,000 times */
+    if (!owner) return 0;
     const struct event_groups *groups = event_table_group(t, owner);
-    size_t pairs = 0, changes = 0;
+    double compared = 0, differing = 0;
+    memset(t->marks, 0, c->keys.n * sizeof *t->marks);
     for (size_t k = 0; k < groups->n; k++) {
-        uint32_t before = NO_VALUE;
-        for (size_t i = groups->start[k]; i < groups->start[k + 1]; i++) {
-            uint32_t code = c->codes[groups->rows[i]];
-            if (code == NO_VALUE) continue;
-            pairs += before != NO_VALUE;
-            changes += before != NO_VALUE && code != before;
-            before = code;
+        const uint32_t *first = groups->rows + groups->start[k],
+                       *end = groups->rows + groups->start[k + 1];
+        double n = 0, equal_pairs = 0;
+        for (const uint32_t *row = first; row < end; row++) {
+            if (c->codes[*row] == NO_VALUE) continue;
+            equal_pairs += t->marks[c->codes[*row]]++;
+            n++;
         }
+        for (const uint32_t *row = first; row < end; row++)
+            if (c->codes[*row] != NO_VALUE) t->marks[c->codes[*row]] = 0;
+        if (n < 2) continue;
+        /* All pairs of n rows weigh as much as n - 1 independent comparisons. */
+        compared += n - 1;
+        differing += n - 1 - 2 * equal_pairs / n;
     }
-    if (pairs < FEWEST_PAIRS || c->keys.n < 2) return 0;
-    return 1 - share_of(changes, pairs) / chance_to_differ(c);
+    double expected = compared * chance_to_differ(c);
+    return expected < LEAST_EXPECTED ? 0 : 1 - differing / expected;
+}
+
+bool pattern_is_amount(const struct event_column *c)
+{
+    double n = 0, x = 0, y = 0, xx = 0, yy = 0, xy = 0;
+    for (const struct event_value *v = c->values; v < c->values + c->keys.n; v++) {
+        double distance = fabs(v->number - c->column->profile->usual_mean);
+        double rows = fmath_log((double)v->rows);
+        if (isnan(distance)) continue;
+        n++, x += distance, y += rows;
+        xx += distance * distance, yy += rows * rows, xy += distance * rows;
+    }
+    double spread = (n * xx - x * x) * (n * yy - y * y);
+    /* The correlation has a standard error of 1 / sqrt(n). */
+    return spread > 0 && (x * y - n * xy) / sqrt(spread) > fmax(0.25, 3 / sqrt(n));
+}
+
+size_t pattern_commonest(const struct event_column *c)
+{
+    size_t most = 0;
+    for (size_t k = 0; k < c->keys.n; k++)
+        if (c->values[k].rows > most) most = c->values[k].rows;
+    return most;
 }
 
 /* ---- positions ---- */

@@ -6,9 +6,14 @@
 
 /* The number of equally frequent values that would have the column's entropy. */
 double pattern_variety(const struct event_column *c);
+/* The rows of the most frequent value. */
+size_t pattern_commonest(const struct event_column *c);
+/* Whether numbers grow rarer with their distance from the mean, as amounts do and most ids do not. */
+bool pattern_is_amount(const struct event_column *c);
 
 /* How far `owner` decides `c`: 1 if rows with one owner always agree in c, and about 0 if they
- * agree as often as any two rows. It is 0 if too few rows share an owner. */
+ * agree as often as any two rows. All pairs of an owner's rows count, so their order does not
+ * matter. It is 0 without an owner, and if chance could explain a full agreement. */
 double pattern_dependence(struct event_table *t, const struct event_column *owner,
                           const struct event_column *c);
 

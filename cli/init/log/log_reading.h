@@ -1,28 +1,29 @@
-/* The stages that understand a log of events, and what they share. guess_roles() runs them:
+/* The stages that understand a log, with or without labels, and what they share:
  *
- *   on the first rows     log_order.c       a clock, and the columns that are positions
+ *   on the first rows     log_roles.c       runs the next three, for every draft
+ *                         log_order.c       the time, or the position that orders a user's events
  *                         log_ids.c         the user, the item and the session
- *                         log_order.c       the time or position that orders a user's events
- *                         log_behaviours.c  the column with the kind of event
- *   on all rows, or on    log_false_ids.c   guests, bots and placeholders, whose rows then go
- *   a sample of users     log_failures.c    low ratings, returns and cancelled orders
+ *                         log_lists.c       with labels: the list, and the position in it
+ *   on all rows, or on    log_false_ids.c   guests, bots and placeholders
+ *   a sample of users     log_measure.c     counts, and the lifetime of items
+ *   only for a feed       log_failures.c    low ratings, returns and cancelled orders
  *                         log_kinds.c       the values that are one kind of event
  *                         log_behaviours.c  the behaviours, the goal, and what is seen
  *                         log_context.c     the uses of the other columns
- *                         log_measure.c     counts, and the lifetime of items
  *                         log_holdout.c     the rows to evaluate on
  *
- * A name decides where it is clear, and otherwise the values do (log_patterns.h). The stages on the
- * first rows leave the guess unchanged, because the data may still turn out to have a label. */
+ * The values tell which columns can have a role (log_patterns.h), and names choose among those. The
+ * stages on the first rows leave the guess unchanged, because a label may still turn up. */
 #ifndef MTPS_CLI_INIT_LOG_LOG_READING_H
 #define MTPS_CLI_INIT_LOG_LOG_READING_H
 
 #include "cli/init/columns/guess_vocabulary.h"
-#include "cli/init/log/event_table.h"
+#include "cli/init/log/log_patterns.h"
 
 struct log_role {
     struct event_column *c; /* NULL: no column has the role so far */
-    const char *why;        /* completes "because" */
+    const char
+        *why; /* completes "because"; NULL for a guess that the user should check */
 };
 
 /* The values of one kind of event. */
@@ -37,6 +38,11 @@ struct log_reading {
     struct event_table table;
     struct log_role user, item, session, time, event;
     bool user_is_session;
+    bool
+        has_labels; /* guess_tasks() and guess_kinds() have run, and lists are looked for */
+    struct log_role list, position;
+    /* The list if that has no id: a value for each pair of visitor and time. Its `column` is NULL. */
+    struct event_column moments;
     struct log_spellings spellings[GUESS_BEHAVIOURS]; /* by the event's code */
     /* The columns that mark dislikes and failures, apart from `event`. */
     const struct event_column *verdicts[EVENT_COLUMNS];
@@ -55,7 +61,12 @@ struct log_reading {
 static inline bool log_has_role(const struct log_reading *l, const struct event_column *c)
 {
     return c == l->user.c || c == l->item.c || c == l->session.c || c == l->time.c ||
-           c == l->event.c;
+           c == l->event.c || c == l->list.c || c == l->position.c;
+}
+
+static inline bool log_has_clock(const struct log_reading *l)
+{
+    return l->time.c && l->time.c->is_clock;
 }
 
 static inline bool log_is_position(const struct log_reading *l,
@@ -63,6 +74,25 @@ static inline bool log_is_position(const struct log_reading *l,
 {
     return l->numbered[c - l->table.columns] != NULL;
 }
+
+/* ---- log_roles.c ---- */
+
+/* Reads the first rows, and fills the roles. ST_USAGE if an option does not fit. */
+enum status log_find_roles(struct log_reading *l, struct error *err) MUST_USE;
+void log_close(struct log_reading *l);
+/* How well a column fits a role; 0 if its values rule it out. */
+typedef double log_merit_fn(struct log_reading *l, const struct event_column *c);
+/* Gives an open role to the free column with the most merit, and among equals the most values. */
+void log_choose(struct log_reading *l, struct log_role *role, log_merit_fn *merit,
+                const char *why);
+/* Whether nearly all rows with one value of `owner`, which may be NULL, agree in `c`. */
+bool log_decides(struct log_reading *l, const struct event_column *owner,
+                 const struct event_column *c);
+
+/* ---- log_lists.c ---- */
+
+/* Fills l->list and l->position, and the ids that a list tells apart. */
+enum status log_find_lists(struct log_reading *l, struct error *err) MUST_USE;
 
 /* ---- log_order.c ---- */
 
@@ -77,19 +107,21 @@ bool log_numbers_sessions(struct log_reading *l, const struct event_column *user
                           const struct event_column *session);
 /* Settles l->time once the user and the item are known. */
 void log_find_order(struct log_reading *l);
+/* Sets g->when for rows with labels, drops other times, and empties l->time if that is unusable. */
+void log_settle_time(struct log_reading *l);
 /* Sets r->time and the members that follow from it. */
 void log_describe_order(struct log_reading *l, struct guess_retrieval *r);
 
 /* ---- log_ids.c ---- */
 
-/* Adds the column that an option names to the table, and gives it the role. The name may be NULL. */
-enum status log_take_asked(struct log_reading *l, const char *option, const char *name,
-                           struct log_role *role, struct error *err) MUST_USE;
 /* Gives the open roles of the user, the item and the session to columns with such names. */
 void log_find_named_ids(struct log_reading *l);
 /* Fills those that are still open by the values, if these are clear. The table must be sorted by
  * l->time if that is set. */
 void log_find_other_ids(struct log_reading *l);
+/* Whether the rows of `a` come in short visits, far more than those of `b`. */
+bool log_has_visits(struct log_reading *l, const struct event_column *a,
+                    const struct event_column *b);
 /* Why the column cannot be the user or the item, to complete "because"; NULL if it can. */
 const char *log_why_unfit(const struct log_reading *l, const struct event_column *c,
                           enum column_role role);
@@ -99,9 +131,10 @@ const char *log_why_unfit(const struct log_reading *l, const struct event_column
 /* Empties the column's cells with a placeholder in the first rows, so that it bends no pattern. */
 enum status log_hide_guests(struct log_reading *l, struct event_column *c,
                             struct error *err) MUST_USE;
-/* Sets r->usable and the table's skipped keys, and warns of each. The table must be sorted. */
-enum status log_find_false_ids(struct log_reading *l, struct guess_retrieval *r,
-                               struct error *err) MUST_USE;
+/* Reads all rows, or a sample of the users, and sorts them. It warns of each false id, leaves its rows out
+ * of the table, and sets r->usable. */
+enum status log_read_usable(struct log_reading *l, struct guess_retrieval *r,
+                            struct error *err) MUST_USE;
 
 /* ---- log_failures.c ---- */
 

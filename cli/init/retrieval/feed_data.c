@@ -125,7 +125,8 @@ static void write_time(struct guess *g, struct buffer *b)
 void feed_write_data(struct guess *g, struct buffer *b)
 {
     const struct guess_retrieval *r = g->retrieval;
-    text_comment(b, 2, "This column is the user, because %s.", r->user.why);
+    text_comment(b, 2, "This column is the user, because %s.",
+                 r->user.why ? r->user.why : "its values suggest so");
     text_entry(b, "  user: ", r->user.column->name, "\n");
     if (r->order) write_time(g, b);
     if (g->feed->is_short_lived) buffer_puts(b, "  shuffle_window: 1M\n");

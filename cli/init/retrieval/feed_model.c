@@ -159,7 +159,8 @@ static void write_search(struct guess *g, struct buffer *b)
     text_entry(b, "  ", g->tasks[0].name, ":\n");
     if (r->label) text_entry(b, "    label: ", r->label, "\n");
     buffer_puts(b, "    retrieve:\n");
-    text_comment(b, 6, "This column is the item, because %s.", r->item.why);
+    text_comment(b, 6, "This column is the item, because %s.",
+                 r->item.why ? r->item.why : "its values suggest so");
     text_entry(b, "      item: ", item_feature(g), "\n");
     write_item_side(g, b);
     write_user_side(g, "      user_side: {of: ", false, "}\n", b);

@@ -24,26 +24,23 @@ static const struct feed_weights MORE_OF_NEWEST = {0.6, 0.3, 0.2},
 
 /* ---- the rows ---- */
 
-/* Gives the training rows of a trial, and the newest of them, which judge it. */
-static const char *split_by_time(struct guess *g, struct trial_fold *fold)
+static const char *newest_share(struct guess *g, double share)
 {
-    const struct guess_retrieval *r = g->retrieval;
-    double used = fmin(1, MOST_TRIAL_ROWS / r->log.rows);
-    double judging = fmin(0.1 * used, MOST_JUDGING_ROWS / r->log.rows);
-    fold->valid_where =
-        guess_print(g, "%s >= %s", r->seconds,
-                    guess_number(g, guess_time_before(&r->log, 1 - judging)));
-    return guess_print(g, "%s >= %s", r->seconds,
-                       guess_number(g, guess_time_before(&r->log, 1 - used)));
+    double cut = guess_time_before(&g->retrieval->log, 1 - share);
+    return guess_print(g, "%s >= %s", g->retrieval->seconds, guess_number(g, cut));
 }
 
-/* The same for a log without a common clock. Whole users judge the trial. Without any order, single
- * pairs do, because a user's history then consists of training rows. */
-static const char *split_by_user(struct guess *g, struct trial_fold *fold)
+/* Gives the training rows of a trial. The newest judge it, or whole users if there is no common clock.
+ * Without any order, single pairs do, because a user's history then consists of training rows. */
+static const char *split_rows(struct guess *g, struct trial_fold *fold)
 {
     const struct guess_retrieval *r = g->retrieval;
     double used = fmin(1, MOST_TRIAL_ROWS / r->log.rows);
     double judging = fmin(0.1 * used, MOST_JUDGING_ROWS / r->log.rows);
+    if (r->log.is_interleaved) {
+        fold->valid_where = newest_share(g, judging);
+        return newest_share(g, used);
+    }
     const char *user = guess_quoted(g, r->user.column->name);
     const char *item = guess_quoted(g, r->item.column->name);
     fold->valid_where =
@@ -57,8 +54,7 @@ static const char *split_by_user(struct guess *g, struct trial_fold *fold)
 static void shrink(struct guess *trial, struct trial_fold *fold)
 {
     const char *held_out = trial->data.holdout.text;
-    const char *rows = trial->retrieval->log.is_interleaved ? split_by_time(trial, fold)
-                                                            : split_by_user(trial, fold);
+    const char *rows = split_rows(trial, fold);
     trial->data.train.where.text =
         held_out ? guess_print(trial, "%s and not (%s)", rows, held_out) : rows;
     trial->data.holdout.text = NULL;
@@ -160,10 +156,7 @@ static void split_for_fitting(const struct guess *g, struct search *s)
     const struct guess_retrieval *r = g->retrieval;
     struct guess *trial = &s->trial;
     const char *rows = trial->data.train.where.text, *newest = s->fold.valid_where;
-    if (r->log.is_interleaved)
-        newest = guess_print(
-            trial, "%s >= %s", r->seconds,
-            guess_number(trial, guess_time_before(&r->log, 1 - share_for_fitting(g))));
+    if (r->log.is_interleaved) newest = newest_share(trial, share_for_fitting(g));
     trial->data.eval = trial->data.train;
     trial->data.eval.where.text = guess_print(trial, "%s and %s", rows, newest);
     trial->data.train.where.text = guess_print(trial, "%s and not (%s)", rows, newest);

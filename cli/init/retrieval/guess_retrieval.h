@@ -7,7 +7,7 @@
 
 struct guess_role {
     struct guess_column *column; /* NULL: no column has this role */
-    const char *why;             /* completes "because" */
+    const char *why; /* completes "because"; NULL: it is a guess from the values */
 };
 
 /* Columns with the same use. The guess owns the array. */
@@ -45,7 +45,6 @@ enum { GUESS_QUANTILES = 1000 };
 struct guess_log {
     double rows, users, items;
     double sessions; /* 0 without a session column */
-    double events_per_user;
     /* times[k] is the time before which k / GUESS_QUANTILES of the training rows lie, so
      * times[0] is the first time and times[GUESS_QUANTILES] is the last. Rows that the draft
      * holds out do not count here. All are 0 without an order. */
@@ -109,7 +108,6 @@ struct guess_retrieval {
 
     const struct join_cfg *items;       /* the side table of the items; NULL: none */
     struct guess_columns item_features; /* its ids and lists, which are features */
-    struct guess_columns item_filters;  /* all its columns that a filter can read */
 
     struct guess_log log;
 };

@@ -15,13 +15,6 @@ bool guess_asks_for_retrieval(const struct guess_request *q)
     return q->user || q->item || q->session || q->time || q->event || q->goal;
 }
 
-static bool has_name_of(const struct guess *g, enum column_role role)
-{
-    for (size_t i = 0; i < g->n_own; i++)
-        if (name_says(g->columns[i].name, role)) return true;
-    return false;
-}
-
 /* An `order` that is mostly 0 or 1 is a purchase, and not a position or a basket. */
 static bool has_many_numbers(const struct guess_column *c)
 {
@@ -34,8 +27,9 @@ static bool has_many_numbers(const struct guess_column *c)
 /* Whether a column is a label, whatever the others turn out to be. */
 static bool has_sure_label(const struct guess *g)
 {
-    bool is_named_log = has_name_of(g, ROLE_ITEM) &&
-                        (has_name_of(g, ROLE_USER) || has_name_of(g, ROLE_SESSION));
+    bool is_named_log =
+        guess_has_name_of(g, ROLE_ITEM) &&
+        (guess_has_name_of(g, ROLE_USER) || guess_has_name_of(g, ROLE_SESSION));
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         unsigned hints = guess_hints(c->name);
@@ -122,80 +116,14 @@ static enum status find_label(struct log_reading *l, bool *found, struct error *
 
 /* ---- roles ---- */
 
-static bool has_name_of_role(const struct guess_column *c)
-{
-    for (int role = 0; role < N_ROLES; role++)
-        if (name_says(c->name, (enum column_role)role)) return true;
-    return false;
-}
-
-/* The table cannot hold all columns of a wide log, so those with telling names come first. */
-static enum status choose_columns(struct log_reading *l, struct error *err)
-{
-    const struct guess_request *q = l->q;
-    struct guess *g = l->g;
-    TRY(log_take_asked(l, "--user", q->user, &l->user, err));
-    TRY(log_take_asked(l, "--item", q->item, &l->item, err));
-    TRY(log_take_asked(l, "--session", q->session, &l->session, err));
-    TRY(log_take_asked(l, "--time", q->time, &l->time, err));
-    TRY(log_take_asked(l, "--event", q->event, &l->event, err));
-    for (size_t i = 0; i < g->n_own && g->n_own > EVENT_COLUMNS; i++)
-        if (has_name_of_role(&g->columns[i])) event_table_add(&l->table, &g->columns[i]);
-    for (size_t i = 0; i < g->n_own; i++) event_table_add(&l->table, &g->columns[i]);
-    const struct event_column *time = l->time.c;
-    if (time && !time->is_clock && !guess_is_number(time->column->profile))
-        return error_set(
-            err, ST_USAGE,
-            "--time: column '%s' holds neither times nor numbers; docs/reference/values.md lists the forms of times, and init takes those from 1980 to 2039",
-            q->time);
-    return ST_OK;
-}
-
-/* Guests are hidden in the columns whose names say "user", or else in all that may hold ids. */
-static enum status hide_guests(struct log_reading *l, struct error *err)
-{
-    if (l->user.c) return log_hide_guests(l, l->user.c, err);
-    bool is_named = has_name_of(l->g, ROLE_USER);
-    LOG_COLUMNS (c, l) {
-        bool may_be_user = is_named ? name_says(c->column->name, ROLE_USER) != NAME_OTHER
-                                    : !has_name_of_role(c->column) && !c->is_clock &&
-                                          c->keys.n > EVENT_TEXTS;
-        if (may_be_user) TRY(log_hide_guests(l, c, err));
-    }
-    return ST_OK;
-}
-
-static enum status find_roles(struct log_reading *l, struct error *err)
-{
-    /* Patterns across rows need more rows than a column's profile does. */
-    uint64_t rows = l->q->rows ? l->q->rows : 5 * (uint64_t)GUESS_ROWS;
-    TRY(choose_columns(l, err));
-    TRY(event_table_read_head(&l->table, rows, err));
-    TRY(hide_guests(l, err));
-    log_find_named_ids(l);
-    log_find_clock(l);
-    log_find_positions(l);
-    if (l->time.c) TRY(event_table_sort(&l->table, l->time.c, err));
-    log_find_other_ids(l);
-    if (!l->user.c || !l->item.c) return ST_OK;
-    const struct event_column *sorted_by = l->time.c;
-    log_find_order(l);
-    if (l->time.c && l->time.c != sorted_by)
-        TRY(event_table_sort(&l->table, l->time.c, err));
-    return log_find_event(l, err);
-}
-
 static enum status ask_for_roles(const struct log_reading *l, struct error *err)
 {
     const char *what = l->user.c ? "item" : "user";
-    if (!l->user.c && !l->item.c && guess_asks_for_retrieval(l->q))
-        return error_set(
-            err, ST_USAGE,
-            "no column is clearly the user or the item; name them with --user COLUMN --item COLUMN");
     if (guess_asks_for_retrieval(l->q))
-        return error_set(err, ST_USAGE,
-                         "no column is clearly the %s; name it with --%s COLUMN", what,
-                         what);
+        return error_set(
+            err, ST_USAGE, "no column is clearly the %s; name it with --%s COLUMN%s",
+            what, what,
+            l->user.c || l->item.c ? "" : ", and the item with --item COLUMN");
     error_set(
         err, ST_USAGE,
         "no column is clearly the %s; give --user COLUMN --item COLUMN for a feed, or --label COLUMN for ranking",
@@ -242,27 +170,6 @@ static enum status take_ids(struct log_reading *l, struct guess_retrieval *r,
     return check_id(g, r->item.column, "item", err);
 }
 
-static enum status read_sample(struct log_reading *l, struct error *err)
-{
-    TRY(event_table_read_users(&l->table, l->user.c, l->item.c, err));
-    return l->time.c ? event_table_sort(&l->table, l->time.c, err) : ST_OK;
-}
-
-/* Fills the table with the rows of real users and items. */
-static enum status read_usable_rows(struct log_reading *l, struct guess_retrieval *r,
-                                    struct error *err)
-{
-    TRY(read_sample(l, err));
-    l->g->rows = (double)l->table.all_rows;
-    TRY(log_find_false_ids(l, r, err));
-    if (l->table.skipped_users.n || l->table.skipped_items.n) TRY(read_sample(l, err));
-    if (l->user.c->present && l->item.c->present) return ST_OK;
-    error_set(err, ST_DATA, "%s: no row has real ids in both '%s' and '%s'",
-              l->g->data.train.files.v[0], r->user.column->name, r->item.column->name);
-    return error_hint(err, ST_DATA,
-                      "name other columns with --user COLUMN --item COLUMN");
-}
-
 /* Only an option or a clear name gives a role to a column that does not fit. */
 static void warn_if_unfit(const struct log_reading *l, const struct event_column *c,
                           enum column_role role)
@@ -286,8 +193,13 @@ static enum status describe_log(struct log_reading *l, struct error *err)
     g->tasks[g->n_tasks++] = (struct guess_task){
         .name = "next", .loss = LOSS_SOFTMAX, .labelled = g->rows_seen};
     TRY(take_ids(l, r, err));
-
-    TRY(read_usable_rows(l, r, err));
+    TRY(log_read_usable(l, r, err));
+    if (!l->user.c->present || !l->item.c->present)
+        return error_set(err, ST_DATA,
+                         "%s: no row has real ids in both '%s' and '%s'; "
+                         "name other columns with --user COLUMN --item COLUMN",
+                         g->data.train.files.v[0], r->user.column->name,
+                         r->item.column->name);
     warn_if_unfit(l, l->user.c, ROLE_USER);
     warn_if_unfit(l, l->item.c, ROLE_ITEM);
     log_describe_order(l, r);
@@ -303,7 +215,7 @@ static enum status describe_log(struct log_reading *l, struct error *err)
 static enum status read_log(struct log_reading *l, struct error *err)
 {
     bool has_label = false;
-    TRY(find_roles(l, err));
+    TRY(log_find_roles(l, err));
     if (!guess_asks_for_retrieval(l->q)) TRY(find_label(l, &has_label, err));
     if (has_label) return ST_OK;
     return l->user.c && l->item.c ? describe_log(l, err) : ask_for_roles(l, err);
@@ -316,7 +228,6 @@ enum status guess_roles(struct guess *g, const struct guess_request *q, struct e
     if (!guess_asks_for_retrieval(q) && (!may_be_log || has_sure_label(g))) return ST_OK;
     struct log_reading l = {.g = g, .q = q, .table = {.g = g}};
     enum status st = read_log(&l, err);
-    event_table_close(&l.table);
-    mem_free(l.times);
+    log_close(&l);
     return st;
 }

@@ -198,6 +198,7 @@ enum status guess_head(const struct data_cfg *data, struct guess_head *h,
     raw_columns_close(&r.all);
     arena_close(&arena);
     mem_free(files);
+    memcpy(h->first_bad, r.bad.shown[0], sizeof h->first_bad);
     h->n_bad = r.bad.n_bad;
     h->all_rows = (double)h->n_rows;
     if (!h->whole && r.bytes_read > 0 && r.bytes_read < r.bytes_all)

@@ -21,13 +21,15 @@ static struct text after(struct text t, char sign)
     return raw_text_trim((struct text){t.s + 1, t.n - 1});
 }
 
-/* Whether the file begins with [ and an object, on the same line or the next. */
+/* Whether the file begins with [ and an object or array, or has an array on each line. */
 static bool is_array(const struct first_lines *l)
 {
     struct text first = raw_text_trim(l->v[0]), rest = after(first, '[');
     if (!first.n || first.s[0] != '[') return false;
     if (!rest.n && l->n > 1) rest = raw_text_trim(l->v[1]);
-    return rest.n && rest.s[0] == '{';
+    bool is_one_row = l->n > 1 && after(l->v[1], '[').n &&
+                      memchr(first.s, ']', first.n) == first.s + first.n - 1;
+    return rest.n && (rest.s[0] == '{' || rest.s[0] == '[' || is_one_row);
 }
 
 /* Whether the file begins with a lone { and a member on the next line. */

@@ -1,23 +1,24 @@
-/* Reads rows with the values of formulas, as training will compute them. */
-#include <assert.h>
+/* Reads rows with the values of formulas and other expressions, as training will compute them. */
+#include <math.h>
 #include <string.h>
 
 #include "cli/init/times/times.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-enum { MOST_INPUTS = 6 }; /* from the year to the second */
-
 struct formula {
     struct expr *expr;
-    size_t column, inputs[MOST_INPUTS]; /* indexes in the reader's names */
+    size_t column, *inputs; /* indexes in the reader's names */
+    struct text *cells;     /* the inputs in the current row */
+    double *number;         /* the place of the result; NULL: it replaces `column` */
     struct buffer text;
     struct text value; /* in `text` */
 };
 
 struct formula_reader {
     struct arena arena;
-    const struct guess_head *wanted;
+    struct guess_head *wanted;
+    const struct values_cfg *values;
     const char **names; /* the wanted columns, then the other inputs of formulas */
     struct formula *formulas;
     size_t n_names, n_formulas;
@@ -49,42 +50,69 @@ static size_t add_name(struct formula_reader *r, const char *name)
     return r->n_names++;
 }
 
+static enum status add_formula(struct formula_reader *r, const struct guess *g,
+                               const char *text, struct formula wanted, struct error *err)
+{
+    const struct text_cfg cfg = {text, {"draft", 1, 1}, &g->data.values};
+    TRY(expr_parse(&cfg, g->names, g->n_columns, &wanted.expr, err));
+    struct formula *f = &r->formulas[r->n_formulas++];
+    *f = wanted;
+    ARENA_ARRAY(&r->arena, f->inputs, expr_n_columns(f->expr));
+    ARENA_ARRAY(&r->arena, f->cells, expr_n_columns(f->expr));
+    TRY(arena_status(&r->arena, "columns", err));
+    for (size_t k = 0; k < expr_n_columns(f->expr); k++)
+        f->inputs[k] = add_name(r, expr_column(f->expr, k));
+    return ST_OK;
+}
+
 static enum status open_formulas(struct formula_reader *r, const struct guess *g,
                                  struct error *err)
 {
-    const size_t n = r->wanted->n_columns;
-    ARENA_ARRAY(&r->arena, r->names, n + g->n_columns);
-    ARENA_ARRAY(&r->arena, r->formulas, n);
-    ARENA_ARRAY(&r->arena, r->fields, n);
+    const struct guess_head *h = r->wanted;
+    ARENA_ARRAY(&r->arena, r->names, h->n_columns + g->n_columns);
+    ARENA_ARRAY(&r->arena, r->formulas, h->n_columns + h->n_expressions);
+    ARENA_ARRAY(&r->arena, r->fields, h->n_columns + 1);
     TRY(arena_status(&r->arena, "columns", err));
-    for (size_t i = 0; i < n; i++) r->names[r->n_names++] = r->wanted->columns[i];
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < h->n_columns; i++) r->names[r->n_names++] = h->columns[i];
+    for (size_t i = 0; i < h->n_columns; i++) {
         const struct guess_column *c = guess_find(g, r->names[i]);
-        if (!c || !c->formula) continue;
-        const struct text_cfg text = {c->formula, {"draft", 1, 1}, &g->data.values};
-        struct formula *f = &r->formulas[r->n_formulas];
-        TRY(expr_parse(&text, g->names, g->n_columns, &f->expr, err));
-        r->n_formulas++;
-        f->column = i;
-        assert(expr_n_columns(f->expr) <= MOST_INPUTS);
-        for (size_t k = 0; k < expr_n_columns(f->expr); k++)
-            f->inputs[k] = add_name(r, expr_column(f->expr, k));
+        if (c && c->formula)
+            TRY(add_formula(r, g, c->formula, (struct formula){.column = i}, err));
+    }
+    for (size_t i = 0; i < h->n_expressions; i++) {
+        const struct formula f = {.number = &h->numbers[i]};
+        *f.number = 1;
+        if (h->expressions[i]) TRY(add_formula(r, g, h->expressions[i], f, err));
     }
     return expr_scratch_create(&r->scratch, err);
 }
 
+/* Accepts what training accepts as a label: a number, or a word such as yes or false. */
+static double number_of(const struct values_cfg *cfg, struct value v)
+{
+    double x;
+    const struct value cell = v;
+    if (v.kind == VALUE_STRING && values_number(cfg, cell.s, &v) != VALUES_OK)
+        return values_truth(cell.s) < 0 ? (double)NAN : values_truth(cell.s);
+    return value_number(&v, &x) ? x : (double)NAN;
+}
+
 /* Cells that the formula refuses are passed on as a text, so that they are reported as bad. */
 static void compute(struct formula *f, const struct raw_row *row,
-                    struct expr_scratch *scratch)
+                    const struct formula_reader *r)
 {
     const size_t n = expr_n_columns(f->expr);
-    struct text cells[MOST_INPUTS] = {{0}};
+    struct text *cells = f->cells;
     struct error ignored;
     struct value v;
     for (size_t k = 0; k < n; k++)
-        if (row->fields[f->inputs[k]].n) cells[k] = row->fields[f->inputs[k]].v[0];
+        cells[k] = row->fields[f->inputs[k]].n ? row->fields[f->inputs[k]].v[0]
+                                               : (struct text){0};
     f->text.n = 0;
-    if (expr_eval(f->expr, cells, scratch, &v, &ignored) != ST_OK) {
+    bool is_good = expr_eval(f->expr, cells, r->scratch, &v, &ignored) == ST_OK;
+    if (f->number) {
+        *f->number = is_good ? number_of(r->values, v) : (double)NAN;
+    } else if (!is_good) {
         for (size_t k = 0; k < n; k++)
             if (cells[k].s)
                 buffer_printf(&f->text, "%s%.*s", k ? " | " : "", (int)cells[k].n,
@@ -103,30 +131,26 @@ static enum status visit(void *arg, const struct raw_row *row, struct error *err
     if (!r->n_formulas) return r->wanted->visit(r->wanted->arg, row, err);
     memcpy(r->fields, row->fields, r->wanted->n_columns * sizeof *r->fields);
     for (struct formula *f = r->formulas; f < r->formulas + r->n_formulas; f++) {
-        compute(f, row, r->scratch);
+        compute(f, row, r);
+        if (f->number) continue;
         if (f->text.failed) return guess_no_memory(err);
         r->fields[f->column] = (struct raw_field){.v = &f->value, .n = f->value.n > 0};
     }
+    r->wanted->n_true += r->wanted->n_expressions && fabs(r->wanted->numbers[0]) > 0;
     struct raw_row computed = *row;
     computed.fields = r->fields;
-    return r->wanted->visit(r->wanted->arg, &computed, err);
+    return r->wanted->visit ? r->wanted->visit(r->wanted->arg, &computed, err) : ST_OK;
 }
 
 enum status times_head(const struct guess *g, const struct data_cfg *data,
                        struct guess_head *h, struct error *err)
 {
-    struct formula_reader r = {.wanted = h};
+    struct guess_head wanted = *h;
+    struct formula_reader r = {.wanted = &wanted, .values = &g->data.values};
     enum status st = open_formulas(&r, g, err);
-    struct guess_head head = {.most_rows = h->most_rows,
-                              .columns = r.names,
-                              .n_columns = r.n_names,
-                              .visit = visit,
-                              .arg = &r};
-    if (st == ST_OK) st = guess_head(data, &head, err);
-    h->n_rows = head.n_rows;
-    h->n_bad = head.n_bad;
-    h->whole = head.whole;
-    h->all_rows = head.all_rows;
+    *h = (struct guess_head){h->most_rows, r.names, r.n_names, .visit = visit, .arg = &r};
+    if (st == ST_OK) st = guess_head(data, h, err);
+    h->n_true = wanted.n_true;
     for (size_t i = 0; i < r.n_formulas; i++) {
         expr_destroy(r.formulas[i].expr);
         buffer_close(&r.formulas[i].text);

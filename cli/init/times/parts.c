@@ -212,10 +212,8 @@ static bool has_whole_time(const struct guess *g)
 /* In a table that is no log, a month and an hour are better left as features. */
 static bool may_be_log(const struct guess *g, const struct guess_request *q)
 {
-    for (size_t i = 0; i < g->n_own; i++)
-        if (name_says(g->names[i], ROLE_USER) || name_says(g->names[i], ROLE_ITEM))
-            return true;
-    return q->user || q->item || q->group || q->time;
+    return guess_has_name_of(g, ROLE_USER) || guess_has_name_of(g, ROLE_ITEM) ||
+           q->user || q->item || q->group || q->time;
 }
 
 static struct guess_column *take_parts(const struct time_parts *t)

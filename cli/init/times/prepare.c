@@ -89,6 +89,7 @@ static void count_value(struct guess *g, struct time_census *k, struct text t)
         count_order(k, t, result == VALUES_AMBIGUOUS);
     if (result == VALUES_OK && seconds >= YEAR_1980 && seconds < END_OF_32_BITS) {
         k->real++;
+        guess_note_time(k->c->profile, seconds);
     } else if (result == VALUES_AMBIGUOUS) {
         k->ambiguous++;
     } else if (guess_token(t) != SIZE_MAX) {

@@ -20,7 +20,8 @@ struct guess_column *times_join_parts(struct guess *g, struct guess_request *q);
 /* Whether the column holds texts such as 21:10. */
 bool times_are_of_day(const struct guess_column *c);
 
-/* The same as guess_head(), but a column with a formula has the formula's values. */
+/* The same as guess_head(), but a column with a formula has the formula's values. Only the results
+ * in *h are valid afterwards. */
 enum status times_head(const struct guess *g, const struct data_cfg *data,
                        struct guess_head *h, struct error *err) MUST_USE;
 

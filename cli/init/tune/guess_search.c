@@ -34,6 +34,8 @@ struct recipe {
     enum guess_ids ids;
     unsigned counters;
     double list_weight;
+    size_t members;
+    double most_epochs;
     double length; /* multiplies the usual number of epochs */
     double memory; /* the epochs in which weight decay shrinks a weight by the factor e */
     double dropout;
@@ -73,6 +75,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->counters = r->counters;
     p->list_weight = r->list_weight;
     p->dropout = r->dropout;
+    p->members = r->members;
     if (p->expert)
         p->expert = r->wide ? "128" : "64";
     else
@@ -80,9 +83,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
         p->batch_size *= 2;
-    /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
-    double most_epochs = r->counters & DRAFTED_ITEM ? 5 : 25;
-    double epochs = fmax(1, floor(r->length * fmin(most_epochs, 2800 / sqrt(rows))));
+    double epochs = fmax(1, floor(r->length * fmin(r->most_epochs, 2800 / sqrt(rows))));
     if (g->data.one_pass) epochs = 1;
     double rate = rows < 5e5 ? 0.01 : 0.003;
     double decay = fmin((double)p->batch_size / (rate * rows), 3) / r->memory;
@@ -196,15 +197,16 @@ static enum status attempt(struct search *t, const struct recipe *r, const char 
     double reading = g->rows * (double)g->n_columns * 300;
     double work = (double)t->n_folds * (work_of(g, t->rows) + reading);
     share_features(g);
-    /* The first counting is limited by itself, in can_try(). */
+    /* The first counting is limited by the size of the files. */
     if (!shares_cache(r, &t->best)) work += (double)t->n_folds * work_of_counters(g);
     t->improved = false;
-    if (t->n_tried && t->spent + work > budget) return ST_OK;
+    if (t->n_tried && !r->members && t->spent + work > budget) return ST_OK;
     struct trial_result result;
     TRY(trial_runner_train(t->runner, t->folds, t->n_folds, &result, err));
     t->spent += work;
     double gain = score_of(g, result) - score_of(g, t->result);
-    t->improved = t->n_tried++ ? gain > least_gain(t, r) : !isnan(result.loss);
+    t->improved = t->n_tried++ ? gain > (r->members ? -1 : 1) * least_gain(t, r)
+                               : !isnan(result.loss);
     if (isnan(result.loss))
         log_line(LOG_INFO, "init", "trial %zu, %s: failed", t->n_tried, what);
     else
@@ -257,7 +259,8 @@ static enum status try_ids(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
     r.ids = r.ids == IDS_COMMON ? IDS_LASTING : IDS_COMMON;
-    if (!r.counters || count_embedded(t->g, r.ids) == count_embedded(t->g, t->best.ids))
+    if (!(r.counters & DRAFTED_ITEM) ||
+        count_embedded(t->g, r.ids) == count_embedded(t->g, t->best.ids))
         return ST_OK;
     return attempt(
         t, &r, r.ids == IDS_COMMON ? "without the rare ids" : "with the rare ids", err);
@@ -268,8 +271,6 @@ static enum status try_without(struct search *t, unsigned counters, const char *
 {
     struct recipe r = t->best;
     r.counters &= ~counters;
-    /* Something must tell the items apart. */
-    if (counters & DRAFTED_ITEM) r.ids = IDS_ALL;
     return r.counters == t->best.counters ? ST_OK : attempt(t, &r, what, err);
 }
 
@@ -282,12 +283,12 @@ static enum status try_impressions(struct search *t, struct error *err)
     r.list_weight = 0;
     if (t->best.list_weight == LIST_WEIGHT_WEAK)
         TRY(attempt(t, &r, "without the loss within the list", err));
-    TRY(try_ids(t, err));
     TRY(try_without(t, DRAFTED_USER, "without the user's counters", err));
     TRY(try_without(t, DRAFTED_PAIR, "without the counters of user and item", err));
     /* No embedding could replace the counters of a new item. */
-    if (t->g->survey && t->g->survey->is_short_lived) return ST_OK;
-    return try_without(t, DRAFTED_ITEM, "without the item's counters", err);
+    if (t->g->survey && !t->g->survey->is_short_lived)
+        TRY(try_without(t, DRAFTED_ITEM, "without the item's counters", err));
+    return try_ids(t, err);
 }
 
 static enum status try_features(struct search *t, struct error *err)
@@ -338,6 +339,18 @@ static enum status try_networks(struct search *t, struct error *err)
     r = t->best;
     r.wide = true;
     return t->best.wide ? ST_OK : attempt(t, &r, "wider layers", err);
+}
+
+/* An ensemble stays unless it is clearly worse. Two members show that, and small data can afford more. */
+static enum status try_ensemble(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    apply(t->g, &r, t->g->rows);
+    size_t members = (size_t)fmin(4, budget / 3 / work_of(t->g, t->g->rows));
+    r.members = 2;
+    if (members > 1) TRY(attempt(t, &r, "an ensemble", err));
+    if (t->best.members) t->best.members = members;
+    return ST_OK;
 }
 
 /* ---- the rows of the trials ---- */
@@ -417,7 +430,8 @@ static enum status run_trials(struct search *t, struct error *err)
     TRY(try_impressions(t, err));
     TRY(try_features(t, err));
     TRY(try_lengths(t, err));
-    return try_networks(t, err);
+    TRY(try_networks(t, err));
+    return try_ensemble(t, err);
 }
 
 /* Replaces *recipe by the best one and sets g->trial_note, if some trial succeeds. */
@@ -456,11 +470,7 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
  * in the training files would have all of these prepared. */
 static void plan_one_pass(struct guess *g)
 {
-    const double least_bytes = 4e9;
-    double bytes = 0;
-    for (size_t i = 0; i < g->n_own; i++)
-        bytes += (double)(g->columns[i].profile->bytes + g->columns[i].profile->values);
-    if (bytes * g->rows / (double)g->rows_seen < least_bytes) return;
+    if (!guess_is_huge(g)) return;
     g->data.one_pass = true;
     if (g->data.eval.files.n && !g->data.eval.where.text) return;
     g->data.eval.files.n = 0;
@@ -470,21 +480,16 @@ static void plan_one_pass(struct guess *g)
 
 /* ---- a log of impressions ---- */
 
-/* What such a log gets by rule. Data that are read once get no counters, which would need two
- * more passes. */
-static enum status plan_impressions(struct guess *g, struct recipe *r, struct error *err)
+static void plan_impressions(struct guess *g, struct recipe *r)
 {
     r->list_weight = list_weights_by_rule(g);
-    if (!g->data.one_pass) TRY(survey_log(g, err));
     r->counters = drafted_counters_allowed(g);
-    if (!r->counters) return ST_OK;
-    /* In a shorter log, a weekday is just the name of one day. */
-    g->weekdays &= g->survey->span >= 13 * 86400;
-    if (!g->survey->is_short_lived) return ST_OK;
+    /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
+    r->most_epochs = r->counters ? 5 : 25;
+    if (!r->counters || !g->survey->is_short_lived) return;
     r->ids = IDS_COMMON;
     /* Without rare ids, many rows leave little to memorise. */
     if (g->rows >= 5e4) r->dropout = 0;
-    return ST_OK;
 }
 
 static void finish_impressions(struct guess *g)
@@ -495,23 +500,10 @@ static void finish_impressions(struct guess *g)
         g->valid_fraction = share;
         g->plan.calibrated = true;
     }
-    if (!g->plan.counters) return;
-    guess_learn_all_rows(g);
-    drafted_counters_tell(g);
+    if (g->plan.counters) guess_learn_all_rows(g);
 }
 
 /* ---- the whole ---- */
-
-static bool can_try(struct guess *g, const struct recipe *r)
-{
-    if (g->data.one_pass || g->rows < LEAST_ROWS || !guess_is_small(g)) return false;
-    apply(g, r, g->rows);
-    if (work_of_counters(g) <= budget) return true;
-    log_line(
-        LOG_INFO, "init",
-        "the log is too long to compute its counters for trial runs, so rules choose the settings");
-    return false;
-}
 
 enum status guess_tune(struct guess *g, bool search, struct error *err)
 {
@@ -524,14 +516,11 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
         .dropout = g->rows >= 3e6 ? 0 : 0.2};
     TRY(guess_bin_edges(g, &g->shapes, err));
     plan_one_pass(g);
-    TRY(plan_impressions(g, &recipe, err));
-    if (search && can_try(g, &recipe)) TRY(search_recipe(g, &recipe, err));
+    plan_impressions(g, &recipe);
+    if (search && !g->data.one_pass && g->rows >= LEAST_ROWS && guess_is_small(g))
+        TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
-    if (g->trial_note) {
-        double members = fmin(4, floor(budget / 3 / work_of(g, g->rows)));
-        g->plan.members = members > 1 ? (size_t)members : 0;
-    }
     /* Early stopping guards a length that no trial has checked. Otherwise all rows train,
      * unless the validation rows are the only source of metrics. The log loss cannot guard a
      * model that gives some of it up for the order, and one with counters needs its newest rows. */

@@ -6,8 +6,6 @@
 #include <jansson.h>
 #include <math.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,6 +13,7 @@
 #include "cli/init/guess_impl.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/base/os/scratch.h"
 #include "common/math/fmath.h"
 #include "common/store/run_log.h"
 #include "data/raw/convert/raw_convert.h"
@@ -234,17 +233,10 @@ enum status trial_runner_open(struct guess *g, struct trial_runner **out,
     if (!r) return mem_error(err, "trial", sizeof *r);
     r->g = g;
     enum status st = find_input(r, err);
+    if (st == ST_OK) st = scratch_folder("init", r->dir, sizeof r->dir, err);
     if (st != ST_OK) {
         mem_free(r);
         return st;
-    }
-    const char *top = getenv("TMPDIR");
-    snprintf(r->dir, sizeof r->dir, "%s/mtps-init-XXXXXX", top && *top ? top : "/tmp");
-    if (!mkdtemp(r->dir)) {
-        error_set(err, ST_CANTCREATE, "cannot create the temporary folder %s: %s", r->dir,
-                  strerror(errno));
-        mem_free(r);
-        return ST_CANTCREATE;
     }
     const struct sigaction catch = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
     stopped = 0;

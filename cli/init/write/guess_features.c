@@ -167,6 +167,8 @@ static const char *why_unused(const struct guess *g, const struct guess_column *
 {
     if (g->plan.ids == IDS_ALL || c->kind != GUESS_ID || c->unsure || c->table) return NULL;
     if (g->survey->columns[c - g->columns].is_passing) return "most later rows have new ids";
+    /* Only the user's counters can stand for the user. */
+    if (c == g->impressions->user && !(drafted_counters_allowed(g) & DRAFTED_USER)) return NULL;
     return g->plan.ids == IDS_COMMON && is_rare(g, c) ? "its ids have few rows each" : NULL;
 }
 

@@ -8,7 +8,6 @@
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/shown_lists.h"
 #include "cli/init/retrieval/feed.h"
-#include "cli/init/times/times.h"
 #include "cli/init/write/guess_text.h"
 
 /* ---- top and data ---- */
@@ -155,31 +154,20 @@ static void write_bad_rows(const struct guess *g, struct buffer *b)
     buffer_printf(b, "  bad_rows: {max: %g%%}\n", ceil(1000 * limit) / 10);
 }
 
-/* The first id column whose name has this hint, or NULL. */
-static const struct guess_column *find_id(const struct guess *g, unsigned hint)
-{
-    for (size_t i = 0; i < g->n_columns; i++)
-        if (g->columns[i].kind == GUESS_ID && guess_hints(g->columns[i].name) & hint) return &g->columns[i];
-    return NULL;
-}
-
 /* For a log in which the draft cannot judge counters. */
 static void suggest_counters(const struct guess *g, struct buffer *b)
 {
-    const struct guess_column *user = find_id(g, HINT_USER), *item = find_id(g, HINT_ITEM);
-    const struct guess_column *time = g->when ? guess_find(g, g->when) : NULL;
-    if (!user || !item || !time || time->time == TIME_OTHER) return;
-    if (!g->n_tasks || g->tasks[0].loss != LOSS_BCE) return;
+    const struct guess_impressions *m = g->impressions;
+    if (!m || !m->user || !m->item || !m->time || g->tasks[0].loss != LOSS_BCE) return;
     text_comment(b, 2,
                  "An item's rate and a user's latest items often help (docs/train/counters.md). To try them, "
                  "uncomment these lines and add the features {name: item_rate, kind: dense, default: mean} "
                  "and {name: latest_items, pool: mean}. Set `delay` to the time that a label needs to arrive.");
-    if (!g->impressions || !g->impressions->time) text_entry(b, "  # time: ", times_setting(time), "\n");
     buffer_puts(b, "  # counters:\n");
-    text_entry(b, "  #   - {name: item_rate, of: ", item->name, "");
+    text_entry(b, "  #   - {name: item_rate, of: ", m->item->name, "");
     text_entry(b, ", mean: ", g->tasks[0].label, ", delay: 5 min}\n");
-    text_entry(b, "  #   - {name: latest_items, of: ", user->name, "");
-    text_entry(b, ", last: 20, value: ", item->name, "");
+    text_entry(b, "  #   - {name: latest_items, of: ", m->user->name, "");
+    text_entry(b, ", last: 20, value: ", m->item->name, "");
     text_entry(b, ", where: ", g->tasks[0].label, ", delay: 5 min}\n");
 }
 
@@ -421,18 +409,6 @@ static void write_unsupported(const struct guess *g, struct buffer *b)
 
 /* ---- the whole ---- */
 
-static enum status check(const char *text, struct error *err)
-{
-    struct settings *s;
-    enum status st = settings_parse(text, "draft", NULL, 0, &s, err);
-    if (st == ST_OK) {
-        settings_destroy(s);
-        return ST_OK;
-    }
-    if (st == ST_NOMEM) return st;
-    return error_wrap(err, ST_INTERNAL, "the drafted configuration is invalid");
-}
-
 enum status guess_yaml(struct guess *g, char **out, struct error *err)
 {
     struct buffer b = {0};
@@ -455,10 +431,12 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
     write_unsupported(g, &b);
     char *text;
     TRY(buffer_take(&b, &text, err));
-    enum status st = guess_status(g, check(text, err), err);
+    struct settings *s = NULL;
+    enum status st = guess_status(g, settings_parse(text, "draft", NULL, 0, &s, err), err);
+    settings_destroy(s);
     if (st != ST_OK) {
         mem_free(text);
-        return st;
+        return st == ST_NOMEM ? st : error_wrap(err, ST_INTERNAL, "the drafted configuration is invalid");
     }
     *out = text;
     return ST_OK;

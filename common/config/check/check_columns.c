@@ -2,6 +2,8 @@
  * Columns are found by looking at words: expressions are parsed later, in data/,
  * where the columns are known. */
 #include <ctype.h>
+#include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/config/config.h"
@@ -82,6 +84,49 @@ static bool reads(const char *text, const char *column)
     return false;
 }
 
+static bool some_feature_reads(const struct settings *s, const char *column)
+{
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++) {
+        if (f->expr.text ? reads(f->expr.text, column) : f->column && !strcmp(f->column, column)) return true;
+        for (size_t k = 0; !f->expr.text && !f->column && k < f->names.n; k++)
+            if (!fnmatch(f->names.v[k], column, 0)) return true;
+    }
+    return false;
+}
+
+static bool sounds_like_outcome(const char *column)
+{
+    static const char *const deeds[] = {"play", "watch", "dwell", "stay", "listen", "read", "spent", "click"};
+    for (size_t i = 0; i < sizeof deeds / sizeof *deeds; i++)
+        if (strcasestr(column, deeds[i])) return true;
+    return false;
+}
+
+/* Whether the text between two columns compares or divides them, and joins no separate terms. */
+static bool relates(const char *from, const char *to)
+{
+    const char *sign = from + strcspn(from, "<>/");
+    size_t n = (size_t)(to - from);
+    return sign < to && !memmem(from, n, " and ", 5) && !memmem(from, n, " or ", 4) &&
+           sign + strcspn(sign, "+,)") >= to;
+}
+
+/* In `watch_time >= duration`, the duration is the yardstick of an outcome, and tells nothing without it.
+ * The outcome comes first, unless the names say otherwise. */
+static bool is_yardstick(const struct settings *s, const char *label, const char *column)
+{
+    char pair[2][256] = {""};
+    size_t n;
+    for (const char *name, *end = NULL; (name = next_column(&label, &n)); end = label) {
+        snprintf(pair[1], sizeof pair[1], "%.*s", (int)n, name);
+        bool outcome = sounds_like_outcome(pair[1]) && !sounds_like_outcome(pair[0]);
+        if (end && relates(end, name) && !strcmp(pair[!outcome], column))
+            return !some_feature_reads(s, pair[outcome]);
+        memcpy(pair[0], pair[1], sizeof pair[0]);
+    }
+    return false;
+}
+
 static enum status warn(struct settings *s, const struct feature_cfg *f, const char *name,
                         const char *column, size_t n, struct error *err)
 {
@@ -90,7 +135,7 @@ static enum status warn(struct settings *s, const struct feature_cfg *f, const c
     memcpy(word, column, n);
     word[n] = '\0';
     for (size_t k = 0; k < s->n_tasks; k++)
-        if (reads(s->tasks[k].label.text, word))
+        if (reads(s->tasks[k].label.text, word) && !is_yardstick(s, s->tasks[k].label.text, word))
             TRY(config_warn(s, err, f->at,
                             "feature '%s' reads column '%s', which the label of task '%s' also "
                             "reads: this may leak the label",

@@ -112,6 +112,12 @@ double latest_users_ordinary(const uint32_t *amounts, size_t n)
     return amount;
 }
 
+bool latest_users_dominates(double rows, double ordinary, double all_rows)
+{
+    const double fewest_rows = 100, factor = 5, least_share = 0.02;
+    return rows >= fmax(fmax(fewest_rows, factor * ordinary), least_share * all_rows);
+}
+
 struct user_items {
     struct key_set users, pairs;
     uint32_t *n_items; /* [users.n] */

@@ -46,5 +46,7 @@ enum status latest_users_surplus(const struct latest_users *l, uint32_t *surplus
 /* Given an amount for each of n users, returns that of a busy but ordinary one: the largest but for
  * four users, or but for one in a hundred. It is INFINITY if the users are too few to tell. */
 double latest_users_ordinary(const uint32_t *amounts, size_t n);
+/* Whether a user with so many of all rows shapes what is learnt for everybody. */
+bool latest_users_dominates(double rows, double ordinary, double all_rows);
 
 #endif

@@ -398,6 +398,27 @@ static void leaking_features_are_warned_about(void **state)
     settings_destroy(s);
 }
 
+/* What an outcome is measured against is no leak, unless a feature has the outcome too. */
+static void yardsticks_are_no_leaks(void **state)
+{
+    static const struct {
+        const char *label, *features;
+        size_t n_warnings;
+    } cases[] = {{"a >= b", "b", 0},         {"a >= 0.9 * b", "b", 0},    {"min(a / b, 1)", "b", 0},
+                 {"b <= watch_s", "b", 0},   {"b <= watch_s", "watch_s", 1}, {"a >= b", "a, b", 2},
+                 {"a > 0 or b > 0", "b", 1}, {"a / 2 + b", "b", 1},       {"a * b", "b", 1}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char text[256];
+        snprintf(text, sizeof text,
+                 "data: {train: {files: a}}\nfeatures: [{names: [%s]}]\n"
+                 "tasks: {t: {label: '%s'}}\nmodel: {type: lr}\n", cases[i].features, cases[i].label);
+        struct settings *s = config_parse(text, NULL);
+        if (settings_warnings(s)->n != cases[i].n_warnings) fail_msg("%s", text);
+        settings_destroy(s);
+    }
+}
+
 /* A task's key that the type never reads is pointed out; a model's is not: one
  * file serves several types. */
 static void keys_of_tasks_without_use_are_warned_about(void **state)
@@ -431,6 +452,7 @@ int main(void)
         cmocka_unit_test(reserved_names_are_refused),
         cmocka_unit_test(lists_are_bounded),
         cmocka_unit_test(leaking_features_are_warned_about),
+        cmocka_unit_test(yardsticks_are_no_leaks),
         cmocka_unit_test(keys_of_tasks_without_use_are_warned_about),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -105,7 +105,7 @@ static void a_guest_is_found_outside_the_sample(void **state)
     assert_int_equal(event_table_read_users(&l.table, l.user.c, l.item.c, &f->err),
                      ST_OK);
     assert_true(l.table.n_rows < 500);
-    assert_int_equal(log_find_false_ids(&l, &r, &f->err), ST_OK);
+    assert_int_equal(log_read_usable(&l, &r, &f->err), ST_OK);
     assert_string_equal(or_empty(r.usable), "coalesce(user, \"\") not in [\"guest\"]");
     event_table_close(&l.table);
 }
@@ -174,6 +174,9 @@ static void dislikes_and_failures_are_not_positive(void **state)
         {"Qty", "-1|-2|-3", ""},
         {"status", "paid|partially_refunded|VOIDED",
          "coalesce(status, \"\") not in [\"VOIDED\"]"},
+        {"status", "returned|returned|returned|returned|open|cancelled",
+         "coalesce(status, \"\") not in [\"cancelled\"]"},
+        {"is_returned", "yes|yes|yes|no", ""},
         {"is_returned", "no|no|yes", "coalesce(is_returned, \"\") not in [\"yes\"]"},
         {"results_returned", "0|1|5", ""},
         {"cancelled_at", "|||||2024-01-05|2024-01-06", "is_missing(cancelled_at)"},
