@@ -25,10 +25,10 @@ counted() { sed 's/"u,""7"/u7/; 1d' train.csv | awk -F, "{ $1 }"' END { for (id 
 counts() { dump old "$1" --with-ids | cut -d, -f1,2 | sort; }
 
 # ---- out
-expect_exit 0 "a model" train old
+expect_exit 0 "a model" train old --set tasks.click.own_dim=1
 # shellcheck disable=SC2016 # these are programs of awk
 {
-    for table in item number wide/item; do
+    for table in item number wide/item own_dim/click/item; do
         same "each row of $table has its id's count" "$(counted 'n[$3]++')" "$(counts $table)"
     done
     same "so have the items of lists" "$(counted 'split($4, t, " "); for (i in t) n[t[i]]++')" "$(counts tags)"
