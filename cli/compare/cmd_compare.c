@@ -2,15 +2,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
 #include "cli/compare/compare_halving.h"
+#include "cli/compare/compare_overview.h"
 #include "cli/compare/compare_write.h"
 #include "cli/config/all_errors.h"
 #include "cli/config/from_rows.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
+#include "common/base/os/terminal.h"
 #include "common/store/lock.h"
 
 enum { LOCK_WAIT_S = 3 };
@@ -122,10 +125,8 @@ static enum status check_args(const struct args *a, struct error *err)
 
 /* ---- running ---- */
 
-static enum status print(const struct compare *c, bool json, json_t *doc,
-                         struct error *err)
+static enum status print_details(const struct compare *c, struct error *err)
 {
-    if (json) return cli_print_json(json_incref(doc), JSON_REAL_PRECISION(12), err);
     struct buffer text = {0};
     enum status st = ST_OK;
     if (c->args->dry_run)
@@ -134,9 +135,22 @@ static enum status print(const struct compare *c, bool json, json_t *doc,
         st = compare_text(c, &text, err);
     if (st == ST_OK && text.text && fputs(text.text, stdout) < 0)
         st = cli_not_written(err);
-    if (!c->args->dry_run && st == ST_OK) printf("page  %s/compare.html\n", c->out);
     buffer_close(&text);
     return st;
+}
+
+/* Scripts read the details from a pipe, so there the overview goes to stderr. */
+static enum status print(const struct compare *c, const struct common_args *how, json_t *doc,
+                         struct error *err)
+{
+    if (how->json) return cli_print_json(json_incref(doc), JSON_REAL_PRECISION(12), err);
+    if (c->args->dry_run) return print_details(c, err);
+    bool watched = terminal_is_watched(STDOUT_FILENO);
+    if (!watched || log_shows_details()) TRY(print_details(c, err));
+    if (fflush(stdout) != 0) return cli_not_written(err);
+    if (watched || how->verbosity >= 0) TRY(compare_overview(c, watched ? stdout : stderr, err));
+    printf("%s  %s/compare.html\n", watched ? "report " : "page", c->out);
+    return ST_OK;
 }
 
 /* The runs' own warnings are only in their logs. One seed stands for its variant. */
@@ -152,7 +166,8 @@ static void warn_of_learnt_rows(const struct compare *c)
 }
 
 /* What there is after the runs, whole or not. A request to stop prints nothing. */
-static enum status report(struct compare *c, bool say, bool json, struct error *err)
+static enum status report(struct compare *c, bool say, const struct common_args *how,
+                          struct error *err)
 {
     json_t *doc = NULL;
     TRY(compare_read(c, err));
@@ -160,20 +175,21 @@ static enum status report(struct compare *c, bool say, bool json, struct error *
     if (c->args->halving) c->baseline = halving_best(c); /* the first is rarely trained to its end */
     TRY(compare_json(c, &doc, err));
     enum status st = compare_write(c, doc, err);
-    if (st == ST_OK && say) st = print(c, json, doc, err);
+    if (st == ST_OK && say) st = print(c, how, doc, err);
     json_decref(doc);
     return st;
 }
 
-static enum status train(struct compare *c, bool json, struct error *err)
+static enum status train(struct compare *c, const struct common_args *how, struct error *err)
 {
     struct lock *lock;
     struct error trouble;
     TRY(file_mkdirs(c->out, err));
     TRY(lock_take(c->out, LOCK_WAIT_S, &lock, err));
     enum status st = compare_train(c, err);
+    log_progress_end();
     bool say = st == ST_OK || compare_count(c, RUN_FAILED);
-    enum status told = report(c, say, json, &trouble);
+    enum status told = report(c, say, how, &trouble);
     if (st == ST_OK && told != ST_OK) {
         *err = trouble;
         st = told;
@@ -184,11 +200,11 @@ static enum status train(struct compare *c, bool json, struct error *err)
     return st;
 }
 
-static enum status dry_run(struct compare *c, bool json, struct error *err)
+static enum status dry_run(struct compare *c, const struct common_args *how, struct error *err)
 {
     json_t *doc = NULL;
     TRY(compare_json(c, &doc, err));
-    enum status st = print(c, json, doc, err);
+    enum status st = print(c, how, doc, err);
     json_decref(doc);
     return st;
 }
@@ -210,8 +226,8 @@ int cmd_compare(int argc, char **argv)
         if (st == ST_OK) from_rows_tell(a.common.config, a.common.sets, a.common.n_sets);
     }
     if (st == ST_OK)
-        st = a.compare.dry_run ? dry_run(&c, a.common.json, &err)
-                               : train(&c, a.common.json, &err);
+        st = a.compare.dry_run ? dry_run(&c, &a.common, &err)
+                               : train(&c, &a.common, &err);
     all_errors_tell(&a.common, st, &err);
     int code = cli_finish(st, &err);
     compare_close(&c);

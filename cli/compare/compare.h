@@ -8,6 +8,8 @@
  *   compare_halving.h  which of many are worth training to the end
  *   compare_read     results and curves from the run directories
  *   compare_summary.h  means, tests, who is best
+ *   compare_verdict.h  which differences are more than chance
+ *   compare_overview.h the table of variants by tasks
  *   compare_write.h    compare.csv, compare.json, compare.svg, curves.svg, compare.html
  *
  * All strings live in the comparison's arena. */

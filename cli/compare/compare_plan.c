@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
 #include "common/config/rules/rules.h"
 #include "common/store/ckpt/ckpt.h"
@@ -36,6 +37,7 @@ struct planner {
     char signature[SHA256_HEX];
     size_t
         target; /* parameters of the first cell; with --equal-params: that has widths */
+    bool told_of_levels;
     struct error *err;
 };
 
@@ -52,6 +54,13 @@ static bool is_under(const char *key, const char *prefix)
     return !strncmp(key, prefix, n) && (!key[n] || key[n] == '.' || key[n] == ' ');
 }
 
+static bool is_varied(const struct compare *c, const char *key)
+{
+    for (size_t k = 0; k < c->n_keys; k++)
+        if (is_under(key, c->keys[k])) return true;
+    return false;
+}
+
 /* A folder's name covers the keys that shape the result, and those that are varied. The seed
  * is left out because it names a run of the cell. See also UNHASHED_ALWAYS. */
 static bool is_in_name(const struct compare *c, const struct flat_line *line)
@@ -59,8 +68,7 @@ static bool is_in_name(const struct compare *c, const struct flat_line *line)
     const char *unhashed = line->option->unhashed;
     bool never = unhashed && !strcmp(unhashed, UNHASHED_ALWAYS);
     if (unhashed && !never && !strcmp(unhashed, line->value)) return false;
-    for (size_t k = 0; k < c->n_keys; k++)
-        if (is_under(line->key, c->keys[k])) return true;
+    if (is_varied(c, line->key)) return true;
     return !never && (line->effect.shapes & SHAPES_RESULT) && strcmp(line->key, "seed") != 0;
 }
 
@@ -170,7 +178,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
 {
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
-    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 2; /* lanes, log.every */
+    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 3; /* levels, lanes, log.every */
     *cell = (struct compare_cell){.file = args->files[0],
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
@@ -186,6 +194,26 @@ static enum status start_cell(struct planner *p, const char *const *values,
             TRY(add_set(p, cell, arena_printf(c->arena, "%s=%s", c->keys[k], values[k])));
     }
     return ST_OK;
+}
+
+/* PLE with one level is CGC, which is not what a comparison of types asks for. */
+static enum status settle_levels(struct planner *p, struct compare_cell *cell)
+{
+    static const char key[] = "model.experts.levels";
+    struct settings *s;
+    if (!is_varied(p->c, "model.type") || is_varied(p->c, key)) return ST_OK;
+    TRY(load_cell(p, cell, &s));
+    const struct option *experts = option_find(option_find(&option_root, "model")->group, "experts");
+    bool has_one = s->model.expert_levels == 1 && preset_uses(&s->model, option_find(experts->group, "levels"));
+    bool given = config_given(s, key);
+    settings_destroy(s);
+    if (!has_one) return ST_OK;
+    if (!p->told_of_levels && given)
+        log_line(LOG_WARN, "compare", "ple with one level is the same model as cgc; add --set %s=2", key);
+    else if (!p->told_of_levels)
+        log_line(LOG_INFO, "compare", "ple gets %s=2, because with one level it is cgc", key);
+    p->told_of_levels = true;
+    return given ? ST_OK : add_set(p, cell, arena_printf(p->c->arena, "%s=2", key));
 }
 
 /* ---- data ---- */
@@ -518,6 +546,7 @@ static enum status add_cell(struct planner *p, const char *const *values)
     struct compare *c = p->c;
     struct compare_cell *cell = &c->cells[c->n_cells];
     TRY(start_cell(p, values, cell));
+    TRY(settle_levels(p, cell));
     TRY(describe_cell(p, cell));
     for (size_t i = 0; i < c->n_cells; i++) {
         const struct compare_cell *other = &c->cells[i];

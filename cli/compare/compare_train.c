@@ -321,9 +321,16 @@ static void log_done(struct crowd *w, struct compare_run *r)
                               json_object_iter_key(first),
                               json_number_value(json_object_iter_value(first)));
     }
-    log_line(LOG_INFO, "compare", "run %zu of %zu finished: %s seed %llu in %.1f s%s",
+    char line[1024], left[32] = "";
+    size_t open = compare_count(c, RUN_WAITING) + compare_count(c, RUN_ACTIVE);
+    snprintf(line, sizeof line, "run %zu of %zu finished: %s seed %llu in %.1f s%s",
              compare_count(c, RUN_DONE), c->n_runs, c->cells[r->cell].label,
-             (unsigned long long)r->seed, r->train_s, text);
+             (unsigned long long)r->seed, r->train_s, log_shows_details() ? text : "");
+    if (open) snprintf(left, sizeof left, "%zu left", open);
+    if (log_shows_details())
+        log_line(LOG_DETAIL, "compare", "%s", line);
+    else
+        log_progress("compare", left, "", line);
 }
 
 /* After a child that ended well: the next step, or done. */
@@ -643,10 +650,10 @@ enum status compare_train(struct compare *c, struct error *err)
     w.polled = arena_take(c->arena, w.places + 1, sizeof *w.polled);
     if (!w.children || !w.polled)
         return mem_error(err, "runs", w.places * sizeof *w.children);
-    log_line(LOG_INFO, "compare",
-             "%zu variants x %zu seeds, %zu runs already finished; %zu runs in parallel with %zu "
-             "threads each",
-             c->n_cells, c->n_seeds, done, w.jobs, w.threads);
+    log_line(LOG_INFO, "compare", "%zu variant%s x %zu seed%s: %zu to train, %zu at a time",
+             c->n_cells, c->n_cells == 1 ? "" : "s", c->n_seeds, c->n_seeds == 1 ? "" : "s",
+             c->n_runs - done, w.jobs);
+    log_line(LOG_DETAIL, "compare", "threads of each run: %zu", w.threads);
     enum status st = run_with_signals(&w);
     return st == ST_OK ? verdict(&w) : st;
 }

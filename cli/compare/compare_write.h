@@ -8,7 +8,7 @@
 /* {"runs":[{"set":…,"seed":…,"params":…,"eval":…}…],"cells":[…]}. New reference. */
 enum status compare_json(const struct compare *c, json_t **out,
                          struct error *err) MUST_USE;
-/* Tables for people: cells, then each task's metrics. */
+/* The details, as pipes and -v get them: cells, then each task's metrics. */
 enum status compare_text(const struct compare *c, struct buffer *out,
                          struct error *err) MUST_USE;
 /* The cells alone: what --dry-run prints. */
@@ -16,8 +16,8 @@ void compare_text_cells(const struct compare *c, struct buffer *out);
 /* A line per run, rows, task and metric. */
 enum status compare_csv(const struct compare *c, struct buffer *out,
                         struct error *err) MUST_USE;
-/* The data of compare.html (cli/report/run_page.h): doc, of compare_json, and under "lines" the
- * curves of each run. New reference. */
+/* The data of compare.html (cli/report/run_page.h): doc, of compare_json, under "lines" the
+ * curves of each run, and the "verdict". New reference. */
 enum status compare_page(const struct compare *c, const json_t *doc, json_t **out,
                          struct error *err) MUST_USE;
 

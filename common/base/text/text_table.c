@@ -111,8 +111,10 @@ static void add_row(const struct text_table *t, const struct column_block *b,
             get_cell(row, b->column[i], cell);
             size_t n = utf8_fit(rest, b->width[i]);
             assert(n || !*rest);
-            done[i] += n;
-            continues |= rest[n] != '\0';
+            const char *space = rest[n] ? memrchr(rest + 1, ' ', n) : NULL;
+            if (space) n = (size_t)(space - rest);
+            done[i] += n + (space != NULL);
+            continues |= cell[done[i]] != '\0';
             rest[n] = '\0';
             size_t pad = b->width[i] - utf8_columns(rest);
             bool is_left = !i || (b->column[i] < 64 && (t->left >> b->column[i] & 1));

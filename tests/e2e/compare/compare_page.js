@@ -12,6 +12,15 @@
        "each has a size", svgs.map((s) => s.getBoundingClientRect().width));
   fact(document.documentElement.scrollWidth <= window.innerWidth, "the page does not scroll sideways",
        `${document.documentElement.scrollWidth} > ${window.innerWidth}`);
+  const cut = all(".wide").filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.ariaLabel);
+  if (window.innerWidth > 1000) fact(!cut.length, "nor does any table", cut);
+  const { cells } = JSON.parse(document.getElementById("data").textContent).compare;
+  const summary = all("#summary td").map((td) => td.textContent);
+  fact(cells.every((c) => Object.values(c.tasks).every((m) => summary.some((text) => text.includes(m.auc.mean.toFixed(4))))),
+       "the summary has every variant's AUC of every task", summary);
+  fact(/agree in every metric/.test(all("p.verdict")[0]?.textContent) && !all(".verdict b, td b").length, "the verdict is there, as text", all("p.verdict").map(name));
+  const metrics = Object.keys(cells[0].tasks.click), heads = all("#click th").map(name), terms = all("dt").map(name);
+  fact(metrics.every((m) => heads.includes(m) && terms.includes(m.replace(/@\d+/, "@K"))), "every metric is shown and explained", `${heads}; ${terms}`);
   for (const [what, least] of [["polyline.dots", 4], ["polyline.line", 8], ["circle.mean", 4], ["line.bar", 4]]) {
     const shapes = all(what);
     fact(shapes.length >= least, `there are ${what}`, shapes.length);

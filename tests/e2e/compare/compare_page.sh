@@ -5,7 +5,7 @@
 small_data
 long='day > 0 and user != "<b>bold</b> & a text that is too long for a label"'
 cells=(--vary model.type=share_bottom,mmoe,ple --vary "data.eval.where=day > 0,$long" --seeds 2
-    --set 'data.valid={fraction: 0.2}' --set train.epochs=2 --set 'train.eval_every=8 steps' --on eval,train -o runs/page)
+    --set 'metrics.top_k=[1, 5]' --set 'data.valid={fraction: 0.2}' --set train.epochs=2 --set 'train.eval_every=8 steps' --on eval,train -o runs/page)
 expect_exit 0 "a comparison of six cells" "$MTPS" compare -c small.yaml "${cells[@]}" --json
 same "(six)" 6 "$(grep -o '"label"' "$out" | wc -l | tr -d ' ')"
 check "writes a whole page" grep -q '</html>' runs/page/compare.html
@@ -17,7 +17,7 @@ check "writes a whole page" grep -q '</html>' runs/page/compare.html
     printf '<script>\n%s\n</script></body></html>\n' "$(cat "$TOP/tests/e2e/compare/compare_page.js")"
 } >page.html
 
-for width in 1200 420; do
+for width in 1280 1200 420; do
     browse "file://$work/page.html" --window-size="$width,900"
     check "no script of the page fails" bash -c '! grep -qi "uncaught" "$1"' _ "$err"
     page_verdicts "$width"

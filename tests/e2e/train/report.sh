@@ -69,6 +69,12 @@ expect_exit 0 "a feed" "$MTPS" train feed.yaml --run-dir runs/feed
 browse "file://$work/page.html" --window-size=1200,900
 page_verdicts 1200
 
+expect_exit 0 "a hot start" "$MTPS" train named.yaml --set hot_start.from=runs/one --set hot_start.mode=sparse \
+    --set train.max_steps=2 --run-dir runs/hot
+browse "file://$work/runs/hot/report.html"
+check "is named with its source and what it loaded" grep -qE \
+    'was hot-started from [^ ]*runs/one/checkpoints/step-[0-9]+, in the mode sparse. It loaded ([1-9]) of \1 embedding tables and 0 of [1-9]' "$out"
+
 # After an early stop, the page is about the model that was kept.
 mkdir early && echo '{"state":"done","step":30}' >early/status.json
 echo '{"steps":30,"best_step":10,"stopped_early":true}' >early/result.json

@@ -26,6 +26,11 @@
     Object.entries(metrics).filter(([name, value]) => cells.get(`${task} ${name}`) !== written(name, value)).map(([name]) => `${task} ${name}`));
   fact(measured.next.users > 0 && !wrong.length, "every metric is in its place, and counts are whole", wrong);
 
+  const terms = texts("#results dt"), words = Object.values(measured).flatMap(Object.keys).flatMap((name) => name.replace(/@\d+/, "@K").split("."));
+  const unexplained = words.filter((word) => ![...terms, "rows", "users", "feed"].includes(word));
+  fact(!unexplained.length && !terms.includes("rmse"), "the run's metrics are explained, and no others", unexplained);
+  fact(!texts("#runs p").some((text) => text.includes("hot-started")), "a cold start names no source", texts("#runs p"));
+
   const parts = all("section").map((section) => section.id);
   fact(parts.includes("model") && parts.indexOf("model") < parts.indexOf("curves"), "the model comes before the curves", parts);
   const charts = texts("#curves figcaption b");

@@ -68,6 +68,9 @@ static void test_wide_cells_lose_nothing(UNUSED void **state)
     expect_table((struct text_table){.width = 20, .left = 2}, "a,abcdefghijklmnopqrstu",
                  "a  abcdefghijklmnopq\n"
                  "   rstu\n");
+    expect_table((struct text_table){.width = 20}, "type=ple lr=0.00125,0.5",
+                 "type=ple         0.5\n"
+                 "lr=0.00125\n");
 }
 
 static void test_sentences_break_between_words(UNUSED void **state)

@@ -1,0 +1,39 @@
+/* What a comparison has found: one metric for each task, and the differences in it that the
+ * seeds cannot explain.
+ *
+ * Each cell is tested against the task's best one, by a t test paired by seed. The best is known
+ * only afterwards, so any pair of cells could have been tested. The level is therefore divided
+ * among all pairs and tasks (Bonferroni): if no cell differs from another, at most one
+ * comparison in twenty marks any of them. */
+#ifndef MTPS_CLI_COMPARE_VERDICT_H
+#define MTPS_CLI_COMPARE_VERDICT_H
+
+#include "cli/compare/compare_summary.h"
+
+struct task_verdict {
+    const char *task, *metric;
+    struct cell_metric *cells; /* [n_cells] */
+    bool *worse;               /* [n_cells] significantly worse than the best */
+    size_t best;               /* the first cell with the best mean */
+    size_t n_rivals;           /* other models that have this metric */
+    size_t n_worse;            /* at most n_rivals */
+};
+
+/* All memory is the comparison's. */
+struct compare_verdict {
+    struct task_verdict *tasks;
+    size_t n_tasks;
+    size_t *model; /* [n_cells] the first cell with exactly the same results, or itself */
+    bool rows_differ; /* the cells were not all measured on as many rows */
+};
+
+/* Judges the finished runs on these rows. */
+enum status compare_judge(const struct compare *c, enum compare_on on,
+                          struct compare_verdict *out, struct error *err) MUST_USE;
+
+/* The verdict on c->on[0] in sentences: empty if there is nothing to compare, and NULL without
+ * memory. */
+const char *compare_verdict_text(const struct compare *c,
+                                 const struct compare_verdict *v);
+
+#endif
