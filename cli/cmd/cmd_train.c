@@ -614,7 +614,7 @@ static enum status avoid_learnt_holdout(struct job *j, struct place *p, struct e
     bool changes = st == ST_OK && path;
     if (changes && j->leader) {
         log_line(LOG_INFO, "train", "data.holdout: the first training starts from the earlier run's first training, "
-                                    "because %s has learnt the test rows", p->hot.path);
+                                    "because %s has learnt held-out rows", p->hot.path);
         hot_start_close(&p->hot);
         st = hot_start_open(path, &p->hot, err);
     }

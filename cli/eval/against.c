@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/eval/outcomes.h"
+#include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "serve/versions/bucket_cache.h"
 #include "worker/follow/contest.h"
@@ -163,7 +164,15 @@ static enum status score_side(struct side *s, const char *whose, struct error *e
     if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
     if (!s->rows.n_rows)
         return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
-    if ((double)s->rows.n_covered <= MOST_COVERED * (double)s->rows.n_rows) return ST_OK;
+    double most = MOST_COVERED * (double)s->rows.n_rows;
+    bool is_covered = (double)s->rows.n_covered > most;
+    /* A random split has such rows too, so they are not refused. */
+    if (!is_covered && (double)s->rows.n_early > most)
+        log_line(LOG_WARN, "eval",
+                 "%s: %zu of %zu rows are no later than the %s model's newest training row, "
+                 "so it may have learnt them; `mtps eval RUN FILE` checks that",
+                 s->spec.what, s->rows.n_early, s->rows.n_rows, whose);
+    if (!is_covered) return ST_OK;
     error_set(
         err, ST_DATA,
         "%s: %zu of %zu rows are no later than the newest row that the %s model has counted, "

@@ -9,6 +9,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/funnel.h"
 #include "data/feature/values/values.h"
+#include "data/raw/raw.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/list_queries.h"
 #include "serve/score/score_rows.h"
@@ -25,19 +26,36 @@ static size_t threads_of(const struct settings *s)
 struct scoring {
     const struct from_bundle_spec *spec;
     struct row_outcomes *out;
-    struct expr *time; /* NULL: the bundle has no states with times */
+    struct expr *time; /* NULL: the bundle knows no time */
     struct expr_scratch *scratch;
     const char **columns; /* [n_columns] of the time */
     size_t n_columns;
 };
+
+/* Without counters, the test rows need not have the time. */
+static enum status parse_optional_time(struct scoring *s, const struct text_cfg *clock,
+                                       struct error *err)
+{
+    struct raw_columns columns;
+    struct data_cfg data = s->spec->settings->data;
+    data.n_joins = data.n_counters = 0; /* the files of side tables may be gone */
+    TRY(raw_columns_read(&data, s->spec->source, &columns, err));
+    enum status st = expr_parse(clock, columns.names, columns.n, &s->time, err);
+    raw_columns_close(&columns);
+    if (st != ST_OK) s->time = NULL;
+    return st == ST_USAGE ? ST_OK : st;
+}
 
 static enum status open_time(struct scoring *s, struct error *err)
 {
     const struct mtps_model *m = s->spec->model;
     const struct text_cfg *clock = seen_clock(&m->settings->data);
     const struct raw_columns *log = &m->history.log_columns;
-    if (!clock || !m->counters.n) return ST_OK;
-    TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &s->time, err));
+    if (clock && m->counters.n)
+        TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &s->time, err));
+    else if (clock && !isnan(m->learnt_until))
+        TRY(parse_optional_time(s, clock, err));
+    if (!s->time) return ST_OK;
     s->n_columns = expr_n_columns(s->time);
     s->columns = mem_array(s->n_columns + 1, sizeof *s->columns);
     if (!s->columns) return mem_error(err, WHAT, s->n_columns * sizeof *s->columns);
@@ -45,16 +63,16 @@ static enum status open_time(struct scoring *s, struct error *err)
     return expr_scratch_create(&s->scratch, err);
 }
 
-/* A position that starts again with each user says nothing about what the counters have. */
-static bool is_covered(const struct scoring *s, const struct text *cells)
+/* It is NaN for a position that starts again with each user, which says nothing about what a model knows. */
+static double time_of(const struct scoring *s, const struct text *cells)
 {
     struct value v;
     struct error ignored;
     double time = NAN;
-    if (expr_eval(s->time, cells, s->scratch, &v, &ignored) != ST_OK) return false;
+    if (expr_eval(s->time, cells, s->scratch, &v, &ignored) != ST_OK) return NAN;
     if (counter_time(&s->spec->settings->data.values, &v, &time, &ignored) != ST_OK)
-        return false;
-    return time >= VALUES_EARLIEST_TIME && time <= s->spec->model->counters.until;
+        return NAN;
+    return time >= VALUES_EARLIEST_TIME ? time : (double)NAN;
 }
 
 static enum status take_block(void *scoring, const struct scored_block *b,
@@ -71,7 +89,10 @@ static enum status take_block(void *scoring, const struct scored_block *b,
             out->v[out->n_rows * width + k] =
                 (struct row_outcome){funnel_label(settings, b->labels + at, k),
                                      b->weights[at + k], b->scores[at + k]};
-        if (s->time) out->n_covered += is_covered(s, b->kept + row * s->n_columns);
+        if (!s->time) continue;
+        double time = time_of(s, b->kept + row * s->n_columns);
+        out->n_covered += time <= s->spec->model->counters.until;
+        out->n_early += time <= s->spec->model->learnt_until;
     }
     return ST_OK;
 }

@@ -11,8 +11,8 @@ struct row_outcomes {
         float label, weight, score;
     } * v;
     size_t n_rows, capacity;
-    size_t
-        n_covered; /* rows that are no later than the newest one in the bundle's counters */
+    /* The rows that are no later than the bundle's newest counted row, and than its newest learnt one. */
+    size_t n_covered, n_early;
 };
 /* The caller frees out->v, also after a failure. */
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,

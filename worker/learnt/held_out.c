@@ -200,6 +200,10 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
         st = read_record(hot, record, err);
     st = team_agree(s->team, st, err);
     if (st == ST_OK) st = overlap_find(record, s->eval, false, &overlap, err);
+    /* In a growing log, the rows just before the test rows were yesterday's newest training rows. */
+    bool has_period = s->valid && s->spec.settings->data.valid.where.text;
+    if (st == ST_OK && has_period && !is_spoilt(&overlap))
+        st = overlap_find(record, s->valid, false, &overlap, err);
     learnt_destroy(record);
     *out = is_spoilt(&overlap);
     return st;

@@ -18,7 +18,8 @@ enum status held_out_check_model(struct session *s, const char *path,
                                  const char *eval_name, struct error *err) MUST_USE;
 /* After that, counts the learnt rows of data.train for held_out_add_json(). They are usual, so it does not warn. */
 enum status held_out_count_train(struct session *s, struct error *err) MUST_USE;
-/* Whether a hot start from the leader's checkpoint would know some of the test rows. */
+/* Whether a hot start from the leader's checkpoint would know some of the test rows, or of those
+ * of data.valid.where. */
 enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
                                  struct error *err) MUST_USE;
 

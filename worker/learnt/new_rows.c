@@ -34,12 +34,12 @@ enum status new_rows_suffice(const struct settings *s, struct ckpt *from, bool *
     size_t n_changes = 0;
     *out = false;
     if (s->hot_start.relearn || !loads_everything(&s->hot_start)) return ST_OK;
-    if (s->follow.enabled || needs_all_rows(s) || !ckpt_meta(from)->step) return ST_OK;
+    if (s->follow.enabled || needs_all_rows(s)) return ST_OK;
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
     enum status st = settings_diff_model(then, s, &changes, &n_changes, err);
-    /* The record also has the rows that a run has not reached. */
-    bool has_had_all = then->follow.enabled || progress.epoch >= 1;
+    /* The record also has the rows that a run has not reached, unless early stopping has kept its start. */
+    bool has_had_all = progress.step ? then->follow.enabled || progress.epoch >= 1 : progress.has_best;
     *out = has_had_all && !n_changes;
     mem_free(changes);
     settings_destroy(then);

@@ -90,7 +90,7 @@ static double find_horizon(struct counter_timeline *t, uint64_t most)
         const struct timeline_period *p = &t->periods[i];
         n += events_in(p);
         bool is_before_run = n_older <= n_read / FEW_ONE_IN;
-        if (n > most || (is_before_run && n > 2 * n_read && n > LEAST_PENDING))
+        if (n > most || (is_before_run && n > n_read + n_read / 4 && n > LEAST_PENDING))
             return p->begin + PERIOD_S;
         n_older -= p->n_read;
     }

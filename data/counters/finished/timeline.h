@@ -24,7 +24,7 @@ void counter_timeline_add_pending(struct counter_timeline *t,
 
 /* Collective. Gives the earliest time from which on there are at most `most` events, with those of
  * all members and the pending ones of the plan's snapshots. Before the time of the run's own events, the
- * limit is twice their number. It is -INFINITY if all of them fit. */
+ * limit is a quarter above their number. It is -INFINITY if all of them fit. */
 enum status counter_timeline_horizon(const struct counter_timeline *t,
                                      const struct counter_plan *plan,
                                      const struct team *team, uint64_t most, double *out,

@@ -146,6 +146,7 @@ RECIPES = {
     "HOT_FROM": Recipe({"hot_start.from": "earlier"}),
     "HOT_NOTHING": Recipe({"hot_start.mode": "cold"}),
     "HOT_NETWORK": Recipe({"hot_start.mode": "all"}, "HOT_FROM"),
+    "HOT_RELEARN": Recipe({"hot_start.relearn": True}, "HOT_NETWORK"),
     "CALIBRATION": Recipe({"calibration.min_rows": 5}),
     "ID_CALIBRATION": Recipe({"calibration.by": "item"}, "CALIBRATION"),
     "SCORES": Recipe({"ranking.scores.feed": "click * length"}),

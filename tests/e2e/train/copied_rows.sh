@@ -23,6 +23,7 @@ train() { # SENTENCE RUN KEY=VALUE...
 }
 says() { check "  says: $1" grep -q "$1" "$err"; }
 skips_none() { same "  skips no row" 0 "$(grep -c 'are skipped' "$err")"; }
+state_bytes() { cat "$1"/checkpoints/step-*/train_state.h5 | wc -c; }
 learnt() { # RUN FILE
     "$MTPS" eval "$@" --json 2>/dev/null |
         python3 -c 'import json, sys; print(json.load(sys.stdin).get("learnt", {}).get("eval", {}).get("learnt", "none"))'
@@ -54,10 +55,36 @@ train "a run that drops negative rows" sparse data.negatives.keep=0.3
 same "  counts those too, so that what remains is not biased" 3000 "$(learnt sparse sorted.csv)"
 expect_exit 0 "an export" "$MTPS" export alone -o bundle
 check "  has the range of both runs" grep -rq '2023-11-14 22:13 to 2023-11-15 12:06' bundle
+train "a published version" first follow.publish=served
+expect_exit 0 "  is compared on its own period" "$MTPS" eval served window.csv --against served
+says '3000 of 4000 rows are no later than the served'
+cut -d, -f2- new.csv >timeless.csv
+expect_exit 0 "  and on rows without a time" "$MTPS" eval served timeless.csv --against served
+
+# ---- a chain keeps only the latest events of its counters
+
+counted=('data.counters=[{name: shown, of: user}]' 'features=[{name: shown, kind: dense}]' train.max_steps=1)
+for day in 1 2 3 4; do
+    part $((day * 60000 - 59999)) $((day * 60000)) >day.csv
+    train "day $day with a counter" "day$day" "${counted[@]}" data.train=day.csv
+    counted+=("hot_start={from: day$day, mode: all}")
+done
+check "  the state has stopped growing" test "$(state_bytes day4)" -lt $(($(state_bytes day3) + 100000))
+rm day.csv
+expect_exit 0 "  an export without the files" "$MTPS" export day4 -o counts --with-counters
+part 300000 300000 >ask.csv
+"$MTPS" predict -q counts -i ask.csv --keep user,shown -o shown.csv
+IFS=, read -r user shown _ < <(tail -n 1 shown.csv)
+same "  has counted all days" "$(part 1 240000 | grep -c ",$user,")" "$shown"
 
 # ---- which hot starts skip rows
 
 hot+=(data.train=window.csv)
+cp -r first erased
+expect_exit 0 "a user is erased" "$MTPS" forget erased --id user=u7
+awk -F, 'NR <= 3001 || $2 != "u7"' window.csv >left.csv
+train "  the next export still has the user's old rows" after "${hot[@]}" hot_start.from=erased data.train=left.csv
+same "  which bring no embedding back" 59 "$("$MTPS" ckpt dump after --table user | tail -n +2 | wc -l)"
 train "hot_start.relearn" again "${hot[@]}" hot_start.relearn=true
 skips_none
 train "a new task" wider "${hot[@]}" tasks.like.label=like
@@ -67,6 +94,13 @@ skips_none
 train "a run that ends within its first epoch" short train.max_steps=2
 train "  and a hot start from it" rest "${hot[@]}" hot_start.from=short
 skips_none
+
+newest=('data.holdout=newest(time, 0.1)' 'data.valid.where=newest(time, 0.1)')
+part 1 4200 >grown.csv
+train "a run that holds out its newest rows" monday "${newest[@]}"
+train "  and a hot start after the log has grown a little" tuesday "${hot[@]}" "${newest[@]}" hot_start.from=monday data.train=grown.csv
+same "  trains twice on new rows alone" 2 "$(grep -c 'are skipped' "$err")"
+same "  and validates on new ones" 0 "$(grep -c 'data.valid: .*learnt' "$err")"
 
 hot+=(data.valid.fraction=0.2 train.epochs=2)
 train "validation rows of an export" whole "${hot[@]}"
@@ -87,6 +121,6 @@ for time in time null; do
         train.max_steps=1 cluster.servers=1
     n=$(learnt "large-$time" large-window.csv)
     check "  is known up to its last sampled row: $n" test "$n" -le 280000 -a "$n" -gt 279970
-    check "  from a part of its rows" test "$(cat "large-$time"/checkpoints/step-*/train_state.h5 | wc -c)" -lt 2200000
+    check "  from a part of its rows" test "$(state_bytes "large-$time")" -lt 2200000
 done
 finish
