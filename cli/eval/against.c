@@ -168,10 +168,11 @@ static enum status score_side(struct side *s, const char *whose, struct error *e
     bool is_covered = (double)s->rows.n_covered > most;
     /* A random split has such rows too, so they are not refused. */
     if (!is_covered && (double)s->rows.n_early > most)
-        log_line(LOG_WARN, "eval",
-                 "%s: %zu of %zu rows are no later than the %s model's newest training row, "
-                 "so it may have learnt them; `mtps eval RUN FILE` checks that",
-                 s->spec.what, s->rows.n_early, s->rows.n_rows, whose);
+        log_line(
+            LOG_WARN, "eval",
+            "%s: %zu of %zu rows are no later than the %s model's newest training row, "
+            "so it may have learnt them; `mtps eval RUN FILE` checks that",
+            s->spec.what, s->rows.n_early, s->rows.n_rows, whose);
     if (!is_covered) return ST_OK;
     error_set(
         err, ST_DATA,

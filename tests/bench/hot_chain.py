@@ -35,7 +35,7 @@ def generate(days: int) -> list[str]:
         user, oldest = rng.randrange(USERS), request * NEW_ITEMS // LISTS
         taste, habits = users[user]
         for item in rng.sample(range(oldest, oldest + LIVE_ITEMS), LIST_ROWS):
-            logits = [h + q + (item % TOPICS == taste) - 1.8 for h, q in zip(habits, items[item])]
+            logits = [h + q + (item % TOPICS == taste) - 1.8 for h, q in zip(habits, items[item], strict=True)]
             labels = ",".join(str(int(rng.random() < 1 / (1 + math.exp(-z)))) for z in logits)
             time = 1_700_006_400 + request * 86400 // LISTS
             lines.append(f"{time},r{request},u{user},i{item},t{item % TOPICS},{labels}\n")

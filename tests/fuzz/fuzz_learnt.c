@@ -17,6 +17,7 @@ static void use(struct learnt *l)
     FUZZ_CHECK(learnt_create(&copy, &err) == ST_OK);
     FUZZ_CHECK(learnt_unpack(copy, &u, &err) == ST_OK);
     FUZZ_CHECK(!u.left && copy->n_earlier == l->n_files);
+    FUZZ_CHECK(copy->n_earlier_samples == l->n_samples);
     learnt_destroy(copy);
     buffer_close(&bytes);
 }

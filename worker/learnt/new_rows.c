@@ -39,7 +39,8 @@ enum status new_rows_suffice(const struct settings *s, struct ckpt *from, bool *
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
     enum status st = settings_diff_model(then, s, &changes, &n_changes, err);
     /* The record also has the rows that a run has not reached, unless early stopping has kept its start. */
-    bool has_had_all = progress.step ? then->follow.enabled || progress.epoch >= 1 : progress.has_best;
+    bool has_had_all =
+        progress.step ? then->follow.enabled || progress.epoch >= 1 : progress.has_best;
     *out = has_had_all && !n_changes;
     mem_free(changes);
     settings_destroy(then);

@@ -2,6 +2,7 @@
  * counts the other probes in it. */
 #include "data/prepared/learnt/copies.h"
 
+#include <assert.h>
 #include <math.h>
 
 #define WHAT "the search for learnt rows"
@@ -94,6 +95,7 @@ static bool exceeds_chance(const struct learnt_copies *c, const struct copied_st
 static enum status read_rows(struct learnt_copies *c, const struct dataset *d,
                              bool counts_learnt, struct error *err)
 {
+    assert(c->files);
     struct reading r = {c, counts_learnt, c->files + c->n_files};
     const size_t bytes = c->n_files * sizeof *c->files;
     memset(r.own, 0, bytes);
