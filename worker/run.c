@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
+#include "worker/report/old_tasks.h"
 #include "worker/learnt/held_out.h"
 #include "worker/loop.h"
 #include "worker/loss_warning.h"
@@ -358,6 +359,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));
     if (r->spec->held_out) add_held_out(r, scored, *result);
+    old_tasks_add_json(r->settings, r->valid_step == scored ? r->valid : NULL, *result);
+    if (!r->settings->split_by) old_tasks_log(*result);
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));
     report_state(r->spec->report, "done", r->state.step, NULL);

@@ -17,6 +17,7 @@
 #include "cli/job/job.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
+#include "cli/job/old_model.h"
 #include "cli/report/run_page.h"
 #include "cli/job/start_check.h"
 #include "common/base/log.h"
@@ -425,6 +426,7 @@ static enum status make_model(struct job *j, struct place *p, const char *resume
     if (ckpt && !j->is_server) st = session_after_model(j->session, ckpt, NULL, err);
     if (st == ST_OK && p->publisher) st = publisher_check(p->publisher, j->session, err);
     TRY(job_agree(j, st, "planning the hot start", err));
+    if (!resume) TRY(old_model_measure(j, p->hot.path, err));
     return job_serve(j, err);
 }
 

@@ -167,6 +167,12 @@ static enum status join_ranks(struct job *j, struct error *err)
     return launcher_kind() == LAUNCHER_SRUN ? refuse_srun(launcher_size(), err) : refuse_mpirun(err);
 }
 
+void job_log_level(const struct job *j, enum log_level level)
+{
+    int number = j->is_server ? (int)j->topology.index : (int)j->crew.worker;
+    log_setup(j->is_server ? "s" : "w", number, level);
+}
+
 enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
                      struct error *err)
 {
@@ -176,9 +182,7 @@ enum status job_open(struct job *j, struct settings *settings, size_t n_servers,
     TRY(join_ranks(j, err));
     TRY(job_agree(j, mine, "configuration", err));
     TRY(open_ranks(j, n_servers, err));
-    int number = j->is_server ? (int)j->topology.index : (int)j->crew.worker;
-    enum log_level level = (enum log_level)settings->log.level;
-    log_setup(j->is_server ? "s" : "w", number, level);
+    job_log_level(j, (enum log_level)settings->log.level);
     log_quiet_terminal(!j->leader);
     TRY(job_agree(j, setup(j, err), "starting", err));
     return layout_gather(j, err);

@@ -13,6 +13,7 @@
 #ifndef MTPS_CLI_JOB_JOB_H
 #define MTPS_CLI_JOB_JOB_H
 
+#include "common/base/log.h"
 #include "common/net/topology.h"
 #include "common/net/transport.h"
 #include "ps/server.h"
@@ -45,6 +46,8 @@ struct job {
  * not ST_OK. */
 enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
                      struct error *err) MUST_USE;
+/* Sets the level of this rank's log; not collective. */
+void job_log_level(const struct job *j, enum log_level level);
 /* All ranks get the worst status. */
 enum status job_agree(struct job *j, enum status mine, const char *what, struct error *err) MUST_USE;
 /* The leader's text on every rank (NULL stays NULL); *text is replaced, freed with mem_free. */

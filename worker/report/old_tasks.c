@@ -1,0 +1,145 @@
+#include "worker/report/old_tasks.h"
+
+#include <assert.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/base/text/text_table.h"
+#include "worker/hot/plan/hot_changes.h"
+#include "worker/report/report.h"
+
+static const char *path_in(const char *run_dir, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/hot_start_before.json", run_dir);
+    return out;
+}
+
+void old_tasks_forget(const char *run_dir)
+{
+    char path[PATH_MAX];
+    struct error why;
+    if (file_exists(path_in(run_dir, path)) && file_remove_tree(path, &why) != ST_OK)
+        log_line(LOG_WARN, "hot", "%s", why.text);
+}
+
+/* The checkpoint's name of a task that still has its labels, or NULL. */
+static const char *old_name_of(const struct hot_changes *c, size_t task)
+{
+    const struct hot_task *t = &c->tasks[task];
+    if (t->old == SIZE_MAX || t->other_labels) return NULL;
+    return c->old_settings->tasks[t->old].name;
+}
+
+bool old_tasks_exist(const struct session *s)
+{
+    for (size_t k = 0; s->changes && k < s->spec.settings->n_tasks; k++)
+        if (old_name_of(s->changes, k)) return true;
+    return false;
+}
+
+void old_tasks_save(const struct session *s, const struct metric_result *results)
+{
+    const struct settings *now = s->spec.settings;
+    char path[PATH_MAX];
+    struct error why;
+    assert(old_tasks_exist(s));
+    json_t *all = report_scores_json(s->changes->old_settings, results);
+    json_t *before = json_object();
+    for (size_t k = 0; k < now->n_tasks; k++) {
+        const char *old = old_name_of(s->changes, k);
+        if (old) json_object_set(before, now->tasks[k].name, json_object_get(all, old));
+    }
+    json_t *doc = json_pack("{s:s, s:o}", "on", session_has_eval(s) ? "eval" : "valid",
+                            "before", before);
+    char *text = doc ? json_dumps(doc, JSON_INDENT(1)) : NULL;
+    path_in(now->run_dir, path);
+    if (!text || file_write_atomic(path, text, strlen(text), &why) != ST_OK)
+        log_line(LOG_WARN, "hot", "%s could not be written", path);
+    free(text);
+    json_decref(doc);
+    json_decref(all);
+}
+
+/* A changed `present`, or test rows that only one model has learnt, leave the two with other rows. */
+static json_t *comparable(const char *on, json_t *all_before, const json_t *all_after)
+{
+    json_t *before = json_object(), *after = json_object(), *then;
+    const char *task;
+    json_object_foreach(all_before, task, then)
+    {
+        json_t *now = json_object_get(all_after, task);
+        if (!json_equal(json_object_get(then, "rows"), json_object_get(now, "rows")))
+            continue;
+        json_object_set(before, task, then);
+        json_object_set(after, task, now);
+    }
+    return json_pack("{s:s, s:o, s:o}", "on", on, "before", before, "after", after);
+}
+
+void old_tasks_add_json(const struct settings *s, const struct metric_result *valid,
+                          json_t *result)
+{
+    char path[PATH_MAX];
+    if (!s->hot_start.given) return;
+    const char *run_dir = (s->holdout ? s->holdout : s)->run_dir;
+    json_t *stored = json_load_file(path_in(run_dir, path), 0, NULL), *after = NULL;
+    const char *on = json_string_value(json_object_get(stored, "on"));
+    if (on && !strcmp(on, "eval"))
+        after = json_incref(json_object_get(result, "eval"));
+    else if (on && valid)
+        after = report_scores_json(s, valid);
+    json_t *both = after ? comparable(on, json_object_get(stored, "before"), after) : NULL;
+    if (json_object_size(json_object_get(both, "before"))) {
+        /* Scripts look for "eval" last. */
+        json_t *eval = json_incref(json_object_get(result, "eval"));
+        json_object_del(result, "eval");
+        json_object_set(result, "old_tasks", both);
+        if (eval) json_object_set_new(result, "eval", eval);
+    }
+    json_decref(both);
+    json_decref(after);
+    json_decref(stored);
+}
+
+static void add_row(struct text_table *t, const char *task, const json_t *before,
+                    json_t *after)
+{
+    const char *metric;
+    json_t *now;
+    json_object_foreach(after, metric, now)
+    {
+        const json_t *then = json_object_get(before, metric);
+        if (!json_is_real(then) || !json_is_real(now)) continue;
+        text_table_row(t);
+        text_table_cell(t, "%s", task);
+        text_table_cell(t, "%s", metric);
+        text_table_cell(t, "%.4f", json_real_value(then));
+        text_table_cell(t, "%.4f", json_real_value(now));
+        text_table_cell(t, "%+.4f", json_real_value(now) - json_real_value(then));
+        return;
+    }
+}
+
+void old_tasks_log(const json_t *result)
+{
+    static const char *const headings[] = {"old task", "metric", "before", "after",
+                                           "change"};
+    const json_t *both = json_object_get(result, "old_tasks");
+    struct text_table t = {.left = 1U << 1};
+    const char *task;
+    json_t *before;
+    if (!both) return;
+    text_table_row(&t);
+    for (size_t i = 0; i < sizeof headings / sizeof *headings; i++)
+        text_table_cell(&t, "%s", headings[i]);
+    json_object_foreach(json_object_get(both, "before"), task, before)
+    {
+        add_row(&t, task, before, json_object_get(json_object_get(both, "after"), task));
+    }
+    text_table_log(&t, LOG_INFO, "hot");
+    text_table_free(&t);
+}
