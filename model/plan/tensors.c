@@ -94,6 +94,7 @@ static struct model_tensor layer_weights(const struct placed_layer *at, size_t r
     } else if (start == START_EVEN) {
         t.init = TENSOR_CONSTANT;
         t.constant = glorot(&t);
+        t.decay = false; /* these are gains, as in a norm */
     } else if (start == START_IDENTITY) {
         t.init = TENSOR_DIAGONAL;
         t.constant = (double)col;
