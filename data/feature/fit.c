@@ -76,6 +76,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->n_levels = arena_take(f->arena, s->n_one_hot + 1, sizeof *f->n_levels);
     f->presence = arena_take(f->arena, tasks, sizeof *f->presence);
     f->base = arena_take(f->arena, tasks, sizeof *f->base);
+    f->weight_caps = arena_take(f->arena, tasks, sizeof *f->weight_caps);
     f->labels = arena_take(f->arena, tasks, sizeof *f->labels);
     f->limits = arena_take(f->arena, tasks, sizeof *f->limits);
     f->funnel = arena_take(f->arena, tasks, sizeof *f->funnel);
@@ -83,11 +84,14 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->mean_per_row = arena_take(f->arena, s->n_ids + 1, sizeof *f->mean_per_row);
     if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
         !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
-        !f->mean_per_row || !f->limits) {
+        !f->mean_per_row || !f->limits || !f->weight_caps) {
         fit_destroy(f);
         return no_memory(err);
     }
-    for (size_t k = 0; k < tasks; k++) f->limits[k].label = f->limits[k].weight = INFINITY;
+    for (size_t k = 0; k < tasks; k++) {
+        f->limits[k].label = f->limits[k].weight = INFINITY;
+        f->weight_caps[k] = 1;
+    }
     for (size_t i = 0; i < s->n_features; i++) {
         const struct schema_feature *g = &s->features[i];
         for (size_t j = 0; g->kind == FEATURE_DENSE && j < g->width; j++) {
@@ -152,6 +156,25 @@ double fit_presence(const struct fit *f, size_t task)
 const struct fit_limits *fit_limits(const struct fit *f, size_t task)
 {
     return &f->limits[task];
+}
+
+bool fit_is_placeholder(float label, float limit)
+{
+    /* Such a distance from the other labels is a fault, such as a timestamp in place of a duration. */
+    enum { ABSURD = 8192 };
+    /* The ends of integer types, and rows of nines. Shorter rows are prices, unless they are negative. */
+    static const float usual[] = {32767, 65535,  0x1p31f, 0x1p32f,     0x1p63f,     0x1p64f,
+                                  99999, 999999, 9999999, 99999999.0f, 999999999.0f};
+    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
+        if (fabsf(label) == usual[i]) return true;
+    return label == -999 || label == -9999 || label == -32768 || fabsf(label) >= ABSURD * limit;
+}
+
+/* A weight that already makes up for the unit stays, and one above 1 still favours the task. */
+double fit_task_weight(const struct fit *f, size_t task)
+{
+    const double weight = f->schema->settings->tasks[task].weight;
+    return fmin(weight, fmax(weight, 1) * f->weight_caps[task]);
 }
 
 double fit_base(const struct fit *f, size_t task)

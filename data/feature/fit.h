@@ -21,21 +21,27 @@ enum status fit_assume(const struct schema *s, size_t levels, struct fit **out,
 double fit_presence(const struct fit *f, size_t task);
 /* The weighted mean target (common/math/target.h): a rate, or the mean label. */
 double fit_base(const struct fit *f, size_t task);
+/* The weight of the task's loss in training: its `weight`, or less if the unit of its label would
+ * let it drown the other tasks. */
+double fit_task_weight(const struct fit *f, size_t task);
 /* Whether the training rows had usable labels for the task, none, or only one class. */
 enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
 /* Unless this is GIVEN, the base rate comes from an earlier training. With ABSENT the
  * presence rate does, too. */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
-/* Training treats a label as missing if its magnitude or its row weight reaches these limits
- * (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
+/* Training treats a label as missing if its row weight reaches the limit, or if it is a placeholder
+ * that does (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
 struct fit_limits {
     float label, weight;
     bool were_reached; /* in the rows of the statistics; false if these were loaded */
 };
 const struct fit_limits *fit_limits(const struct fit *f, size_t task);
+/* Whether a label that reaches the limit stands for "unknown", rather than for a rare amount. */
+bool fit_is_placeholder(float label, float limit);
 static inline bool fit_is_extreme(const struct fit_limits *l, float label, float weight)
 {
-    return label >= l->label || -label >= l->label || weight >= l->weight;
+    bool is_far = label >= l->label || -label >= l->label;
+    return (is_far && fit_is_placeholder(label, l->label)) || weight >= l->weight;
 }
 /* Row counts of a later funnel step; all 0 when the statistics were loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);

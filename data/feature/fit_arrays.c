@@ -4,7 +4,7 @@
 #include "common/base/mem.h"
 #include "data/feature/fit_impl.h"
 
-/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK
+/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK
  * and observed/NAME. Everything is found by name, so the order of features may change. */
 
 enum { REPEAT = 2, LABELS = 2, LIMITS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
@@ -80,10 +80,21 @@ static bool list_limits(struct fit *f, size_t task)
     return add(f, limits_array(f, task), DTYPE_F32, LIMITS, 0, limits);
 }
 
+static const char *cap_array(struct fit *f, size_t task)
+{
+    return arena_printf(f->arena, "weight_cap/%s", f->schema->settings->tasks[task].name);
+}
+
+static bool list_cap(struct fit *f, size_t task)
+{
+    const double *cap = &f->weight_caps[task];
+    return *cap == 1 || add(f, cap_array(f, task), DTYPE_F64, 1, 0, cap);
+}
+
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 3 * s->n_features + 2 * s->settings->n_tasks + 1;
+    size_t most = 3 * s->n_features + 3 * s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
@@ -104,7 +115,7 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
         double labels[LABELS] = {f->presence[k], f->base[k]};
         const char *name =
             arena_printf(f->arena, "fit/task/%s", s->settings->tasks[k].name);
-        ok = add(f, name, DTYPE_F64, LABELS, 0, labels) && list_limits(f, k);
+        ok = add(f, name, DTYPE_F64, LABELS, 0, labels) && list_limits(f, k) && list_cap(f, k);
     }
     return ok ? ST_OK : no_memory(err);
 }
@@ -218,6 +229,17 @@ static enum status restore_limits(struct fit *f, const struct fit_source *from, 
     return ST_OK;
 }
 
+enum status fit_restore_cap(struct fit *f, const struct fit_source *from, size_t task,
+                            struct error *err)
+{
+    const struct named_array *a;
+    const char *name = cap_array(f, task);
+    if (name && !from->find(from->arg, name)) return ST_OK;
+    TRY(find(f, from, name, DTYPE_F64, 1, 0, &a, err));
+    f->weight_caps[task] = *(const double *)a->data;
+    return ST_OK;
+}
+
 static enum status restore(struct fit *f, const struct fit_source *from, struct error *err)
 {
     const struct schema *s = f->schema;
@@ -239,6 +261,7 @@ static enum status restore(struct fit *f, const struct fit_source *from, struct 
         f->presence[k] = ((const double *)a->data)[0];
         f->base[k] = ((const double *)a->data)[1];
         TRY(restore_limits(f, from, k, err));
+        TRY(fit_restore_cap(f, from, k, err));
     }
     return fit_list_arrays(f, err);
 }

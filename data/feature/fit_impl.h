@@ -29,6 +29,7 @@ struct fit {
     uint64_t **levels;          /* [n_one_hot] keys, most frequent first */
     size_t *n_levels;
     double *presence, *base;               /* [n_tasks] */
+    double *weight_caps;                   /* [n_tasks] in (0, 1]: fit_task_weight() */
     enum fit_labels *labels;               /* [n_tasks] */
     struct fit_limits *limits;             /* [n_tasks] */
     struct funnel_rows *funnel;            /* [n_tasks] counted by fit_compute alone */
@@ -67,5 +68,9 @@ static inline size_t fit_bucket(const float *borders, size_t n, float v)
     }
     return low;
 }
+
+/* Takes the cap of the task's weight from stored statistics, if they have one. */
+enum status fit_restore_cap(struct fit *f, const struct fit_source *from, size_t task,
+                            struct error *err) MUST_USE;
 
 #endif

@@ -120,7 +120,7 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
         tasks[k] = (struct model_task){.name = t->name,
                                        .loss = t->loss,
                                        .huber_delta = t->huber_delta,
-                                       .weight = t->weight,
+                                       .weight = fit_task_weight(a->fit, k),
                                        .list = list_loss_of(a->settings, k),
                                        .tower = t->tower,
                                        .gate = t->gate,

@@ -343,7 +343,9 @@ static const struct option task_rows[] = {
      .help =
          "Condition under which the label is valid. Other rows are skipped for this task."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
-     .shapes = SHAPES_TRAINING, .help = "Weight of the task's loss."},
+     .shapes = SHAPES_TRAINING,
+     .help = "Weight of the task's loss. For mse and huber it has a cap, so that the unit of a "
+             "label does not harm the other tasks; a weight above 1 multiplies that cap."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA,
      .help = "Sample weight in this task's loss, at least 0."},

@@ -66,10 +66,8 @@ static float end_of_gap(const struct magnitudes *m, uint64_t one_in, int gap)
 
 float extremes_label_limit(const struct magnitudes *labels)
 {
-    const float narrow = end_of_gap(labels, STRAY, NARROW_GAP);
-    const float wide = end_of_gap(labels, MARKED, WIDE_GAP);
-    return magnitudes_from(labels, narrow) > magnitudes_from(labels, wide) ? narrow
-                                                                           : wide;
+    return fminf(end_of_gap(labels, STRAY, NARROW_GAP),
+                 end_of_gap(labels, MARKED, WIDE_GAP));
 }
 
 /* Weights that balance a rare class also lie beyond a gap. But none of them outweighs all the

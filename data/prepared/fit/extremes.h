@@ -1,6 +1,7 @@
 /* Finds the labels and row weights that are far beyond all others, such as 2^31 - 1 for "unknown".
  * One such value would decide the output bias, and its gradient would stop the shared layers from
- * learning. Training therefore treats the label as missing.
+ * learning. Training therefore treats the label as missing. A rare sale is just as far from the
+ * other labels, so a label must also look like a placeholder (fit_is_placeholder()).
  *
  * A value is extreme only beyond a wide gap without any values, so a long tail stays whole. */
 #ifndef MTPS_DATA_PREPARED_FIT_EXTREMES_H

@@ -181,15 +181,14 @@ static enum status fit_task(struct fitting *g, size_t k, const struct label_summ
                       "the task's loss cannot learn from such labels: check the task's `label`");
 }
 
-static void warn_of_extremes(const struct fitting *g, size_t k, const char *what, uint64_t n,
-                             float limit)
+static void warn_of_weights(const struct fitting *g, size_t k, uint64_t n, float limit)
 {
     if (!n || team_self(g->d->spec.team)) return;
     log_line(LOG_WARN, "data",
-             "task %s: %llu training row%s an extreme %s, beyond %.9g and far from all others, so the "
+             "task %s: %llu training row%s an extreme row_weight, beyond %.9g and far from all others, so the "
              "task does not learn from %s; set `present` to leave such rows out of the metrics too",
              g->schema->settings->tasks[k].name, (unsigned long long)n, n == 1 ? " has" : "s have",
-             what, (double)limit, n == 1 ? "it" : "them");
+             (double)limit, n == 1 ? "it" : "them");
 }
 
 /* Returns whether the task's labels must be counted again within the limits. */
@@ -199,12 +198,63 @@ static bool set_limits(struct fitting *g, size_t k, const struct label_summary *
     const uint64_t n_labels = magnitudes_from(&l->labels, label);
     const uint64_t n_weights = magnitudes_from(&l->weights, weight);
     g->fit->limits[k] = (struct fit_limits){label, weight, n_labels || n_weights};
-    warn_of_extremes(g, k, "label", n_labels, label);
-    warn_of_extremes(g, k, "row_weight", n_weights, weight);
+    warn_of_weights(g, k, n_weights, weight);
     /* The gradient of huber is bounded, so its bias would never come back from a distant mean. */
     if (g->schema->settings->tasks[k].loss == LOSS_HUBER)
         g->request.clip[k] = extremes_robust_limit(&l->labels);
     return n_labels || n_weights || magnitudes_from(&l->labels, g->request.clip[k]);
+}
+
+static void warn_of_far_labels(const struct fitting *g, size_t k, const struct label_summary *l)
+{
+    const float limit = g->fit->limits[k].label;
+    const uint64_t n_kept = magnitudes_from(&l->labels, limit) - l->n_placeholders;
+    const char *task = g->schema->settings->tasks[k].name;
+    if (team_self(g->d->spec.team)) return;
+    if (l->n_placeholders)
+        log_line(LOG_WARN, "data",
+                 "task %s: %llu training row%s an extreme label that looks like a placeholder, such as "
+                 "2147483647, and is not learnt; set `present` to leave such rows out of the metrics too, "
+                 "or use `loss: log_mse` to learn them",
+                 task, (unsigned long long)l->n_placeholders, l->n_placeholders == 1 ? " has" : "s have");
+    if (n_kept)
+        log_line(LOG_WARN, "data",
+                 "task %s: %llu training row%s a label beyond %.9g, far from all others; "
+                 "the task learns such labels, so leave them out with `present` if they are faults",
+                 task, (unsigned long long)n_kept, n_kept == 1 ? " has" : "s have", (double)limit);
+}
+
+/* About the loss of predicting the mean. It is at least 1, which stands for any loss without a unit. */
+static double usual_loss(const struct task_cfg *t, const struct label_summary *l)
+{
+    const double weight = exact_sum_value(&l->weight);
+    if ((t->loss != LOSS_MSE && t->loss != LOSS_HUBER) || t->loss_expression.text || !(weight > 0))
+        return 1;
+    const double mean = exact_sum_value(&l->target) / weight;
+    const double spread = sqrt(fmax(0, exact_sum_value(&l->squares) / weight - mean * mean));
+    return fmax(1, spread * (t->loss == LOSS_MSE ? spread : fmin(spread / 2, t->huber_delta)));
+}
+
+/* A loss in squared seconds would decide the shared layers alone. So no task's loss may be more
+ * than twice that of the smallest. */
+static enum status cap_weights(struct fitting *g, const struct summary *s, struct error *err)
+{
+    const struct settings *settings = g->schema->settings;
+    double least = INFINITY;
+    for (size_t k = 0; k < settings->n_tasks; k++)
+        if (settings->tasks[k].weight > 0)
+            least = fmin(least, usual_loss(&settings->tasks[k], &s->labels[k]));
+    for (size_t k = 0; k < settings->n_tasks; k++) {
+        const struct task_cfg *t = &settings->tasks[k];
+        g->fit->weight_caps[k] = fmin(1, 2 * least / usual_loss(t, &s->labels[k]));
+        if (g->fit->labels[k] == FIT_LABELS_ABSENT && g->past)
+            TRY(fit_restore_cap(g->fit, g->past, k, err));
+        if (fit_task_weight(g->fit, k) < t->weight && !team_self(g->d->spec.team))
+            log_line(LOG_INFO, "data",
+                     "task %s has the weight %.2g, so that its large labels do not drown the other tasks",
+                     t->name, fit_task_weight(g->fit, k));
+    }
+    return ST_OK;
 }
 
 static enum status take_labels(struct fitting *g, const struct summary *s, struct error *err)
@@ -215,8 +265,12 @@ static enum status take_labels(struct fitting *g, const struct summary *s, struc
         again |= set_limits(g, k, &s->labels[k]);
     g->request.labels = again;
     g->needs_round |= again;
-    for (size_t k = 0; !again && k < n_tasks; k++) TRY(fit_task(g, k, &s->labels[k], err));
-    return ST_OK;
+    if (again) return ST_OK;
+    for (size_t k = 0; k < n_tasks; k++) {
+        warn_of_far_labels(g, k, &s->labels[k]);
+        TRY(fit_task(g, k, &s->labels[k], err));
+    }
+    return cap_weights(g, s, err);
 }
 
 /* ---- rounds ---- */

@@ -148,6 +148,7 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
             magnitudes_add(&t->weights, weight);
         }
         if (is_unbounded(settings->tasks[k].loss)) magnitudes_add(&t->labels, y);
+        t->n_placeholders += fit_is_extreme(&s->request->fit->limits[k], y, 0);
         if (fit_is_extreme(&s->request->fit->limits[k], y, weight)) continue;
         weight *= factor;
         t->n++;
@@ -157,8 +158,10 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
         if (y > t->high) t->high = y;
         if (fabsf(y) > s->request->clip[k]) y = copysignf(s->request->clip[k], y);
         exact_sum_add(&t->weight, weight, 1);
-        exact_sum_add(&t->target,
-                      weight * target_of_label(settings->tasks[k].loss, y, duration), 1);
+        const double target = target_of_label(settings->tasks[k].loss, y, duration);
+        exact_sum_add(&t->target, weight * target, 1);
+        if (is_unbounded(settings->tasks[k].loss))
+            exact_sum_add(&t->squares, weight * target * target, 1);
     }
 }
 
@@ -202,6 +205,8 @@ static void merge_labels(struct label_summary *t, const struct label_summary *mo
     t->low = fmin(t->low, more->low);
     t->high = fmax(t->high, more->high);
     t->n += more->n;
+    t->n_placeholders += more->n_placeholders;
+    exact_sum_merge(&t->squares, &more->squares);
     magnitudes_merge(&t->labels, &more->labels);
     magnitudes_merge(&t->weights, &more->weights);
     t->funnel.violations += more->funnel.violations;

@@ -38,9 +38,10 @@ struct number_summary {
 
 struct label_summary {
     struct exact_sum weight, target; /* of row weights, and of weighted targets */
+    struct exact_sum squares;        /* of targets, weighted */
     double low, high;                /* INFINITY and -INFINITY without a label */
     struct funnel_rows funnel;
-    uint64_t n;
+    uint64_t n, n_placeholders;
     struct magnitudes labels, weights; /* empty where no value can be extreme */
 };
 

@@ -136,7 +136,7 @@ CHANGES = [
     ),
     change("tasks.TASK.present", {"tasks.y.present": "click or at % 8 == 0"}, "shifted task/y"),
     change("tasks.TASK.row_weight", {"tasks.y.row_weight": "1 + 9 * click"}, "shifted task/y"),
-    change("tasks.TASK.weight", {"tasks.watch.weight": 0.00001}, "restarted dense network", {"tasks.watch.weight": 1}),
+    change("tasks.TASK.weight", {"tasks.watch.weight": 0.00001}, "restarted dense network", {"tasks.watch.weight": 1000}),
     change("tasks.TASK.huber_delta", {"tasks.watch.huber_delta": 20}, old={"tasks.watch.loss": "huber"}),
     change("tasks.TASK.list_weight", {"tasks.y.list_weight": 20, "data.group": "floor(at / 8)"}),
     change("tasks.TASK.tower.layers", {"tasks.y.tower": {"layers": [8, 8]}}, "refused"),

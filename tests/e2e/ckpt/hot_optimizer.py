@@ -30,6 +30,8 @@ BASE = {
 }
 ROWS, DENSE = "tables.default.optimizer", "train.optimizer"
 WATCH = {"tasks.watch": {"label": "seconds", "loss": "mse"}}
+# The weight of a formula has no cap, so this task drowns the others.
+HEAVY_WATCH = {**WATCH, "tasks.watch.loss_expression": "(label - prediction) * (label - prediction)"}
 LIGHT_WATCH = {**WATCH, "tasks.watch.weight": 0.0001}
 LIKE = {"tasks.like": {"label": "like"}}
 LR = {"model": {"type": "lr"}}
@@ -47,9 +49,9 @@ CHANGES = [
     ("", LIGHT_WATCH, {}, "kept kept"),
     ("", LIGHT_WATCH, {"hot_start.mode": "sparse"}, "kept none"),
     ("", {}, {"hot_start.exclude": ["table/*"]}, "none kept"),
-    ("", WATCH, {"tasks.watch": None, "hot_start.include": ["*"]}, "fresh fresh"),
+    ("", HEAVY_WATCH, {"tasks.watch": None, "hot_start.include": ["*"]}, "fresh fresh"),
     ("", LIGHT_WATCH, {"tasks.watch": None}, "fresh fresh"),
-    ("", {**WATCH, "tasks.watch.label": "1000 * seconds", DENSE: {"adam": {"lr": 0.03}}}, {"tasks.watch": None}, "fresh none"),
+    ("", {**HEAVY_WATCH, "tasks.watch.label": "1000 * seconds", DENSE: {"adam": {"lr": 0.03}}}, {"tasks.watch": None}, "fresh none"),
     ("", WATCH, {"tasks.watch": None, "hot_start.mode": "sparse"}, "fresh none"),
     ("", LIKE, {"tasks.like": None}, "kept kept"),
     ("", {**LIKE, "tasks.like.weight": 1000}, {"tasks.like": None}, "converted converted"),
@@ -58,11 +60,12 @@ CHANGES = [
     ("*.own_dim", {}, {"tasks.click.own_dim": 1}, "kept kept"),
     ("*.own_dim", {"tasks.click.own_dim": 1}, {"tasks.click.own_dim": 4}, "kept kept"),
     ("", {}, WATCH, "kept fresh"),
-    ("tasks.TASK.weight", WATCH, {"tasks.watch.weight": 0}, "fresh none"),
+    ("", WATCH, {"tasks.watch": None}, "fresh fresh"),
+    ("tasks.TASK.weight", HEAVY_WATCH, {"tasks.watch.weight": 0}, "fresh none"),
     ("tasks.TASK.weight", {**LR, **LIKE, "tasks.click.weight": 1000}, {"tasks.click.weight": 1}, "fresh converted"),
-    ("tasks.TASK.label", WATCH, {"tasks.watch.label": "seconds / 200"}, "fresh none"),
-    ("tasks.TASK.loss", WATCH, {"tasks.watch.loss": "huber"}, "fresh none"),
-    ("tasks.TASK.huber_delta", HUBER, {"tasks.watch.huber_delta": 0.1}, "fresh none"),
+    ("tasks.TASK.label", HEAVY_WATCH, {"tasks.watch.label": "seconds / 200"}, "fresh none"),
+    ("tasks.TASK.loss", HEAVY_WATCH, {"tasks.watch.loss": "huber", "tasks.watch.loss_expression": None}, "fresh none"),
+    ("tasks.TASK.huber_delta", HUBER, {"tasks.watch.huber_delta": 0.1}, "converted fresh"),
     ("*.list_weight", {}, {**LISTS, "tasks.click.list_weight": 5}, "kept converted"),
     ("*.list_weight", {**LISTS, "tasks.click.list_weight": 50}, {"tasks.click.list_weight": 0}, "fresh fresh"),
     ("*.loss_expression", {"tasks.click.loss_expression": "999 * (label - prediction) * (label - prediction)"}, {"tasks.click.loss_expression": None}, "fresh fresh"),

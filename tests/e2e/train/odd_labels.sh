@@ -93,6 +93,7 @@ extreme() { # SENTENCE CONDITION COLUMN VALUE LOSS
 }
 extreme "one huge label of huber" 'NR == 9' 4 2147483647 huber
 extreme "one negative label of mse" 'NR == 9' 4 -99999 mse
+extreme "a timestamp in place of a duration" 'NR == 9' 4 1700000000 mse
 extreme "one huge weight" 'NR == 9' 5 2147483647 huber
 extreme "a marker in each tenth row" 'NR % 10 == 0' 4 4294967295 weighted_logistic
 stopped=("$MTPS" train -c m.yaml --run-dir stopped --set data.train=with.csv "${task[@]}")
@@ -105,6 +106,31 @@ expect_exit 0 "a tail without a gap, and the weight of a rare class" train tail.
     --set tasks.like.row_weight=w --set 'tasks.watch={label: seconds, loss: huber}'
 same "  are not extreme" 0 "$(grep -c extreme "$err")"
 check "  and huber starts near the usual labels" grep -Eq '^watch .*mae +[0-9]{2}\.' "$out"
+
+rows 4 | put 1 4 0.01 | put 'NR == 9' 4 199 >sale.csv
+expect_exit 0 "a rare sale" train sale.csv --set 'tasks.revenue={label: seconds, loss: mse}' \
+    --set train.max_steps=0
+check "  gets a warning" grep -q 'revenue: 1 training row has a label beyond' "$err"
+run "$MTPS" predict run -i sale.csv -o scores.csv
+check "  and is a part of the mean, 0.209" awk -F, 'NR > 1 { sum += $3 } END { exit !(sum > 170 && sum < 250) }' scores.csv
+
+# ---- units ----
+
+rows 5 >units.csv && rows 6 >later.csv
+auc_of_like() { train units.csv --set data.eval=later.csv "$@" 2>"$err" | awk '$1 == "like" && $2 == "auc" { print $3; exit }'; }
+alone=$(auc_of_like)
+for keys in 'loss: huber, huber_delta: 100000' 'loss: mse, weight: 0.5' 'loss: mse'; do
+    task=(--set "tasks.watch={label: 1000 * seconds, $keys}")
+    check "milliseconds with $keys leave like alone" awk "BEGIN { exit !($(auc_of_like "${task[@]}") > $alone - 0.02) }"
+done
+cap=$(awk -F, 'NR > 1 { s += $4; q += 1000 * $4 ^ 2 } END { printf "%.2g", 2 / (q - s ^ 2) }' units.csv)
+check "  with a weight of 2 over their variance" grep -q "watch has the weight $cap," "$err"
+stopped=("$MTPS" train -c m.yaml --run-dir capped --set data.train=units.csv "${task[@]}")
+run "${stopped[@]}" --until 3
+run "${stopped[@]}"
+same "  which a resume keeps" "$(digest run)" "$(digest capped)"
+run train units.csv "${task[@]}" --set tasks.watch.weight=1e-10
+same "a weight that is small enough stays" "0 0" "$code $(grep -c 'has the weight' "$err")"
 
 # ---- advice ----
 

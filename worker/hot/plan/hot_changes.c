@@ -411,7 +411,8 @@ static bool was_dominant(const struct comparing *g, size_t old)
     if (!predicts_label(t->loss) || t->weight == 0) return false;
     const double mean = fabs(fit_base(g->old_fit, old));
     const double loss = mean * (t->loss == LOSS_MSE ? mean : fmin(mean, t->huber_delta));
-    return loss * relative_weight(then, old) >= DOMINANT_LOSS;
+    const double capped = fit_task_weight(g->old_fit, old) / t->weight;
+    return loss * capped * relative_weight(then, old) >= DOMINANT_LOSS;
 }
 
 static bool stays_dominant(const struct comparing *g, size_t old)

@@ -165,7 +165,8 @@ static bool describe_run(struct arena *a, const struct graph *graph,
         struct task_gradient *t = &run->tasks[k];
         t->gain = fmax(1, graph->funnel_constraint);
         if (!follow_gradient(run, graph, k)) return false;
-        t->size = cfg->weight * t->gain * gain_of_lists(cfg) * size_of_loss(cfg, fit, k);
+        t->size = fit_task_weight(fit, k) * t->gain * gain_of_lists(cfg) *
+                  size_of_loss(cfg, fit, k);
         t->may_be_larger = hot_has_units(cfg->loss) || cfg->loss == LOSS_SOFTMAX ||
                            cfg->loss_expression.text || cfg->row_weight.text;
     }
@@ -222,7 +223,9 @@ static struct hot_factor factor_of_task(const struct estimating *e, size_t k)
         return replaced(false, true, arena_printf(e->arena, "task %s is added", a->name));
     const struct task_cfg *b = &g->then.settings->tasks[old];
     const struct task_gradient *now = &g->now.tasks[k], *then = &g->then.tasks[old];
-    struct hot_factor f = exactly(a->weight / b->weight, changed(e, k, "`weight`"));
+    struct hot_factor f =
+        exactly(fit_task_weight(e->fit, k) / fit_task_weight(e->old_fit, old),
+                changed(e, k, "`weight`"));
     multiply(&f, factor_of_labels(e, k));
     if (a->loss == LOSS_HUBER && b->loss == LOSS_HUBER)
         multiply(&f, hot_factor_up_to(a->huber_delta / b->huber_delta,
