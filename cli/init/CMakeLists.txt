@@ -10,7 +10,7 @@ mtps_library(init
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
-    impressions/roles.c impressions/roles_split.c impressions/shown_lists.c
+    impressions/roles.c impressions/shown_lists.c
     retrieval/feed_blend.c retrieval/feed_data.c retrieval/feed_model.c retrieval/feed_plan.c
     retrieval/feed_trials.c retrieval/guess_roles.c
     log/event_table.c log/log_behaviours.c log/log_context.c log/log_holdout.c log/log_ids.c

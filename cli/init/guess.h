@@ -205,6 +205,9 @@ struct guess {
     const char *when;        /* column that the split goes by, NULL = none */
     bool hours, weekdays;    /* of the time, as features */
     const char *valid_where; /* expression, NULL = none; the others are in data */
+    /* Init and its trials split at fixed times. The draft has this call of newest() as its
+     * data.holdout, so that it stays right on later data. NULL: the split is not by time. */
+    const char *newest;
     double newest_held_out;  /* share of the training files that is cut off by time for evaluation */
     double valid_fraction;   /* 0: none */
     const char

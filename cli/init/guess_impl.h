@@ -226,6 +226,8 @@ const char *guess_time_expression(struct guess *g);
  * model is then not meant for later rows. */
 enum status guess_newest_rows(struct guess *g, double share, const char **where,
                               struct error *err) MUST_USE;
+/* Sets g->newest. */
+void guess_hold_out_newest(struct guess *g, const struct guess_column *time, double share);
 /* Makes the evaluation rows in the training files data.holdout, so that they are learnt in the end
  * and by a followed job. Those of --eval stay as they are. */
 void guess_learn_all_rows(struct guess *g);

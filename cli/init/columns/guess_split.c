@@ -1,4 +1,4 @@
-/* Rows to evaluate on, and rows to choose the epoch by. With a time both are the
+/* Rows to evaluate on, and rows that judge the trials. With a time both are the
  * newest rows, as they will be in use; otherwise a share that a hash decides. */
 #include <math.h>
 #include <stdlib.h>
@@ -146,6 +146,19 @@ bool guess_is_huge(const struct guess *g)
     return bytes * g->rows / (double)g->rows_seen >= 4e9;
 }
 
+void guess_hold_out_newest(struct guess *g, const struct guess_column *time, double share)
+{
+    /* A whole number of unknown unit may grow to eight digits, which would be read as a date. */
+    bool is_large = time->time == TIME_OTHER && time->profile->high > 1e5;
+    bool is_text = time->formula && (time->time == TIME_TEXT || time->time == TIME_DATE);
+    const char *value = is_text ? times_text(g, time) : times_expression(g, time);
+    const char *call = guess_print(g, "newest(%s%s, %.2g", value, is_large ? " + 0.5" : "", share);
+    if (has_lists(g) && g->impressions->spans_times)
+        call = guess_append(g, call, ", ", g->impressions->list_text);
+    g->newest = guess_print(g, "%s)", call);
+    g->split_note = guess_print(g, "the newest %.2g%% of the rows, by %s", 100 * share, time->name);
+}
+
 static void cut_by_time(struct guess *g, const struct times *t, const char *name)
 {
     size_t kept = 0, left = 0;
@@ -158,33 +171,22 @@ static void cut_by_time(struct guess *g, const struct times *t, const char *name
     wheres(g, guess_print(g, gaps ? "coalesce(%s, 0) < %s" : "%s < %s", name, text),
            guess_print(g, "%s >= %s", name, text));
     g->newest_held_out = (double)(t->n - kept) / (double)t->n;
-    g->split_note = guess_print(g, "the newest %.0f%% of the rows, by %s",
-                                100.0 * g->newest_held_out, g->when);
+    guess_hold_out_newest(g, guess_find(g, g->when), part);
     at = cut_at(t, kept, part, &left);
     double rows = g->rows * (double)(kept - left) / (double)t->n;
-    g->valid_where = NULL;
     if (!isnan(at) && g->rows <= many_rows && is_enough(g, rows))
         g->valid_where = guess_print(g, "%s >= %s", name, guess_number(g, at));
 }
 
-static enum status split_by(struct guess *g, const char *name, struct error *err)
+static enum status split_by_time(struct guess *g, struct error *err)
 {
+    const char *name = time_as_number(g, "seconds");
     struct times *t = mem_zeroed(1, sizeof *t);
     if (!t) return mem_error(err, "timestamps", sizeof *t);
     enum status st = read_times(g, &g->data.train, name, t, err);
     if (st == ST_OK && t->n > 1) cut_by_time(g, t, name);
     mem_free(t);
     return st;
-}
-
-/* Whole days read best, but a log of a few days must be cut within a day. */
-static enum status split_by_time(struct guess *g, struct error *err)
-{
-    const char *days = guess_time_expression(g), *seconds = time_as_number(g, "seconds");
-    TRY(split_by(g, days, err));
-    bool is_near = g->data.eval.files.n && g->newest_held_out <= 2 * part;
-    bool has_hours = guess_find(g, g->when)->time == TIME_TEXT && strcmp(days, seconds) != 0;
-    return is_near || !has_hours ? ST_OK : split_by(g, seconds, err);
 }
 
 static enum status find_newest(struct guess *g, struct times *t, double share, const char **where,
@@ -202,7 +204,7 @@ static enum status find_newest(struct guess *g, struct times *t, double share, c
     }
     *where = guess_print(g, guess_find(g, g->when)->has_missing ? "coalesce(%s, 0) >= %s" : "%s >= %s",
                          name, guess_number(g, at));
-    return impressions_keep_lists_whole(g, where, NULL, err);
+    return ST_OK;
 }
 
 enum status guess_newest_rows(struct guess *g, double share, const char **where, struct error *err)
@@ -316,8 +318,6 @@ enum status guess_split(struct guess *g, struct error *err)
         TRY(check_eval(g, err));
     } else {
         if (g->when && guess_is_small(g)) TRY(split_by_time(g, err));
-        TRY(impressions_keep_lists_whole(g, &g->data.eval.where.text, &g->data.train.where.text, err));
-        TRY(impressions_keep_lists_whole(g, &g->valid_where, NULL, err));
         if (!g->data.eval.files.n) TRY(split_by_hash(g, err));
     }
     bool held = g->data.eval.files.n > 0;
@@ -336,6 +336,9 @@ enum status guess_split(struct guess *g, struct error *err)
 void guess_learn_all_rows(struct guess *g)
 {
     if (!g->data.eval.where.text) return;
+    /* Validation rows are never learnt, so they must not be the newest of each day's file. */
+    if (g->valid_where) g->valid_fraction = part;
+    g->valid_where = NULL;
     g->data.holdout = g->data.eval.where;
     g->data.train.where.text = NULL;
     g->data.eval = (struct source_cfg){0};

@@ -233,6 +233,7 @@ static void training(struct paddlerec *p, struct guess *g)
     if (epochs) plan->epochs = guess_copy(g, epochs);
     g->valid_fraction = 0; /* the file's epochs, on all rows */
     g->valid_where = NULL;
+    if (g->newest) guess_learn_all_rows(g);
     plan->clip = guess_copy(g, number(p, HYPER "clip_by_norm", NULL));
     size_t steps = paddlerec_count(p, "runner.print_interval");
     if (steps) plan->log_every = guess_print(g, "%zu steps", steps);

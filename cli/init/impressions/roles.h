@@ -26,11 +26,6 @@ struct guess_impressions {
 enum status impressions_read(struct guess *g, const struct guess_request *q,
                              struct error *err) MUST_USE;
 
-/* `newer` is a condition for the rows after some time, and `older` its opposite. Both are extended so
- * that a list with rows on either side counts as older. `*newer` and `older` may be NULL. */
-enum status impressions_keep_lists_whole(struct guess *g, const char **newer,
-                                         const char **older, struct error *err) MUST_USE;
-
 /* These need g->impressions. They append data.time and data.user, append the position's entry of
  * `features`, and log the roles. */
 void impressions_write_roles(const struct guess *g, struct buffer *b);

@@ -63,9 +63,9 @@ static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieva
            kept = find_cut(l, wanted);
     if (!kept) return 0;
     const char *cut = guess_number(g, l->times[kept]);
-    const char *note = guess_print(
-        g, "the newest %.2g%% of the rows, by %s",
-        100.0 * (double)(l->n_times - kept) / (double)l->n_times, r->time.column->name);
+    guess_hold_out_newest(g, r->time.column,
+                          (double)(l->n_times - kept) / (double)l->n_times);
+    const char *note = g->split_note;
     if (wanted < most)
         note = guess_append(g, note, ", ", "which cover about the lifetime of an item");
     /* The few rows without a time are training rows, also those outside the sample. */

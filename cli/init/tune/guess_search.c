@@ -474,7 +474,7 @@ static void plan_one_pass(struct guess *g)
     g->data.one_pass = true;
     if (g->data.eval.files.n && !g->data.eval.where.text) return;
     g->data.eval.files.n = 0;
-    g->data.train.where.text = g->valid_where = g->split_note = NULL;
+    g->data.train.where.text = g->valid_where = g->split_note = g->newest = NULL;
     g->valid_fraction = 0.01;
 }
 
@@ -500,7 +500,7 @@ static void finish_impressions(struct guess *g)
         g->valid_fraction = share;
         g->plan.calibrated = true;
     }
-    if (g->plan.counters) guess_learn_all_rows(g);
+    if (g->plan.counters || g->newest) guess_learn_all_rows(g);
 }
 
 /* ---- the whole ---- */

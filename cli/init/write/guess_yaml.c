@@ -193,7 +193,7 @@ static void write_data(struct guess *g, struct buffer *b)
             b, 2,
             "The printed figures come from a first training that leaves out %s. The model itself then learns all rows.",
             g->split_note);
-        text_entry(b, "  holdout: ", g->data.holdout.text, "\n");
+        text_entry(b, "  holdout: ", g->newest ? g->newest : g->data.holdout.text, "\n");
     }
     write_valid(g, b);
     if (g->group) {

@@ -3,10 +3,10 @@
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-day() { # DAY ROWS [MEAN LOGIT] [ITS SPREAD]: each day has a channel of its own
+day() { # DAY ROWS [MEAN LOGIT] [ITS SPREAD]: each day has a channel of its own, and the fourth brings new items
     awk -v d="$1" -v rows="$2" -v mean="${3:--1}" -v spread="${4:-2}" 'BEGIN { srand(d); print "ts,user_id,item_id,channel,click"
         for (n = 0; n < rows; n++) { i = int(rand() * 60)
-            printf "%d,u%d,i%d,c%d,%d\n", 1700000000 + 86400 * (d + n / rows), rand() * 100, i, d + rand() * 9,
+            printf "%d,u%d,i%d,c%d,%d\n", 1700000000 + 86400 * (d + n / rows), rand() * 100, i + 60 * (d > 3), d + rand() * 9,
                 rand() < 1 / (1 + exp(-mean - spread * (i / 30 - 1))) } }'
 }
 retrain() { "$TOP/launch/retrain.sh" --test test.csv --set cluster.threads=1 "$@"; }

@@ -59,7 +59,7 @@ awk -F, -v OFS=, 'NR > 1 { $1 += NR % 6 * 60 } 1' unlisted.csv >bare.csv
 draft bare --quick
 check "  short-lived items get counters without lists or users" has 'name: item_rate, of: item_id'
 check "  but no list loss" lacks list_weight
-check "  the newest rows are learnt in the end" has 'holdout: .*time >='
+check "  the newest rows are learnt in the end" has 'holdout: .newest.time, 0.1'
 expect_exit 0 "  it trains" train bare.yaml
 check "  and knows new items" holds "$(metric click auc) > 0.65"
 

@@ -149,7 +149,7 @@ has "are the delimiter" semi 'delimiter: ";"'
 trains semi
 awk 'BEGIN { print "uid,sku,ts,bought"; for (i = 0; i < 4000; i++) print i * 7 % 90 "," i * 13 % 40 "," 1650000000 + i * 500 "," ((i * 7 % 90 + i * 13 % 40) % 3 == 0 ? "yes" : "no") }' >timed.csv
 drafts "a file with times" timed --data timed.csv --label bought
-has "is split by time" timed 'where: "ts >= 165'
+has "is split by time" timed 'holdout: "newest.ts, 0.1'
 has "the hour is an input" timed 'hour\(ts\)'
 has "yes and no are 1 and 0" timed '\{label: bought\}'
 trains timed
@@ -265,7 +265,7 @@ if [ -d "$samples/aliexpress-sample" ]; then
 fi
 if [ -d "$samples/movielens-100k" ]; then
     drafts "MovieLens-100K" ml --data "$samples/movielens-100k/ml-100k.inter.tsv.zst" --label 'like=rating >= 4'
-    has "is split by time" ml 'where: "timestamp >= 8913'
+    has "is split by time" ml 'holdout: "newest.timestamp, 0.1'
     has "types behind the names are left away" ml 'columns: \[user_id, item_id, rating, timestamp\]'
     trains ml
     check "and knows something" awk -v auc="$(json auc <"$out")" 'BEGIN { exit !(auc > 0.6) }'

@@ -40,7 +40,7 @@ recommends pairs users.csv
 cut -d, -f1,2,3,5 plays.csv >timed.csv
 drafts "a time and a table of items" timed --data timed.csv --join songs.csv:song_id
 has "the time is the log's, not the table's" timed '^  time: timestamp$'
-has "the newest rows are held out" timed 'holdout: "timestamp >= '
+has "the newest rows are held out" timed 'holdout: "newest\(timestamp, '
 has "the table is the catalogue" timed 'catalogue: table'
 has "its binary column is no label, but describes the item" timed 'item_side: \{of: \[song_id, genre, explicit\]'
 has "a column of the event is left out" timed '^  #   device '
@@ -80,7 +80,7 @@ awk -F, 'NR == 1 { print "visitorId,song_id,when,action"; next } {
 awk -F, 'NR == 1 { print $0 ",price"; next } { print $0 "," NR % 10 + 0.5 }' songs.csv >priced.csv
 drafts "views and purchases, with times as texts" events --data events.csv --join priced.csv:song_id
 check "  a message names the goal" grep -q "'action' is the kind of event, and the goal is 'buy'" "$err"
-has "the newest rows are held out" events 'holdout: "seconds\(concat\(when\)\) >= '
+has "the newest rows are held out" events 'holdout: "newest\(when, '
 expect_exit 0 "  the draft trains" "$MTPS" train -q -c events.yaml
 printf 'visitorId,when\nu7,2026-04-01\n' >users.csv
 expect_exit 0 "  a filter reads columns of the table that are no features" "$MTPS" recommend runs/events -i users.csv --top-k 3 \
@@ -115,7 +115,7 @@ first_held_out() {
             printf "u%d,i%d,%d,%s\n", rand() * 5000, rand() * 2000, 1650000000 + i, i % every ? "view" : "buy"
     }' >long.csv
     "$MTPS" init --data long.csv --quick -q -o "long$1.yaml" >/dev/null &&
-        sed -n 's/^  holdout: "time >= 1650\([0-9]*\)"$/\1/p' "long$1.yaml"
+        awk -F '[,)]' '/^  holdout: "newest/ { print 200000 * (1 - $2) }' "long$1.yaml"
 }
 near() { test "$1" -ge $(($2 - 500)) && test "$1" -le $(($2 + 500)); }
 check "a long log holds out 10,000 rows" near "$(first_held_out 2)" 190000

@@ -23,7 +23,7 @@ check "  a copy has backquotes" grep -q 'of: ".Customer ID."' quoted.yaml
 
 sed '1s/month/week_no/; s/,20240*/,/' log.csv >weeks.csv
 expect_exit 0 "users who come every week: init" "$MTPS" init --data weeks.csv -o weeks.yaml
-check "  the last weeks are held out" grep -q 'holdout:.*week_no >=' weeks.yaml
+check "  the last weeks are held out" grep -q 'holdout:.*newest(week_no' weeks.yaml
 check "  and the feed has demand" grep -q w_demand weeks.yaml
 
 list_of() { grep "^$1," "$out" | cut -d, -f2-; }

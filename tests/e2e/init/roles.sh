@@ -50,7 +50,7 @@ drafts "shuffled rows" "$usual" request_id
 check "  are said to be scattered" grep -q scattered said.txt
 log rows request_id user_id item_id seen_at=time click
 drafts "lists that overlap in time" "$usual" request_id
-check "  those at the cut are named" grep -q ' not in \[' draft.yaml
+check "  the split knows the list" grep -q 'newest(time, 0.1, .*request_id' draft.yaml
 whole_lists
 log rows user_id item_id seen_at=time click
 drafts "single impressions have no list" "$usual" user_id
@@ -73,7 +73,7 @@ drafts "  also without the list's id" "user_id item_id timestamp" "concat(user_i
 same "  nor is it counted then" 0 "$(grep -cE 'user_(pause|shown|rate)' draft.yaml)"
 timed 't = 2000003 * list'
 drafts "a time that counts from the log's start" "user_id item_id" request_id
-check "  splits the rows" grep -q 'timestamp >= ' draft.yaml
+check "  splits the rows" grep -q 'newest(timestamp' draft.yaml
 check "  is said to allow no counters" grep -q 'unknown unit' said.txt
 drafts "  also with --time" "user_id item_id" request_id --label click --time timestamp
 same "  no row is skipped" 0 "$(grep -c 'skips' said.txt)"
