@@ -29,6 +29,7 @@ struct suspect {
 struct leak {
     struct guess *g;
     struct log_reading *log;
+    bool is_log, of_labels; /* the rows are events; the tasks are those of the draft */
     struct suspect *suspects;
     size_t n_suspects;
 };
@@ -249,12 +250,12 @@ static struct finding find_step(const struct leak *l, const struct suspect *s, s
     for (size_t i = 0; i < s->tally.n; i++) {
         const struct part p = part_of(t, sums_of(s, i, k)[LABELLED], sums_of(s, i, k)[POSITIVES]);
         if (p.with[0] + p.with[1] > usual.with[0] + usual.with[1]) usual = p;
-        /* Among many ids, some are always chosen. */
-        if (s->c->kind == GUESS_ID && s->tally.n <= SHOWN_TEXTS && rare && has_only(p, 1))
+        /* Some small page or item is always chosen. */
+        if (s->c->kind == GUESS_ID && rare && 10 * p.with[1] >= p.all[1] && has_only(p, 1))
             doubt = guess_print(g, "one of its values occurs only when %s is %s", t->name, classes[1]);
         if (has_all(p, rare, 0.5)) doubt = guess_print(g, "it has one value in %s", on_all);
     }
-    const double *filled = s->filled + 2 * k, share = l->log->item.c || l->log->list.c ? 0.5 : 0.25;
+    const double *filled = s->filled + 2 * k, share = l->is_log ? 0.5 : 0.25;
     const struct part parts[] = {part_of(t, filled[0] + filled[1], filled[1]), others_than(usual)};
     for (int i = 0; i < 2; i++) {
         const char *what = i ? "differs from its most frequent value" : "has a non-zero value";
@@ -314,7 +315,7 @@ static enum status find_leak(const struct leak *l, const struct suspect *s, size
     if (is_binary && !f->is_sure && guess_is_number(s->c->profile)) TRY(auc_of(s, k, &auc, err));
     auc = fmax(auc, 1 - auc);
     /* A measurement may nearly settle a diagnosis, but hardly what a user will do. */
-    if (auc >= (l->log->item.c ? very_well : too_well))
+    if (auc >= (l->is_log ? very_well : too_well))
         *f = (struct finding){guess_print(g, "by itself it predicts %s with AUC %.4f", t->name, auc), auc >= too_well};
     if (f->why && is_known_before(l->log, s->c)) f->why = NULL;
     return ST_OK;
@@ -329,10 +330,11 @@ static enum status judge(const struct leak *l, const struct suspect *s, struct e
         struct finding f;
         TRY(find_leak(l, s, k, &f, err));
         if (f.why && f.is_sure && !guess_contains(l->log->q->ids.v, l->log->q->ids.n, c->name))
-            return guess_leave_out(c, guess_print(l->g, GUESS_LEAK "%s", f.why));
+            c->doubt = guess_print(l->g, GUESS_LEAK "%s", f.why);
         if (!doubt) doubt = f.why;
     }
-    if (doubt)
+    if (c->doubt) return guess_leave_out(c, c->doubt);
+    if (doubt && l->of_labels)
         log_line(LOG_WARN, "init", "column '%s' may leak the label: %s; if it is unknown at prediction time, "
                  "remove the feature, or name it with --label", c->name, doubt);
     return ST_OK;
@@ -361,25 +363,35 @@ static enum status decide_loss(struct guess *g, struct guess_task *t, struct err
     return ST_OK;
 }
 
-static enum status look_again(struct leak *l, uint64_t rows, struct error *err)
+static enum status look_again(struct log_reading *log, struct guess *g, struct error *err)
 {
-    struct guess *g = l->g;
-    TRY(set_up(l, err));
-    TRY(guess_label_values(g, guess_rows(g, rows), add_row, l, err));
-    for (size_t k = 0; k < g->n_tasks; k++) TRY(decide_loss(g, &g->tasks[k], err));
-    for (size_t i = 0; i < l->n_suspects; i++) TRY(judge(l, &l->suspects[i], err));
-    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++)
-        if (c->doubt && c->kind != GUESS_LABEL && !(c->kind == GUESS_TIME && l->log->q->time))
-            guess_leave_out(c, c->doubt);
-    return ST_OK;
+    struct leak l = {g, log, log->list.c || log->user.c || g->when, .of_labels = g == log->g};
+    enum status st = set_up(&l, err);
+    if (st == ST_OK) st = guess_label_values(g, guess_rows(g, log->q->rows), add_row, &l, err);
+    for (size_t k = 0; st == ST_OK && k < g->n_tasks; k++) st = decide_loss(g, &g->tasks[k], err);
+    for (size_t i = 0; i < l.n_suspects; i++) {
+        if (st == ST_OK) st = judge(&l, &l.suspects[i], err);
+        tally_close(&l.suspects[i].tally);
+    }
+    return st;
 }
 
+/* What follows a click is a leak even if the click is no label, so dropped flags are tried as labels too. */
 enum status guess_leaks(struct log_reading *log, struct error *err)
 {
-    struct leak l = {.g = log->g, .log = log};
-    enum status st = look_again(&l, log->q->rows, err);
-    for (size_t i = 0; i < l.n_suspects; i++) tally_close(&l.suspects[i].tally);
-    return st;
+    enum { MOST_FLAGS = 8 };
+    struct guess_task flags[MOST_FLAGS];
+    struct guess g = *log->g;
+    g.tasks = flags;
+    g.n_tasks = 0;
+    TRY(look_again(log, log->g, err));
+    for (struct guess_column *c = g.columns; c < g.columns + g.n_columns; c++) {
+        if (!c->doubt || c->kind == GUESS_LABEL || c->kind == GUESS_TIME) continue;
+        guess_leave_out(c, c->doubt);
+        if (c->distinct == 2 && c->profile->low == 0 && c->profile->high == 1 && g.n_tasks < MOST_FLAGS)
+            flags[g.n_tasks++] = (struct guess_task){.name = c->name, .label = c->name};
+    }
+    return g.n_tasks ? look_again(log, &g, err) : ST_OK;
 }
 
 /* A label that is the same on every row teaches nothing, and training refuses it: the

@@ -228,17 +228,15 @@ static size_t count_kind(const struct guess *g, unsigned kind)
     return n;
 }
 
-static enum status none_stands_out(const struct guess *g, struct error *err)
+static enum status none_stands_out(struct guess *g, struct error *err)
 {
-    char list[768] = "";
-    size_t at = 0, n = 0;
+    const char *list = "";
+    size_t n = 0;
     static const unsigned order[] = {HINT_OUTCOME, HINT_AMOUNT, HINT_ID};
     for (size_t k = 0; k < 3; k++)
         for (size_t i = 0; i < g->n_columns; i++) {
             if (outcome_of(&g->columns[i]) != order[k]) continue;
-            if (n++ < MOST_LISTED && at < sizeof list - 128)
-                at += (size_t)snprintf(list + at, 128, "%s%.100s", at ? ", " : "",
-                                       g->columns[i].name);
+            if (n++ < MOST_LISTED) list = guess_append(g, list, ", ", g->names[i]);
         }
     if (!n)
         error_set(err, ST_USAGE,

@@ -3,17 +3,12 @@
 #include "cli/init/log/log_reading.h"
 #include "common/base/log.h"
 
-static bool is_declared_id(const struct event_column *c)
-{
-    return c->column->said == SAID_TOKEN;
-}
-
 static bool may_hold_ids(const struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
     if (log_has_role(l, c) || log_is_position(l, c) || c->keys.n < 2) return false;
     if (c->column->kind == GUESS_NUMBER || c->column->read) return false;
-    if (is_declared_id(c)) return true;
+    if (c->column->said == SAID_TOKEN) return true;
     bool has_fractions =
         guess_is_number(p) && !guess_few(p->numbers - p->whole, p->numbers);
     /* Web analytics make a visitor's id of two numbers with a point between them. */
@@ -101,7 +96,7 @@ static bool is_candidate(const struct log_reading *l, const struct event_column 
     enum { LONGEST_ID = 64 };
     const struct guess_profile *p = c->column->profile;
     if (!may_hold_ids(l, c) || 2 * c->present < l->table.n_rows) return false;
-    if (is_declared_id(c)) return true;
+    if (c->column->said == SAID_TOKEN) return true;
     bool is_measure =
         guess_hints(c->column->name) & (HINT_NUMBER | HINT_AMOUNT | HINT_OUTCOME) ||
         c->column->said == SAID_FLOAT;
@@ -141,7 +136,8 @@ static struct free_ids find_free_ids(struct log_reading *l)
 {
     struct free_ids ids = {0};
     LOG_COLUMNS (c, l) {
-        if (!is_candidate(l, c) || is_described(l, c)) continue;
+        /* Beside labels, numbers with a long tail are rather durations than ids. */
+        if (!is_candidate(l, c) || c->column->log || is_described(l, c)) continue;
         if (l->user.c && decides(l, c, l->user.c))
             continue; /* It is a session of the user. */
         size_t i = ids.n++;
@@ -194,13 +190,15 @@ static enum user_sign sign_of_user(struct log_reading *l, const struct event_col
                                    const struct event_column *b)
 {
     if (is_numbered(l, a) && !is_numbered(l, b)) return USER_STEPS;
+    /* A few items have most of the rows. */
+    if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b))
+        return USER_NONE;
     if (log_has_visits(l, a, b)) return USER_VISITS;
     /* The other signs are weak, and a wide table without times is rarely a log of events. */
     if ((!l->time.c && l->g->n_own > 5) || evenness(b) > 1.4 * evenness(a))
         return USER_NONE;
     if (pattern_is_contiguous(&l->table, a) && !pattern_is_contiguous(&l->table, b))
         return USER_SORTED;
-    /* A few items have most of the rows. */
     if (evenness(a) > 1.4 * evenness(b)) return USER_EVEN;
     /* Files of bare pairs have the user first by convention. */
     return l->g->n_own == 2 && a < b ? USER_FIRST : USER_NONE;

@@ -44,12 +44,6 @@ static bool has_sure_label(const struct guess *g)
     return false;
 }
 
-static bool has_two_values(const struct guess_column *c)
-{
-    size_t two[2];
-    return guess_may_be_label(c) && guess_two_values(c->profile, two);
-}
-
 /* Whether the column's two values are words such as yes and no, or clicked and not_clicked. */
 static bool says_yes_and_no(const struct guess_profile *p)
 {
@@ -97,7 +91,9 @@ static enum status find_label(struct log_reading *l, bool *found, struct error *
     const struct guess_column *unclear = NULL;
     *found = false;
     for (struct guess_column *c = l->g->columns; c < l->g->columns + l->g->n_own; c++) {
-        if (c->is_time_part || !has_two_values(c) || is_explained(l, c)) continue;
+        if (c->is_time_part || c->profile->most != 1 ||
+            !guess_two_values(c->profile, (size_t[2]){0}) || is_explained(l, c))
+            continue;
         bool has_ids = l->user.c && l->item.c;
         *found |= reads_as_label(c) || !(has_ids || holds_kinds(c));
         if (has_ids) unclear = c;

@@ -28,6 +28,7 @@ def rows(n_lists, length, n_users):
                 "position": position,
                 "click": int(click),
                 "booking": int(booking),
+                "photos": int(click and draw.random() < 0.5),
                 "revenue": booking * draw.randrange(50, 500),
                 "upgrade": int(hotel % 7 == 6 and draw.random() < 0.2),
                 "share": int(n % 50 == 0 and position == 1),

@@ -21,10 +21,11 @@ is_calm
 same_count "  commas part labels only outside brackets" 3 "$(grep -c '{label: ' draft.yaml)"
 check "  ple would have two levels" has 'levels: 2'
 same "  the last line is the next command" "next: mtps train -c draft.yaml" "$(tail -n 1 "$err")"
-log 300 10 100 search_id hotel_id click=x booking revenue
+log 300 10 100 search_id hotel_id click=x photos booking revenue
 for label in booking revenue; do
     drafts "a click without a name before the $label" --label $label
     check "  is a leak" has '#   x +label leak'
+    check "  and so is what else follows it" has '#   photos +label leak'
 done
 drafts "--ids" --label booking --ids x
 check "  keeps it" has 'names: .*\<x\>'
