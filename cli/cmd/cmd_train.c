@@ -25,6 +25,7 @@
 #include "common/base/rng.h"
 #include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
+#include "common/config/config.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/rules/rules.h"
 #include "common/remote/remote.h"
@@ -374,15 +375,25 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
     return st;
 }
 
+/* The default batch size suits large logs, and leaves a new model of a small one half trained. */
+static bool has_few_steps(const struct job *j)
+{
+    enum { FEW_STEPS = 50 };
+    const struct settings *s = j->settings;
+    return session_total_steps(j->session) < FEW_STEPS && !s->hot_start.from && !s->retrieve &&
+           !config_given(s, "train.batch_size") && !config_given(s, "train.max_steps");
+}
+
 static void describe(const struct job *j)
 {
     if (!j->leader) return;
     session_log_model(j->session);
     model_file_write(j->session->model, j->settings->run_dir);
     const char *about = j->settings->data.one_pass ? "about " : "";
-    log_line(LOG_INFO, "data", "%s%llu rows to train on, %s%llu steps", about,
+    log_line(LOG_INFO, "data", "%s%llu rows to train on, %s%llu steps%s", about,
              (unsigned long long)dataset_expected_rows(j->session->train), about,
-             (unsigned long long)session_total_steps(j->session));
+             (unsigned long long)session_total_steps(j->session),
+             has_few_steps(j) ? ", which is few; try --set train.batch_size=128" : "");
 }
 
 /* Every worker has the checkpoint of a hot start and a session that knows of it. */

@@ -129,12 +129,11 @@ static void tell_features(struct settling *x)
             log_line(LOG_INFO, "config", "these columns hold %s: %s", words[as],
                      names->text);
         else
-            log_line(
-                LOG_WARN, "config",
-                "these columns are read as ids, but their values rarely repeat in the first "
-                "rows: %s; write {name: NAME, bucketize: %d} for a number, "
-                "or {name: NAME} for an id",
-                names->text, BUCKETS);
+            log_line(LOG_WARN, "config",
+                     "these columns are read as ids, but may be numbers or have too many "
+                     "values: %s; write {name: NAME, bucketize: %d} for a number, "
+                     "or {name: NAME} for an id",
+                     names->text, BUCKETS);
     }
 }
 

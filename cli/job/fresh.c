@@ -4,7 +4,28 @@
 
 #include "cli/job/job_mirror.h"
 #include "common/base/log.h"
+#include "common/base/mem.h"
 #include "common/store/earlier_run.h"
+#include "data/raw/raw.h"
+#include "data/raw/schema_check.h"
+
+/* A mistyped file or column must not displace the old run. A launcher's host may lack the files. */
+static enum status check_data(const struct settings *s, bool needs_files,
+                              struct error *err)
+{
+    const struct source_cfg *sources[] = {&s->data.train, &s->data.valid.source,
+                                          &s->data.eval, NULL};
+    for (size_t i = 0; needs_files && sources[i]; i++) {
+        struct raw_columns columns;
+        if (!schema_can_read_header(s, sources[i])) continue;
+        TRY(raw_columns_read(&s->data, sources[i], &columns, err));
+        raw_columns_close(&columns);
+    }
+    char *unread;
+    enum status st = schema_check(s, &unread, err);
+    mem_free(unread);
+    return st;
+}
 
 enum status fresh_start(struct settings *s, struct job *j, struct error *err)
 {
@@ -14,6 +35,8 @@ enum status fresh_start(struct settings *s, struct job *j, struct error *err)
                  "--fresh is ignored, because Slurm has requeued this job");
         return ST_OK;
     }
+    /* A followed folder may be empty so far, or begin with a file that the job will skip. */
+    if (!s->follow.enabled) TRY(check_data(s, j != NULL, err));
     /* The mirror comes first: an empty directory would fetch the old run from it again. */
     TRY(job_mirror_retire(s, j, err));
     if (s->pretrain.settings) TRY(job_mirror_retire(s->pretrain.settings, j, err));

@@ -25,6 +25,8 @@ refused 78 "following" --follow --set data.eval=null
 refused 73 "--resume never" --resume never
 expect_error 64 'resume require' "a run cannot both resume and start anew" train --fresh --resume require
 expect_error 64 'epoch' "a wrong key" train --fresh --set train.epoch=2
+expect_error 64 'plya' "a wrong column" train --fresh --set 'tasks.long={label: plya > 9}'
+expect_error 66 'absent.csv' "a wrong file" train --fresh --set data.eval.files=absent.csv
 expect_exit 0 "and a dry run" train --fresh --dry-run "${faster[@]}"
 same "  move nothing" small "$(ls runs)"
 

@@ -24,6 +24,9 @@ task_names() { shown "$@" | sed -n '/^tasks:/,/^[a-z]/s/^  \([a-z]*\):.*/\1/p' |
 
 expect_exit 0 "a short file trains" "$MTPS" train short.yaml
 check "  and names its column of numbers" grep -q 'hold numbers: price$' "$err"
+check "  and says that its steps are few" grep -q ' 2 steps, which is few' "$err"
+expect_exit 0 "a chosen batch size" "$MTPS" train short.yaml --run-dir chosen --set train.batch_size=1024
+same "  gets no such advice" 0 "$(grep -c 'which is few' "$err")"
 expect_exit 0 "the long file trains" "$MTPS" train long.yaml
 same "  the same model" "$(digest runs/long)" "$(digest runs/short)"
 expect_exit 0 "three ranks train the short file" ranks 3 "$MTPS" train short.yaml --run-dir ranks --set train.lanes=1
@@ -69,7 +72,7 @@ awk 'BEGIN { print "shop_id\tx\tcount\tv1\tv2\tclick"
 printf 'data: {train: kinds.tsv}\nfeatures: "*"\ntasks: click\nmodel: lr\n' >kinds.yaml
 same "each column of a pattern gets its own kind" "$(shown kinds.yaml --set version=2 --set data.train.format=tsv --set 'features=[{name: shop_id},
     {name: x}, {name: count, bucketize: 32}, {name: v1, kind: dense, width: 2}, {name: v2, bucketize: 32}]')" "$(shown kinds.yaml)"
-check "  and the doubtful one a warning" grep -q 'rarely repeat in the first rows: x;' "$err"
+check "  and the doubtful one a warning" grep -q 'too many values: x;' "$err"
 same "so does each of a range" "dense id" "$(value_of kind kinds.yaml --set 'features=[v1..2]')"
 same "--set overrides a kind" "id id id dense" "$(value_of kind short.yaml --set features.price.kind=dense)"
 
