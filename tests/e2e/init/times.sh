@@ -9,6 +9,7 @@ train() {
     rm -rf run
     "$MTPS" train -c draft.yaml --run-dir run --set cluster.threads=1 --set train.epochs=1
 }
+is_cut_at() { train >/dev/null 2>&1 && grep -rqa ">= $1" run/holdout; }
 learn() { # KIND FORM: sets `figures`
     log "$1" "$2"
     expect_exit 0 "$1, $2: init" init
@@ -61,13 +62,13 @@ log feed month_first 1
 says "one ambiguous day" "'timestamp' is not used.*--dates"
 expect_error 64 "give --dates" "  --time does not settle it" init --time timestamp
 says "  --dates does" "'timestamp' orders" --dates month_first
-check "  the last tenth of 1 March is held out" grep -q ">= $((1772323207 + 270 * 288))" draft.yaml
+check "  the last tenth of 1 March is held out" is_cut_at $((1772323207 + 270 * 288))
 expect_exit 0 "  Python gives that option too" env PYTHONPATH="$TOP/serve/python" MTPS_PROGRAM="$MTPS" \
     python3 -B -c 'import mtps; print(mtps.init("log.csv", quick=True, dates="day_first"))'
 check "  and gets that order" grep -q 'dates: day_first' "$out"
 log lists iso 3
 expect_exit 0 "a log of three days" init
-check "  is cut within a day" grep -q ">= $((1772323207 + 270 * 864))" draft.yaml
+check "  is cut within a day" is_cut_at $((1772323207 + 270 * 864))
 
 for kind in feed lists; do
     log $kind zone
