@@ -230,8 +230,10 @@ static enum status check_against_data(struct error_search *x)
     TRY(check_files(x, "train", &d->train));
     TRY(check_files(x, "valid", &d->valid.source));
     if (!open_keys_share(s)) TRY(check_files(x, "eval", &d->eval));
-    /* A sparse format has no header, and any name may still come. */
-    if (can_read(x, "train", &d->train) && !source_is_sparse(d->train.format) &&
+    /* A sparse format has no header, and any name may still come. A followed job may have set the
+     * file aside whose header would be read. */
+    if (!s->follow.enabled && can_read(x, "train", &d->train) &&
+        !source_is_sparse(d->train.format) &&
         raw_columns_read(d, &d->train, &x->columns, &x->why) != ST_OK)
         x->columns = (struct raw_columns){0};
     for (size_t k = 0; k < s->n_tasks; k++) TRY(check_task(x, &s->tasks[k]));

@@ -29,7 +29,7 @@ set_is_bad 64 'lanes' "lanes that are no power of two" train.lanes=3
 set_is_bad 64 'lanes' "a batch smaller than the lanes" train.batch_size=2 train.lanes=4
 set_is_bad 64 'lanes' "lanes that do not divide the batch" train.batch_size=130 train.lanes=4
 set_is_bad 64 'gru' "an unknown model type" model.type=gru
-set_is_bad 64 'experts' "a model without its part" 'model={type: mmoe}'
+set_is_bad 64 'funnel' "a model without its part" 'model={type: esmm}'
 check "a configuration with a mistake leaves no run directory" test ! -e runs/bad
 set_is_bad 64 'clickk' "a label on a missing column" tasks.click.label=clickk
 set_is_bad 64 'no_such' "a feature without a column" 'features=[{name: no_such}]'
