@@ -43,7 +43,7 @@ markdown_extensions:
 
 nav:
   - Home: [index.md, results.md, troubleshooting.md, upgrading.md, tree/CHANGELOG.md, tree/SECURITY.md]
-  - Start: [start/install.md, start/feed.md, start/essentials.md, start/python.md]
+  - Start: [start/install.md, start/tutorial.md, start/feed.md, start/essentials.md, start/python.md]
   - Train:
       - Data: [train/data.md, train/joins.md, train/features.md, train/counters.md]
       - Models: [train/models.md, train/blocks.md, train/sequences.md, train/tuning.md, train/compare.md]

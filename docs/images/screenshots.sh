@@ -20,6 +20,10 @@ shoot() { # PAGE NAME HEIGHT
 job=(-q -c configs/kuairand-mmoe.yaml --set 'data.valid={where: "date == 20220503"}'
     --set 'train.eval_every=20 steps' --set 'log.every=5 steps')
 "$mtps" train "${job[@]}" --run-dir runs/kuairand-mmoe >/dev/null
-shoot runs/kuairand-mmoe/report.html report 1500
-"$mtps" compare "${job[@]}" --vary model.type=mmoe,share_bottom,cgc,lr --seeds 3 --out runs/types >/dev/null
-shoot runs/types/compare.html compare 930
+shoot runs/kuairand-mmoe/report.html report 1730
+
+# The comparison is the tutorial's, with the file that its page shows.
+awk '/^```/ { inside = /file=video.yaml/; next } inside' "$top/docs/start/tutorial.md" >video.yaml
+"$mtps" compare -q video.yaml --vary model.type=lr,share_bottom,mmoe,cgc,ple --equal-params --seeds 5 --on valid \
+    --out runs/types >/dev/null
+shoot runs/types/compare.html compare 730

@@ -11,7 +11,7 @@ before() {
     rm my.yaml
     shrink '-o my.yaml' '-o my.yaml --quick'
     shrink 'train -c my.yaml' 'train -c my.yaml --set train.max_steps=50'
-    shorten compare --set train.max_steps=5
+    shorten compare --set train.max_steps=5 --seeds 1
 }
 
 after() {
@@ -31,4 +31,6 @@ after() {
     same "and gives the same model" "$(digest runs/alone)" "$(digest runs/base)"
     same "the hot start has loaded the embeddings" table "$(loaded_kinds runs/like)"
     check "and has learnt the new task" grep -q '^like  *auc' printed
+    same "five types are compared" 5 "$(grep -c ',click,auc,' runs/kuairand-road-compare/compare.csv)"
+    same "and three ways to add the task" 3 "$(grep -c ',like,auc,' runs/kuairand-hot-compare/compare.csv)"
 }
