@@ -260,8 +260,6 @@ static void tell(const struct args *a, struct guess *g)
     size_t n_left_out = 0, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
     if (g->retrieval) tell_of_log(g->retrieval);
     if (g->impressions) impressions_tell_roles(g);
-    else if (g->when && !g->retrieval && !a->paddlerec && !a->easyrec)
-        log_line(LOG_INFO, "init", "no column is clearly an item; if the rows are impressions, give --item and --user");
     if (!a->paddlerec && !a->easyrec) times_tell(g);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
         labels = guess_append(g, labels, ", ", g->tasks[k].name);

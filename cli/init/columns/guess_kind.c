@@ -41,7 +41,10 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
     bool varied = p->tally.n * 4 > p->values || p->falls * 4 < p->tally.n;
     if (hints & HINT_TIME && moment && guess_is_number(p) && varied && p->tally.n > 24)
         return TIME_OTHER;
-    return c->placeholder ? TIME_OTHER : TIME_NONE;
+    /* A date may count the days of the log, but a `day` may be that of the week. */
+    bool counts_days = hints & HINT_DAY && strcasestr(c->name, "date") && guess_is_number(p) &&
+                       p->tally.n >= FEWEST_AMOUNTS && p->falls * 10 < p->numbers;
+    return c->placeholder || counts_days ? TIME_OTHER : TIME_NONE;
 }
 
 /* ---- numbers ---- */

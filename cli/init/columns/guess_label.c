@@ -326,6 +326,12 @@ enum status guess_label(struct guess *g, struct guess_column *c, struct guess_ta
                          p->present
                              ? "a row has several values, but a label needs exactly one"
                              : "the column is empty in every inspected row");
+    if (p->texts[0] && p->texts[0][0] == '[' && raw_text_ends_with(p->texts[0], "]"))
+        return error_set(
+            err, ST_USAGE,
+            "label '%s' holds JSON arrays such as '%.40s', but needs one value; "
+            "pick one with item(), or compare the text",
+            c->name, p->texts[0]);
     struct label_values *all = &(struct label_values){0};
     const char *strays = add_classes(g, p, all);
     all->incomplete |= p->tally.n > SHOWN_TEXTS || p->tally.n_more > 0;

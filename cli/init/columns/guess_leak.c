@@ -236,6 +236,14 @@ struct finding {
     bool is_sure;
 };
 
+#define NAMES_A_DEED "its name speaks of what the user does, and it goes with %s"
+
+static bool may_be_deed(const struct leak *l, const struct guess_column *column)
+{
+    const struct event_column *c = event_table_find(&l->log->table, column);
+    return l->is_log && c && name_tells_deed(column->name) && !log_decides(l->log, l->log->list.c, c);
+}
+
 /* A column that leaves its usual value only on rows of one class records a later step, such as a refund.
  * One that does so on all rows of a class records an earlier step, such as the click before a booking.
  * Outside a log, a frequent value may be a true condition. Any feature may rule out a rare event. */
@@ -266,16 +274,18 @@ static struct finding find_step(const struct leak *l, const struct suspect *s, s
             return (struct finding){guess_print(g, "it %s in %s, and in %.2g%% of the others", what, on_all,
                                                 100 * parts[i].with[!rare] / parts[i].all[!rare]), true};
     }
+    if (!doubt && is_beyond_chance(usual) && may_be_deed(l, s->c)) doubt = guess_print(g, NAMES_A_DEED, t->name);
     return (struct finding){doubt, false};
 }
 
 /* ---- columns ---- */
 
-/* Whether the id comes again, in other lists and with other labels. */
+/* Whether the id comes again, in other lists and with other labels. One that most rows lack may be a leak too. */
 static bool outlasts_labels(struct log_reading *l, const struct event_column *id)
 {
-    if (l->item.c ? id != l->item.c && id != l->user.c : id->keys.n < ENOUGH_ORDER) return false;
+    if (l->item.c ? id != l->item.c && id != l->user.c : pattern_variety(id) < ENOUGH_ORDER) return false;
     if (id->column->kind != GUESS_ID || id->column->doubt || id->keys.n + ENOUGH_ORDER > id->present) return false;
+    if (2 * id->present < l->table.n_rows) return false;
     if (l->list.c && pattern_dependence(&l->table, id, l->list.c) > 0.8) return false;
     LOG_COLUMNS (label, l)
         if (label->column->read && !log_decides(l, id, label)) return true;
@@ -288,8 +298,9 @@ static bool is_known_before(struct log_reading *l, const struct guess_column *co
     const struct event_column *c = event_table_find(&l->table, column);
     if (c && (c == l->user.c || c == l->item.c)) return !column->doubt;
     LOG_COLUMNS (id, l) {
-        bool is_key = column->join && !strcmp(column->join->key.text, id->column->name);
-        if (id != c && outlasts_labels(l, id) && (is_key || (c && pattern_dependence(&l->table, id, c) >= 0.95)))
+        if (id == c || !outlasts_labels(l, id)) continue;
+        if (column->join ? !strcmp(column->join->key.text, id->column->name)
+                         : c && pattern_dependence(&l->table, id, c) >= 0.95 && pattern_decides_gaps(&l->table, id, c))
             return true;
     }
     return false;
@@ -317,6 +328,10 @@ static enum status find_leak(const struct leak *l, const struct suspect *s, size
     /* A measurement may nearly settle a diagnosis, but hardly what a user will do. */
     if (auc >= (l->is_log ? very_well : too_well))
         *f = (struct finding){guess_print(g, "by itself it predicts %s with AUC %.4f", t->name, auc), auc >= too_well};
+    /* The standard error of a random AUC is at most about 1 / sqrt(12 n), with n rows of the rarer class. */
+    double rarer = fmin((double)t->positives, (double)(t->labelled - t->positives));
+    if (!f->why && may_be_deed(l, s->c) && (auc - 0.5) * sqrt(12 * rarer) > 6)
+        f->why = guess_print(g, NAMES_A_DEED, t->name);
     if (f->why && is_known_before(l->log, s->c)) f->why = NULL;
     return ST_OK;
 }

@@ -59,7 +59,7 @@ WORD_LIST(outcome_names, "label", "labels", "target", "y", "click", "clicks", "c
           "share", "shared", "favorite", "favourite", "fav", "collect", "cart", "addtocart",
           "atc", "finish", "finished", "complete", "completed", "longview", "effectiveview",
           "hate", "churn", "profileenter", "clickbuy", "validplay", "longplay", "booking",
-          "booked", "relevant", "applied", "addedtocart");
+          "booked", "relevant", "applied", "addedtocart", "opened", "unsubscribed", "attributed");
 WORD_LIST(amount_names, "rating", "stars", "watchtime", "watchratio", "playtime", "playratio",
           "dwelltime", "dwell", "staytime", "viewtime", "playduration", "watchduration",
           "profilestaytime", "commentstaytime", "playprogress", "completionratio",

@@ -17,7 +17,7 @@ WORD_LIST(position_endings, "", "no", "nr", "num", "number", "index", "idx");
 WORD_LIST(users, "user", "customer", "cust", "visitor", "member", "client", "account",
           "buyer", "shopper", "viewer", "reader", "listener", "player", "subscriber",
           "reviewer", "consumer", "household", "cookie", "student", "learner",
-          "userpseudo", "anonymous", "distinct", "username");
+          "userpseudo", "anonymous", "distinct", "username", "recipient");
 WORD_LIST(items, "item", "product", "prod", "sku", "article", "video", "movie", "film",
           "song", "track", "book", "news", "story", "post", "doc", "document", "content",
           "goods", "stock", "asin", "isbn", "ean", "upc", "listing", "offer", "game",
@@ -329,4 +329,14 @@ bool name_tells_chosen(const char *name)
     enum interest interest = interest_of(name);
     bool is_choice = interest >= INTEREST_CLICK && interest != INTEREST_UNKNOWN;
     return (is_choice || has_word(name, chosen)) && !has_word(name, earlier);
+}
+
+bool name_tells_deed(const char *name)
+{
+    WORD_LIST(deeds, "stay", "dwell", "watching", "watched", "reading", "scroll");
+    WORD_LIST(known, "count", "cnt", "num", "rate", "avg", "mean", "score", "user",
+              "item", "hist", "history", "past", "last", "prev", "prior", "since", "sale",
+              "price", "d", "days");
+    return (name_tells_chosen(name) || has_word(name, deeds)) && !has_word(name, known) &&
+           !(guess_hints(name) & HINT_ID);
 }

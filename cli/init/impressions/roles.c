@@ -70,6 +70,26 @@ static void take_visitors(struct log_reading *l)
         l->g->group = c->column->name;
 }
 
+/* Runs of one id may be lists, or only show how the files are sorted. */
+static double as_runs(struct log_reading *l, const struct event_column *c)
+{
+    return c->column->kind == GUESS_ID && c->keys.n > EVENT_TEXTS &&
+           2 * c->keys.n < c->present && pattern_is_contiguous(&l->table, c);
+}
+
+static enum status suggest_options(struct log_reading *l)
+{
+    log_choose(l, &l->list, as_runs, NULL);
+    if (l->list.c)
+        log_line(LOG_INFO, "init",
+                 "the rows of each '%s' stand together; if they are a list, give --group",
+                 l->list.c->column->name);
+    else if (l->g->when)
+        log_line(LOG_INFO, "init",
+                 "no column is clearly an item; if one is, give --item and --user");
+    return ST_OK;
+}
+
 static enum status read_rows(struct log_reading *l, struct error *err)
 {
     struct guess *g = l->g;
@@ -92,7 +112,8 @@ static enum status read_rows(struct log_reading *l, struct error *err)
                         "the position in the list, which is only a bias in training");
     }
     bool is_log = m->has_lists || m->position || (m->item && (m->user || l->time.c));
-    if (!is_log || !l->q->may_retrieve) return ST_OK;
+    if (!l->q->may_retrieve) return ST_OK;
+    if (!is_log) return suggest_options(l);
     g->impressions = m;
     /* Counters would need two more passes over data that are read once. */
     return m->item && m->time && !guess_is_huge(g) ? survey_log(l, err) : ST_OK;

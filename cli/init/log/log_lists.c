@@ -1,6 +1,7 @@
 /* Finds the rows that were shown together. They tell the other roles apart, because they share the
  * user and the time, and differ in the item and the position. */
 #include <assert.h>
+#include <strings.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
@@ -70,6 +71,8 @@ static double as_list(struct log_reading *l, const struct event_column *c)
     bool is_named =
         match == NAME_PLAIN || (match && guess_hints(column->name) & HINT_KEY);
     bool is_contiguous = pattern_is_contiguous(&l->table, c);
+    /* Ranking libraries call a list a group, and keep its rows together. */
+    is_named |= is_contiguous && !strncasecmp(column->name, "group", 5);
     if (c->keys.n < (is_named && is_contiguous ? FEWEST_LISTS / 2 : FEWEST_LISTS))
         return 0;
     /* The first rows of a shuffled log hold only a part of each list. */

@@ -62,6 +62,17 @@ double pattern_dependence(struct event_table *t, const struct event_column *owne
     return expected < LEAST_EXPECTED ? 0 : 1 - differing / expected;
 }
 
+bool pattern_decides_gaps(struct event_table *t, const struct event_column *owner,
+                          const struct event_column *c)
+{
+    struct event_value values[] = {{.rows = t->n_rows - c->present},
+                                   {.rows = c->present}};
+    struct event_column filled = {
+        .codes = t->marks + 2, .values = values, .keys.n = 2, .present = t->n_rows};
+    for (size_t i = 0; i < t->n_rows; i++) filled.codes[i] = c->codes[i] != NO_VALUE;
+    return 10 * c->present > 9 * t->n_rows || pattern_dependence(t, owner, &filled) > 0.9;
+}
+
 bool pattern_is_amount(const struct event_column *c)
 {
     double n = 0, x = 0, y = 0, xx = 0, yy = 0, xy = 0;

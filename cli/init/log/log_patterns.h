@@ -16,6 +16,9 @@ bool pattern_is_amount(const struct event_column *c);
  * matter. It is 0 without an owner, and if chance could explain a full agreement. */
 double pattern_dependence(struct event_table *t, const struct event_column *owner,
                           const struct event_column *c);
+/* That passes over empty cells. This tells whether they are few, or follow from the owner too. */
+bool pattern_decides_gaps(struct event_table *t, const struct event_column *owner,
+                          const struct event_column *c);
 
 /* How a column of numbers runs through the rows of each owner. All are shares from 0 to 1. */
 struct numbering {

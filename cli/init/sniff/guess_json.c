@@ -45,6 +45,12 @@ enum status guess_refuse_json(const struct first_lines *l, const char *path,
                               struct error *err)
 {
     bool array = is_array(l);
+    if (l->n == 1 && after(l->v[0], '{').n && memmem(l->v[0].s, l->v[0].n, "[{", 2))
+        return error_set(
+            err, ST_DATA,
+            "%s: the file is one object around a JSON array; expected JSON Lines, "
+            "so add --command 'jq -c .MEMBER[] {file}'",
+            path);
     if (!array && !is_pretty_printed(l)) return ST_OK;
     error_set(err, ST_DATA,
               "%s: the file is %s; expected JSON Lines, with one object per line", path,

@@ -32,8 +32,23 @@ check "  keeps it" has 'names: .*\<x\>'
 log 300 10 100 search_id hotel_id click=click_bool booking=wasBooked
 drafts "outcomes with other words in their names"
 same_count "  are labels" 2 "$(grep -c '{label: ' draft.yaml)"
+log 900 10 100 search_id hotel_id paid=x click
+drafts "an item's price that is empty without a click"
+check "  is a leak" has '#   x +label leak'
+log 300 10 100 day=date stars=f booking_no=x booking_no=z profile=open_profile click booking
+drafts "two leaks that decide each other"
+same_count "  are both dropped" 2 "$(grep -c '#   [xz] *label leak' draft.yaml)"
+check "  another action gets a warning" grep -q "'open_profile' may leak" "$err"
+check "  numbered days split the rows" has '(holdout|where): .*date'
+trains
 
 # ---- roles
+log 100 10 100 search_id=GroupId stars=f click
+drafts "groups without times"
+check "  are lists" has '^  group: GroupId'
+sed -i 1s/GroupId/x/ log.txt
+drafts "runs without a name"
+check "  get a hint" grep -q "'x' stand together.*--group" "$err"
 for shape in "200 25 1000000" "60 120 20"; do
     # shellcheck disable=SC2086
     log $shape user_id time hotel_id position click
@@ -73,10 +88,12 @@ drafts "a label with a decimal comma"
 check "  is read" has 'values from 0.5 to 4.5'
 trains
 expect_error 64 'decimal point' "a decimal comma in an expression" init --label 'rating > 3,5'
-for text in '[{"x": 1, "click": 0}, {"x": 2, "click": 1}]' '[[1, 0], [2, 1]]' $'[1, 0]\n[2, 1]'; do
+for text in '[{"x": 1, "click": 0}, {"x": 2, "click": 1}]' '{"rows": [{"click": 0}]}' '[[1, 0], [2, 1]]' $'[1, 0]\n[2, 1]'; do
     echo "$text" >log.txt
     expect_error 65 'JSON array' "a JSON array" init --label click
 done
+printf '{"x": %d, "y": [%d]}\n' 1 0 2 1 >log.txt
+expect_error 64 'JSON arrays' "a label that is an array" init --label y
 python3 -c 'for n in range(50): print("{\"click\": %d, \"x\": " % (n % 2) + "{\"a\": " * 20 + "1" + "}" * 21)' >log.txt
 expect_error 65 'levels deep' "JSON that is too deep" init --label click
 finish
