@@ -23,4 +23,4 @@ mtps_library(init
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
     write/guess_features.c write/guess_text.c write/guess_yaml.c
   PUBLIC mtps::base mtps::config mtps::raw
-  PRIVATE mtps::math mtps::prepared mtps::store PkgConfig::JANSSON)
+  PRIVATE mtps::math mtps::store PkgConfig::JANSSON)

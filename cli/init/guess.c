@@ -111,14 +111,6 @@ static void mark_role(struct guess *g, const char *name)
     if (c && c->said < SAID_BAG) c->said = SAID_TOKEN;
 }
 
-static enum status read_retrieval(struct guess *g, const struct guess_request *q,
-                                  struct error *err)
-{
-    TRY(guess_split(g, err));
-    TRY(guess_bad_values(g, q->rows, err));
-    return feed_plan(g, err);
-}
-
 static enum status read_all(struct guess *g, struct guess_request *q,
                             struct error *err)
 {
@@ -131,17 +123,19 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     TRY(mark_ids(g, q, err));
     if (q->may_retrieve) TRY(times_prepare(g, q, err));
     TRY(guess_roles(g, q, err));
-    if (g->retrieval) return read_retrieval(g, q, err);
-    TRY(guess_tasks(g, q, err));
-    shown_lists_drop_unused(g);
-    mark_role(g, q->user);
-    mark_role(g, q->item);
-    TRY(guess_kinds(g, err));
-    TRY(impressions_read(g, q, err));
-    TRY(guess_drop_constant(g, q->keep_constant, err));
-    TRY(check_inputs(g, err));
+    if (!g->retrieval) {
+        TRY(guess_tasks(g, q, err));
+        shown_lists_drop_unused(g);
+        mark_role(g, q->user);
+        mark_role(g, q->item);
+        TRY(guess_kinds(g, err));
+        TRY(impressions_read(g, q, err));
+        TRY(guess_drop_constant(g, q->keep_constant, err));
+        TRY(check_inputs(g, err));
+    }
     TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));
+    if (g->retrieval) return feed_plan(g, err);
     guess_plan_default(g);
     return ST_OK;
 }

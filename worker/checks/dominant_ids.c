@@ -8,9 +8,9 @@
 #include "common/base/log.h"
 #include "common/base/partition.h"
 #include "common/base/smaller.h"
+#include "common/math/busy_users.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/read/cursor.h"
-#include "data/prepared/retrieval/latest_users.h"
 
 #define WHAT "the check for dominant ids"
 
@@ -210,9 +210,9 @@ static size_t items_with_more(const struct dominant_ids *d, uint32_t rows)
 static void warn_of_busy_users(struct dominant_ids *d)
 {
     struct id_counts *users = &d->users;
-    const double ordinary = latest_users_ordinary(users->rows, users->ids.n);
+    const double ordinary = busy_users_ordinary(users->rows, users->ids.n);
     for (size_t i = 0, n = 0; i < users->ids.n && n < MOST_WARNINGS; i++) {
-        if (!latest_users_dominates(users->rows[i], ordinary, (double)d->n_positive) ||
+        if (!busy_users_dominates(users->rows[i], ordinary, (double)d->n_positive) ||
             !report_once(users, i))
             continue;
         const struct shown_id user = show(users, i);
@@ -239,7 +239,7 @@ static void warn_of_repeats(struct dominant_ids *d, uint32_t *repeats)
         const struct pair *p = &d->pairs[i];
         if (p->rows > repeats[p->user]) repeats[p->user] = p->rows;
     }
-    const double ordinary = latest_users_ordinary(repeats, d->users.ids.n);
+    const double ordinary = busy_users_ordinary(repeats, d->users.ids.n);
     for (size_t i = 0, n = 0; i < d->pair_keys.n && n < MOST_WARNINGS; i++) {
         const struct pair *p = &d->pairs[i];
         if (p->rows < fmax(FACTOR * ordinary, FEWEST_ROWS / 2.0)) continue;

@@ -152,7 +152,7 @@ void guess_hold_out_newest(struct guess *g, const struct guess_column *time, dou
     bool is_large = time->time == TIME_OTHER && time->profile->high > 1e5;
     bool is_text = time->formula && (time->time == TIME_TEXT || time->time == TIME_DATE);
     const char *value = is_text ? times_text(g, time) : times_expression(g, time);
-    const char *call = guess_print(g, "newest(%s%s, %.2g", value, is_large ? " + 0.5" : "", share);
+    const char *call = guess_print(g, "newest(%s%s, %.2g", value, is_large ? " + 0.5" : time->time == TIME_OTHER ? " + 0" : "", share);
     if (has_lists(g) && g->impressions->spans_times)
         call = guess_append(g, call, ", ", g->impressions->list_text);
     g->newest = guess_print(g, "%s)", call);

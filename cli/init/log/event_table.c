@@ -54,8 +54,10 @@ static void drop_rows(struct event_table *t)
         mem_free(c->codes);
         mem_free(c->values);
         key_set_close(&c->keys);
-        *c = (struct event_column){
-            .column = c->column, .is_clock = c->is_clock, .is_idle = c->is_idle};
+        *c = (struct event_column){.column = c->column,
+                                   .is_clock = c->is_clock,
+                                   .is_idle = c->is_idle,
+                                   .is_position = c->is_position};
     }
     mem_free(t->order);
     mem_free(t->marks);

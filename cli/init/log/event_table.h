@@ -21,9 +21,11 @@ struct event_value {
 
 struct event_column {
     struct guess_column *column;
-    bool is_clock;   /* its values can be read as real times, though they may be ids */
-    bool is_idle;    /* later readings leave it without codes and values */
-    uint32_t *codes; /* [n_rows] index in `values`, or NO_VALUE */
+    bool is_clock; /* its values can be read as real times, though they may be ids */
+    bool is_idle;  /* later readings leave it without codes and values */
+    bool is_position,
+        is_numbered;            /* it numbers the rows of another column; the reverse */
+    uint32_t *codes;            /* [n_rows] index in `values`, or NO_VALUE */
     struct event_value *values; /* [keys.n] */
     struct key_set keys;        /* hashes of the values */
     size_t present;             /* rows with a value */

@@ -140,7 +140,7 @@ static enum status merit_of_event(struct log_reading *l, const struct event_colu
                                   int *merit, struct error *err)
 {
     *merit = 0;
-    if (log_has_role(l, c) || log_is_position(l, c) || c->is_clock) return ST_OK;
+    if (log_has_role(l, c) || c->is_position || c->is_clock) return ST_OK;
     bool is_known = log_has_words_of_kinds(c);
     if ((c->keys.n > GUESS_BEHAVIOURS && !is_known) || 2 * c->present < l->table.n_rows)
         return ST_OK;
@@ -363,30 +363,26 @@ static void sum_up_behaviours(struct log_reading *l, struct guess_retrieval *r)
     r->seen = test_of(l, r, seen);
 }
 
-static const char *list_values(struct guess *g, const struct event_column *c)
-{
-    const char *list = "";
-    for (size_t k = 0; k < c->keys.n; k++)
-        list = guess_append(g, list, ", ", guess_print(g, "'%.30s'", c->values[k].text));
-    return list;
-}
-
 static enum status describe_kinds(struct log_reading *l, const struct sequels *s,
                                   struct guess_retrieval *r, struct error *err)
 {
     const struct event_column *c = l->event.c;
     struct ranked_kinds kinds = {.s = s};
+    const char *values = "";
+    for (size_t k = 0; k < c->keys.n; k++)
+        values =
+            guess_print(l->g, "%s%s'%.30s'", values, k ? ", " : "", c->values[k].text);
     uint32_t goal = l->q->goal ? find_value(c, l->q->goal) : NO_VALUE;
     if (l->q->goal && goal == NO_VALUE)
         return error_set(err, ST_USAGE,
                          "--goal: column '%s' has no value '%s'; choose one of %s",
-                         c->column->name, l->q->goal, list_values(l->g, c));
+                         c->column->name, l->q->goal, values);
     rank_kinds(c, goal, &kinds);
     if (!kinds.n_positive)
         return error_set(
             err, ST_USAGE,
             "no kind of event in column '%s' shows interest in an item; name one of %s with --goal VALUE",
-            c->column->name, list_values(l->g, c));
+            c->column->name, values);
     r->event = (struct guess_role){c->column, l->event.why};
     while (r->n_behaviours < s->n_kinds) add_behaviour(l, &kinds, r);
     choose_goal(&kinds, goal, r);

@@ -88,7 +88,7 @@ static const char *sort_column(struct log_reading *l, struct guess_retrieval *r,
     if (column->doubt) return column->doubt;
     if (!c) return "it may describe the event instead of the user or the item";
     if (tells_future(l, r, c)) return "it is known only after later events";
-    if (log_is_position(l, c)) return "a position that does not order the user's events";
+    if (c->is_position) return "a position that does not order the user's events";
     if (column->kind != GUESS_ID)
         return "it does not hold one category in each row, as context must";
     if (name_tells_repeat(column->name)) return "it follows from the user's history";

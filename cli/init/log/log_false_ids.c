@@ -7,7 +7,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
 #include "common/base/log.h"
-#include "data/prepared/retrieval/latest_users.h"
+#include "common/math/busy_users.h"
 
 enum {
     FEWEST_IDS = 30, /* fewer do not show what is usual */
@@ -47,7 +47,7 @@ static struct census take_census(struct log_reading *l, const struct event_colum
             id_look_of(c->values[k].text, of_users) == ID_PLAIN)
             s.most_plain = rows;
     }
-    s.ordinary = latest_users_ordinary(t->marks, c->keys.n);
+    s.ordinary = busy_users_ordinary(t->marks, c->keys.n);
     return s;
 }
 
@@ -183,7 +183,7 @@ static enum status judge_ids(struct census s, struct guess_retrieval *r,
             is_placeholder(&s, &id) ? "it does not look like a real id" : NULL;
         if (why && s.l->has_labels) continue;
         if (!why && !s.l->has_labels) why = why_no_person(&s, &id);
-        if (!why && !(s.of_users && latest_users_dominates(id.rows, s.ordinary, s.rows)))
+        if (!why && !(s.of_users && busy_users_dominates(id.rows, s.ordinary, s.rows)))
             continue;
         warn_of(&s, &id, why);
         if (why) list = guess_append(g, list, ", ", guess_constant(g, id.text));

@@ -6,7 +6,7 @@
 static bool may_hold_ids(const struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
-    if (log_has_role(l, c) || log_is_position(l, c) || c->keys.n < 2) return false;
+    if (log_has_role(l, c) || c->is_position || c->keys.n < 2) return false;
     if (c->column->kind == GUESS_NUMBER || c->column->read) return false;
     if (c->column->said == SAID_TOKEN) return true;
     bool has_fractions =
@@ -157,13 +157,6 @@ static bool stand_out(const struct free_ids *ids, size_t n)
 
 /* ---- which of two columns is the user ---- */
 
-static bool is_numbered(struct log_reading *l, const struct event_column *c)
-{
-    for (size_t i = 0; i < l->table.n_columns; i++)
-        if (l->numbered[i] == c) return true;
-    return false;
-}
-
 static double evenness(const struct event_column *c)
 {
     return pattern_variety(c) / (double)c->keys.n;
@@ -189,7 +182,7 @@ enum user_sign { USER_NONE, USER_FIRST, USER_EVEN, USER_SORTED, USER_VISITS, USE
 static enum user_sign sign_of_user(struct log_reading *l, const struct event_column *a,
                                    const struct event_column *b)
 {
-    if (is_numbered(l, a) && !is_numbered(l, b)) return USER_STEPS;
+    if (a->is_numbered && !b->is_numbered) return USER_STEPS;
     /* A few items have most of the rows. */
     if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b))
         return USER_NONE;

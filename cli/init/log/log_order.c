@@ -108,9 +108,8 @@ void log_find_positions(struct log_reading *l)
         double owners = (double)pattern_commonest(c);
         LOG_COLUMNS (owner, l) {
             bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
-            if (owner != c && fits && !log_is_position(l, c) &&
-                counts_steps(l, owner, NULL, c))
-                l->numbered[c - l->table.columns] = owner;
+            if (owner != c && fits && !c->is_position && counts_steps(l, owner, NULL, c))
+                c->is_position = owner->is_numbered = true;
         }
     }
 }

@@ -47,8 +47,6 @@ struct log_reading {
     /* The columns that mark dislikes and failures, apart from `event`. */
     const struct event_column *verdicts[EVENT_COLUMNS];
     size_t n_verdicts;
-    /* For each column that is a position, the column whose rows it numbers. */
-    struct event_column *numbered[EVENT_COLUMNS];
     /* The times of the sampled rows in ascending order, after log_measure(). */
     double *times;
     size_t n_times;
@@ -67,12 +65,6 @@ static inline bool log_has_role(const struct log_reading *l, const struct event_
 static inline bool log_has_clock(const struct log_reading *l)
 {
     return l->time.c && l->time.c->is_clock;
-}
-
-static inline bool log_is_position(const struct log_reading *l,
-                                   const struct event_column *c)
-{
-    return l->numbered[c - l->table.columns] != NULL;
 }
 
 /* ---- log_roles.c ---- */
@@ -100,7 +92,7 @@ enum status log_find_lists(struct log_reading *l, struct error *err) MUST_USE;
 bool log_is_time(const struct event_column *c);
 /* Takes the likeliest real time for l->time, unless that is set. */
 void log_find_clock(struct log_reading *l);
-/* Fills l->numbered. The table must have the order of the files. */
+/* Sets is_position and is_numbered. The table must have the order of the files. */
 void log_find_positions(struct log_reading *l);
 /* Whether a column numbers the sessions of each user. */
 bool log_numbers_sessions(struct log_reading *l, const struct event_column *user,

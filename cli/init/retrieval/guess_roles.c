@@ -75,7 +75,7 @@ static bool is_explained(struct log_reading *l, struct guess_column *column)
     bool is_category = guess_hints(column->name) & HINT_KEY;
     if (!c || !l->user.c || !l->item.c) return false;
     if (c == l->event.c) return !says_yes_and_no(column->profile);
-    if (log_has_role(l, c) || log_is_position(l, c) || name_tells_repeat(column->name))
+    if (log_has_role(l, c) || c->is_position || name_tells_repeat(column->name))
         return true;
     if (name_tells_verdict(column->name) == VERDICT_QUANTITY && column->profile->low < 0)
         return true;

@@ -22,7 +22,6 @@ static bool has_name(const struct list_cfg *names, const char *name)
 static enum status inspect_table(struct guess *g, const struct side_table *side,
                                  struct join_cfg *join, bool *listed, struct error *err)
 {
-    static const char *const nothing[] = {""};
     const struct guess_request plain = {0};
     const char *file = side->files.v[0];
     bool clean;
@@ -30,7 +29,7 @@ static enum status inspect_table(struct guess *g, const struct side_table *side,
                                        .delimiter = "",
                                        .skip_empty_rows = true,
                                        .values = &g->data.values,
-                                       .missing = {(const char **)nothing, 1, {0}}};
+                                       .missing = g->data.train.missing};
     TRY(guess_source(g, &join->source, &plain, &clean, err));
     const struct list_cfg *names = &join->source.columns;
     join->key.text = side->key ? side->key : names->n ? names->v[0] : "";

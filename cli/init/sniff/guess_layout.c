@@ -154,12 +154,9 @@ static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
 static enum status look_at_rows(struct guess *g, const struct guess_request *q,
                                 struct error *err)
 {
-    static const char *const nothing[] = {""};
     struct source_cfg *train = &g->data.train, *eval = &g->data.eval;
-    *train = (struct source_cfg){.delimiter = "",
-                                 .skip_empty_rows = true,
-                                 .values = &g->data.values,
-                                 .missing = {(const char **)nothing, 1, {0}}};
+    train->delimiter = "";
+    train->skip_empty_rows = true;
     if (q->command)
         TRY(command_split(g->arena, q->command, (struct origin){0}, "--command",
                           &train->command, err));

@@ -7,12 +7,11 @@
 #include "common/base/containers/array.h"
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
+#include "common/math/busy_users.h"
 
 #define WHAT "the users of the latest rows"
 
 enum {
-    FEWEST_USERS = 20, /* that show what is ordinary */
-    FEWEST_OUTLIERS = 4,
     /* A crawler has more items than this, and so many times those of an ordinary user. */
     CRAWLER_ITEMS = 50,
     CRAWLER_FACTOR = 4
@@ -98,26 +97,6 @@ void latest_users_limit_time(struct latest_users *l, double time)
 
 /* ---- surplus rows ---- */
 
-/* The amount is found bit by bit, which needs no sorted copy. */
-double latest_users_ordinary(const uint32_t *amounts, size_t n)
-{
-    if (n < FEWEST_USERS) return INFINITY;
-    size_t n_outliers = n / 100 > FEWEST_OUTLIERS ? n / 100 : FEWEST_OUTLIERS;
-    uint32_t amount = 0;
-    for (uint32_t bit = UINT32_C(1) << 31; bit; bit /= 2) {
-        size_t n_reaching = 0;
-        for (size_t i = 0; i < n; i++) n_reaching += amounts[i] >= amount + bit;
-        if (n_reaching > n_outliers) amount += bit;
-    }
-    return amount;
-}
-
-bool latest_users_dominates(double rows, double ordinary, double all_rows)
-{
-    const double fewest_rows = 100, factor = 5, least_share = 0.02;
-    return rows >= fmax(fmax(fewest_rows, factor * ordinary), least_share * all_rows);
-}
-
 struct user_items {
     struct key_set users, pairs;
     uint32_t *n_items; /* [users.n] */
@@ -143,7 +122,7 @@ static bool find_repeats(const struct latest_users *l, struct user_items *u,
 static void find_crawlers(const struct latest_users *l, const struct user_items *u,
                           uint32_t *surplus)
 {
-    double ordinary = latest_users_ordinary(u->n_items, u->users.n);
+    double ordinary = busy_users_ordinary(u->n_items, u->users.n);
     double most = fmax(CRAWLER_FACTOR * ordinary, CRAWLER_ITEMS);
     for (size_t i = 0; i < l->n; i++)
         if (u->n_items[key_set_find(&u->users, l->v[i].user)] > most)

@@ -43,10 +43,4 @@ void latest_users_limit_time(struct latest_users *l, double time);
 enum status latest_users_surplus(const struct latest_users *l, uint32_t *surplus,
                                  struct error *err) MUST_USE;
 
-/* Given an amount for each of n users, returns that of a busy but ordinary one: the largest but for
- * four users, or but for one in a hundred. It is INFINITY if the users are too few to tell. */
-double latest_users_ordinary(const uint32_t *amounts, size_t n);
-/* Whether a user with so many of all rows shapes what is learnt for everybody. */
-bool latest_users_dominates(double rows, double ordinary, double all_rows);
-
 #endif
