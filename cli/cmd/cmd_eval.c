@@ -326,6 +326,8 @@ int cmd_eval(int argc, char **argv)
     }
     if (st == ST_OK && a.n_files)
         settings->data.eval = scoring_files(settings, a.files, a.n_files, "FILE");
+    else if (st == ST_OK && a.on == all_rows)
+        st = scoring_use_first_training(&a.scoring, &path, &settings, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = run(&a, &job, path, &err);
     int code = job_close(&job, st, &err);

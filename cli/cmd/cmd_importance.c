@@ -329,6 +329,7 @@ int cmd_importance(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) st = check_tasks(settings, &err);
+    if (st == ST_OK) st = scoring_use_first_training(&a.scoring, &path, &settings, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = run(&a, &job, path, &err);
     int code = job_close(&job, st, &err);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/job/holdout.h"
 #include "cli/job/input_format.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -59,19 +60,22 @@ static enum status check_calibration_kept(const struct common_args *c, const str
     return ST_OK;
 }
 
-static enum status settings_from(const struct common_args *c, bool calibrates, const char *text, const char *what,
+static enum status settings_from(const struct scoring_args *a, const char *text, const char *what,
                                  struct lists_source lists, struct settings **out, struct error *err)
 {
+    const struct common_args *c = &a->common;
     struct settings *then = NULL, *now = NULL;
     enum status st = settings_parse(text, what, NULL, 0, &then, err);
-    if (st == ST_OK)
+    if (st == ST_OK && c->config && a->stands_in)
+        st = settings_load_to_measure(c->config, c->sets, c->n_sets, &now, err);
+    else if (st == ST_OK)
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : settings_parse(text, what, c->sets, c->n_sets, &now, err);
     if (st == ST_OK) st = settings_inherit(now, text, INHERIT_RUN, err);
     if (st == ST_OK && c->config) st = settings_check_paths(now, err);
     if (st == ST_OK) st = assemble_check(now, err);
     if (st == ST_OK) st = check_model(then, now, what, err);
-    if (st == ST_OK && !calibrates) st = check_calibration_kept(c, then, now, what, err);
+    if (st == ST_OK && !a->calibrates) st = check_calibration_kept(c, then, now, what, err);
     if (st == ST_OK) st = lists_attach(then, lists, now, err);
     settings_destroy(then);
     if (st != ST_OK) {
@@ -87,7 +91,7 @@ static enum status settings_from(const struct common_args *c, bool calibrates, c
 enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
                                   struct lists_source lists, struct settings **out, struct error *err)
 {
-    return settings_from(c, false, text, what, lists, out, err);
+    return settings_from(&(struct scoring_args){.common = *c}, text, what, lists, out, err);
 }
 
 enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
@@ -105,9 +109,26 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
                                                               path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
     enum status st =
-        settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
+        settings_from(a, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
     if (st == ST_OK) st = carried_attach(*out, ckpt, err);
     ckpt_close(ckpt);
+    return st;
+}
+
+enum status scoring_use_first_training(struct scoring_args *a, char **path, struct settings **settings,
+                                       struct error *err)
+{
+    char *first = (*settings)->holdout ? holdout_counterpart(*path) : NULL, *again = NULL;
+    if (!first) return ST_OK;
+    if (launcher_rank() == 0)
+        log_line(LOG_INFO, "ckpt", "the run has learnt the rows of data.holdout, so its first training scores them");
+    settings_destroy(*settings);
+    *settings = NULL;
+    mem_free(*path);
+    a->ckpt = *path = first;
+    a->stands_in = true;
+    enum status st = scoring_settings(a, &again, settings, err);
+    mem_free(again);
     return st;
 }
 

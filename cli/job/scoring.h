@@ -14,6 +14,7 @@ struct scoring_args {
     const char *ckpt; /* checkpoint or run directory */
     bool hash_first;  /* the choice of scoring_settings is final */
     bool calibrates;  /* the command fits a calibration, so its keys may change */
+    bool stands_in;   /* `ckpt` is the first training of the run that the user named */
     size_t servers;   /* SIZE_MAX: as configured */
 };
 
@@ -38,7 +39,12 @@ struct scoring_args {
 enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
                              struct error *err) MUST_USE;
 
-/* The same for a configuration that came with a model as text; what: for messages. */
+/* For a command that reads data.eval, after scoring_settings(). A run with data.holdout has learnt
+ * its test rows, so its first training replaces *path, *settings and a->ckpt, if it is still there. */
+enum status scoring_use_first_training(struct scoring_args *a, char **path, struct settings **settings,
+                                       struct error *err) MUST_USE;
+
+/* The same as scoring_settings() for a configuration that came with a model as text; what: for messages. */
 enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
                                   struct lists_source lists, struct settings **out, struct error *err) MUST_USE;
 

@@ -233,6 +233,8 @@ int cmd_predict(int argc, char **argv)
         free(a.scoring.common.sets);
         return cli_finish(st, &err);
     }
+    if (st == ST_OK && !a.n_input && a.vectors == N_SIDES)
+        st = scoring_use_first_training(&a.scoring, &path, &settings, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = run(&a, &job, path, &err);
     int code = job_close(&job, st, &err);

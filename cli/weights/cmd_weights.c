@@ -266,6 +266,8 @@ int cmd_weights(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK) st = scoring_settings(&a.scoring, &w.ckpt, &w.settings, &err);
     bool is_feed = st == ST_OK && weights_are_of_feed(&a.goal, w.settings);
+    if (st == ST_OK && !is_feed)
+        st = scoring_use_first_training(&a.scoring, &w.ckpt, &w.settings, &err);
     int code = is_feed ? weights_fit_feed(&a.scoring, &a.goal, w.settings, w.ckpt)
                        : search_weights(&w, st, &err);
     weights_close(&w);

@@ -44,10 +44,19 @@ expect_exit 0 "the finished run starts again" "${held[@]}" --run-dir plain
 same_bytes "  and prints the same" printed "$out"
 same_bytes "  without a first training" first.jsonl plain/holdout/metrics.jsonl
 same "the result names the rows" 'day > 8' "$(json where <plain/result.json)"
+for command in eval predict importance; do
+    run "$MTPS" $command plain-split
+    cp "$out" expected
+    expect_exit 0 "$command without files" "$MTPS" $command plain
+    same_bytes "  uses the first training" expected "$out"
+done
+mv plain/holdout first
 expect_error 64 'has learnt the rows of data.holdout' "eval does not test on learnt rows" "$MTPS" eval plain
+mv first plain/holdout
 rows 4001 4400 >new.csv
 expect_exit 0 "but on new ones" "$MTPS" eval plain new.csv
 expect_exit 0 "a bundle" "$MTPS" export plain -o bundles
+expect_exit 0 "  is verified" "$MTPS" verify-export --ckpt plain --bundle bundles
 check "  has the metrics in its card" grep -rq 'On data.holdout: .*day > 8.*first training' bundles
 same "  and no key that older servers lack" 0 "$(cat bundles/*/model.mtps | grep -ac holdout)"
 
