@@ -296,6 +296,9 @@ enum status guess_leave_out(struct guess_column *c, const char *why);
 void guess_unsupported(struct guess *g, const char *what, const char *name,
                        const char *why);
 
+/* The weight that gives a rare binary task about the gradients of the most frequent one. */
+double guess_task_weight(const struct guess *g, const struct guess_task *t);
+
 /* Whether the planned model has first-order weights, which need an optimizer. */
 bool guess_has_wide_part(const struct guess_plan *p);
 

@@ -12,7 +12,7 @@
 #include "data/counters/arithmetic/freshness.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 86400 };
-enum { MOST_COUNTERS = 24, MOST_OTHER_TASKS = 3, MOST_CATEGORIES = 3 };
+enum { MOST_COUNTERS = 32, MOST_OTHER_TASKS = 7, MOST_CATEGORIES = 3 };
 
 /* ---- periods ---- */
 
@@ -178,16 +178,16 @@ static const struct guess_task *main_task(const struct guess *g)
     return best;
 }
 
-static void add_item_rates(struct counter_draft *d, const struct guess_task *task)
+/* The rate of the main task has the plain name. */
+static void add_rates(struct counter_draft *d, const char *name, const char *period)
 {
     struct guess *g = d->g;
-    const char *longer = fading(d, d->periods.longer);
-    add_rate(d, "item_rate", task, longer);
-    add_rate(d, "item_rate_lately", task, fading(d, d->periods.brief));
+    const struct guess_task *task = main_task(g);
     size_t n_others = 0;
+    add_rate(d, name, task, period);
     for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
         if (t != task && has_rate(t) && n_others++ < MOST_OTHER_TASKS)
-            add_rate(d, guess_print(g, "item_rate_%s", t->name), t, longer);
+            add_rate(d, guess_print(g, "%s_%s", name, t->name), t, period);
 }
 
 static void add_item_counters(struct counter_draft *d, const struct guess_task *task)
@@ -197,7 +197,8 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     double typical = d->g->survey->item_rows / 4;
     d->comment = "How often the item is chosen, how much it is shown, and how old it is.";
     group_by(d, d->g->impressions->item, NULL);
-    if (task) add_item_rates(d, task);
+    if (task) add_rates(d, "item_rate", fading(d, p->longer));
+    if (task) add_rate(d, "item_rate_lately", task, fading(d, p->brief));
     add_count(d, "item_shown", fading(d, p->longer), typical);
     add_count(d, "item_shown_lately", fading(d, p->brief),
               typical * p->brief / p->longer);
@@ -228,7 +229,7 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
     add_count(d, "user_shown_lately", fading(d, d->periods.brief),
               g->impressions->mean_length);
     add_seconds(d, "user_pause", "seconds");
-    add_rate(d, "user_rate", task, lasting(d));
+    add_rates(d, "user_rate", lasting(d));
     d->comment = "That rate among items like this one.";
     size_t n_categories = 0;
     for (size_t i = 0; i < g->n_columns; i++) {
@@ -241,15 +242,34 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
     }
 }
 
+/* A shared embedding mostly learns the frequent labels, but a rate serves its own. */
+static void add_label_rates(struct counter_draft *d)
+{
+    const struct guess *g = d->g;
+    const char *period =
+        g->survey->is_short_lived ? lasting(d) : fading(d, d->periods.longer);
+    d->comment = "Each label's rate, and the number of rows behind it.";
+    if (!(g->plan.counters & DRAFTED_ITEM)) {
+        group_by(d, g->impressions->item, NULL);
+        add_rates(d, "item_rate", period);
+        add_count(d, "item_shown", period, g->survey->item_rows / 4);
+    }
+    group_by(d, g->impressions->user, NULL);
+    add_rates(d, "user_rate", period);
+    /* Without the delay, this would tell a row's place within a visit. */
+    add_count(d, "user_shown", guess_print(d->g, "%s, delay: 5 min", period), 0);
+}
+
 static struct counter_draft draft_of(struct guess *g)
 {
     struct counter_draft d = {.g = g};
     if (!g->plan.counters) return d;
-    assert(!(g->plan.counters & ~drafted_counters_allowed(g)));
+    assert(!(g->plan.counters & ~(drafted_counters_allowed(g) | DRAFTED_RATES)));
     d.periods = periods_of(g);
     if (g->plan.counters & DRAFTED_ITEM) add_item_counters(&d, main_task(g));
     if (g->plan.counters & DRAFTED_PAIR) add_pair_counters(&d, main_task(g));
     if (g->plan.counters & DRAFTED_USER) add_user_counters(&d, main_task(g));
+    if (g->plan.counters & DRAFTED_RATES) add_label_rates(&d);
     return d;
 }
 
@@ -272,6 +292,12 @@ unsigned drafted_counters_allowed(const struct guess *g)
     return sets;
 }
 
+bool drafted_counters_may_add_rates(const struct guess *g)
+{
+    return g->survey && !g->impressions->has_lists && g->impressions->user &&
+           main_task(g);
+}
+
 struct list_cfg drafted_counters_names(struct guess *g)
 {
     const struct counter_draft d = draft_of(g);
@@ -289,7 +315,9 @@ const char *drafted_counters_memory(struct guess *g)
 
 static const char *freshness(struct guess *g)
 {
-    const struct counter_cfg fastest = {.half_life = periods_of(g).brief};
+    const struct periods p = periods_of(g);
+    const struct counter_cfg fastest = {
+        .half_life = g->plan.counters == DRAFTED_RATES ? p.longer : p.brief};
     return guess_print(
         g,
         "should be renewed about every %s, and are stale after %s; "
@@ -342,8 +370,8 @@ static void write_flags(struct guess *g, size_t column, struct buffer *b)
 
 void drafted_counters_write_features(struct guess *g, struct buffer *b)
 {
-    if (!drafted_counters_allowed(g)) return;
-    for (size_t i = 0; i < g->n_columns; i++) write_flags(g, i, b);
+    if (drafted_counters_allowed(g))
+        for (size_t i = 0; i < g->n_columns; i++) write_flags(g, i, b);
     const struct counter_draft d = draft_of(g);
     if (d.n)
         text_comment(

@@ -12,12 +12,14 @@
 enum drafted_counters {
     DRAFTED_ITEM = 1, /* the item's rates, demand and age */
     DRAFTED_PAIR = 2, /* how often this user was shown this item, and chose it */
-    DRAFTED_USER =
-        4 /* the user's activity, and rate overall and in the item's categories */
+    DRAFTED_USER = 4, /* the user's activity, and rates overall and by category */
+    DRAFTED_RATES = 8 /* each label's rate by user and by item, in a log without lists */
 };
 
 /* The sets that the log allows. It needs survey_log(). */
 unsigned drafted_counters_allowed(const struct guess *g);
+/* DRAFTED_RATES is never among those, because only a trial adds it. This tells whether one may. */
+bool drafted_counters_may_add_rates(const struct guess *g);
 /* The names of the counters in g->plan, which are also those of their features. */
 struct list_cfg drafted_counters_names(struct guess *g);
 /* The time after which an idle user or item is forgotten, such as "7 d". It needs g->survey. */

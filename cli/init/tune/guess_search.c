@@ -24,11 +24,14 @@ enum { LEAST_TRIALS = 7 };
 /* Counters bring further choices, and so further trials. */
 enum { LEAST_TRIALS_WITH_COUNTERS = 11 };
 
+/* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
+enum { MOST_EPOCHS = 25, MOST_EPOCHS_WITH_COUNTERS = 5 };
+
 /* ---- recipes ---- */
 
 /* Choices that do not depend on the number of rows, so that they carry over from a sample. */
 struct recipe {
-    bool screened, trend, wide;
+    bool screened, trend, wide, weighs_tasks;
     enum guess_pieces pieces;
     enum guess_amounts amounts;
     enum guess_ids ids;
@@ -53,6 +56,13 @@ static bool has_rare_ids(const struct guess *g)
     return false;
 }
 
+static bool has_rare_tasks(const struct guess *g)
+{
+    for (size_t k = 0; k < g->n_tasks; k++)
+        if (guess_task_weight(g, &g->tasks[k]) > 1) return true;
+    return false;
+}
+
 /* Weight decay limits the size of the outputs, and regression labels are not rescaled. */
 static bool has_large_labels(const struct guess *g)
 {
@@ -74,6 +84,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->ids = r->ids;
     p->counters = r->counters;
     p->list_weight = r->list_weight;
+    p->weighs_tasks = r->weighs_tasks;
     p->dropout = r->dropout;
     p->members = r->members;
     if (p->expert)
@@ -151,6 +162,8 @@ static double score_of(const struct guess *g, struct trial_result r)
 static double least_gain(const struct search *t, const struct recipe *r)
 {
     if (t->best.counters & ~r->counters || r->list_weight < t->best.list_weight) return 0;
+    /* Counters must be kept fresh in serving, so their gain must be clear. */
+    if (r->counters & ~t->best.counters) return fmax(0.005, 2 / sqrt(t->sampled));
     if (has_lists(t->g))
         return fmax(0.0005, 0.2 / sqrt(t->g->rows / t->g->impressions->mean_length));
     return fmax(0.0005, 2 / t->sampled);
@@ -167,7 +180,7 @@ static void share_features(struct guess *g)
 {
     if (!drafted_counters_allowed(g)) return;
     struct guess wanted = *g;
-    g->plan.counters = drafted_counters_allowed(g);
+    g->plan.counters |= drafted_counters_allowed(g);
     g->plan.ids = g->survey->is_short_lived ? IDS_LASTING : IDS_ALL;
     const struct list_cfg all = drafted_counters_names(g),
                           kept = drafted_counters_names(&wanted);
@@ -289,6 +302,32 @@ static enum status try_impressions(struct search *t, struct error *err)
     if (t->g->survey && !t->g->survey->is_short_lived)
         TRY(try_without(t, DRAFTED_ITEM, "without the item's counters", err));
     return try_ids(t, err);
+}
+
+/* Only later rows can judge counters. If the trials use random rows, both recipes are compared on
+ * the newest, and the trials stay with these if the rates win. */
+static enum status try_rates(struct search *t, const char *newest, struct error *err)
+{
+    struct search later = *t;
+    struct recipe r = t->best;
+    r.counters |= DRAFTED_RATES;
+    r.most_epochs = MOST_EPOCHS_WITH_COUNTERS;
+    if (newest != t->folds[0].valid_where) {
+        later.folds[0].valid_where = newest;
+        later.result.auc = -(double)INFINITY;
+        TRY(attempt(&later, &t->best, "the same on the newest rows", err));
+    }
+    TRY(attempt(&later, &r, "with each label's rates by user and item", err));
+    if (later.improved) *t = later;
+    t->n_tried = later.n_tried;
+    return ST_OK;
+}
+
+static enum status try_equal_weights(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    r.weighs_tasks = false;
+    return t->best.weighs_tasks ? attempt(t, &r, "all tasks alike", err) : ST_OK;
 }
 
 static enum status try_features(struct search *t, struct error *err)
@@ -421,6 +460,9 @@ static enum status run_trials(struct search *t, struct error *err)
 {
     if (needs_newest_rows(t->g))
         TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
+    const char *newest = t->g->valid_where;
+    bool tries_rates = t->g->rows >= ROWS_FOR_VALID && drafted_counters_may_add_rates(t->g);
+    if (tries_rates && !newest) TRY(guess_newest_rows(t->g, 0.2, &newest, err));
     TRY(prepare_trials(t, err));
     log_line(LOG_INFO, "init",
              "tuning the model with trial runs on %.0f rows; --quick skips them",
@@ -428,8 +470,13 @@ static enum status run_trials(struct search *t, struct error *err)
     TRY(attempt(t, &t->best, "the usual settings", err));
     if (!t->improved) return ST_OK;
     TRY(try_impressions(t, err));
-    TRY(try_features(t, err));
+    if (tries_rates && newest) TRY(try_rates(t, newest, err));
+    /* With counters, other features cost much of the budget, because the rows are counted again. */
+    bool is_counted = t->best.counters & DRAFTED_RATES;
+    if (!is_counted) TRY(try_features(t, err));
     TRY(try_lengths(t, err));
+    TRY(try_equal_weights(t, err));
+    if (is_counted) TRY(try_features(t, err));
     TRY(try_networks(t, err));
     return try_ensemble(t, err);
 }
@@ -480,12 +527,21 @@ static void plan_one_pass(struct guess *g)
 
 /* ---- a log of impressions ---- */
 
+/* With under ten positives for each column, a second epoch would only memorise them. Other drafts
+ * have early stopping against that. */
+static bool has_few_positives(const struct guess *g)
+{
+    double most = 0;
+    for (size_t k = 0; k < g->n_tasks; k++) most = fmax(most, (double)g->tasks[k].positives);
+    return most * g->rows / (double)g->rows_seen < 10 * (double)g->n_columns;
+}
+
 static void plan_impressions(struct guess *g, struct recipe *r)
 {
     r->list_weight = list_weights_by_rule(g);
     r->counters = drafted_counters_allowed(g);
-    /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
-    r->most_epochs = r->counters ? 5 : 25;
+    r->most_epochs = r->counters ? MOST_EPOCHS_WITH_COUNTERS : MOST_EPOCHS;
+    if (r->list_weight > 0 && has_few_positives(g)) r->most_epochs = 1;
     if (!r->counters || !g->survey->is_short_lived) return;
     r->ids = IDS_COMMON;
     /* Without rare ids, many rows leave little to memorise. */
@@ -511,6 +567,7 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
         .pieces = g->rows >= ROWS_FOR_EDGES && !g->sparse ? PIECES_TREES : PIECES_NONE,
         .wide = g->rows >= 5e5,
         .amounts = AMOUNTS_AS_BOTH,
+        .weighs_tasks = has_rare_tasks(g),
         .length = 1,
         .memory = 3,
         .dropout = g->rows >= 3e6 ? 0 : 0.2};

@@ -208,7 +208,7 @@ static void write_data(struct guess *g, struct buffer *b)
     }
     if (g->impressions) impressions_write_roles(g, b);
     drafted_counters_write(g, b);
-    if (!drafted_counters_allowed(g)) suggest_counters(g, b);
+    if (!drafted_counters_allowed(g) && !g->plan.counters) suggest_counters(g, b);
     if (g->retrieval) feed_write_data(g, b);
     write_bad_rows(g, b);
     buffer_puts(b, "\n");
@@ -245,6 +245,14 @@ static void write_tables(struct guess *g, struct buffer *b)
     buffer_puts(b, "\n");
 }
 
+/* Where counters describe the items, ids matter little, and trials leave some of them unread. */
+static bool gives_own_embeddings(const struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (guess_has_rare_ids(g, &g->columns[i])) return !drafted_counters_allowed(g);
+    return false;
+}
+
 static void write_task(const struct guess *g, const struct guess_task *t,
                        struct buffer *b)
 {
@@ -256,6 +264,9 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     if (t->present) text_entry(b, ", present: ", t->present, "");
     if (t->loss != LOSS_BCE) buffer_printf(b, ", loss: %s", losses[t->loss]);
     if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
+    if (g->plan.weighs_tasks && guess_task_weight(g, t) > 1)
+        buffer_printf(b, ", weight: %g%s", guess_task_weight(g, t),
+                      gives_own_embeddings(g) ? ", own_dim: 1" : "");
     double list_weight = list_weights_of_task(g, t);
     if (list_weight > 0) buffer_printf(b, ", list_weight: %g", list_weight);
     if (t->options) buffer_printf(b, ", %s", t->options);
@@ -278,6 +289,9 @@ static void write_tasks(const struct guess *g, struct buffer *b)
         text_comment(
             b, 2, "No --label was given. Each label below was chosen because it is %s.",
             g->picked);
+    if (g->plan.weighs_tasks)
+        text_comment(b, 2, "Rare labels get a weight, so that the shared layers learn them too.%s",
+                     gives_own_embeddings(g) ? " With own_dim, they also have a bias for each id." : "");
     if (g->plan.list_weight > 0)
         text_comment(b, 2,
                      "list_weight adds a loss for the order within each list. A smaller weight "

@@ -51,7 +51,7 @@ expect_exit 0 "  a hot start adds a task" train news.yaml --run-dir more --set t
 check "  and learns it" holds "$(metric like list_auc) > 0.6"
 
 draft news --quick --label like
-check "  a rare task gets a weak list loss" has 'like, list_weight: 3}'
+check "  a rare task gets a weak list loss" has 'like, weight: [2-9], list_weight: 3}'
 check "  and no calibration" has '^calibration: .tasks: \[click\]'
 
 cut -d, -f 2,4,6 news.csv >unlisted.csv
