@@ -7,6 +7,7 @@
 #include "cli/config/from_rows.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
+#include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
@@ -15,6 +16,7 @@
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
 #include "model/assemble/describe.h"
+#include "worker/hot/plan/hot_changes.h"
 #include "worker/session/session.h"
 
 enum {
@@ -132,12 +134,17 @@ enum status compare_inherit(struct settings *s, struct error *err)
     struct ckpt *c = NULL;
     char *path = NULL;
     TRY(from_rows_settle(s, false, err));
-    if (!settings_can_inherit(s) || !h->from || h->mode == HOT_COLD) return ST_OK;
+    if (!h->from || h->mode == HOT_COLD) return ST_OK;
     enum status st = ckpt_resolve_to_load(h->from, NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
     mem_free(path);
     if (st != ST_OK) return ST_OK;
     st = settings_inherit(s, ckpt_meta(c)->config, INHERIT_WEIGHTS, err);
+    if (st == ST_OK && !ckpt_n_tensors(c)) st = ckpt_read_state(c, err);
+    if (st == ST_OK && !hot_is_imported(c)) st = own_dim_for_hot_start(s, ckpt_meta(c)->config, err);
+    /* cell.yaml gets these numbers, and a finished run is reused only if that file agrees. */
+    for (size_t k = 0; k < s->n_ranking_tasks; k++)
+        if (s->tasks[k].own_dim) s->tasks[k].own_dim_is_auto = false;
     ckpt_close(c);
     return st;
 }
