@@ -336,7 +336,7 @@ bool name_tells_deed(const char *name)
     WORD_LIST(deeds, "stay", "dwell", "watching", "watched", "reading", "scroll");
     WORD_LIST(known, "count", "cnt", "num", "rate", "avg", "mean", "score", "user",
               "item", "hist", "history", "past", "last", "prev", "prior", "since", "sale",
-              "price", "d", "days");
+              "price", "d", "days", "before", "ever", "already", "earlier");
     return (name_tells_chosen(name) || has_word(name, deeds)) && !has_word(name, known) &&
            !(guess_hints(name) & HINT_ID);
 }

@@ -35,10 +35,11 @@ same_count "  are labels" 2 "$(grep -c '{label: ' draft.yaml)"
 log 900 10 100 search_id hotel_id paid=x click
 drafts "an item's price that is empty without a click"
 check "  is a leak" has '#   x +label leak'
-log 300 10 100 day=date stars=f booking_no=x booking_no=z profile=open_profile click booking
+log 300 10 100 day=date stars=f booking_no=x booking_no=z profile=open_profile profile=clicked_before click booking
 drafts "two leaks that decide each other"
 same_count "  are both dropped" 2 "$(grep -c '#   [xz] *label leak' draft.yaml)"
 check "  another action gets a warning" grep -q "'open_profile' may leak" "$err"
+same "  but an earlier one gets none" 0 "$(grep -c clicked_before "$err")"
 check "  numbered days split the rows" has '(holdout|where): .*date'
 trains
 
