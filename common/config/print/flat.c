@@ -351,6 +351,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
         return flat_list(f, o, base, key);
     default:
         if (!strcmp(key, "train.epochs")) flag = auto_epochs_is_set(f->s);
+        if (!strcmp(o->key, "own_dim")) flag = true; /* auto stands for its number by now */
         put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
         return add(f, key);
     }
