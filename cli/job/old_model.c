@@ -16,8 +16,8 @@ struct measuring {
     struct job job;            /* the run's ranks, with the old model's settings */
     const struct session *run; /* NULL at a server */
     struct ckpt *ckpt;
-    bool is_on_eval;           /* or else on data.valid */
-    struct error obstacle;     /* why there are no figures; else its text is empty */
+    bool is_on_eval;       /* or else on data.valid */
+    struct error obstacle; /* why there are no figures; else its text is empty */
 };
 
 /* ---- the rows ---- */
@@ -85,7 +85,8 @@ static enum status prepare(struct measuring *m, const char *path,
     TRY(job_agree(j, read_settings(m, path, now, err), "opening the old model", err));
     const struct session_spec data = {.settings = j->settings,
                                       .net = j->net,
-                                      .uses = m->is_on_eval ? SESSION_EVAL : SESSION_VALID};
+                                      .uses =
+                                          m->is_on_eval ? SESSION_EVAL : SESSION_VALID};
     TRY(job_data(j, &data, err));
     TRY(scoring_check_rows(j, path, NULL, err));
     return job_make_model(j, m->ckpt, err);
@@ -99,9 +100,9 @@ static enum status load(struct measuring *m, struct dataset *data, struct error 
     const struct job *j = &m->job;
     struct arena arena = {0};
     const struct wire_keys *keys = NULL;
-    enum status st = j->settings->retrieve
-                         ? ST_OK
-                         : needed_rows_find(j->session, data, m->ckpt, &arena, &keys, err);
+    enum status st = j->settings->retrieve ? ST_OK
+                                           : needed_rows_find(j->session, data, m->ckpt,
+                                                              &arena, &keys, err);
     if (st == ST_OK) st = saver_load_keys(j->session, j->client, m->ckpt, keys, err);
     arena_close(&arena);
     return st;
@@ -110,13 +111,13 @@ static enum status load(struct measuring *m, struct dataset *data, struct error 
 static enum status score(struct measuring *m, struct error *err)
 {
     struct job *j = &m->job;
-    const struct scorer_spec scorer = {
-        .session = j->session,
-        .data = m->is_on_eval ? j->session->eval : j->session->valid,
-        .client = j->client,
-        .crew = &j->crew,
-        .threads = j->threads,
-        .uncalibrated = !m->is_on_eval};
+    const struct scorer_spec scorer = {.session = j->session,
+                                       .data = m->is_on_eval ? j->session->eval
+                                                             : j->session->valid,
+                                       .client = j->client,
+                                       .crew = &j->crew,
+                                       .threads = j->threads,
+                                       .uncalibrated = !m->is_on_eval};
     enum status st = j->leader ? load(m, scorer.data, err) : ST_OK;
     if (st != ST_OK && !saver_may_be_damage(st)) return st;
     if (st != ST_OK) m->obstacle = *err; /* the hot start falls back, or reports it */

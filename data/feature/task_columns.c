@@ -111,7 +111,8 @@ static bool covers(const struct name_index *index, const char *const *columns, s
     struct expr *e = NULL;
     if (f->cross.n) return true;
     if (f->expr.text) {
-        bool is_known = expr_parse_indexed(&f->expr, columns, n, &index->names, &e, NULL) == ST_OK;
+        bool is_known =
+            expr_parse_indexed(&f->expr, columns, n, &index->names, &e, NULL) == ST_OK;
         if (is_known) expr_destroy(e);
         return is_known;
     }

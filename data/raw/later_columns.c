@@ -25,7 +25,8 @@ static enum status add_of_file(const struct source_cfg *source, const char *file
 
 static bool needs_more(const struct settings *s, const struct raw_columns *c)
 {
-    if (!s->follow.enabled && !task_columns_cover_features(s, c->names, c->n)) return true;
+    if (!s->follow.enabled && !task_columns_cover_features(s, c->names, c->n))
+        return true;
     return !task_columns_are_complete(s, c->names, c->n) &&
            task_columns_have_a_label(s, c->names, c->n);
 }

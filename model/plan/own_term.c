@@ -50,8 +50,7 @@ struct plan_value own_term_take(struct plan *p, size_t task)
     if (in.width == in.n_fields)
         stack.start = START_EVEN;
     else
-        stack.hidden = (struct mlp_cfg){.layers = {units, 1},
-                                        .activation = ACT_SILU};
+        stack.hidden = (struct mlp_cfg){.layers = {units, 1}, .activation = ACT_SILU};
     const struct plan_value term = plan_stack(p, &stack, in);
     if (p->status != ST_OK) return (struct plan_value){0};
     node_of(p, term.pieces[0])->task = task;

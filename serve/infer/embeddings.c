@@ -36,7 +36,8 @@ static bool make_room(struct embeddings *e)
     for (size_t i = 0; i < schema->n_ids; i++) {
         size_t feature = schema->plan->ids[i];
         occurrences += e->chunk->ids[i].n;
-        for (const struct task_input *in = kinds->task_inputs_of[feature]; in; in = in->next)
+        for (const struct task_input *in = kinds->task_inputs_of[feature]; in;
+             in = in->next)
             own += e->chunk->ids[i].n;
         if (!e->model->tables.projected[feature] || kinds->task_inputs_of[feature])
             e->n_slots[schema->features[feature].table] += e->chunk->ids[i].n;

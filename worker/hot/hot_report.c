@@ -356,7 +356,7 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     for (char *line; (line = strsep(&rest, "\n")) && *line;)
         log_line(LOG_DETAIL, "hot", "%s", line);
     mem_free(text);
-    log_summary(h, coverage, run_dir);
+    if (!h->plan->settings->split_by) log_summary(h, coverage, run_dir); /* the run itself follows */
     warn_of_notes(h->plan->notes, h->plan->n_notes);
     warn_of_notes(h->state.v, h->state.n);
     write_file(h, coverage, run_dir);

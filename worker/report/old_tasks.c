@@ -69,8 +69,7 @@ static json_t *comparable(const char *on, json_t *all_before, const json_t *all_
 {
     json_t *before = json_object(), *after = json_object(), *then;
     const char *task;
-    json_object_foreach(all_before, task, then)
-    {
+    json_object_foreach (all_before, task, then) {
         json_t *now = json_object_get(all_after, task);
         if (!json_equal(json_object_get(then, "rows"), json_object_get(now, "rows")))
             continue;
@@ -81,7 +80,7 @@ static json_t *comparable(const char *on, json_t *all_before, const json_t *all_
 }
 
 void old_tasks_add_json(const struct settings *s, const struct metric_result *valid,
-                          json_t *result)
+                        json_t *result)
 {
     char path[PATH_MAX];
     if (!s->hot_start.given) return;
@@ -92,7 +91,8 @@ void old_tasks_add_json(const struct settings *s, const struct metric_result *va
         after = json_incref(json_object_get(result, "eval"));
     else if (on && valid)
         after = report_scores_json(s, valid);
-    json_t *both = after ? comparable(on, json_object_get(stored, "before"), after) : NULL;
+    json_t *both =
+        after ? comparable(on, json_object_get(stored, "before"), after) : NULL;
     if (json_object_size(json_object_get(both, "before"))) {
         /* Scripts look for "eval" last. */
         json_t *eval = json_incref(json_object_get(result, "eval"));
@@ -110,8 +110,7 @@ static void add_row(struct text_table *t, const char *task, const json_t *before
 {
     const char *metric;
     json_t *now;
-    json_object_foreach(after, metric, now)
-    {
+    json_object_foreach (after, metric, now) {
         const json_t *then = json_object_get(before, metric);
         if (!json_is_real(then) || !json_is_real(now)) continue;
         text_table_row(t);
@@ -136,8 +135,7 @@ void old_tasks_log(const json_t *result)
     text_table_row(&t);
     for (size_t i = 0; i < sizeof headings / sizeof *headings; i++)
         text_table_cell(&t, "%s", headings[i]);
-    json_object_foreach(json_object_get(both, "before"), task, before)
-    {
+    json_object_foreach (json_object_get(both, "before"), task, before) {
         add_row(&t, task, before, json_object_get(json_object_get(both, "after"), task));
     }
     text_table_log(&t, LOG_INFO, "hot");

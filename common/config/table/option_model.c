@@ -123,31 +123,28 @@ static const struct option bias_tower_rows[] = {
 static const struct option_group bias_tower = {ROWS(bias_tower_rows)};
 
 static const struct option expert_mlp_rows[] = {
-    {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
-     .def_text = "[64]", AT(mlp_cfg, layers),
-     FLAG(mlp_cfg, given),
-     .help = "Layer widths of each expert. At least one is required, and all count as hidden layers."},
+    {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units", .def_text = "[64]",
+     AT(mlp_cfg, layers), FLAG(mlp_cfg, given),
+     .help =
+         "Layer widths of each expert. At least one is required, and all count as hidden layers."},
     BETWEEN_LAYERS,
     OWN_INPUTS("Inputs of the experts of the first level"),
 };
 static const struct option_group expert_mlp = {ROWS(expert_mlp_rows)};
 
 static const struct option expert_rows[] = {
-    {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "experts",
-     .def_text = "4",
+    {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "experts", .def_text = "4",
      AT(model_cfg, expert_count), .models = ONE_POOL,
      .help = "Number of experts, which all tasks share."},
-    {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
-     .def_text = "1",
+    {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts", .def_text = "1",
      AT(model_cfg, expert_own), FLAG(model_cfg, has_expert_own), .models = OWN_EXPERTS,
      .help = "Task-specific experts for each task, per level."},
-    {"shared", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
-     .def_text = "2",
+    {"shared", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts", .def_text = "2",
      AT(model_cfg, expert_shared), FLAG(model_cfg, has_expert_shared),
      .models = OWN_EXPERTS, .help = "Shared experts per level."},
-    {"levels", OPTION_COUNT, .def = "1", .def_text = "2; 1 if the file sets own, shared, layers and towers",
-     .min = 1, .max = 64, .unit = "levels",
-     AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
+    {"levels", OPTION_COUNT, .def = "1",
+     .def_text = "2; 1 if the file sets own, shared, layers and towers", .min = 1,
+     .max = 64, .unit = "levels", AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
      .help = "Stacked extraction levels. With 1, ple is cgc."},
 };
 static const struct option_group experts = {ROWS(expert_rows), .shared = &expert_mlp,
@@ -174,8 +171,7 @@ static const struct option cross_rows[] = {
 static const struct option_group cross = {ROWS(cross_rows)};
 static const struct option dwa_rows[] = {
     {"window", OPTION_COUNT, .def = "100", .min = 1, .max = 1e15, .unit = "steps",
-     AT(balance_cfg, window),
-     .help = "Steps over which each task's loss is averaged."},
+     AT(balance_cfg, window), .help = "Steps over which each task's loss is averaged."},
     {"temperature", OPTION_REAL, .def = "2", .min = 0, .max = 1e6,
      .flags = OPTION_ABOVE_MIN, AT(balance_cfg, temperature),
      .help = "Softmax temperature. A higher one makes the task weights more equal."},
@@ -200,8 +196,7 @@ static const struct option_group balance = {ROWS(balance_rows)};
 
 static const struct option side_mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
-     .def_text = "[64, 32]", AT(mlp_cfg, layers),
-     FLAG(mlp_cfg, given),
+     .def_text = "[64, 32]", AT(mlp_cfg, layers), FLAG(mlp_cfg, given),
      .help = "Layer widths of this tower. The last layer is linear and gives "
              "the output vector; it must have the same width in both towers. "
              "Each task has its own last layer and shares the others."},
@@ -210,9 +205,8 @@ static const struct option side_mlp_rows[] = {
 static const struct option_group side_mlp = {ROWS(side_mlp_rows)};
 
 static const struct option side_rows[] = {
-    {"features", OPTION_STRINGS,
-     .def_text = "none; required by two_tower", AT(side_cfg, features),
-     .flags = OPTION_NOT_EMPTY,
+    {"features", OPTION_STRINGS, .def_text = "none; required by two_tower",
+     AT(side_cfg, features), .flags = OPTION_NOT_EMPTY,
      .help = "Features of this tower: names, ranges (a0..17), or patterns with * and ?. "
              "Every feature must belong to exactly one tower."},
 };
@@ -231,9 +225,8 @@ static const struct option aitm_rows[] = {
 static const struct option_group aitm = {ROWS(aitm_rows)};
 
 static const struct option wide_rows[] = {
-    {"features", OPTION_STRINGS, .def_text = "all features",
-     AT(model_cfg, wide_features), .models = FOR(MODEL_WIDE_DEEP),
-     .flags = OPTION_NOT_EMPTY,
+    {"features", OPTION_STRINGS, .def_text = "all features", AT(model_cfg, wide_features),
+     .models = FOR(MODEL_WIDE_DEEP), .flags = OPTION_NOT_EMPTY,
      .help = "Features of the wide part: names, ranges (a0..17) or patterns (user_*)."},
     {"only", OPTION_STRINGS, .def_text = "the feature crosses among `features`",
      AT(model_cfg, wide_only), FLAG(model_cfg, has_wide_only),
@@ -318,8 +311,7 @@ static const struct option model_rows[] = {
      .help = "Size of an ensemble. The members have different initial values, "
              "train on the same batches in one run, and their scores are averaged. "
              "Embeddings and dense parameters grow by this factor."},
-    {"funnel", OPTION_STRINGS,
-     .def_text = "none", AT(model_cfg, funnel),
+    {"funnel", OPTION_STRINGS, .def_text = "none", AT(model_cfg, funnel),
      .flags = OPTION_NOT_EMPTY, .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help =
          "Two or more bce tasks in the order in which they can happen, "
@@ -344,13 +336,14 @@ static const struct option task_rows[] = {
          "Condition under which the label is valid. Other rows are skipped for this task."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
      .shapes = SHAPES_TRAINING,
-     .help = "Weight of the task's loss. For mse and huber it has a cap, so that the unit of a "
-             "label does not harm the other tasks; a weight above 1 multiplies that cap."},
+     .help =
+         "Weight of the task's loss. For mse and huber it has a cap, so that the unit of a "
+         "label does not harm the other tasks; a weight above 1 multiplies that cap."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
-     .shapes = SHAPES_DATA,
-     .help = "Sample weight in this task's loss, at least 0."},
-    {"loss", OPTION_ENUM, .def = "bce", .def_text = "bce; by the values, if the key `label` is left out",
-     .names = losses, AT(task_cfg, loss),
+     .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},
+    {"loss", OPTION_ENUM, .def = "bce",
+     .def_text = "bce; by the values, if the key `label` is left out", .names = losses,
+     AT(task_cfg, loss),
      .help =
          "Loss function. bce: binary cross-entropy; predicts a probability. mse, huber: "
          "regression. The next three predict a watch time from labels of at least 0. "

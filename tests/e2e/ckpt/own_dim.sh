@@ -113,9 +113,35 @@ for form in --rows=f32:0 --rows=int8:0.01 --project:1e-5; do
     run "$MTPS" predict --bundle bundle -i test.csv -o got.csv
     holds "a bundle with ${form%:*} has the scores" "$(largest_gap want.csv got.csv) <= ${form#*:} && $code == 0"
 done
+cat >ranks.py <<'PY'
+"""Ranking splits the work by user and item, and must still give the scores of whole rows."""
+import mtps_infer
+
+user, items = {"user": "u3", "seen": "i101"}, [{"item": f"i{i}", "tags": f"t{i % 9} t1"} for i in range(90, 130)]
+with mtps_infer.Model("bundle") as model:
+    whole = model.score([user | item for item in items])
+    for ranked in (model.rank(user, items, by="like") for _ in range(2)):
+        assert len(ranked) == len(items)
+        assert all(abs(entry["scores"]["like"] - whole[entry["index"]]["like"]) < 1e-5 for entry in ranked)
+PY
+ranks_alike() { # RUN EXPORT-OPTION...
+    local library=${BUILD:?}/serve/libmtps_infer.so
+    have python3 || return 0
+    if nm -D "$library" | grep -E '__(asan|tsan)_init' >/dev/null; then
+        skip_cases "ranking in Python, which lacks a sanitizer's runtime"
+        return
+    fi
+    rm -rf bundle
+    run "$MTPS" export "$@" -o bundle
+    expect_exit 0 "the bundle of $* ranks by its scores" env MTPS_INFER_LIBRARY="$library" \
+        PYTHONPATH="$TOP/serve/python" python3 -B ranks.py
+}
+ranks_alike hot
+ranks_alike hot --project
 expect_exit 0 "ESMM with two members" train esmm model.type=esmm 'model.funnel=[click, like]' model.members=2 \
     'tasks.like={label: click and like, own_dim: 1}' tasks.click.own_dim=2
 same "  keeps the second step less likely" 2000 "$("$MTPS" predict -q --ckpt esmm | awk -F, 'NR > 1 && $2 <= $1' | wc -l)"
+ranks_alike esmm
 
 # ---- a followed job gains a task ----
 
