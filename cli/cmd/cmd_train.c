@@ -779,7 +779,7 @@ int cmd_train(int argc, char **argv)
     if (st == ST_OK) warn_of_servers_on(&a, &job);
     if (st == ST_OK) st = (settings->follow.enabled && !a.dry_run ? follow : train)(&a, &job, &place, &err);
     st = job_outcome(&job, st, &err);
-    if (job.leader) all_errors_tell(&a.common, st, &err);
+    if (job.leader) all_errors_tell(&a.common, true, st, &err);
     if (st == ST_STOPPED && *place.uuid) fresh_hint_resume(a.fresh, a.until, &err);
     leave_place(&a, &job, &place, st, &err);
     int code = job_close(&job, st, &err);

@@ -228,7 +228,7 @@ int cmd_compare(int argc, char **argv)
     if (st == ST_OK)
         st = a.compare.dry_run ? dry_run(&c, &a.common, &err)
                                : train(&c, &a.common, &err);
-    all_errors_tell(&a.common, st, &err);
+    all_errors_tell(&a.common, true, st, &err);
     int code = cli_finish(st, &err);
     compare_close(&c);
     mem_free(a.common.sets);

@@ -24,6 +24,7 @@ struct error_search {
     size_t n_absent;            /* columns that were asked for in vain */
     bool follows[PROBLEMS_MAX]; /* from a misspelt column, which loading could not know */
     bool has_bad_filter;        /* data.train.where */
+    bool needs_files;
     struct error why;
 };
 
@@ -72,7 +73,8 @@ static enum status check_files(struct error_search *x, const char *key,
 {
     const char **files = NULL;
     size_t n;
-    if (x->s->follow.enabled || !can_read(x, key, source)) return ST_OK;
+    if (!x->needs_files || x->s->follow.enabled || !can_read(x, key, source))
+        return ST_OK;
     enum status st = raw_expand(source, &files, &n, &x->why);
     mem_free(files);
     return st == ST_NOINPUT ? problems_note(&x->problems, ST_USAGE, NULL, &x->why)
@@ -266,7 +268,8 @@ static void tell(struct error_search *x, struct error *err)
     for (size_t i = 0; i < p->n; i++) cli_finish(ST_USAGE, &p->errors[i]);
 }
 
-void all_errors_tell(const struct common_args *args, enum status st, struct error *err)
+void all_errors_tell(const struct common_args *args, bool needs_files, enum status st,
+                     struct error *err)
 {
     struct stat file;
     struct settings *s = NULL;
@@ -278,6 +281,7 @@ void all_errors_tell(const struct common_args *args, enum status st, struct erro
     st = settings_load_with_problems(args->config, args->sets, args->n_sets, &x->problems,
                                      &s, &x->why);
     x->s = s;
+    x->needs_files = needs_files;
     if (st == ST_OK && check_against_data(x) == ST_OK) tell(x, err);
     raw_columns_close(&x->columns);
     settings_destroy(s);

@@ -208,7 +208,7 @@ int cmd_config(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = model_view_kinds(&arena, &a.kinds, &err);
     if (st == ST_OK) st = run(&a, &err);
-    all_errors_tell(&a.common, st, &err);
+    all_errors_tell(&a.common, false, st, &err);
     arena_close(&arena);
     mem_free(a.common.sets);
     return cli_finish(st, &err);
