@@ -527,7 +527,7 @@ static void plan_one_pass(struct guess *g)
 
 /* ---- a log of impressions ---- */
 
-/* With under ten positives for each column, a second epoch would only memorise them. Other drafts
+/* With under ten positives for each column, further epochs would only memorise them. Other drafts
  * have early stopping against that. */
 static bool has_few_positives(const struct guess *g)
 {
@@ -541,7 +541,7 @@ static void plan_impressions(struct guess *g, struct recipe *r)
     r->list_weight = list_weights_by_rule(g);
     r->counters = drafted_counters_allowed(g);
     r->most_epochs = r->counters ? MOST_EPOCHS_WITH_COUNTERS : MOST_EPOCHS;
-    if (r->list_weight > 0 && has_few_positives(g)) r->most_epochs = 1;
+    if (r->list_weight > 0 && has_few_positives(g)) r->most_epochs = 2;
     if (!r->counters || !g->survey->is_short_lived) return;
     r->ids = IDS_COMMON;
     /* Without rare ids, many rows leave little to memorise. */

@@ -24,5 +24,5 @@ check "  to know new users" awk '$1 == "like" && $2 == "auc" { auc = $3 } END { 
 awk 'BEGIN { srand(1); print "query_id,item_id,price,click"
     for (n = 0; n < 2000; n++) printf "q%d,i%d,%.2f,%d\n", n / 20, 300 * rand(), rand(), rand() < 0.012 }' >few.csv
 expect_exit 0 "lists with few positives" "$MTPS" init --data few.csv --label click --group query_id --quick -o few.yaml
-check "  get one epoch" grep -qx '  epochs: 1' few.yaml
+check "  get few epochs" grep -qx '  epochs: 2' few.yaml
 finish
