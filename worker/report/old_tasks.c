@@ -64,19 +64,32 @@ void old_tasks_save(const struct session *s, const struct metric_result *results
     json_decref(all);
 }
 
-/* A changed `present`, or test rows that only one model has learnt, leave the two with other rows. */
-static json_t *comparable(const char *on, json_t *all_before, const json_t *all_after)
+/* A task's first metric is its main one. A changed `present`, or test rows that only one model has
+ * learnt, leave the two with other rows, and then there is no entry. */
+static json_t *entry_of(const char *task, const json_t *before, json_t *after)
 {
-    json_t *before = json_object(), *after = json_object(), *then;
-    const char *task;
-    json_object_foreach (all_before, task, then) {
-        json_t *now = json_object_get(all_after, task);
-        if (!json_equal(json_object_get(then, "rows"), json_object_get(now, "rows")))
-            continue;
-        json_object_set(before, task, then);
-        json_object_set(after, task, now);
+    const char *metric;
+    json_t *now;
+    if (!json_equal(json_object_get(before, "rows"), json_object_get(after, "rows")))
+        return NULL;
+    json_object_foreach (after, metric, now) {
+        json_t *then = json_object_get(before, metric);
+        if (json_is_real(then) && json_is_real(now))
+            return json_pack("{s:s, s:s, s:O, s:O}", "task", task, "metric", metric,
+                             "before", then, "after", now);
     }
-    return json_pack("{s:s, s:o, s:o}", "on", on, "before", before, "after", after);
+    return NULL;
+}
+
+static json_t *list_entries(json_t *before, const json_t *after)
+{
+    json_t *entries = json_array(), *then;
+    const char *task;
+    json_object_foreach (before, task, then) {
+        json_t *entry = entry_of(task, then, json_object_get(after, task));
+        if (entry) json_array_append_new(entries, entry);
+    }
+    return entries;
 }
 
 void old_tasks_add_json(const struct settings *s, const struct metric_result *valid,
@@ -91,53 +104,43 @@ void old_tasks_add_json(const struct settings *s, const struct metric_result *va
         after = json_incref(json_object_get(result, "eval"));
     else if (on && valid)
         after = report_scores_json(s, valid);
-    json_t *both =
-        after ? comparable(on, json_object_get(stored, "before"), after) : NULL;
-    if (json_object_size(json_object_get(both, "before"))) {
+    json_t *entries = list_entries(json_object_get(stored, "before"), after);
+    if (json_array_size(entries)) {
         /* Scripts look for "eval" last. */
         json_t *eval = json_incref(json_object_get(result, "eval"));
         json_object_del(result, "eval");
-        json_object_set(result, "old_tasks", both);
+        json_object_set(result, "old_tasks", entries);
         if (eval) json_object_set_new(result, "eval", eval);
     }
-    json_decref(both);
+    json_decref(entries);
     json_decref(after);
     json_decref(stored);
 }
 
-static void add_row(struct text_table *t, const char *task, const json_t *before,
-                    json_t *after)
+static void add_row(struct text_table *t, const json_t *entry)
 {
-    const char *metric;
-    json_t *now;
-    json_object_foreach (after, metric, now) {
-        const json_t *then = json_object_get(before, metric);
-        if (!json_is_real(then) || !json_is_real(now)) continue;
-        text_table_row(t);
-        text_table_cell(t, "%s", task);
-        text_table_cell(t, "%s", metric);
-        text_table_cell(t, "%.4f", json_real_value(then));
-        text_table_cell(t, "%.4f", json_real_value(now));
-        text_table_cell(t, "%+.4f", json_real_value(now) - json_real_value(then));
-        return;
-    }
+    const double before = json_real_value(json_object_get(entry, "before"));
+    const double after = json_real_value(json_object_get(entry, "after"));
+    text_table_row(t);
+    text_table_cell(t, "%s", json_string_value(json_object_get(entry, "task")));
+    text_table_cell(t, "%s", json_string_value(json_object_get(entry, "metric")));
+    text_table_cell(t, "%.4f", before);
+    text_table_cell(t, "%.4f", after);
+    text_table_cell(t, "%+.4f", after - before);
 }
 
 void old_tasks_log(const json_t *result)
 {
     static const char *const headings[] = {"old task", "metric", "before", "after",
                                            "change"};
-    const json_t *both = json_object_get(result, "old_tasks");
+    const json_t *entries = json_object_get(result, "old_tasks");
     struct text_table t = {.left = 1U << 1};
-    const char *task;
-    json_t *before;
-    if (!both) return;
+    if (!entries) return;
     text_table_row(&t);
     for (size_t i = 0; i < sizeof headings / sizeof *headings; i++)
         text_table_cell(&t, "%s", headings[i]);
-    json_object_foreach (json_object_get(both, "before"), task, before) {
-        add_row(&t, task, before, json_object_get(json_object_get(both, "after"), task));
-    }
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        add_row(&t, json_array_get(entries, i));
     text_table_log(&t, LOG_INFO, "hot");
     text_table_free(&t);
 }

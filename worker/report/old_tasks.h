@@ -2,7 +2,8 @@
  *
  * RUN/hot_start_before.json keeps those of the old checkpoint until the run ends, however often it
  * resumes. It has "on", which is "eval" or "valid", and "before", with metrics by today's task names.
- * A result gets the member "old_tasks": the same, and "after". Only the leader calls these. */
+ * A result gets the list "old_tasks" of {task, metric, before, after}. No metric is a key there,
+ * because scripts take the first "auc" of a result. Only the leader calls these. */
 #ifndef MTPS_WORKER_REPORT_OLD_TASKS_H
 #define MTPS_WORKER_REPORT_OLD_TASKS_H
 

@@ -9,15 +9,15 @@ base=("$MTPS" train -c small.yaml --set cluster.threads=1)
 expect_exit 0 "an old model" "${base[@]}" --run-dir old --set tasks.like=null
 hot=("${base[@]}" --set hot_start.from=old --set data.train.files=new.csv --set data.eval.files=test.csv)
 old_auc() { "$MTPS" eval -q old --json "$@" | jq '.eval.click.auc * 1e9 | round'; }
-before() { jq ".old_tasks.before.${2:-click}.auc * 1e9 | round" "$1/result.json"; }
-tasks() { jq -r '.old_tasks.after | keys | join(" ")' "$1/result.json"; }
+before() { jq '.old_tasks[0].before * 1e9 | round' "$1/result.json"; }
+tasks() { jq -r '.old_tasks | map(.task) | join(" ")' "$1/result.json"; }
 expected=$(old_auc test.csv)
 
 expect_exit 0 "a hot start into another type" "${hot[@]}" --run-dir new --set model.type=share_bottom
 check "  logs a table" grep -qE ' click +auc +0\.[0-9]{4} +0\.[0-9]{4} +[-+]0\.[0-9]{4}$' "$err"
 same "  of the old tasks" "click finish" "$(tasks new)"
 same "  with the old checkpoint's AUC" "$expected" "$(before new)"
-same "  and the result's" true "$(jq '.old_tasks.after.click == .eval.click' new/result.json)"
+same "  and the result's" true "$(jq '.old_tasks[0].after == .eval.click.auc' new/result.json)"
 
 expect_exit 75 "a pause on several ranks" ranks 4 "${hot[@]}" --run-dir ranks --servers 2 --until 3
 mv old away
@@ -28,7 +28,7 @@ same "  and has the figure" "$expected" "$(before ranks)"
 run "${hot[@]}" --run-dir changed --set tasks.click=null --set tasks.tap.label=click \
     --set 'hot_start.rename={task/tap: task/click}' --set tasks.finish.label=like
 same "a renamed task is compared, and one with other labels is not" "tap $expected" \
-    "$(tasks changed) $(before changed tap)"
+    "$(tasks changed) $(before changed)"
 
 expected=$(old_auc --set 'data.eval={files: new.csv, where: day > 16}')
 run "${hot[@]}" --run-dir held --set data.eval=null --set 'data.holdout=day > 16'
