@@ -7,7 +7,7 @@
 #   --publish DIR  the folder or address that `mtps serve` reads
 #   --runs DIR     the folder for the runs, which are numbered (default: runs/retrain)
 #   --keep N       so many runs are kept, and also the served one (default: 3)
-#   --hot          start from the served run; it learns only the rows that are new to it
+#   --hot          start from the served run; a ranking model skips the rows that it has learnt
 #   --count-test   the counters of the published version also get the test rows
 #   --force        publish without comparing
 #   --set K=V      override a key; may be repeated

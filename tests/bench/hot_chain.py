@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """A chain of daily hot starts from an unedited ranking draft, against training anew on all days.
 
-usage: hot_chain.py MTPS [--log CSV --labels OLD... NEW] [--days N] [--window N] [--seeds N]
-                    [--set K=V] [--keep FOLDER]
+usage: hot_chain.py MTPS [--log CSV --labels OLD... NEW] [--days N] [--seeds N]
+                    [--set K=V] [--daily K=V...] [--keep FOLDER]
 
 `mtps init --quick` drafts a model on the first day. Each later day is a hot start on that day's file,
-or on the last --window files, so that yesterday's validation rows are learnt too.
-Halfway, the last label becomes a task. Both models are tested on two further days. A given log is
+with the keys of --daily. Halfway, the last label becomes a task.
+Both models are tested on two further days. A given log is
 in the order of time, and is cut into days of equal size. Without one, the log is generated: lists of
 impressions, in which items come and go. Times are processor seconds.
 """
@@ -75,10 +75,9 @@ def compare(args: argparse.Namespace, seed: int) -> tuple[list[float], list[floa
     for day in range(args.days + 1):
         if day == (args.days + 1) // 2:
             sets.append(f"tasks.{args.labels[-1]}.label={args.labels[-1]}")
-        start = [f"hot_start={{from: seed{seed}/{day - 1}, mode: all}}"] if day else []
+        start = [f"hot_start={{from: seed{seed}/{day - 1}, mode: all}}", *args.daily] if day else []
         folder = f"seed{seed}/{day}"
-        files = [f"log/{d:03}.csv" for d in range(day + 1)][-args.window :]
-        seconds.append(train(args, folder, [f"data.train.files={files}", *sets, *start]))
+        seconds.append(train(args, folder, [f"data.train.files=log/{day:03}.csv", *sets, *start]))
         state = max(Path(folder).glob("checkpoints/step-*/train_state.h5")).stat().st_size
         print(f"seed {seed}  day {day:2}  {seconds[-1]:5.1f} s  {state / 1e6:5.1f} MB of state", flush=True)
     growth = statistics.mean(seconds[-3:]) / statistics.mean(seconds[1:4])
@@ -93,7 +92,7 @@ def main() -> None:
     parser.add_argument("--log", type=Path)
     parser.add_argument("--labels", nargs="+", default=["click", "finish", "like"])
     parser.add_argument("--days", type=int, default=20)
-    parser.add_argument("--window", type=int, default=1)
+    parser.add_argument("--daily", nargs="+", default=[])
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--set", action="append", default=[])
     parser.add_argument("--keep")
