@@ -36,7 +36,7 @@ def measure(args: argparse.Namespace, labels: list[str], folder: Path) -> dict[s
     folder.mkdir(parents=True)
     others = set(args.labels) - set(labels)
     draft, options = folder / "draft.yaml", ["--quick"] if args.quick else []
-    for name, source in zip(("data", "eval"), args.files):
+    for name, source in zip(("data", "eval"), args.files, strict=False):
         options += [f"--{name}", copy_without(source, others, folder / f"{name}.csv")]
     run(args.mtps, "init", "-v", "-o", draft, *options, "--label", *labels)
     metric = "list_auc" if "top_k" in draft.read_text() else "auc"

@@ -63,7 +63,7 @@ struct drafted_counter {
 struct counter_draft {
     struct guess *g;
     struct periods periods;
-    const char *comment, *of; /* of the counter that is added next */
+    const char *comment, *of, *delay; /* of the counter that is added next */
     struct drafted_counter v[MOST_COUNTERS];
     size_t n;
 };
@@ -122,13 +122,14 @@ static double rate_of(const struct guess_task *t)
 }
 
 /* The keys of a `sum` or `mean` of the task's label. */
-static const char *of_label(struct guess *g, const char *kind, const struct guess_task *t,
-                            const char *period)
+static const char *of_label(struct counter_draft *d, const char *kind,
+                            const struct guess_task *t, const char *period)
 {
+    struct guess *g = d->g;
     const char *where =
         t->present ? guess_print(g, ", where: %s", scalar(g, t->present)) : "";
-    return guess_print(g, "%s: %s%s, %s, delay: 5 min", kind, scalar(g, t->label), where,
-                       period);
+    return guess_print(g, "%s: %s%s, %s, delay: %s", kind, scalar(g, t->label), where,
+                       period, d->delay);
 }
 
 /* Large counts are divided by a typical one, so that a busy log has the inputs of a quiet one. */
@@ -149,7 +150,7 @@ static void add_rate(struct counter_draft *d, const char *name,
     double rate = rate_of(t);
     const char *keys =
         guess_print(g, "%s,\n       prior: %.2g, smooth: %.0f",
-                    of_label(g, "mean", t, period), rate, fmax(10, 1 / rate));
+                    of_label(d, "mean", t, period), rate, fmax(10, 1 / rate));
     add(d, name, keys, "log(", guess_print(g, " / %.2g)", rate));
 }
 
@@ -217,7 +218,7 @@ static void add_pair_counters(struct counter_draft *d, const struct guess_task *
     add_count(d, "pair_shown", lasting(d), 0);
     add_count(d, "pair_shown_lately", fading(d, d->periods.brief), 0);
     add_seconds(d, "pair_pause", "seconds");
-    if (task) add_count(d, "pair_chosen", of_label(g, "sum", task, lasting(d)), 0);
+    if (task) add_count(d, "pair_chosen", of_label(d, "sum", task, lasting(d)), 0);
 }
 
 static void add_user_counters(struct counter_draft *d, const struct guess_task *task)
@@ -255,14 +256,16 @@ static void add_label_rates(struct counter_draft *d)
         add_count(d, "item_shown", period, g->survey->item_rows / 4);
     }
     group_by(d, g->impressions->user, NULL);
+    d->delay = duration(d->g, rounded(fmin(DAY, g->survey->span / 10)));
+    d->comment =
+        "Keep this delay long: a rate that rises within a visit spoils the GAUC.";
     add_rates(d, "user_rate", period);
-    /* Without the delay, this would tell a row's place within a visit. */
-    add_count(d, "user_shown", guess_print(d->g, "%s, delay: 5 min", period), 0);
+    add_count(d, "user_shown", guess_print(d->g, "%s, delay: %s", period, d->delay), 0);
 }
 
 static struct counter_draft draft_of(struct guess *g)
 {
-    struct counter_draft d = {.g = g};
+    struct counter_draft d = {.g = g, .delay = "5 min"};
     if (!g->plan.counters) return d;
     assert(!(g->plan.counters & ~(drafted_counters_allowed(g) | DRAFTED_RATES)));
     d.periods = periods_of(g);
