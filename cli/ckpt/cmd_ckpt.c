@@ -35,7 +35,7 @@ static const struct cli_option options[] = {
     {"with-ids", AS_FLAG(table.with_ids), .help = "dump: write ids in place of keys, and find them in the training data"},
     {"data", 0, "FILE", AS_LIST(table.data, table.n_data, "files"), .address = true,
      .help = "dump: find the ids in this file, folder or pattern instead; may be repeated"},
-    {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in the first column of this CSV file, in its order"},
+    {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in this CSV file, in its order"},
     {"csv", 'F', "FILE", AS_TEXT(table.csv),
      .help = "import: CSV file of embedding rows, with a header line such as id,w0,w1 or key,w0,w1"},
     {"output", 'o', "PATH", AS_TEXT(table.output),

@@ -448,16 +448,31 @@ enum status table_csv_read(const char *path, const struct id_rule *rule, struct 
     return st;
 }
 
+/* Returns whether the record is a header. Its first cell has been taken already. */
+static bool find_id_column(struct reading *r, struct text record, struct text first, const char *header, size_t *out)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < r->split.n && i < r->split.capacity; i++) {
+        const struct text name = i ? cell(r, record, i) : first;
+        if (!is(name, header) && (is_found || !is(name, "id"))) continue;
+        *out = i;
+        is_found = true;
+    }
+    return is_found;
+}
+
 static enum status read_ids(struct reading *r, const char *header, struct keyed_ids *out)
 {
+    size_t column = 0;
     for (bool is_first = true;; is_first = false) {
         struct text record;
         bool end;
         uint64_t key;
         TRY(next_record(r, &record, &end));
         if (end) return ST_OK;
-        const struct text id = cell(r, record, 0);
-        if (is_first && (is(id, "id") || is(id, header))) continue;
+        if (column >= r->split.n) return BAD(r, "the line ends before column %zu, which has the ids", column + 1);
+        const struct text id = cell(r, record, column);
+        if (is_first && find_id_column(r, record, id, header, &column)) continue;
         TRY(read_id(r, id, &key));
         TRY(keyed_ids_add(out, id, key, r->err));
     }

@@ -32,7 +32,7 @@ struct keyed_ids {
     size_t capacity;
 };
 enum status keyed_ids_add(struct keyed_ids *l, struct text id, uint64_t key, struct error *err) MUST_USE;
-/* Adds the first column of a CSV file. A first line that begins with `id` or `header` is no id. */
+/* Adds the column of a CSV file that its first line names `header`, or else `id`, or else all of the first column. */
 enum status keyed_ids_read(const char *path, const char *header, struct id_rule rule, struct keyed_ids *out,
                          struct error *err) MUST_USE;
 void keyed_ids_close(struct keyed_ids *l);

@@ -251,7 +251,7 @@ class Run:
         """The vectors of an embedding table (`mtps ckpt dump`), with the columns w0, w1, ... and the ids as the index.
 
         ids: a list or a column. The result has these ids in their order, with NaN for one without a row.
-            A path names a CSV file with ids in its first column. By default, the training data has the ids.
+            A path names a CSV file of ids. By default, the training data has the ids.
         data: other rows in which to find the ids
         Ids that come from files or data are texts."""
         pandas = _pandas()

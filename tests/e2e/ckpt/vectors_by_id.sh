@@ -43,6 +43,8 @@ printf 'item,title\n105.0,a\nnobody,b\n103,c\n' >ids.csv
 run dump old item --ids ids.csv
 same "a file of ids keeps its order and spelling" "105.0 103" "$(cut -d, -f1 "$out" | paste -sd ' ')"
 check "  and unknown ids are counted" grep -q '1 of the 3 ids have no row' "$err"
+printf ',id,item\n101,102,105\n102,101,103\n' >indexed.csv
+same "its header names the column" "105 103" "$(dump old item --ids indexed.csv | cut -d, -f1 | paste -sd ' ')"
 head -n 4 train.csv >few.csv
 run dump old item --data few.csv
 check "rows without an id are counted" grep -q '80 of the 83 rows' "$err"
