@@ -43,12 +43,6 @@ auc_of() {
         sed -E 's/^"([^"]+)": ?\{"auc": ?/\1\t/'
 }
 
-# SECTION: that section of the day's configuration, without its first line.
-section() { settings | sed -n "/^$1:/,/^[a-z]/{/^ /p}"; }
-
-# KEY: the value of that key under `data`.
-data_value() { section data | sed -n "/^  $1:/,/^  [a-z]/{s/^  $1: //p;/^   /p}"; }
-
 # DAY FILE: empties this JSON of eval if the model has learnt some of the day's rows.
 drop_learnt() {
     local learnt

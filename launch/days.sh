@@ -67,7 +67,14 @@ plan_day() {
     fi
 }
 
+# shellcheck disable=SC2120 # retrain.sh passes options
 settings() { "$mtps" config show "${job[@]}" "$@"; }
+
+# SECTION: that section of the day's configuration, without its first line.
+section() { settings | sed -n "/^$1:/,/^[a-z]/{/^ /p}"; }
+
+# KEY: the value of that key under `data`.
+data_value() { section data | sed -n "/^  $1:/,/^  [a-z]/{s/^  $1: //p;/^   /p}"; }
 
 train_day() { # RUN OPTION...
     "${launch[@]}" "$mtps" train "${job[@]}" --run-dir "$@" </dev/null

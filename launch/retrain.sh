@@ -48,6 +48,15 @@ run_numbers() { find "$runs/" -mindepth 1 -maxdepth 1 -printf '%f\n' | sed -n 's
 has_versions() { [[ $publish == *://* || $(find "$publish/" -name model.mtps) ]]; }
 train() { train_day "$run" "$@" >/dev/null; }
 
+# After files were only deleted, renamed or compressed, a hot start has learnt the old rows once more.
+# With joins, what is new may be in a side table, and a rewritten checkpoint has had ids erased.
+repeats_served_run() {
+    [ "$(cat "$runs/$served/settings" 2>/dev/null)" = "$settings" ] &&
+        [[ $(data_value joins) != *files* ]] &&
+        [ -z "$(find "$runs/$served/checkpoints" -name MANIFEST.json -newer "$runs/served")" ] &&
+        grep -qrs 'training rows is new to the checkpoint' "$run/logs"
+}
+
 # The last run resumes if its files and settings still hold. Otherwise mtps refuses it with 78.
 number=$(run_numbers | tail -n 1)
 run=$runs/run-${number:=0} code=78
@@ -70,6 +79,10 @@ if [ $code = 78 ]; then
     train && code=0 || code=$?
 fi
 [ $code = 0 ] || exit $((code == 1 ? 70 : code))
+if [[ $hot && ! $force ]] && repeats_served_run && has_versions; then
+    echo "Nothing is new since $runs/$served was published."
+    exit 0
+fi
 
 test_model "$run" --data "$test" >"$run/test.json"
 trim_cache

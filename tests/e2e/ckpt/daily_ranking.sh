@@ -24,6 +24,10 @@ check "  is learnt" test "$(json learnt <"$out")" -gt 750
 sed -i '1i # A new comment moves every line.' m.yaml
 expect_exit 0 "a new comment" retrain -c m.yaml --publish served --hot
 check "  trains nothing" grep -q 'Nothing is new' "$out"
+gzip log/1.csv && before=$(ls served)
+expect_exit 0 "an old file is compressed" retrain -c m.yaml --publish served --hot
+same "  which publishes nothing" "$before" "$(ls served)"
+gunzip log/1.csv.gz
 mkdir tools && printf '#!/bin/sh\nexit 71\n' >tools/flock && chmod +x tools/flock
 PATH=$PWD/tools:$PATH expect_exit 0 "a file system without locks" retrain -c m.yaml --publish served --hot
 
