@@ -660,15 +660,15 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     struct carried *carried = NULL;
     if (st == ST_OK) st = job_agree(j, open_origin(j, p, resume, &ckpt, &carried, err), "opening the checkpoint", err);
     if (st == ST_OK) st = open_data(j, resume, ckpt, carried, err);
+    if (st == ST_OK && s->split_by && !resume) st = avoid_learnt_holdout(j, p, err);
+    if (st == ST_OK && a->dry_run) st = dry_run(j, err);
+    else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
     if (a->is_skipped && s->split_by && !resume && holdout_left_no_rows(st, err)) {
         *a->is_skipped = true;
         report_close(p->report); /* there is nothing for a page */
         p->report = NULL;
         return ST_OK;
     }
-    if (st == ST_OK && s->split_by && !resume) st = avoid_learnt_holdout(j, p, err);
-    if (st == ST_OK && a->dry_run) st = dry_run(j, err);
-    else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
     if (st == ST_OK && !j->is_server && !a->dry_run) {
         describe(j);
         st = work(a, j, p, &ckpt, err);

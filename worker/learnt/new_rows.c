@@ -50,6 +50,7 @@ enum status new_rows_suffice(const struct settings *s, struct ckpt *from, bool *
 static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_t n_rows)
 {
     const char *where = s->data.train.where.text;
+    if (s->split_by) return; /* the run's own training has all rows, and warns */
     if (n_learnt == n_rows)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64

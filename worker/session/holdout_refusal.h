@@ -13,7 +13,12 @@
 
 static inline bool holdout_left_no_rows(enum status st, const struct error *err)
 {
-    return st == ST_DATA && (strstr(err->text, HOLDOUT_LEAVES_NO_TRAIN) ||
+    /* These are the words of data/prepared/fit/fit_compute.c. If the held-out rows have no better
+     * labels, the run's own training fails with them. */
+    bool lacks_labels =
+        st == ST_DATA && !strncmp(err->text, "task ", strlen("task ")) &&
+        (strstr(err->text, " has a label") || strstr(err->text, ": all training labels"));
+    return st == ST_DATA && (lacks_labels || strstr(err->text, HOLDOUT_LEAVES_NO_TRAIN) ||
                              strstr(err->text, HOLDOUT_LEAVES_NO_VALID));
 }
 

@@ -27,10 +27,16 @@ struct resolver {
 
 /* ---- the values of an expression ---- */
 
+struct row_value {
+    double value;
+    uint64_t labelled; /* a bit for each of the first tasks, if it has a label */
+};
+enum { MARKED_TASKS = 64 };
+
 struct collection {
     struct text_cfg text;
     uint64_t one_in;      /* rows; 0 takes each value that differs from the one before */
-    struct buffer values; /* doubles */
+    struct buffer values; /* of struct row_value */
 };
 
 struct segment_values {
@@ -40,6 +46,16 @@ struct segment_values {
     struct buffer *out;
 };
 
+static uint64_t labelled_tasks(const struct page *p, size_t row)
+{
+    const struct layout *l = p->layout;
+    uint64_t tasks = 0;
+    for (size_t k = 0; k < l->weights - l->labels && k < MARKED_TASKS; k++)
+        if (!isnan(column_number(&p->columns[l->labels + k], row)))
+            tasks |= UINT64_C(1) << k;
+    return tasks;
+}
+
 static enum status add_slice(void *arg, const struct page_slice *s, struct error *err)
 {
     struct segment_values *v = arg;
@@ -48,7 +64,10 @@ static enum status add_slice(void *arg, const struct page_slice *s, struct error
         double x;
         if (v->one_in && (s->first_row + s->rows[i]) % v->one_in) continue;
         TRY(row_expr_number(&v->expr, s->rows[i], &x, err));
-        if (!isnan(x) && (v->one_in || x != v->last)) buffer_add(v->out, &x, sizeof x);
+        if (!isnan(x) && (v->one_in || x != v->last)) {
+            const struct row_value row = {x, labelled_tasks(s->page, s->rows[i])};
+            buffer_add(v->out, &row, sizeof row);
+        }
         v->last = x;
     }
     return ST_OK;
@@ -77,12 +96,12 @@ static enum status add_segment(void *arg, UNUSED size_t segment, struct unpacker
 
 static int by_value(const void *a, const void *b)
 {
-    const double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
+    const struct row_value *x = a, *y = b;
+    return (x->value > y->value) - (x->value < y->value);
 }
 
 struct sorted {
-    double *v;
+    struct row_value *v;
     size_t n;
 };
 
@@ -117,12 +136,40 @@ static double find_limit(struct sorted times, double share)
     for (size_t i = 1; i < times.n; i++) {
         const double newer = (double)(times.n - i) / (double)times.n;
         bool is_near = newer >= share / 5 && newer <= (1 + share) / 2;
-        if (times.v[i] == times.v[i - 1] || !is_near || fabs(newer - share) >= nearest)
+        if (times.v[i].value == times.v[i - 1].value || !is_near ||
+            fabs(newer - share) >= nearest)
             continue;
         nearest = fabs(newer - share);
-        limit = times.v[i];
+        limit = times.v[i].value;
     }
     return limit;
+}
+
+/* The labels of an added task may all be among the newest rows. The limit then moves to their
+ * middle, so that the task is both learnt and tested. */
+static enum status leave_labels_to_learn(struct resolver *r, struct sorted times,
+                                         double share, double *limit, struct error *err)
+{
+    struct sorted own = {arena_take(&r->arena, times.n, sizeof *own.v), 0};
+    TRY(team_agree(r->spec.team, arena_status(&r->arena, "times of rows", err), err));
+    for (size_t k = 0; k < r->settings->n_ranking_tasks && k < MARKED_TASKS; k++) {
+        size_t n_newer = 0;
+        own.n = 0;
+        for (size_t i = 0; i < times.n; i++) {
+            if (!(times.v[i].labelled >> k & 1)) continue;
+            own.v[own.n++] = times.v[i];
+            n_newer += times.v[i].value >= *limit;
+        }
+        if ((double)n_newer <= (1 + share) / 2 * (double)own.n) continue;
+        const double middle = find_limit(own, fmax(share, 0.5));
+        if (!(middle > *limit)) continue;
+        *limit = middle;
+        if (r->where != &r->settings->data.train.where && !team_self(r->spec.team))
+            log_line(LOG_INFO, "data",
+                     "newest() chooses fewer rows, to leave task %s labels to learn from",
+                     r->settings->tasks[k].name);
+    }
+    return ST_OK;
 }
 
 /* Leaves the lists that have rows on both sides of the limit to the older side. A row's value is
@@ -136,8 +183,9 @@ static enum status keep_lists_whole(struct resolver *r, struct text list,
     TRY(collect(r, arena_printf(&r->arena, "2 * " LIST_KEY " + %s", TEXT(list), is_newer),
                 0, &sides, err));
     for (size_t i = 1; i < sides.n; i++)
-        if (sides.v[i] == sides.v[i - 1] + 1 && fmod(sides.v[i], 2) == 1)
-            sides.v[n++] = sides.v[i - 1] / 2;
+        if (sides.v[i].value == sides.v[i - 1].value + 1 &&
+            fmod(sides.v[i].value, 2) == 1)
+            sides.v[n++].value = sides.v[i - 1].value / 2;
     if (n > MOST_NAMED_LISTS && !team_self(r->spec.team) &&
         r->where == &r->settings->data.eval.where)
         log_line(
@@ -148,7 +196,7 @@ static enum status keep_lists_whole(struct resolver *r, struct text list,
     if (n == 0 || n > MOST_NAMED_LISTS) return ST_OK;
     buffer_printf(out, " and coalesce(" LIST_KEY " not in [", TEXT(list));
     for (size_t i = 0; i < n; i++)
-        buffer_printf(out, "%s%.0f", i ? ", " : "", sides.v[i]);
+        buffer_printf(out, "%s%.0f", i ? ", " : "", sides.v[i].value);
     buffer_puts(out, "], 1)");
     return ST_OK;
 }
@@ -191,15 +239,16 @@ static enum status put_resolved(struct resolver *r, const struct expr_call *call
 {
     const struct text time = call->arguments[0], list = call->arguments[2];
     struct sorted times;
-    double share;
+    double share = 0;
     TRY(read_share(r, call->arguments[1], &share, err));
     TRY(collect(r, arena_printf(&r->arena, "seconds(%.*s)", TEXT(time)),
                 1 + dataset_rows(r->rows) / SAMPLED_ROWS, &times, err));
-    const double limit = find_limit(times, share);
+    double limit = find_limit(times, share);
     if (isnan(limit)) {
         put_by_chance(r, call, share, out);
         return ST_OK;
     }
+    TRY(leave_labels_to_learn(r, times, share, &limit, err));
     const char *is_newer =
         arena_printf(&r->arena, "coalesce(seconds(%.*s) >= %.17g, 0)", TEXT(time), limit);
     TRY(team_agree(r->spec.team, is_newer ? ST_OK : mem_error(err, "newest()", 0), err));
@@ -302,7 +351,7 @@ static enum status resolve_all(struct resolver *r, struct error *err)
 enum status newest_resolve(const struct dataset_spec *spec, bool again, struct error *err)
 {
     /* The limits are a part of the settings, which all readers of the data share. */
-    struct settings *s = (struct settings *)(uintptr_t)spec->schema->settings;
+    struct settings *s = (struct settings *)spec->schema->settings;
     const struct data_cfg *data = &s->data;
     if (!has_call(s, &data->train.where, again) &&
         !has_call(s, &data->eval.where, again) && !has_call(s, &data->valid.where, again))

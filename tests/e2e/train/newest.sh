@@ -52,6 +52,16 @@ check "rows of a single date are split by chance" test "$(tested)" -gt 60 -a "$(
 expect_error 64 "'10' is not a share" "a percentage" train wrong --set 'data.eval.where=newest(ts, 10)'
 expect_error '64|65' 'newest\(\) only splits' "a feature cannot ask for it" train wrong --set 'features=[{name: new, expr: "newest(ts, 0.1)"}]'
 
+added=("${held[@]}" --set data.valid=null --set "tasks.like={label: click, present: ts >= $limit + 80}")
+expect_exit 0 "a task with labels only in the newest rows" train added "${added[@]}" --set 'data.holdout=newest(ts, 0.1)'
+same "  is tested on half of them" 60 "$(tested)"
+run train twice "${added[@]}" --set 'data.holdout=newest(ts, 0.1)' --set hot_start.from=added
+same "  a hot start on the same rows warns once" 1 "$(grep -c 'rows is new' "$err")"
+expect_exit 0 "if those labels have one date" ranks 3 "$MTPS" train m.yaml --run-dir undivided "${added[@]}" --set 'data.holdout=newest(date, 0.4)'
+check "  it is learnt without a test" grep -q 'no held-out metrics' "$err"
+expect_exit 0 "so is one whose older labels are all 0" train zeros "${held[@]}" --set data.valid=null \
+    --set 'data.holdout=newest(ts, 0.1)' --set "tasks.like.label=click and ts >= $limit"
+
 for d in 3 4; do day $d >log/$d.csv; done
 same "a checkpoint keeps its limit when the log grows" 2200 "$(rows_of a)"
 expect_error 78 'files have changed' "  and its run names the cause" train a
