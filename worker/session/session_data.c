@@ -138,7 +138,7 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
     return error_hint(
         err, ST_DATA,
         "change it so that it holds for a part of the rows, such as the last day, "
-        "or set data.holdout=null");
+        "or set data.holdout=null; it sees only the rows that data.train.where keeps");
 }
 
 static enum status open_source(struct session *s, enum use use, struct dataset **out,

@@ -54,6 +54,9 @@ expect_exit 0 "  and the run resumes" "$MTPS" train short.yaml --run-dir timed -
 same "data.valid takes a share" 0.1 "$(value_of fraction short.yaml --set data.valid=0.1)"
 expect_error 64 'between 0 and 1, not 20' "20 is no share" "$MTPS" train short.yaml --set data.eval= --set data.holdout=20
 expect_error 64 'true for every row' "a share is no filter" "$MTPS" train short.yaml --set data.train.where=0.8
+expect_error 65 'no row' "a filter that leaves nothing to hold out" "$MTPS" train short.yaml --run-dir none \
+    --set data.eval= --set data.holdout=0.2 --set 'data.train.where=price < -1'
+check "  is named as a cause" grep -q '^hint: .*data.train.where' "$err"
 expect_error 64 'cannot be read before' "a pipe has no share" "$MTPS" train short.yaml --set data.train=-
 
 # ---- a checkpoint comes before the rows
