@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "data/prepared/learnt/record.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
 #include "worker/report/old_tasks.h"
@@ -187,6 +188,12 @@ static enum status wait_at_pause(struct train_run *r, uint32_t *flags, struct er
 static enum status look_at_start(struct train_run *r, struct error *err)
 {
     if (!r->spec->starts_trained || !r->settings->train.early_stop || !r->spec->session->valid) return ST_OK;
+    /* A share of a growing log is mostly of the days that this run skips. The loaded model would win
+     * on them every night, and no new day would be learnt. */
+    const struct learnt *learnt = r->spec->session->learnt;
+    bool favours_start = r->settings->data.valid.fraction > 0 && learnt && learnt->skips_earlier;
+    TRY(crew_tell(r->spec->crew, &favours_start, sizeof favours_start, "the first validation", err));
+    if (favours_start) return ST_OK;
     TRY(validate(r, err));
     TRY(run_settle(r, err));
     r->base = (struct saver_base){0};
