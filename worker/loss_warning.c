@@ -136,7 +136,15 @@ static struct suspect find_suspect(const struct session *s, const struct sample 
     return worst;
 }
 
-static void describe(const struct suspect *c, char *out, size_t size)
+static const char *remedy_for_rare_ids(const struct settings *s)
+{
+    if (!s->train.early_stop) return "train for one epoch, or use train.early_stop";
+    return s->hot_start.from ? "train for one epoch on new rows, or without the hot start"
+                             : "train for one epoch";
+}
+
+static void describe(const struct suspect *c, const struct settings *s, char *out,
+                     size_t size)
 {
     switch (c->cause) {
     case OUTSIDE:
@@ -161,10 +169,8 @@ static void describe(const struct suspect *c, char *out, size_t size)
                  c->feature);
         break;
     case RARE_IDS:
-        snprintf(out, size,
-                 "the model may have memorized the rare ids of feature %s; train for one "
-                 "epoch, or use train.early_stop",
-                 c->feature);
+        snprintf(out, size, "the model may have memorized the rare ids of feature %s; %s",
+                 c->feature, remedy_for_rare_ids(s));
         break;
     case SORTED:
         snprintf(out, size,
@@ -199,7 +205,7 @@ static void warn(struct warning *w, size_t task, const char *metric, double loss
         if (take_sample(&sample, w->session, w->data))
             suspect = find_suspect(w->session, &sample);
         arena_close(&sample.arena);
-        describe(&suspect, w->cause, sizeof w->cause);
+        describe(&suspect, w->settings, w->cause, sizeof w->cause);
     }
     log_line(
         LOG_WARN, "train",

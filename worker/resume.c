@@ -66,6 +66,25 @@ static const char *wire_name(const struct settings *s)
     return s->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32";
 }
 
+/* An unrelated run in the same folder differs in more keys than a message can hold. */
+static enum status refuse_differences(const char *path, const char *diff, size_t n_diff,
+                                      struct error *err)
+{
+    enum { MAX_LISTED = 8 };
+    static const char separator[] = " (config); ";
+    const char *rest = n_diff > MAX_LISTED ? diff : NULL;
+    for (size_t i = 0; rest && i < MAX_LISTED; i++) {
+        rest = strstr(rest, separator);
+        if (rest) rest += strlen(separator);
+    }
+    if (!rest)
+        return error_set(err, ST_MISMATCH, "%s does not match the configuration: %s",
+                         path, diff);
+    return error_set(err, ST_MISMATCH,
+                     "%s does not match the configuration: %.*sand %zu more", path,
+                     (int)(rest - diff), diff, n_diff - MAX_LISTED);
+}
+
 enum status resume_check_settings(const struct settings *now, const char *path,
                                   struct error *err)
 {
@@ -87,8 +106,7 @@ enum status resume_check_settings(const struct settings *now, const char *path,
                  "was trained with %s",
                  wire_name(now), wire_name(then));
     if (st == ST_OK && n_diff) {
-        st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path,
-                       diff);
+        st = refuse_differences(path, diff, n_diff, err);
         char remedy[256] = "undo the change";
         if (!strncmp(diff, "calibration", strlen("calibration")))
             snprintf(remedy, sizeof remedy,

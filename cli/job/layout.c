@@ -254,7 +254,7 @@ void layout_log(const struct job *j, bool trains)
         snprintf(ranks, sizeof ranks, "one process,");
     log_line(LOG_DETAIL, "job", "%s %zu thread%s, %zu lane%s  %s", ranks, j->all_threads,
              plural(j->all_threads), lanes, plural(lanes), products);
-    if (trains)
+    if (trains && !j->settings->split_by) /* a first training has announced itself */
         log_line(LOG_BRIEF, "job", "training %s: %s %zu thread%s", j->settings->run_dir,
                  ranks, j->all_threads, plural(j->all_threads));
     if (j->net) log_hosts(j);

@@ -54,7 +54,8 @@ static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_
     if (n_learnt == n_rows)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64
-                 " training rows is new to the checkpoint; "
+                 " training rows is new to the checkpoint, so the model may overfit; "
+                 "to learn these rows, start without hot_start.from; "
                  "to train on newer rows, list their files in data.train.files%s%s",
                  n_rows, where ? " and change data.train.where, which is: " : "",
                  where ? where : "");

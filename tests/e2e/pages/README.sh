@@ -29,7 +29,8 @@ after() {
     check "the second mpirun has resumed" grep -rq 'resumed from' runs/base/logs
     expect_exit 0 "one process trains the same job" "$MTPS" train -c configs/kuairand-hot-base.yaml --set train.lanes=2 --run-dir runs/alone
     same "and gives the same model" "$(digest runs/alone)" "$(digest runs/base)"
-    same "the hot start has loaded the embeddings" table "$(loaded_kinds runs/like)"
+    same "the hot start has loaded the embeddings" table "$(loaded_kinds runs/added)"
+    check "and leaves the tutorial its folders" test ! -e runs/like -a ! -e runs/video
     check "and has learnt the new task" grep -q '^like  *auc' printed
     same "five types are compared" 5 "$(grep -c ',click,auc,' runs/kuairand-road-compare/compare.csv)"
     same "and three ways to add the task" 3 "$(grep -c ',like,auc,' runs/kuairand-hot-compare/compare.csv)"

@@ -121,6 +121,17 @@ says 'calibration was fitted on 1000 of these 2000 rows'
 expect_exit 0 "compare" "$MTPS" compare -c m.yaml --set data.eval=log.csv --vary train.epochs=1 --out compared
 says "$note"
 
+# ---- advice against memorized ids names nothing that the run already does
+
+awk 'BEGIN { print "user,item,click,like"; for (i = 0; i < 2000; i++) print i ",1," i % 2 "," i % 2 }' >rare.csv
+awk -F, -v OFS=, 'NR > 1 { $3 = 1 - $3 } 1' rare.csv >flipped.csv
+rare=(data.train=rare.csv data.eval=flipped.csv train.epochs=20 train.optimizer.adam.lr=0.03)
+train "a run that memorizes ids" rare "${rare[@]}"
+says 'rare ids.*or use train.early_stop$'
+train "its hot start, which stops early" rarer "${rare[@]}" hot_start.from=rare hot_start.mode=all \
+    data.valid=rare.csv train.early_stop.patience=20
+says 'rare ids.*or without the hot start$'
+
 # ---- data.holdout
 
 held=('data.holdout=day > 6')
