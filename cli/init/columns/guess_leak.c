@@ -30,6 +30,7 @@ struct leak {
     struct guess *g;
     struct log_reading *log;
     bool is_log, of_labels; /* the rows are events; the tasks are those of the draft */
+    bool *may_be_outcome;   /* [g->n_columns] */
     struct suspect *suspects;
     size_t n_suspects;
 };
@@ -204,16 +205,21 @@ static struct part others_than(struct part p)
     return p;
 }
 
-/* A likelihood-ratio test of whether the part has another rate than the other rows. Its level is far below
- * the usual one, because many parts are tried, and rows of one user are not independent. */
-static bool is_beyond_chance(struct part p)
+/* The log-likelihood ratio for the part having another rate than the other rows. */
+static double evidence_of(struct part p)
 {
     double evidence = 0, rows = p.all[0] + p.all[1];
     for (int side = 0; side < 2; side++, p = others_than(p))
         for (int y = 0; y < 2; y++)
             if (p.with[y] > 0)
                 evidence += p.with[y] * fmath_log(p.with[y] * rows / (p.all[y] * (p.with[0] + p.with[1])));
-    return evidence > fmath_log(1e8);
+    return evidence;
+}
+
+/* The level is far below the usual one, because many parts are tried, and rows of one user are not independent. */
+static bool is_beyond_chance(struct part p)
+{
+    return evidence_of(p) > fmath_log(1e8);
 }
 
 /* Whether the part has only rows of class y. The others must also be few beside those that their rate
@@ -234,15 +240,8 @@ static bool has_all(struct part p, int y, double share)
 struct finding {
     const char *why; /* NULL: the column looks harmless */
     bool is_sure;
+    double evidence; /* a log-likelihood ratio for the column going with the label */
 };
-
-#define NAMES_A_DEED "its name speaks of what the user does, and it goes with %s"
-
-static bool may_be_deed(const struct leak *l, const struct guess_column *column)
-{
-    const struct event_column *c = event_table_find(&l->log->table, column);
-    return l->is_log && c && name_tells_deed(column->name) && !log_decides(l->log, l->log->list.c, c);
-}
 
 /* A column that leaves its usual value only on rows of one class records a later step, such as a refund.
  * One that does so on all rows of a class records an earlier step, such as the click before a booking.
@@ -269,13 +268,12 @@ static struct finding find_step(const struct leak *l, const struct suspect *s, s
         const char *what = i ? "differs from its most frequent value" : "has a non-zero value";
         for (int y = 0; y < 2; y++)
             if (has_only(parts[i], y) && (y || !rare || 2 * parts[i].with[0] >= parts[i].all[0]))
-                return (struct finding){guess_print(g, "it %s only when %s is %s", what, t->name, classes[y]), true};
+                return (struct finding){guess_print(g, "it %s only when %s is %s", what, t->name, classes[y]), true, 0};
         if (has_all(parts[i], rare, share))
             return (struct finding){guess_print(g, "it %s in %s, and in %.2g%% of the others", what, on_all,
-                                                100 * parts[i].with[!rare] / parts[i].all[!rare]), true};
+                                                100 * parts[i].with[!rare] / parts[i].all[!rare]), true, 0};
     }
-    if (!doubt && is_beyond_chance(usual) && may_be_deed(l, s->c)) doubt = guess_print(g, NAMES_A_DEED, t->name);
-    return (struct finding){doubt, false};
+    return (struct finding){doubt, false, evidence_of(usual)};
 }
 
 /* ---- columns ---- */
@@ -306,6 +304,29 @@ static bool is_known_before(struct log_reading *l, const struct guess_column *co
     return false;
 }
 
+/* Whether the column is context or an outcome, rather than mostly a property of some role. */
+static bool is_of_row(struct log_reading *l, const struct guess_column *column)
+{
+    const struct event_column *c = event_table_find(&l->table, column);
+    const struct event_column *owners[] = {l->user.c, l->item.c, l->list.c, l->session.c};
+    if (!c || log_has_role(l, c) || is_known_before(l, column)) return false;
+    for (size_t i = 0; i < 4; i++)
+        if (pattern_dependence(&l->table, owners[i], c) > 0.5) return false;
+    return true;
+}
+
+/* The evidence of a correlation between the numbers and an amount. */
+static double evidence_of_trend(const struct suspect *s, const struct guess_task *t, size_t k)
+{
+    double mean = t->sum / (double)t->labelled, n = 0, x = 0, xx = 0, y = 0, xy = 0;
+    for (size_t i = 0; i < s->tally.n; i++) {
+        double v = s->tally.v[i].number, rows = sums_of(s, i, k)[LABELLED], sum = sums_of(s, i, k)[LABELS];
+        if (!isnan(v)) n += rows, x += rows * v, xx += rows * v * v, y += sum, xy += v * sum;
+    }
+    double spread = n * (n * xx - x * x) * (t->squares / (double)t->labelled - mean * mean);
+    return spread > 0 ? (n * xy - x * y) * (n * xy - x * y) / spread / 2 : 0;
+}
+
 static enum status find_leak(const struct leak *l, const struct suspect *s, size_t k, struct finding *f,
                              struct error *err)
 {
@@ -323,15 +344,15 @@ static enum status find_leak(const struct leak *l, const struct suspect *s, size
     if (f->why) return ST_OK;
     /* An amount that is mostly 0, such as a revenue, has two classes too. */
     if (is_binary || (t->low == 0 && 2 * t->positives < t->labelled)) *f = find_step(l, s, k);
+    else f->evidence = evidence_of_trend(s, t, k);
     if (is_binary && !f->is_sure && guess_is_number(s->c->profile)) TRY(auc_of(s, k, &auc, err));
     auc = fmax(auc, 1 - auc);
     /* A measurement may nearly settle a diagnosis, but hardly what a user will do. */
     if (auc >= (l->is_log ? very_well : too_well))
-        *f = (struct finding){guess_print(g, "by itself it predicts %s with AUC %.4f", t->name, auc), auc >= too_well};
+        *f = (struct finding){guess_print(g, "by itself it predicts %s with AUC %.4f", t->name, auc), auc >= too_well, 0};
     /* The standard error of a random AUC is at most about 1 / sqrt(12 n), with n rows of the rarer class. */
     double rarer = fmin((double)t->positives, (double)(t->labelled - t->positives));
-    if (!f->why && may_be_deed(l, s->c) && (auc - 0.5) * sqrt(12 * rarer) > 6)
-        f->why = guess_print(g, NAMES_A_DEED, t->name);
+    f->evidence = fmax(f->evidence, 6 * rarer * (auc - 0.5) * (auc - 0.5));
     if (f->why && is_known_before(l->log, s->c)) f->why = NULL;
     return ST_OK;
 }
@@ -340,13 +361,23 @@ static enum status judge(const struct leak *l, const struct suspect *s, struct e
 {
     struct guess_column *c = s->c;
     const char *doubt = NULL;
+    const bool is_kept = guess_contains(l->log->q->ids.v, l->log->q->ids.n, c->name);
+    const bool is_deed = l->is_log && name_tells_deed(c->name);
+    double evidence = 0;
     if (c->doubt && (c->read || c->distinct > 2) && is_known_before(l->log, c)) c->doubt = NULL;
     for (size_t k = 0; k < l->g->n_tasks && !c->doubt; k++) {
         struct finding f;
         TRY(find_leak(l, s, k, &f, err));
-        if (f.why && f.is_sure && !guess_contains(l->log->q->ids.v, l->log->q->ids.n, c->name))
+        if (f.why && f.is_sure && !is_kept)
             c->doubt = guess_print(l->g, GUESS_LEAK "%s", f.why);
         if (!doubt) doubt = f.why;
+        evidence = fmax(evidence, f.evidence);
+    }
+    /* Few columns have the name of an action, so these need less evidence. */
+    bool is_open = is_deed || (l->log->user.c && l->log->item.c && !name_tells_known(c->name));
+    if (is_open && !is_kept && !c->doubt && evidence > fmath_log(is_deed ? 1e3 : 1e8) && is_of_row(l->log, c)) {
+        if (is_deed && c->distinct == 2) c->doubt = GUESS_OUTCOME;
+        l->may_be_outcome[c - l->g->columns] |= !doubt || !l->of_labels;
     }
     if (c->doubt) return guess_leave_out(c, c->doubt);
     if (doubt && l->of_labels)
@@ -378,9 +409,10 @@ static enum status decide_loss(struct guess *g, struct guess_task *t, struct err
     return ST_OK;
 }
 
-static enum status look_again(struct log_reading *log, struct guess *g, struct error *err)
+static enum status look_again(struct log_reading *log, struct guess *g, bool *may_be_outcome, struct error *err)
 {
     struct leak l = {g, log, log->list.c || log->user.c || g->when, .of_labels = g == log->g};
+    l.may_be_outcome = may_be_outcome;
     enum status st = set_up(&l, err);
     if (st == ST_OK) st = guess_label_values(g, guess_rows(g, log->q->rows), add_row, &l, err);
     for (size_t k = 0; st == ST_OK && k < g->n_tasks; k++) st = decide_loss(g, &g->tasks[k], err);
@@ -391,6 +423,23 @@ static enum status look_again(struct log_reading *log, struct guess *g, struct e
     return st;
 }
 
+/* Values cannot tell context from an outcome, so this is a warning only if a name adds to the doubt. */
+static enum status tell_unsure(struct guess *g, const bool *may_be_outcome)
+{
+    const char *names = NULL;
+    bool has_deed = false;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        if (!may_be_outcome[i] || g->columns[i].kind == GUESS_OUT) continue;
+        names = guess_append(g, names, ", ", g->columns[i].name);
+        has_deed |= name_tells_deed(g->columns[i].name);
+    }
+    if (names)
+        log_line(has_deed ? LOG_WARN : LOG_INFO, "init",
+                 "init is unsure whether these features are context or outcomes that leak a label: %s; "
+                 "if one is unknown at prediction time, remove it, or name it with --label", names);
+    return ST_OK;
+}
+
 /* What follows a click is a leak even if the click is no label, so dropped flags are tried as labels too. */
 enum status guess_leaks(struct log_reading *log, struct error *err)
 {
@@ -399,14 +448,17 @@ enum status guess_leaks(struct log_reading *log, struct error *err)
     struct guess g = *log->g;
     g.tasks = flags;
     g.n_tasks = 0;
-    TRY(look_again(log, log->g, err));
+    bool *may_be_outcome = arena_take(g.arena, g.n_columns, sizeof *may_be_outcome);
+    if (!may_be_outcome) return guess_no_memory(err);
+    TRY(look_again(log, log->g, may_be_outcome, err));
     for (struct guess_column *c = g.columns; c < g.columns + g.n_columns; c++) {
         if (!c->doubt || c->kind == GUESS_LABEL || c->kind == GUESS_TIME) continue;
         guess_leave_out(c, c->doubt);
         if (c->distinct == 2 && c->profile->low == 0 && c->profile->high == 1 && g.n_tasks < MOST_FLAGS)
             flags[g.n_tasks++] = (struct guess_task){.name = c->name, .label = c->name};
     }
-    return g.n_tasks ? look_again(log, &g, err) : ST_OK;
+    if (g.n_tasks) TRY(look_again(log, &g, may_be_outcome, err));
+    return tell_unsure(log->g, may_be_outcome);
 }
 
 /* A label that is the same on every row teaches nothing, and training refuses it: the

@@ -331,12 +331,16 @@ bool name_tells_chosen(const char *name)
     return (is_choice || has_word(name, chosen)) && !has_word(name, earlier);
 }
 
-bool name_tells_deed(const char *name)
+bool name_tells_known(const char *name)
 {
-    WORD_LIST(deeds, "stay", "dwell", "watching", "watched", "reading", "scroll");
     WORD_LIST(known, "count", "cnt", "num", "rate", "avg", "mean", "score", "user",
               "item", "hist", "history", "past", "last", "prev", "prior", "since", "sale",
               "price", "d", "days", "before", "ever", "already", "earlier");
-    return (name_tells_chosen(name) || has_word(name, deeds)) && !has_word(name, known) &&
-           !(guess_hints(name) & HINT_ID);
+    return has_word(name, known) || guess_hints(name) & HINT_ID;
+}
+
+bool name_tells_deed(const char *name)
+{
+    WORD_LIST(deeds, "stay", "dwell", "watching", "watched", "reading", "scroll");
+    return (name_tells_chosen(name) || has_word(name, deeds)) && !name_tells_known(name);
 }

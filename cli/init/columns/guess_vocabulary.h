@@ -81,6 +81,8 @@ enum interest interest_of(const char *kind);
 /* Whether the name is that of a list of shown items, or of the items that were chosen from it. */
 bool name_tells_shown(const char *name);
 bool name_tells_chosen(const char *name);
+/* Whether the name is that of a statistic, a price or a category, which are known beforehand. */
+bool name_tells_known(const char *name);
 /* Whether some word of the name is an action, and none makes it a statistic or a category. */
 bool name_tells_deed(const char *name);
 

@@ -6,6 +6,7 @@ init() { MTPS_VERBOSE=0 "$MTPS" init --data "$file" --quick --force -o draft.yam
 drafts() { # TASKS
     expect_exit 0 "${file##*/}" init
     same "  there is no warning" 0 "$(grep -c '^warning' "$err")"
+    same "  no feature is doubted" 0 "$(grep -c unsure "$err")"
     check "  and little else" test "$(wc -l <"$err")" -le 8
     same "  its tasks" "$1" "$(sed -n '/^tasks:/,/^$/s/^  \([a-z_]*\):.*/\1/p' draft.yaml | sort | xargs)"
     check "  its roles" grep -q "'user_id' as the user.* 'video_id' as the item" "$err"

@@ -31,6 +31,8 @@ def rows(n_lists, length, n_users):
                 "photos": int(click and draw.random() < 0.5),
                 "booking_no": n if booking else -1,
                 "profile": int(draw.random() < 0.05 + 0.4 * click),
+                "seconds": (7 * n + 13 * k) % 40 + 15 * click,
+                "clicked_before": int((n + k) % 10 < 1 + 4 * click),
                 "day": 10 * n // n_lists,
                 "paid": 50 + hotel % 9 if click else "",
                 "revenue": booking * draw.randrange(50, 500),

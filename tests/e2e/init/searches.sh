@@ -35,13 +35,24 @@ same_count "  are labels" 2 "$(grep -c '{label: ' draft.yaml)"
 log 900 10 100 search_id hotel_id paid=x click
 drafts "an item's price that is empty without a click"
 check "  is a leak" has '#   x +label leak'
-log 300 10 100 day=date stars=f booking_no=x booking_no=z profile=open_profile profile=clicked_before click booking
+log 300 10 100 day=date stars=f booking_no=x booking_no=z profile=open_profile clicked_before click booking
 drafts "two leaks that decide each other"
 same_count "  are both dropped" 2 "$(grep -c '#   [xz] *label leak' draft.yaml)"
-check "  another action gets a warning" grep -q "'open_profile' may leak" "$err"
+check "  another action is dropped" grep -q "no features: open_profile; --ids" "$err"
 same "  but an earlier one gets none" 0 "$(grep -c clicked_before "$err")"
 check "  numbered days split the rows" has '(holdout|where): .*date'
 trains
+log 300 10 100 search_id user_id hotel_id position stars=f days=g profile=x seconds=z click
+drafts "outcomes without names"
+same_count "  are listed in one line" 1 "$(grep -c 'unsure.*: x, z; .*--label' "$err")"
+drafts "an amount as the label" --label z --ids click
+check "  reveals them too" grep -q 'unsure.*: x; ' "$err"
+log 300 10 100 profile=x seconds=z click
+drafts "the same columns in a plain table"
+same "  raise no doubt" 0 "$(grep -c unsure "$err")"
+log 300 10 100 user_id hotel_id seconds=stay click
+drafts "an amount with the name of an action"
+check "  gets a warning" grep -q '^warning.*: stay; ' "$err"
 
 # ---- roles
 log 100 10 100 search_id=GroupId stars=f click
