@@ -72,6 +72,13 @@ static char separator_of(const struct sampled_column *c)
     return 0;
 }
 
+/* Ids fill their range, with a standard deviation near 0.29 of it. Amounts have thin tails. */
+static bool is_spread_like_ids(const struct sampled_column *c)
+{
+    const double least = 0.2 * (c->high - c->low);
+    return !c->fractions && c->squares > least * least * (double)c->numbers;
+}
+
 /* Values cannot tell whole amounts from ids, nor the list 3,17 from a decimal comma. There the name
  * decides. */
 static enum reading reading_of(const struct settings *s, const struct sampled_column *c)
@@ -88,8 +95,9 @@ static enum reading reading_of(const struct settings *s, const struct sampled_co
     if (is_numeric && has_many && hints & (HINT_NUMBER | HINT_AMOUNT | HINT_TIME))
         return AS_NUMBER;
     /* An amount does little harm as an id if each of its values has enough rows. */
-    const size_t rows_of_value =
-        4 * c->numbers > c->present || hints & HINT_NUMBER ? 50 : 2;
+    size_t rows_of_value = 2;
+    if (4 * c->numbers > c->present) rows_of_value = is_spread_like_ids(c) ? 5 : 50;
+    if (hints & HINT_NUMBER) rows_of_value = 50;
     const bool is_thin = has_many && rows_of_value * c->distinct.n > c->present;
     return is_thin || !c->present ? AS_DOUBTFUL_ID : AS_ID;
 }

@@ -41,6 +41,11 @@ static bool add_number(struct sampled_column *c, const struct values_cfg *values
     if (values_number(values, t, &value) != VALUES_OK || !value_number(&value, &x))
         return false;
     c->numbers++;
+    if (c->numbers == 1 || x < c->low) c->low = x;
+    if (c->numbers == 1 || x > c->high) c->high = x;
+    const double distance = x - c->mean;
+    c->mean += distance / (double)c->numbers;
+    c->squares += distance * (x - c->mean);
     c->fractions += x != floor(x);
     c->negative += x < 0;
     c->above_one += x > 1;

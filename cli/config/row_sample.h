@@ -15,6 +15,7 @@ struct sampled_column {
     size_t numbers;                        /* without codes such as 007 */
     size_t fractions, negative, above_one; /* among the numbers */
     double largest;
+    double low, high, mean, squares; /* the squares are of distances from the mean */
     size_t
         lists[sizeof ROW_SAMPLE_SEPARATORS - 1]; /* with each separator between items */
     size_t arrays;                               /* in brackets */

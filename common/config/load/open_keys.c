@@ -105,6 +105,8 @@ const char *open_keys_describe_rows(const char *condition, char *out, size_t siz
     if (end && !strncmp(condition, HASH_BEGIN, strlen(HASH_BEGIN)) &&
         number_real(end + strlen(HASH_END), &limit))
         snprintf(out, size, "a random %g%% of the rows", 100 * limit / HASH_PARTS);
+    else if (!condition[strspn(condition, "0123456789.e-% ")])
+        snprintf(out, size, "a share of %s of the rows", condition);
     else
         snprintf(out, size, "the rows where %s", condition);
     return out;

@@ -53,6 +53,9 @@ same "  is its newest rows" "$(awk -F, 'NR > 1 && $1 >= 5 { print $1 }' log.csv)
 expect_exit 0 "  and the run resumes" "$MTPS" train short.yaml --run-dir timed --set 'data.time=20240300 + day' --set train.epochs=2
 same "data.valid takes a share" 0.1 "$(value_of fraction short.yaml --set data.valid=0.1)"
 expect_error 64 'between 0 and 1, not 20' "20 is no share" "$MTPS" train short.yaml --set data.eval= --set data.holdout=20
+expect_exit 64 "a mistyped column beside a share" "$MTPS" train short.yaml --run-dir typo \
+    --set data.eval= --set data.holdout=0.2 --set 'features=[prize]'
+same "  does not make it a condition" 0 "$(grep -c 'where 0.2' "$err")"
 expect_error 64 'true for every row' "a share is no filter" "$MTPS" train short.yaml --set data.train.where=0.8
 expect_error 65 'no row' "a filter that leaves nothing to hold out" "$MTPS" train short.yaml --run-dir none \
     --set data.eval= --set data.holdout=0.2 --set 'data.train.where=price < -1'
@@ -78,6 +81,10 @@ same "each column of a pattern gets its own kind" "$(shown kinds.yaml --set vers
 check "  and the doubtful one a warning" grep -q 'too many values: x;' "$err"
 same "so does each of a range" "dense id" "$(value_of kind kinds.yaml --set 'features=[v1..2]')"
 same "--set overrides a kind" "id id id dense" "$(value_of kind short.yaml --set features.price.kind=dense)"
+awk 'BEGIN { print "a\tb\tclick"
+    for (i = 1; i <= 3500; i++) printf "%d\t%d\t%d\n", 1000 + i % 100, -20 * log(i / 3501), i % 2 }' >kinds.tsv
+shown kinds.yaml >"$out"
+check "an amount with 30 rows a value is doubtful, but no such id" grep -q 'too many values: b;' "$err"
 
 # ---- tasks
 with_tasks() { grep -v ^tasks short.yaml && printf 'tasks:%b\n' "$1"; }
