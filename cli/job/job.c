@@ -242,7 +242,7 @@ static enum status compare_kernels(struct job *j, struct error *err)
 enum status job_data(struct job *j, const struct session_spec *spec, struct error *err)
 {
     enum status st = ST_OK;
-    layout_log(j, spec->uses & SESSION_TRAIN);
+    layout_log(j, spec);
     if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
         cli_say_bf16();
     if (spec->uses & SESSION_TRAIN) TRY(compare_kernels(j, err));

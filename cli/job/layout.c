@@ -240,8 +240,10 @@ static void log_hosts(const struct job *j)
     log_network(hosts);
 }
 
-void layout_log(const struct job *j, bool trains)
+void layout_log(const struct job *j, const struct session_spec *spec)
 {
+    bool trains = spec->uses & SESSION_TRAIN;
+    bool is_run = spec->carried || spec->columns; /* scoring may read training rows too */
     size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
     const char *products = gemm_is_blas() ? blas_describe() : gemm_name();
     if (!j->leader) return;
@@ -254,7 +256,8 @@ void layout_log(const struct job *j, bool trains)
         snprintf(ranks, sizeof ranks, "one process,");
     log_line(LOG_DETAIL, "job", "%s %zu thread%s, %zu lane%s  %s", ranks, j->all_threads,
              plural(j->all_threads), lanes, plural(lanes), products);
-    if (trains && !j->settings->split_by) /* a first training has announced itself */
+    if (trains && is_run &&
+        !j->settings->split_by) /* a first training has announced itself */
         log_line(LOG_BRIEF, "job", "training %s: %s %zu thread%s", j->settings->run_dir,
                  ranks, j->all_threads, plural(j->all_threads));
     if (j->net) log_hosts(j);

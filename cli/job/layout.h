@@ -32,7 +32,7 @@ enum status layout_gather(struct job *j, struct error *err) MUST_USE;
 
 /* Logs the role and host of each rank, and warns about idle cores, in training also about
  * idle workers and threads. */
-void layout_log(const struct job *j, bool trains);
+void layout_log(const struct job *j, const struct session_spec *spec);
 
 /* Sets j->planned_workers: those that the job has if every host that `mtps launch` was asked to
  * use takes part. A run keeps its lanes, so they must not depend on a host that is away at the

@@ -111,6 +111,21 @@ static enum status merge_layers(struct layers *l, struct node **root)
     return dims_override(l->arena, *root, l->err);
 }
 
+static bool is_from_command_line(const struct node *node)
+{
+    return node && node->at.file && !strcmp(node->at.file, "--set");
+}
+
+/* Both keys choose the test rows, and the command line overrides the file. */
+static void let_eval_replace_holdout(struct node *root)
+{
+    struct node *data = node_get(root, "data");
+    if (!data || data->kind != NODE_MAP) return;
+    const struct node *holdout = node_get(data, "holdout");
+    if (!holdout || is_from_command_line(holdout)) return;
+    if (is_from_command_line(node_get(data, "eval"))) node_take(data, "holdout");
+}
+
 /* From the whole tree to the settings. */
 static enum status settle(struct settings *s, const struct node *root, struct error *err)
 {
@@ -138,6 +153,7 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
     if (is_file) {
+        let_eval_replace_holdout(root);
         TRY(short_forms_complete(s->arena, root, err));
         TRY(model_sizes_add(s, root, err));
         s->tree->written = node_copy(s->arena, root);

@@ -77,6 +77,8 @@ watched "eval" 4 "$MTPS" eval alone
 same "  shows the same figures" "$values" "$(table_values)"
 watched "eval by values in other scripts" 16 "$MTPS" eval alone --by "if(day % 2 == 0, '偶数の日', 'nepárny')"
 same "  aligns them" 1 "$(tail -n 3 "$out" | widths | sort -u | wc -l)"
+watched "eval on the training rows" 6 "$MTPS" eval alone --on train
+same "  does not claim to train" 0 "$(grep -c '^training ' "$out")"
 watched "export" 2 "$MTPS" export alone -o bundle
 columns=60 watched "importance" 18 "$MTPS" importance alone
 watched "calibrate" 7 "$MTPS" calibrate alone new.csv -o calibrated

@@ -151,4 +151,10 @@ expect_exit 0 "a hot start with validation rows, on files that are all held out"
 expect_error 64 'dya' "config check finds an unknown column" "$MTPS" config check -c all.yaml --set 'data.holdout=dya > 8'
 expect_error 64 'data.holdout cannot be combined with data.eval' "data.eval" \
     "${held[@]}" --run-dir both --set data.eval=new.csv
+echo '{include: all.yaml, data: {holdout: day > 8}}' >in-file.yaml
+run "${train[@]}" --run-dir tested --set data.eval=new.csv
+for key in eval eval.files; do
+    expect_exit 0 "--set data.$key replaces a file's holdout" "$MTPS" train in-file.yaml --run-dir "by-$key" --set "data.$key=new.csv"
+    same "  and gives the metrics" "$(metrics tested)" "$(metrics "by-$key")"
+done
 finish
