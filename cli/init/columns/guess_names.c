@@ -92,9 +92,10 @@ static bool is_core_one_of(const struct words *w, const char *const *list)
     char core[MAX_WORDS * MAX_WORD] = "";
     for (size_t i = 0; i < w->n; i++)
         if (!word_is_one_of(w->v[i], types) && !isdigit((unsigned char)w->v[i][0])) strcat(core, w->v[i]);
+    if (!*core) return word_is_one_of(w->v[0], list);
     /* The words may also be run together, as in isclick. */
     size_t start = !strncmp(core, "is", 2) ? 2 : !strncmp(core, "has", 3) ? 3 : 0;
-    return word_is_one_of(*core ? core + start : w->v[0], list);
+    return word_is_one_of(core + start, list);
 }
 
 unsigned guess_hints(const char *name)
