@@ -7,7 +7,10 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/key_sort.h"
+#include "common/config/seen.h"
 #include "data/counters/finished/timeline.h"
+#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/read/survey.h"
 
 #define WHAT "the sample of learnt rows"
 
@@ -181,14 +184,65 @@ static enum status take_kind(const struct dataset *d, struct fingerprint_kind ki
     return st;
 }
 
-enum status learnt_sample_take(const struct dataset *d, struct learnt_sample *out,
-                               struct error *err)
+static enum status take_from_rows(const struct dataset *d, struct fingerprint_kind kind,
+                                  struct learnt_sample *out, struct error *err)
 {
-    struct fingerprint_kind kind = {0};
-    *out = (struct learnt_sample){0};
-    TRY(team_agree(d->spec.team, fingerprint_choose(d, &kind, err), err));
     TRY(take_kind(d, kind, out, err));
     if (!kind.is_timed || (out->n && out->head.chance <= MOST_CHANCE)) return ST_OK;
     kind.is_timed = false;
     return take_kind(d, kind, out, err);
+}
+
+/* ---- the cache, which saves later runs a pass over all rows ---- */
+
+/* The file lies beside the last segment, and is deleted with it. */
+static enum status find_path(const struct dataset *d, struct fingerprint_kind kind,
+                             char out[PATH_MAX], struct error *err)
+{
+    const struct text_cfg *time = seen_clock(&d->spec.schema->settings->data);
+    struct source_hash key = {1, 0}; /* the version of the samples */
+    struct cursor *c;
+    source_hash_text(&key, d->digest);
+    source_hash_text(&key, time ? time->text : "");
+    source_hash_add(&key, &kind, sizeof kind);
+    for (size_t i = 0; i < d->n_segments; i++)
+        source_hash_add(&key, &d->segments[i].name, sizeof key);
+    TRY(cursor_open(d, &c, err));
+    survey_result_path(c, d->n_segments - 1, key, out);
+    cursor_close(c);
+    return ST_OK;
+}
+
+static enum status take_cached(const struct dataset *d, struct fingerprint_kind kind,
+                               struct buffer *packed, struct learnt_sample *out,
+                               struct error *err)
+{
+    const struct team *team = d->spec.team;
+    /* The last worker reads and writes the file, because the leader has more else to read. */
+    const bool keeps_file = team_self(team) + 1 == team_size(team) &&
+                            !d->segments[d->n_segments - 1].memory.s;
+    char path[PATH_MAX];
+    TRY(team_agree(team, find_path(d, kind, path, err), err));
+    if (keeps_file && !cache_file_read(path, packed)) buffer_clear(packed);
+    TRY(team_concatenate(team, packed, err));
+    if (packed->n) {
+        struct unpacker u = unpacker_of(packed);
+        return team_agree(team, learnt_sample_unpack(&u, out, err), err);
+    }
+    TRY(take_from_rows(d, kind, out, err));
+    if (keeps_file) learnt_sample_pack(out, packed);
+    if (keeps_file && !packed->failed) cache_file_write(path, packed);
+    return ST_OK;
+}
+
+enum status learnt_sample_take(const struct dataset *d, struct learnt_sample *out,
+                               struct error *err)
+{
+    struct fingerprint_kind kind = {0};
+    struct buffer packed = {0};
+    *out = (struct learnt_sample){0};
+    TRY(team_agree(d->spec.team, fingerprint_choose(d, &kind, err), err));
+    enum status st = take_cached(d, kind, &packed, out, err);
+    buffer_close(&packed);
+    return st;
 }

@@ -20,8 +20,7 @@ struct survey_job {
     pthread_mutex_t lock;
 };
 
-/* SEGMENT-KEY.summary */
-static void result_path(const struct cursor *c, size_t segment, struct source_hash key,
+void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key,
                         char out[PATH_MAX])
 {
     const struct data_segment *s = &c->d->segments[segment];
@@ -45,7 +44,7 @@ static enum status survey_segment(void *arg, size_t thread, size_t i, struct err
     /* A result is cached if the survey has a key and the segment is a file of the
      * cache. */
     bool cached = s->key && !j->d->segments[i].memory.s;
-    if (cached) result_path(t->cursor, i, *s->key, path);
+    if (cached) survey_result_path(t->cursor, i, *s->key, path);
     if (!cached || j->d->spec.force || !cache_file_read(path, &t->result)) {
         buffer_clear(&t->result);
         TRY(s->compute(s->arg, t->cursor, i, &t->result, err));

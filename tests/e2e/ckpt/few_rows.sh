@@ -5,7 +5,8 @@ awk 'BEGIN { print "user,item,click"; for (i = 0; i < 40000; i++) print "u" i ",
 cat >first.yaml <<'Y'
 version: 2
 data: {train: log.csv}
-features: [{names: [user, item]}]
+# Computed features leave the sample of learnt examples empty, whose bytes would count as rows here.
+features: [{name: user, expr: lower(user)}, {name: item, expr: lower(item)}]
 tables: {default: {dim: 32}}
 tasks: {click: {label: click}}
 model: {type: share_bottom, bottom: {layers: [8], activation: tanh}, towers: {layers: [4], activation: tanh}}
