@@ -186,7 +186,7 @@ static void describe(const struct suspect *c, const struct settings *s, char *ou
 
 /* ---- the verdict ---- */
 
-/* The cause is looked for once, when the first task needs it. */
+/* The cause is looked for once, when the first task needs it, and is told once. */
 struct warning {
     const struct settings *settings;
     const struct session *session; /* NULL if the cause is given */
@@ -211,6 +211,7 @@ static void warn(struct warning *w, size_t task, const char *metric, double loss
         LOG_WARN, "train",
         "%s: task %s: %s %.4g is no better than that of a constant prediction (%.4g): %s",
         w->what, w->settings->tasks[task].name, metric, loss, constant, w->cause);
+    snprintf(w->cause, sizeof w->cause, "see above");
 }
 
 static double entropy(double p)
