@@ -288,15 +288,13 @@ static void tell_start(void *record, void *start)
 }
 
 /* Collective. A run whose data has an end chooses its rows, and records them once. */
-static enum status begin_own_rows(struct session *s, bool is_hot, bool adds_task,
-                                  struct error *err)
+static enum status begin_own_rows(struct session *s, bool is_hot, struct error *err)
 {
     struct start start = {0};
     if (session_follows(s)) return ST_OK;
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
-    if (is_hot || start.skips_earlier)
-        TRY(new_rows_select(s, start.skips_earlier, !adds_task, err));
+    if (is_hot || start.skips_earlier) TRY(new_rows_select(s, start.skips_earlier, err));
     if (!start.has_sample) TRY(learnt_add_sample(s->learnt, s->train, err));
     bool lacks_files = leads(s) && s->learnt->n_files == s->learnt->n_earlier;
     return team_agree(
@@ -308,7 +306,7 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
     TRY(team_agree(s->team, begin(s, from, err), err));
-    TRY(begin_own_rows(s, false, false, err));
+    TRY(begin_own_rows(s, false, err));
     return held_out_check(s, err);
 }
 
@@ -321,11 +319,8 @@ enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct er
     if (st == ST_OK && leads(s)) st = learnt_hand_on(s->learnt, err);
     if (st == ST_OK && leads(s) && is_hot && from)
         st = new_rows_suffice(s->spec.settings, from, &s->learnt->skips_earlier, err);
-    bool adds_task = false;
-    if (st == ST_OK && leads(s) && is_hot && from)
-        st = new_rows_adds_task(s->spec.settings, from, &adds_task, err);
     TRY(team_agree(s->team, st, err));
-    TRY(begin_own_rows(s, is_hot, adds_task, err));
+    TRY(begin_own_rows(s, is_hot, err));
     return held_out_check(s, err);
 }
 

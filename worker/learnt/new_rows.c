@@ -2,7 +2,6 @@
 #include "worker/learnt/new_rows.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "common/base/log.h"
 #include "common/config/config.h"
@@ -48,20 +47,6 @@ enum status new_rows_suffice(const struct settings *s, struct ckpt *from, bool *
     return st;
 }
 
-enum status new_rows_adds_task(const struct settings *s, struct ckpt *from, bool *out,
-                               struct error *err)
-{
-    struct settings *then;
-    size_t n_known = 0;
-    TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
-    for (size_t i = 0; i < s->n_tasks; i++)
-        for (size_t k = 0; k < then->n_tasks; k++)
-            n_known += !strcmp(s->tasks[i].name, then->tasks[k].name);
-    *out = n_known < s->n_tasks;
-    settings_destroy(then);
-    return ST_OK;
-}
-
 static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_t n_rows)
 {
     const char *where = s->data.train.where.text;
@@ -83,7 +68,7 @@ static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_
             n_learnt, n_rows);
 }
 
-enum status new_rows_select(struct session *s, bool skips, bool warns, struct error *err)
+enum status new_rows_select(struct session *s, bool skips, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     const struct learnt earlier = learnt_earlier(s->learnt);
@@ -97,7 +82,6 @@ enum status new_rows_select(struct session *s, bool skips, bool warns, struct er
                  "hot start: %" PRIu64 " of the %" PRIu64 " training rows are skipped as "
                  "already learnt; hot_start.relearn: true trains on them too",
                  o.learnt, o.rows);
-    if (!warns) return ST_OK;
     warn_of_repeats(settings, o.doubtful + (o.is_left_out ? 0 : o.learnt),
                     dataset_rows(s->train));
     return ST_OK;

@@ -8,12 +8,8 @@
 /* Whether a hot start with these settings has nothing to gain from the checkpoint's rows. */
 enum status new_rows_suffice(const struct settings *s, struct ckpt *from, bool *out,
                              struct error *err) MUST_USE;
-/* Whether the settings have a task that the checkpoint lacks. All rows are new to such a task. */
-enum status new_rows_adds_task(const struct settings *s, struct ckpt *from, bool *out,
-                               struct error *err) MUST_USE;
 /* Collective. With `skips`, s->train stops selecting the rows of earlier runs, unless too few would
- * remain. With `warns`, the first worker says if most of the remaining rows are learnt. */
-enum status new_rows_select(struct session *s, bool skips, bool warns,
-                            struct error *err) MUST_USE;
+ * remain. A warning says if most of the remaining rows are learnt. */
+enum status new_rows_select(struct session *s, bool skips, struct error *err) MUST_USE;
 
 #endif

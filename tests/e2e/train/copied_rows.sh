@@ -88,10 +88,9 @@ same "  which bring no embedding back" 59 "$("$MTPS" ckpt dump after --table use
 train "hot_start.relearn" again "${hot[@]}" hot_start.relearn=true
 skips_none
 train "a new task" wider "${hot[@]}" tasks.like.label=like
-skips_none
+says '3000 of the 4000 training rows are learnt a second time'
 train "new dense layers" dense "${hot[@]}" hot_start.mode=sparse
 skips_none
-says '3000 of the 4000 training rows are learnt a second time'
 train "a run that ends within its first epoch" short train.max_steps=2
 train "  and a hot start from it" rest "${hot[@]}" hot_start.from=short
 skips_none

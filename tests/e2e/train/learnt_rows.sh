@@ -64,12 +64,6 @@ expect_exit 0 "  eval" "$MTPS" eval third --json
 same "  leaves out the same rows" 1000 "$(json rows <"$out")"
 expect_exit 0 "the plan" "$MTPS" hotstart plan -c m.yaml --from third
 check "  counts each file once" grep -q 'learnt files.* 2 files' "$out"
-train "a hot start on the same rows" repeated hot_start.from=all
-says 'training rows is new to the checkpoint'
-for file in log grown; do
-    train "one that adds a task on $file.csv" "added-$file" hot_start.from=all data.train=$file.csv 'tasks.long.label=play > 10'
-    same "  needs the old rows" 0 "$(grep -cE 'is new to|a second time' "$err")"
-done
 train "mode cold" cold 'hot_start={from: all, mode: cold}' data.train=other.csv data.eval=log.csv
 is_silent
 train "a run without steps" blank train.max_steps=0 data.eval=log.csv
