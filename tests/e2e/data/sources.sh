@@ -167,6 +167,7 @@ check "  for where" grep -q '^2667 rows selected of 4000' "$out"
 expect_exit 0 "and for features" "$MTPS" data head -n 1 -c small.yaml --set 'data.train=logs/dt=*' --set 'features=[{name: dt}]'
 check "  with the folder's value" grep -q 'dt = "2026-01-01"' "$out"
 expect_exit 0 "init splits by them" "$MTPS" init --data logs --label click --quick -o logs.yaml
-check "  as by any date" grep -q '^ *where: .*dt.* >= 20260103' logs.yaml
+check "  as by any date" grep -q '^ *holdout: .*newest(.*dt' logs.yaml
 expect_exit 0 "  what trains" "$MTPS" train -c logs.yaml --set train.epochs=1
+check "  and is tested on the last day" grep -qE 'rows 133[34]$' "$out"
 finish

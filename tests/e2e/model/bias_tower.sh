@@ -91,5 +91,6 @@ expect_error 64 'nothing is left to score' "no other feature" "${short[@]}" \
 expect_error 64 "'position' is for training only" "its importance" "$MTPS" importance one --feature position
 expect_error 64 "'position' is for training only" "a tower that names it" "${short[@]}" \
     --set 'model={type: two_tower, user: {features: [position], layers: [4]}, item: {features: [item], layers: [4]}}'
-expect_error 64 'position|scroll' "training files without the position" "${short[@]}" --set data.train=eval.csv
+expect_exit 64 "training files without the position" "${short[@]}" --set data.train=eval.csv
+same "  get an error for each of its columns" "2 2" "$(grep -c '^error: ' "$err") $(grep -cE '^error: .*(position|scroll)' "$err")"
 finish

@@ -20,7 +20,7 @@ after() {
     same "the request gets three videos from the model" 3 \
         "$(grep '^{"by":"feed","retrieved_by":"model"' printed | grep -oE '"id":"[0-9]+"' | sort -u | wc -l)"
 
-    check "the draft has both labels as tasks" grep -q '^  buy: {label: buy}' my.yaml
+    check "the draft has both labels as tasks" grep -q '^  buy: {label: buy[,}]' my.yaml
     check "and says what it saw" grep -q '^# Drafted by mtps init from' my.yaml
     run "$MTPS" eval --ckpt runs/my
     check "both are measured on the rows of test.csv" test "$(grep -cE '^(click|buy) .*auc 0\.[0-9]+ .*rows 1000' "$out")" = 2

@@ -96,10 +96,12 @@ def fitted():
     assert_refused(65, "only 5 lists", "--set=data.holdout=null", "--set=data.eval=few.csv")
     assert_refused(65, "learnt", "--set=data.holdout=null", "--set=data.eval=log.csv")
     assert_refused(64, "'nxet' is not a task", "--maximize=nxet")
-    for delay in (0, SPLIT - START + 999):
+    write_log(past[-300:], "copy.csv")
+    assert_refused(65, "learnt 300 of", "--set=data.holdout=null", "--set=data.eval=copy.csv")
+    for delay in (-0.5, SPLIT - START + 999):
         write_log([(time + delay, user, item) for time, user, item in past[-300:]], f"cut{delay}.csv")
         log = mtps("weights", "run", "--set=data.holdout=null", f"--set=data.eval=cut{delay}.csv").stderr
-        assert ("100 % of the rows are older" in log) if delay == 0 else ("are older" not in log), log
+        assert ("100 % of the rows are older" in log) if delay < 0 else ("are older" not in log), log
 
 
 def draft(rows):
