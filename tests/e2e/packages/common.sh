@@ -48,6 +48,7 @@ reference_run() {
 # page.py, the example of docs/start/python.md, with the log.csv that it reads and use_python.py, which runs it.
 python_example() {
     rows 1 4000 | sed '1s/like/buy/' | cut -d, -f2-7 >log.csv
+    rows 4001 4500 | sed '1s/like/buy/' | cut -d, -f2-7 >later.csv
     awk '/^```/ && inside { exit } inside; /^```python/ { inside = 1 }' "$TOP/docs/start/python.md" >page.py
     cp "$TOP/tests/e2e/packages/use_python.py" .
 }
