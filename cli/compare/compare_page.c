@@ -36,8 +36,8 @@ static json_t *verdict_json(const struct compare *c, const struct compare_verdic
         json_t *worse = json_array();
         for (size_t i = 0; i < c->n_cells; i++)
             if (t->worse[i]) json_array_append_new(worse, json_integer((json_int_t)i));
-        json_array_append_new(tasks, json_pack("{s:s, s:s, s:o}", "task", t->task, "metric",
-                                               t->metric, "worse", worse));
+        json_array_append_new(tasks, json_pack("{s:s, s:s, s:o}", "task", t->task,
+                                               "metric", t->metric, "worse", worse));
     }
     return json_pack("{s:s?, s:o}", "text", compare_verdict_text(c, v), "tasks", tasks);
 }

@@ -185,6 +185,7 @@ double guess_task_weight(const struct guess *g, const struct guess_task *t)
 {
     enum { MOST_WEIGHT = 10 };
     double own = binary_spread(t), most = own;
-    for (size_t k = 0; k < g->n_tasks; k++) most = fmax(most, binary_spread(&g->tasks[k]));
+    for (size_t k = 0; k < g->n_tasks; k++)
+        most = fmax(most, binary_spread(&g->tasks[k]));
     return own > 0 ? fmin(MOST_WEIGHT, floor(most / own)) : 1;
 }

@@ -216,11 +216,12 @@ enum status holdout_find(const struct settings *s, const char *resume, json_t **
 
 enum status holdout_skip(const struct settings *s, struct error *err)
 {
-    log_line(LOG_WARN, "train",
-             "data.holdout: '%.200s' leaves too few rows or labels for a first training, "
-             "so this run has no held-out metrics; to get them, let it choose only the newest "
-             "rows of these files, or run `mtps eval` on later files",
-             s->data.holdout.text);
+    log_line(
+        LOG_WARN, "train",
+        "data.holdout: '%.200s' leaves too few rows or labels for a first training, "
+        "so this run has no held-out metrics; to get them, let it choose only the newest "
+        "rows of these files, or run `mtps eval` on later files",
+        s->data.holdout.text);
     return discard(s->holdout->run_dir, err);
 }
 

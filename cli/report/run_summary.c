@@ -274,11 +274,12 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
     json_t *environment = read_object(run_dir, "environment.json", warnings);
     json_t *model = read_object(run_dir, "model.json", warnings);
     json_t *hot_start = read_object(run_dir, "hot_start.json", warnings);
-    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
-                     text_json(run_dir), "status", status, "result", result,
-                     "environment", environment, "lines", lines, "checkpoints",
-                     checkpoints, "config", config, "warnings", warnings, "passes",
-                     passes, "findings", findings, "model", model, "hot_start", hot_start);
+    *out =
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
+                  text_json(run_dir), "status", status, "result", result, "environment",
+                  environment, "lines", lines, "checkpoints", checkpoints, "config",
+                  config, "warnings", warnings, "passes", passes, "findings", findings,
+                  "model", model, "hot_start", hot_start);
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
     if (st != ST_OK) json_decref(*out);
     return st;

@@ -228,7 +228,11 @@ static enum status copy_statistics(struct publication *v, const struct publish_r
     }
     double times[2];
     if (copies && s->learnt && learnt_times(s->learnt, times))
-        copies[n++] = (struct named_array){LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0,
+        copies[n++] = (struct named_array){LEARNT_TIMES_ARRAY,
+                                           DTYPE_F64,
+                                           2,
+                                           0,
+                                           0,
                                            copy_bytes(&v->arena, times, sizeof times)};
     v->contents.dense.state = copies;
     v->contents.dense.n_state = n;

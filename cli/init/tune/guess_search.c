@@ -461,7 +461,8 @@ static enum status run_trials(struct search *t, struct error *err)
     if (needs_newest_rows(t->g))
         TRY(guess_newest_rows(t->g, 0.2, &t->g->valid_where, err));
     const char *newest = t->g->valid_where;
-    bool tries_rates = t->g->rows >= ROWS_FOR_VALID && drafted_counters_may_add_rates(t->g);
+    bool tries_rates =
+        t->g->rows >= ROWS_FOR_VALID && drafted_counters_may_add_rates(t->g);
     if (tries_rates && !newest) TRY(guess_newest_rows(t->g, 0.2, &newest, err));
     TRY(prepare_trials(t, err));
     log_line(LOG_INFO, "init",
@@ -532,7 +533,8 @@ static void plan_one_pass(struct guess *g)
 static bool has_few_positives(const struct guess *g)
 {
     double most = 0;
-    for (size_t k = 0; k < g->n_tasks; k++) most = fmax(most, (double)g->tasks[k].positives);
+    for (size_t k = 0; k < g->n_tasks; k++)
+        most = fmax(most, (double)g->tasks[k].positives);
     return most * g->rows / (double)g->rows_seen < 10 * (double)g->n_columns;
 }
 

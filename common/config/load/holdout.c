@@ -11,12 +11,13 @@ static enum status narrow(struct arena *a, struct node *source, const char *cond
 {
     const struct node *own = node_given(source, "where");
     if (own && own->kind != NODE_SCALAR) return ST_OK; /* binding reports it */
-    if (own && condition) condition = arena_printf(a, "(%s) and (%s)", own->text, condition);
+    if (own && condition)
+        condition = arena_printf(a, "(%s) and (%s)", own->text, condition);
     return derived_put_text(a, source, "where", condition, at, err);
 }
 
-enum status holdout_split(struct arena *a, struct node *data, const struct text_cfg *chosen,
-                          struct error *err)
+enum status holdout_split(struct arena *a, struct node *data,
+                          const struct text_cfg *chosen, struct error *err)
 {
     struct node *train = node_get(data, "train");
     TRY(bind_long_source(a, option_find(&option_data, "train"), &train, err));
@@ -25,7 +26,8 @@ enum status holdout_split(struct arena *a, struct node *data, const struct text_
         !node_put(a, data, "eval", train->at, eval))
         return config_no_memory(err);
     TRY(narrow(a, eval, chosen->text, chosen->at, err));
-    const char *others = arena_printf(a, "is_missing(%s) or not (%s)", chosen->text, chosen->text);
+    const char *others =
+        arena_printf(a, "is_missing(%s) or not (%s)", chosen->text, chosen->text);
     return narrow(a, train, others, chosen->at, err);
 }
 

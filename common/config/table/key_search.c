@@ -128,7 +128,8 @@ static const struct {
     {"data.counters", " counters "},
 };
 
-static const char *find_other_word(const char *where, const char *word, const struct option_group *group)
+static const char *find_other_word(const char *where, const char *word,
+                                   const struct option_group *group)
 {
     char spaced[KEY_PATH];
     snprintf(spaced, sizeof spaced, " %.200s ", word);
@@ -141,7 +142,8 @@ static const char *find_other_word(const char *where, const char *word, const st
     return NULL;
 }
 
-const char *key_search_meant(const char *where, const char *word, const struct option_group *group,
+const char *key_search_meant(const char *where, const char *word,
+                             const struct option_group *group,
                              struct key_search *elsewhere)
 {
     const char *meant = find_other_word(where, word, group);

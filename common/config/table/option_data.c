@@ -346,8 +346,9 @@ static const struct option data_rows[] = {
          "holds for `eval`."},
     {"eval", OPTION_GROUP, .group = &option_source, AT(data_cfg, eval),
      .flags = OPTION_SOURCE | OPTION_RESUMABLE, .def_text = "no evaluation",
-     .help = "The test data for the final metrics. It never influences training: "
-             "early stopping uses data.valid. A number holds out that share of data.train."},
+     .help =
+         "The test data for the final metrics. It never influences training: "
+         "early stopping uses data.valid. A number holds out that share of data.train."},
     {"holdout", OPTION_TEXT, .def_text = "none", AT(data_cfg, holdout),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
      .since = "0.5.0",

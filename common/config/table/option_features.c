@@ -68,8 +68,7 @@ static const struct option feature_rows[] = {
          "Turns a number into an id by quantile bucketing, with this many buckets. The "
          "boundaries are fitted on the training rows."},
     {"split", OPTION_STRING, .def_text = "one value", AT(feature_cfg, split), .kinds = ID,
-     .flags = OPTION_NOT_EMPTY,
-     .help = "Separator that splits the value into a list."},
+     .flags = OPTION_NOT_EMPTY, .help = "Separator that splits the value into a list."},
     {"weight_split", OPTION_STRING, .def_text = "items have no weights",
      AT(feature_cfg, weight_split), .kinds = ID, .unhashed = "",
      .help =
@@ -77,8 +76,7 @@ static const struct option feature_rows[] = {
          "occurrence in an item counts. An item without it has weight 1 "
          "(docs/train/models.md)."},
     {"keep", OPTION_ENUM, .def = "first", .names = keep_sides, AT(feature_cfg, keep),
-     .kinds = ID,
-     .help = "Which end of a list `max_len` keeps."},
+     .kinds = ID, .help = "Which end of a list `max_len` keeps."},
     {"max_len", OPTION_COUNT, .def = "0", .max = 65536, .unit = "values",
      AT(feature_cfg, max_len), .kinds = ID,
      .help = "Maximum number of list items that are used. 0: no limit."},

@@ -21,9 +21,10 @@ static const struct option guard_rows[] = {
              "change."},
     {"tolerance", OPTION_REAL, .def = "0.02", .min = 0, .max = 1000,
      AT(guard_cfg, tolerance), .unhashed = UNHASHED_ALWAYS,
-     .help = "The largest fraction by which a task's loss may exceed that of the served "
-             "model, if it is to be published. Below 0.1, the task may also lose at "
-             "most ten times this fraction of what the served model gains over a constant."},
+     .help =
+         "The largest fraction by which a task's loss may exceed that of the served "
+         "model, if it is to be published. Below 0.1, the task may also lose at "
+         "most ten times this fraction of what the served model gains over a constant."},
     {"ignore", OPTION_STRINGS, .def = "[]", AT(guard_cfg, ignore),
      .unhashed = UNHASHED_ALWAYS,
      .help = "Features and tasks that are not checked: names, or patterns such as "

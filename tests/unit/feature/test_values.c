@@ -141,7 +141,7 @@ static void test_page_holds(void **state)
     (void)state;
     FILE *f = fopen("docs/reference/values.md", "r");
     assert_non_null(f);
-    char line[1000], table[1000] = "", cells[CELLS][CELL];
+    char line[1000], table[1000] = "", cells[CELLS][CELL] = {0};
     size_t examples = 0, missing = 0;
     while (fgets(line, sizeof line, f)) {
         if (line[0] != '|') {

@@ -284,7 +284,8 @@ static void test_split_by_day(void **state)
     for (int i = 0; i < 2000; i++)
         guess_line(f, "%d,2022-04-%02d,%d", i % 31, 1 + i / 250, guess_click(i));
     guess_good(f, "click");
-    assert_string_equal(f->g->data.eval.where.text, "seconds(concat(date)) >= 1649376000");
+    assert_string_equal(f->g->data.eval.where.text,
+                        "seconds(concat(date)) >= 1649376000");
     assert_string_equal(f->g->newest, "newest(date, 0.1)");
 }
 

@@ -127,9 +127,8 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     }
     if (!applies)
         hot_restart(pl, t, "its ids have another meaning in the checkpoint");
-    else if (hot_is_own(t->name) && hot_change_column(pl, t->task))
-        hot_restart(pl, t, "its task has changed");
-    else if (rows_are_output(pl) && hot_change_column(pl, 0))
+    else if ((hot_is_own(t->name) && hot_change_column(pl, t->task)) ||
+             (rows_are_output(pl) && hot_change_column(pl, 0)))
         hot_restart(pl, t, "its task has changed");
 }
 
