@@ -208,7 +208,7 @@ static enum status find_path(const struct dataset *d, struct fingerprint_kind ki
     for (size_t i = 0; i < d->n_segments; i++)
         source_hash_add(&key, &d->segments[i].name, sizeof key);
     TRY(cursor_open(d, &c, err));
-    survey_result_path(c, d->n_segments - 1, key, out);
+    survey_result_path(c, d->n_segments - 1, key, "sample", out);
     cursor_close(c);
     return ST_OK;
 }

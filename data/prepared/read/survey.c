@@ -21,15 +21,15 @@ struct survey_job {
 };
 
 void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key,
-                        char out[PATH_MAX])
+                        const char *kind, char out[PATH_MAX])
 {
     const struct data_segment *s = &c->d->segments[segment];
     char suffix[64];
     source_hash_add(&key, &c->filter.hash, sizeof c->filter.hash);
     if (filter_uses_numbers(&c->filter))
         source_hash_add(&key, &s->first_row, sizeof s->first_row);
-    snprintf(suffix, sizeof suffix, "-%016" PRIx64 "%016" PRIx64 ".summary", key.a,
-             key.b);
+    snprintf(suffix, sizeof suffix, "-%016" PRIx64 "%016" PRIx64 ".%s", key.a, key.b,
+             kind);
     cache_path(c->d->spec.schema->settings->data.cache, s->name, suffix, out);
 }
 
@@ -44,7 +44,7 @@ static enum status survey_segment(void *arg, size_t thread, size_t i, struct err
     /* A result is cached if the survey has a key and the segment is a file of the
      * cache. */
     bool cached = s->key && !j->d->segments[i].memory.s;
-    if (cached) survey_result_path(t->cursor, i, *s->key, path);
+    if (cached) survey_result_path(t->cursor, i, *s->key, "summary", path);
     if (!cached || j->d->spec.force || !cache_file_read(path, &t->result)) {
         buffer_clear(&t->result);
         TRY(s->compute(s->arg, t->cursor, i, &t->result, err));

@@ -21,8 +21,8 @@ struct survey {
 enum status survey_run(const struct dataset *d, const struct survey *s,
                        struct error *err) MUST_USE;
 
-/* The cache's file SEGMENT-KEY.summary, for a result that depends on the key and the cursor's filter. */
+/* The cache's file SEGMENT-KEY.KIND, for a result that depends on the key and the cursor's filter. */
 void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key,
-                        char out[PATH_MAX]);
+                        const char *kind, char out[PATH_MAX]);
 
 #endif

@@ -35,8 +35,7 @@ check "  the leader reads less than 60 % of the file" reads_less $(($(stat -c %s
 want=$(cached large.csv-1)
 alone=(ranks 4 "$MTPS" data prepare -c small.yaml --source train --set data.cache=alone)
 expect_exit 0 "three workers prepare without training" "${alone[@]}" --set data.train=large.csv
-same "  to the same cache, except for the sample of learnt rows" "0 1" \
-    "$(cached alone | grep -cvFx "$want") $(grep -cvFx "$(cached alone)" <<<"$want")"
+same "  to the same cache" "$want" "$(cached alone)"
 same "  which one of them names" 1 "$(wc -l <"$out")"
 truncate -s -9 packed/2.csv.gz
 expect_error 65 'packed/2.csv.gz: the compressed file is truncated' "damage in a share ends them all" "${alone[@]}" --set data.train=packed
