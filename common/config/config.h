@@ -19,6 +19,7 @@ struct config {
     struct problems *problems; /* NULL: loading stops at the first error (problems.h) */
     struct list_cfg warnings;
     size_t warning_capacity;
+    struct decision *decisions; /* the first one, or NULL (decisions.h) */
 };
 
 /* The unknown key's error with the nearest known one; group is where it was looked for. */

@@ -1,6 +1,7 @@
 /* Derives the first training of data.holdout: the configuration that a user would write to split
  * data.train by hand. */
 #include "common/config/config.h"
+#include "common/config/decisions.h"
 
 /* The first training only gives figures, and is repeated if they are lost. */
 static const char *const no_outputs[] = {"follow=", "checkpoint.mirror="};
@@ -48,6 +49,7 @@ static enum status derive(const struct settings *s, struct node *root, const cha
     TRY(derived_put_text(s->arena, root, "run_dir", dir, s->data.holdout.at, err));
     TRY(derived_bind(&start, root, out, err));
     (*out)->pretrain = s->pretrain; /* one pretraining serves both */
+    decisions_copy(*out, s);
     return ST_OK;
 }
 

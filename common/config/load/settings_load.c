@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/decisions.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
@@ -274,6 +275,7 @@ static enum status inherit_keys(struct settings *s, const char *config, enum inh
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
     if (st != ST_OK) *s = before;
+    decisions_copy(&before, s);
     struct node *effective = s->tree->root;
     *s->tree = *before.tree; /* the file is the same, and so are its warnings */
     s->tree->root = effective;
