@@ -16,6 +16,8 @@
 #   whose log wide.sh prints; a drafted feed with a holdout, also as a followed job; and a log of served lists.
 # released/6.tar.zst, by 0.6.0: a run that ends within an epoch; a paused hot start from it with one more task;
 #   drafts for a log of impressions and for a blended feed, the latter also as a followed job.
+# released/7.tar.zst, by 0.7.0: paused runs with the automatic batch and with a changed one; a hot start that adds
+#   a task with its own embeddings and a standardised regression; a short file; a draft with newest().
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/ckpt/released_lib.sh
@@ -186,8 +188,38 @@ expect_exit 0 "  the finished run is started again" "$MTPS" train -c lists.yaml
 same "  and has its digest" "$(cat scores/lists.digest)" "$(digest runs/lists)"
 lists "0.6.0, feed: the bundle gives the new items that it gave" scores/lists-new.csv bundles/feed --drop-seen
 feeds 0.6.0
+sed -i '/^key mtpsconfig/d' surface.txt # as in 0.4.0
+newer_keys_marked 0.6.0
 
-# ---- flags, keys and C functions. The lists of 0.6.0 include those of all earlier releases.
+unpack 7
+for name in auto shaped grown short; do
+    checkpoint "0.7.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done
+for name in grown short; do
+    scores "0.7.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
+        --bundle "bundles/$name" --input test.csv
+    expect_exit 0 "0.7.0, $name: a hot start from it" "$MTPS" train "$name.yaml" --run-dir "hot-$name" \
+        --set "hot_start={from: runs/$name, mode: all}" --set train.max_steps=0 --set data.eval=null
+    scores "  gives the same scores" "scores/$name.csv" --ckpt "hot-$name" --input test.csv
+done
+scores "0.7.0: the bundle 'lists' gives the scores that it gave" scores/bundle-lists.csv --bundle bundles/lists --input lists-test.csv
+run "$MTPS" eval runs/lists lists.csv --json
+check "0.7.0, lists: the checkpoint knows the rows that it has learnt" grep -q '"learnt":{"eval"' "$out"
+for name in grown short lists; do
+    expect_exit 0 "0.7.0, $name: the finished run is started again" "$MTPS" train "$name.yaml"
+    same "  and has its digest" "$(cat "scores/$name.digest")" "$(digest "runs/$name")"
+done
+while read -r name first last setting; do
+    expect_exit 0 "0.7.0, $name: the run resumes" "$MTPS" train "$name.yaml" --json --set cluster.threads=1 ${setting:+--set "$setting"}
+    check "  from its checkpoint" grep -qE "resum.*step-0*$first\b" "$err"
+    same "  and ends where it would have ended" "$last" "$(json steps <"$out")"
+done <<RUNS
+grown 76 114 train.epochs=3
+auto 200 1520
+shaped 16 43 train.batch_size=128
+RUNS
+
+# ---- flags, keys and C functions. The lists of 0.7.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -203,13 +235,12 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-sed -i '/^key mtpsconfig/d' surface.txt # as in 0.4.0
-offered 0.6.0
-newer_keys_marked 0.6.0
+offered 0.7.0
+newer_keys_marked 0.7.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.6.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.7.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
