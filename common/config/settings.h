@@ -429,6 +429,7 @@ struct task_cfg {
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta;
     bool standardize;   /* the labels of mse and huber, if their size is unusual */
+    bool standardize_is_auto; /* `weight` may refer to the raw loss (label_rules.h) */
     double list_weight; /* of the loss within the lists of data.group; 0: none */
     struct list_cfg output; /* blocks whose sum is the logit: own or the model's, filled in */
     struct mlp_cfg tower; /* own or the model's, filled in */

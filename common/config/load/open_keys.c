@@ -262,7 +262,7 @@ static enum status fill_features(const struct filling *f, struct node *root)
 
 static enum status fill_losses(const struct filling *f, struct node *tasks)
 {
-    static const char *const keys[] = {"loss", NULL};
+    static const char *const keys[] = {"loss", "standardize", NULL};
     for (size_t k = 0; tasks && k < tasks->n; k++) {
         struct node *task = tasks->items[k];
         if (!is_open_task(task)) continue;
