@@ -1,6 +1,7 @@
 #include "cli/cli.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -132,11 +133,18 @@ enum status cli_not_written(struct error *err)
                       "redirect the output to a file or an open pipe");
 }
 
+/* A reader such as `head` closes the pipe when it has enough, and its user needs no message. */
+static bool reader_has_left(void)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO};
+    return ferror(stdout) && poll(&out, 1, 0) == 1 && (out.revents & POLLERR);
+}
+
 int cli_finish(enum status st, const struct error *err)
 {
     struct error own;
     if (st == ST_OK && (st = cli_flush(st, &own)) != ST_OK) err = &own;
-    if (st != ST_OK) {
+    if (st != ST_OK && !(st == ST_IO && reader_has_left())) {
         fflush(stdout);
         fprintf(stderr, "%s%s\n", st == ST_STOPPED ? "" : "error: ", err->text[0] ? err->text : status_text(st));
         if (err->hint[0]) fprintf(stderr, "hint: %s\n", err->hint);

@@ -70,6 +70,18 @@ static enum status find_ids(struct ckpt_table_args *a, struct ckpt *c, size_t ta
     return st;
 }
 
+/* The first column of several is only a guess, and a wrong one if it has no known id. */
+static enum status check_first_column(const struct ckpt_table_args *a, size_t n_found, struct error *err)
+{
+    const char *name = model_tables_source(a->table);
+    if (n_found) {
+        log_line(LOG_WARN, "ckpt", "%s: no column is named '%s' or 'id', so the first column is used", a->ids, name);
+        return ST_OK;
+    }
+    error_set(err, ST_DATA, "%s:1: expected a column named '%s' or 'id', and found none of the table's ids", a->ids, name);
+    return error_hint(err, ST_DATA, "name the column of the ids in a header line, or give one id on each line");
+}
+
 static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, size_t table, FILE *out,
                                   struct error *err)
 {
@@ -77,6 +89,7 @@ static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, siz
     size_t n = 0, n_rows = (size_t)ckpt_table_rows(c, table);
     enum status st = find_ids(a, c, table, &list, err);
     if (st == ST_OK) st = table_csv_write_ids(c, table, &list, out, &n, err);
+    if (st == ST_OK && list.column_is_unnamed) st = check_first_column(a, n, err);
     if (st == ST_OK && a->ids && n < list.ids.n)
         log_line(LOG_WARN, "ckpt", "%zu of the %zu ids have no row in table %s", list.ids.n - n, list.ids.n, a->table);
     if (st == ST_OK && !a->ids && n < n_rows)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/cli.h"
 #include "cli/job/holdout.h"
@@ -134,6 +135,18 @@ static enum status add_id(struct forgetting *f, const char *place, struct text i
     return ST_OK;
 }
 
+/* Whether the first line has several fields, of which one is the column's name. */
+static bool starts_with_header(const char *text, const char *column)
+{
+    const char *end = text + strcspn(text, "\r\n");
+    if (text + strcspn(text, ",;\t") >= end) return false;
+    for (size_t n; text < end; text += n + 1) {
+        n = strcspn(text, ",;\t\"\r\n");
+        if (n == strlen(column) && !strncasecmp(text, column, n)) return true;
+    }
+    return false;
+}
+
 static enum status add_lines(struct forgetting *f, const char *path, const char *text,
                              size_t bytes, struct error *err)
 {
@@ -144,6 +157,12 @@ static enum status add_lines(struct forgetting *f, const char *path, const char 
     }
     if (!strncmp(text, byte_order_mark, strlen(byte_order_mark)))
         text += strlen(byte_order_mark);
+    if (starts_with_header(text, f->args->column)) {
+        error_set(err, ST_DATA, "%s:1: expected one id, but got the header of a table",
+                  path);
+        return error_hint(err, ST_DATA, "save only the column %s, without row numbers",
+                          f->args->column);
+    }
     while (*(text += strspn(text, "\r\n"))) {
         const struct text line = {text, strcspn(text, "\r\n")};
         if (raw_text_trim(line).n) TRY(add_id(f, path, raw_text_trim(line), err));

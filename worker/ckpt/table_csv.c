@@ -5,10 +5,12 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/text/csv_quote.h"
+#include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
 #include "data/feature/values/values.h"
 #include "data/raw/format/raw_split.h"
@@ -189,8 +191,8 @@ static enum status bad_line(struct reading *r, enum status st)
                       (unsigned long long)source_lines_number(r->lines));
 }
 
-/* The next record that is not empty, split; *end at the end of the file. */
-static enum status next_record(struct reading *r, struct text *record, bool *end)
+/* The next line that is not empty; *end at the end of the file. */
+static enum status next_line(struct reading *r, struct text *record, bool *end)
 {
     enum source_line kind;
     do {
@@ -200,6 +202,13 @@ static enum status next_record(struct reading *r, struct text *record, bool *end
         if (kind == LINE_TOO_LONG) return BAD(r, "the line is longer than 1 MiB");
         if (kind != LINE_OK) return BAD(r, "the compressed file is truncated or corrupt");
     } while (!record->n);
+    return ST_OK;
+}
+
+/* Adds further lines to the record while a quote is open. */
+static enum status split_record(struct reading *r, struct text *record)
+{
+    enum source_line kind;
     enum raw_split_end how = raw_split(&r->split, *record);
     while (how == SPLIT_OPEN) {
         TRY(source_lines_extend(r->lines, &kind, record, r->err));
@@ -207,6 +216,12 @@ static enum status next_record(struct reading *r, struct text *record, bool *end
         how = raw_split_more(&r->split, *record);
     }
     return how == SPLIT_DONE ? ST_OK : BAD(r, "unexpected text after a closing quote");
+}
+
+static enum status next_record(struct reading *r, struct text *record, bool *end)
+{
+    TRY(next_line(r, record, end));
+    return *end ? ST_OK : split_record(r, record);
 }
 
 /* A cell as text that ends with 0; the record is the reader's to write to. */
@@ -448,34 +463,70 @@ enum status table_csv_read(const char *path, const struct id_rule *rule, struct 
     return st;
 }
 
-/* Returns whether the record is a header. Its first cell has been taken already. */
-static bool find_id_column(struct reading *r, struct text record, struct text first, const char *header, size_t *out)
+/* ---- a file of ids ---- */
+
+/* Unlike cell(), this leaves the line as it is, so that it can be split again. */
+static bool cell_is(const struct reading *r, struct text line, size_t i, const char *name, bool in_any_case)
 {
-    bool is_found = false;
-    for (size_t i = 0; i < r->split.n && i < r->split.capacity; i++) {
-        const struct text name = i ? cell(r, record, i) : first;
-        if (!is(name, header) && (is_found || !is(name, "id"))) continue;
-        *out = i;
-        is_found = true;
+    const struct raw_cell *c = &r->split.cells[i];
+    const struct text t = raw_text_trim((struct text){line.s + c->begin, c->end - c->begin});
+    return in_any_case ? t.n == strlen(name) && !strncasecmp(t.s, name, t.n) : is(t, name);
+}
+
+/* Gives the column of the ids if the split line is a header, and otherwise SIZE_MAX. */
+static size_t find_id_column(const struct reading *r, struct text line, const char *header)
+{
+    const struct {
+        const char *name;
+        bool in_any_case;
+    } wanted[] = {{header, false}, {header, true}, {"id", true}};
+    const size_t n = r->split.n < r->split.capacity ? r->split.n : r->split.capacity;
+    for (size_t k = 0; k < sizeof wanted / sizeof *wanted; k++)
+        for (size_t i = 0; i < n; i++)
+            if (cell_is(r, line, i, wanted[k].name, wanted[k].in_any_case)) return i;
+    size_t first = 0; /* pandas and R write row numbers in columns without a name */
+    while (first + 1 < n && (cell_is(r, line, first, "", false) || cell_is(r, line, first, "Unnamed: 0", false)))
+        first++;
+    return first ? first : SIZE_MAX;
+}
+
+/* An id may contain a semicolon, so only a header can choose another delimiter than the comma.
+ * Returns whether some delimiter divides the line. */
+static bool choose_delimiter(struct reading *r, struct text line, const char *header)
+{
+    static const char *const delimiters[] = {",", "\t", ";"};
+    bool has_columns = false;
+    for (size_t i = 0; i < sizeof delimiters / sizeof *delimiters; i++) {
+        r->split.delimiter = delimiters[i];
+        if (raw_split(&r->split, line) != SPLIT_DONE || r->split.n < 2) continue;
+        if (find_id_column(r, line, header) != SIZE_MAX) return true;
+        has_columns = true;
     }
-    return is_found;
+    r->split.delimiter = ",";
+    return has_columns;
 }
 
 static enum status read_ids(struct reading *r, const char *header, struct keyed_ids *out)
 {
-    size_t column = 0;
-    for (bool is_first = true;; is_first = false) {
-        struct text record;
-        bool end;
+    struct text record;
+    bool end;
+    TRY(next_line(r, &record, &end));
+    if (end) return ST_OK;
+    const bool has_columns = choose_delimiter(r, record, header);
+    TRY(split_record(r, &record));
+    size_t column = find_id_column(r, record, header);
+    out->column_is_unnamed = has_columns && column == SIZE_MAX;
+    if (column == SIZE_MAX) column = 0;
+    else TRY(next_record(r, &record, &end));
+    while (!end) {
         uint64_t key;
-        TRY(next_record(r, &record, &end));
-        if (end) return ST_OK;
         if (column >= r->split.n) return BAD(r, "the line ends before column %zu, which has the ids", column + 1);
         const struct text id = cell(r, record, column);
-        if (is_first && find_id_column(r, record, id, header, &column)) continue;
         TRY(read_id(r, id, &key));
         TRY(keyed_ids_add(out, id, key, r->err));
+        TRY(next_record(r, &record, &end));
     }
+    return ST_OK;
 }
 
 enum status keyed_ids_read(const char *path, const char *header, struct id_rule rule, struct keyed_ids *out,

@@ -30,9 +30,11 @@ struct keyed_ids {
     struct text_set ids;
     uint64_t *keys; /* [ids.n] */
     size_t capacity;
+    bool column_is_unnamed; /* their file has several columns, and no header names theirs */
 };
 enum status keyed_ids_add(struct keyed_ids *l, struct text id, uint64_t key, struct error *err) MUST_USE;
-/* Adds the column of a CSV file that its first line names `header`, or else `id`, or else all of the first column. */
+/* Adds the column of a CSV file that its first line names `header`, or else `id`, in any case.
+ * Otherwise it adds the first column after any row numbers. A header may have tabs or semicolons. */
 enum status keyed_ids_read(const char *path, const char *header, struct id_rule rule, struct keyed_ids *out,
                          struct error *err) MUST_USE;
 void keyed_ids_close(struct keyed_ids *l);

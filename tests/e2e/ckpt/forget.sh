@@ -16,6 +16,8 @@ keys list out/1 >before
 printf '\xef\xbb\xbf"u8"\r\n\r\n u9 \r\nu7\r\n"no""body"' >users.txt
 echo '"u7","2026"' >columns.txt
 expect_error 65 'columns.txt: expected one id between the quotes' "a line of several fields" "$MTPS" forget runs/m --ids user=columns.txt
+printf ',User\n0,u7\n' >table.csv
+expect_error 65 'table.csv:1: .*header of a table' "a table, whose lines would erase nobody" "$MTPS" forget runs/m --ids user=table.csv
 expect_exit 0 "forget" "$MTPS" forget runs/m --id user=u7 --ids user=users.txt --json
 same "counts the distinct ids, and their deep and wide rows" "4 6" "$(json ids <"$out") $(json rows <"$out")"
 expect_exit 0 "all checkpoints are valid" "$MTPS" ckpt verify runs/m

@@ -45,6 +45,22 @@ same "a file of ids keeps its order and spelling" "105.0 103" "$(cut -d, -f1 "$o
 check "  and unknown ids are counted" grep -q '1 of the 3 ids have no row' "$err"
 printf ',id,item\n101,102,105\n102,101,103\n' >indexed.csv
 same "its header names the column" "105 103" "$(dump old item --ids indexed.csv | cut -d, -f1 | paste -sd ' ')"
+for saved in 'title;item\na,b;105\nc;103' 'title\titem\na\t105\nc\t103' 'TITLE,ITEM\r\na,105\r\nc,103' \
+    '"title";"ID"\n"a";"105"\n"c";"103"' ',0\n101,105\n102,103' ',Unnamed: 0,video\n101,101,105\n102,102,103' \
+    '\tvideo\n101\t105\n102\t103' 'a;b\n105\n103'; do
+    printf '%b\n' "$saved" >saved.csv
+    same "the ids are found in $saved" "105 103" "$(dump old item --ids saved.csv | cut -d, -f1 | paste -sd ' ')"
+done
+printf 'title;video\na;105\n' >unnamed.csv
+expect_error 65 "unnamed.csv:1: expected a column named 'item'" "columns of other names" dump old item --ids unnamed.csv
+exec {closed}> >(true)
+wait $!
+into_closed_pipe() { "$MTPS" "$@" >&"$closed"; }
+for command in 'ckpt dump old --table user' 'predict old --data train.csv -q' 'config docs'; do
+    # shellcheck disable=SC2086 # the command has several words
+    expect_exit 74 "$command ends when its reader has left" into_closed_pipe $command
+    check "  and prints no error" test ! -s "$err"
+done
 head -n 4 train.csv >few.csv
 run dump old item --data few.csv
 check "rows without an id are counted" grep -q '80 of the 83 rows' "$err"
