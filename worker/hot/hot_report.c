@@ -138,6 +138,13 @@ static json_t *notes_json(const struct hot_note *notes, size_t n)
     return changes;
 }
 
+/* No checkpoint can have the own embeddings of a new task, so summaries do not count them. */
+static bool is_table_of_new_task(const struct hot_plan *p, size_t target)
+{
+    const size_t task = p->targets[target].task;
+    return target < p->n_tables && task != SIZE_MAX && p->new_task && p->new_task[task];
+}
+
 json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *coverage)
 {
     const struct hot_plan *p = h->plan;
@@ -147,6 +154,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
         bool counted = t->is_table && coverage && i < p->n_tables;
         json_t *target = target_json(t, counted ? coverage->rows[i] : t->rows);
         if (epoch_note(p, t)) json_object_set_new(target, "each_epoch", json_string(epoch_note(p, t)));
+        if (is_table_of_new_task(p, i)) json_object_set_new(target, "of_new_task", json_true());
         json_array_append_new(targets, target);
     }
     json_t *doc = json_pack("{s:s, s:s, s:I, s:o}", "from", p->path, "mode", mode_name(h),
@@ -330,9 +338,8 @@ static void log_summary(const struct hot_start *h, const struct hot_coverage *co
 {
     const struct hot_plan *p = h->plan;
     struct buffer tasks = {0};
-    size_t n_tables = 0; /* those of a new task have a line below */
-    for (const struct hot_target *t = p->targets; t < p->targets + p->n_tables; t++)
-        n_tables += t->task == SIZE_MAX || !p->new_task[t->task];
+    size_t n_tables = 0;
+    for (size_t i = 0; i < p->n_tables; i++) n_tables += !is_table_of_new_task(p, i);
     for (size_t k = 0; p->n_loaded && p->new_task && k < p->settings->n_tasks; k++)
         if (p->new_task[k]) buffer_printf(&tasks, "%s%s", tasks.n ? ", " : "; new tasks: ", p->settings->tasks[k].name);
     log_line(LOG_BRIEF, "hot", "hot_start.mode=%s loads %zu of %zu tables and %zu of %zu dense tensors%s", mode_name(h),
