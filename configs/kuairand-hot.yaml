@@ -15,6 +15,10 @@ data:
   # The same rows as data.eval, only to draw a learning curve: there is no early stopping.
   valid: {files: ["${dir}/log_standard*.csv.zst"], where: "date > ${last}"}
 
+# A hot start gives an added task embeddings of its own, and a cold start does not. With
+# this line, all modes train the same model.
+tasks: {like: {own_dim: 1}}
+
 train: {eval_every: 5 steps}
 
 hot_start:
