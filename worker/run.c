@@ -340,6 +340,12 @@ static enum status publish_result(struct train_run *r, uint64_t step, struct err
     return st == ST_OK ? st : error_wrap(err, st, "--publish");
 }
 
+static enum status run_sequel(struct train_run *r, uint64_t step, struct error *err)
+{
+    const struct run_sequel *sequel = &r->spec->sequel;
+    return sequel->run ? sequel->run(sequel->arg, r, step, err) : ST_OK;
+}
+
 static enum status finish(struct train_run *r, bool trained, json_t **result, struct error *err)
 {
     TRY(run_settle(r, err));
@@ -354,7 +360,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (r->spec->session->eval && !r->spec->skips_eval)
         TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
     TRY(validation_compare(r, &r->calibrated, err));
-    if (!leads(r)) return ST_OK;
+    if (!leads(r)) return run_sequel(r, scored, err);
     const struct session *s = r->spec->session;
     if (s->valid && !s->eval && r->valid_step == scored) {
         loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
@@ -370,6 +376,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (!r->settings->split_by) old_tasks_log(*result);
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));
+    TRY(run_sequel(r, scored, err));
     report_state(r->spec->report, "done", r->state.step, NULL);
     return ST_OK;
 }

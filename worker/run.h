@@ -13,6 +13,14 @@
 #include "worker/eval/scorer.h"
 #include "worker/publish/publisher.h"
 
+/* Further work on the run's resulting model, which is that of `step`, while the servers still have it.
+ * All workers call it once result.json is written. The run is "done" only afterwards. */
+struct train_run;
+struct run_sequel {
+    enum status (*run)(void *arg, struct train_run *r, uint64_t step, struct error *err); /* or NULL */
+    void *arg;
+};
+
 struct run_spec {
     struct session *session; /* train, valid and eval opened; model made */
     struct client *client;
@@ -33,6 +41,7 @@ struct run_spec {
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */
     bool skips_eval; /* data.eval is held out, but not measured */
     int pause_fd;   /* wait there instead (pause.h), in a job of one process; 0: do not */
+    struct run_sequel sequel;
 };
 
 /* Trains to the end (ST_OK) or to a request to stop (ST_STOPPED, after a

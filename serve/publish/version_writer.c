@@ -29,6 +29,7 @@ struct version_writer {
     struct destination destination;
     const struct version_folder *folder; /* of the destination */
     struct served_version served;
+    struct staged_version staged; /* its folder is empty if there is none */
     struct compactor rows;
     struct part_watch watch;
     bool has_adopted; /* its parts are the served version's, and may lack any change */
@@ -419,6 +420,26 @@ static enum status describe_interface(struct version_writer *w, const char *bund
     return mem_error(err, "model card", sizeof *m);
 }
 
+static void discard_staged(struct version_writer *w)
+{
+    if (*w->staged.folder) version_folder_discard(w->staged.folder);
+    *w->staged.folder = '\0';
+}
+
+static enum status commit_staged(struct version_writer *w, bool is_tried_again,
+                                 struct error *err)
+{
+    const struct part_ids *parts = w->spec.project ? NULL : &w->model.published.parts;
+    const struct new_version version = {.number = w->staged.version.number,
+                                        .temp = w->staged.folder,
+                                        .parts = parts,
+                                        .is_tried_again = is_tried_again};
+    TRY(destination_commit(&w->destination, &version, err));
+    w->served = w->staged.version;
+    *w->staged.folder = '\0';
+    return ST_OK;
+}
+
 static enum status write_version(struct version_writer *w,
                                  const struct version_contents *v, const char *temp,
                                  struct stored_part *file, struct error *err)
@@ -451,15 +472,10 @@ static enum status write_version(struct version_writer *w,
         if (published->retired.n) TRY(write_bundle(w, v, path, file, err));
     }
     TRY(export_card(&w->model, w->interface.text, file, temp, err));
-    const struct new_version version = {.number = v->number,
-                                        .temp = temp,
-                                        .parts =
-                                            w->spec.project ? NULL : &published->parts,
-                                        .is_tried_again = v->is_tried_again};
-    TRY(destination_commit(&w->destination, &version, err));
     memcpy(next.id, file->id, sizeof next.id);
-    w->served = next;
-    return ST_OK;
+    w->staged.version = next;
+    w->staged.served = w->folder->dir;
+    return v->is_staged ? ST_OK : commit_staged(w, v->is_tried_again, err);
 }
 
 /* ---- the whole ---- */
@@ -478,24 +494,39 @@ enum status version_writer_write(struct version_writer *w,
                                  const struct version_contents *v, uint64_t *bytes,
                                  struct error *err)
 {
-    char temp[PATH_MAX];
     struct part_ids in_use;
     struct stored_part file = {0};
     uint64_t of_rows = 0;
-    version_folder_temp(w->folder, temp);
+    discard_staged(w);
+    const char *temp = version_folder_temp(w->folder, w->staged.folder);
     enum status st = write_rows(w, v, &of_rows, err);
     if (st == ST_OK)
         st = write_version(w, v, temp, &file, err);
     else
         compactor_clear(&w->rows);
     *bytes = of_rows + file.bytes;
+    if (st == ST_OK && v->is_staged) return ST_OK;
     bool is_published = st == ST_OK && !v->comparison;
-    if (!is_published) version_folder_discard(temp);
+    discard_staged(w);
     compactor_start(&w->rows);
     list_parts(w, &in_use);
     remove_old(w, is_published, &in_use);
     if (is_published) part_watch_reread(&w->watch);
     return st;
+}
+
+const struct staged_version *version_writer_staged(const struct version_writer *w)
+{
+    assert(*w->staged.folder);
+    return &w->staged;
+}
+
+enum status version_writer_commit(struct version_writer *w, struct error *err)
+{
+    assert(*w->staged.folder);
+    TRY(commit_staged(w, false, err));
+    remove_old(w, true, NULL);
+    return ST_OK;
 }
 
 uint64_t version_writer_newest(const struct version_writer *w)
@@ -532,6 +563,7 @@ void version_writer_close(struct version_writer *w)
 {
     if (!w) return;
     bool has_written = w->rows.n > 0;
+    discard_staged(w);
     forget_model(w);
     /* No version may have come to use the last merged part. */
     if (has_written) remove_old(w, false, NULL);

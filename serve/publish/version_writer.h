@@ -84,6 +84,7 @@ struct version_contents {
     uint64_t number, step;
     char job[SERVED_JOB];
     bool is_tried_again;  /* if it fails, so it need not wait long for a store */
+    bool is_staged;       /* it is written whole, but waits for version_writer_commit() */
     const bool *withheld; /* [n_tasks] or NULL */
     /* If this is set, the model is only compared with the served one, and gets no number. */
     const struct served_comparison *comparison;
@@ -104,5 +105,16 @@ struct version_contents {
 enum status version_writer_write(struct version_writer *w,
                                  const struct version_contents *v, uint64_t *bytes,
                                  struct error *err) MUST_USE;
+
+/* A version that a scorer can open, but that no server sees yet. The next write discards it, and
+ * so does closing the writer. */
+struct staged_version {
+    char folder[PATH_MAX];
+    const char *served; /* the local folder that has the served version, if there is one */
+    struct served_version version;
+};
+const struct staged_version *version_writer_staged(const struct version_writer *w);
+/* Publishes it. */
+enum status version_writer_commit(struct version_writer *w, struct error *err) MUST_USE;
 
 #endif

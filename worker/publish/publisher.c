@@ -100,6 +100,18 @@ enum status publisher_wait(struct publisher *p, struct error *err)
     return p->status;
 }
 
+const struct staged_version *publisher_staged(const struct publisher *p)
+{
+    return version_writer_staged(p->writer);
+}
+
+enum status publisher_commit(struct publisher *p, struct error *err)
+{
+    TRY(version_writer_commit(p->writer, err));
+    atomic_store(&p->newest, version_writer_newest(p->writer));
+    return ST_OK;
+}
+
 bool publisher_tidy(struct publisher *p)
 {
     if (p->current.thread.running && !atomic_load(&p->current.written)) return false;
@@ -179,7 +191,9 @@ static void *write_version(void *arg)
         version_writer_forget_rows(p->writer);
     row_queue_end(&v->queue);
     discard_slices(v);
-    if (v->status == ST_OK && !c->comparison) {
+    if (v->status == ST_OK && c->is_staged) {
+        log_line(LOG_DETAIL, "publish", "the candidate adds %" PRIu64 " bytes", bytes);
+    } else if (v->status == ST_OK && !c->comparison) {
         atomic_store(&p->newest, c->number);
         notice_end(NOTICE_PUBLISH_FAILED);
         char states[48] = "";
@@ -407,6 +421,7 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
     v->contents = (struct version_contents){.number = number,
                                             .step = r->step,
                                             .is_tried_again = r->is_tried_again,
+                                            .is_staged = r->is_staged,
                                             .comparison = c,
                                             .feed = row_queue_feed,
                                             .arg = &v->queue,

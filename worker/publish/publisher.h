@@ -56,6 +56,7 @@ struct publish_request {
     const char *job;                 /* the id of a followed job, or NULL */
     uint64_t erasure;                /* the mark of that job's newest erasure, or 0 */
     bool is_tried_again; /* if it fails, so it need not wait long for a store */
+    bool is_staged;      /* it is written whole, but waits for publisher_commit() */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;
     /* Its joins name the files of the side tables; NULL: the session's. */
@@ -77,5 +78,9 @@ enum status publisher_compare(struct publisher *p, const struct publish_request 
 bool publisher_tidy(struct publisher *p);
 /* Waits until the last requested version is on disk, and gives its outcome. */
 enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
+
+/* Both follow a successful publisher_wait() for a staged version (version_writer.h). */
+const struct staged_version *publisher_staged(const struct publisher *p);
+enum status publisher_commit(struct publisher *p, struct error *err) MUST_USE;
 
 #endif
