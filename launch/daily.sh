@@ -18,25 +18,85 @@
 # Running the command again resumes an interrupted day and skips finished days. Every other day
 # continues from the last day in the table, also a day that arrives late. Such a day, whose name sorts
 # before a finished one, may lack the columns of labels and features that were added since.
-runs=runs/daily keep=7 from='' days=()
-# shellcheck source=launch/days.sh
-. "$(dirname "$(readlink -f "$0")")/days.sh"
+#
+# The script fills in data.cache (DIR/cache), hot_start.mode (all) and, for the AUC, data.eval_counters
+# (continued), unless you have set them. A mode beside hot_start.from or pretrain is for the first day alone.
+set -euo pipefail
+export LC_ALL=C
 
-own_option() {
-    case $1 in
-    --from) take_value && from=$2 ;;
-    -*) usage "$1: unknown option" ;;
-    *) days+=("$1") ;;
-    esac
+fail() { # CODE WHAT HINT
+    printf 'error: daily: %s\nhint: %s\n' "$2" "$3" >&2
+    exit "$1"
 }
-read_options "$@"
+usage() { fail 64 "$1" "see $0 --help"; }
+warn() { echo "warning: daily: $1" >&2; }
+
+mtps=${MTPS:-mtps} config='' runs=runs/daily keep=7 from=''
+sets=() launch=() days=()
+while (($#)); do
+    option=$1
+    shift
+    case $option in
+    -h | --help) exec sed -n '2,/^[^#]/s/^# \?//p' "$0" ;;
+    -c | --config) config=${1-} ;;
+    --runs) runs=${1-} ;;
+    --from) from=${1-} ;;
+    --keep) keep=${1-} ;;
+    --set) sets+=(--set "${1-}") ;;
+    --launch) read -ra launch <<<"${1-}" ;;
+    -*) usage "$option: unknown option" ;;
+    *) days+=("$option") && continue ;;
+    esac
+    (($#)) || usage "$option needs a value"
+    shift
+done
+[ -n "$config" ] || usage "no configuration is given"
+[ -n "$runs" ] || usage "--runs needs a value"
+command -v "$mtps" >/dev/null || fail 66 "$mtps: no such program" "set MTPS to the path of mtps"
 [ ${#days[@]} -gt 0 ] || fail 64 "no days are given" "list the days in order: launch/daily.sh -c $config 20220425 20220426"
-check_keep 2
+[[ $keep =~ ^[0-9]+$ ]] && ((10#$keep >= 2)) || usage "--keep $keep: expected a whole number of at least 2"
 for day in "${days[@]}"; do
     [[ $day =~ ^[A-Za-z0-9._-]+$ ]] || fail 64 "'$day' is not a valid name for a day" "use only letters, digits, '.', '_' and '-'"
 done
 table=$runs/daily.tsv
-lock_runs daily.lock 3
+
+# Two commands at a time would both continue from the same model. On a file system without locks
+# they meet in one run directory, which mtps guards itself.
+mkdir -p "$runs"
+exec {lock}>>"$runs/daily.lock"
+flock -E 77 -w 3 "$lock" 2>/dev/null || [ $? != 77 ] ||
+    fail 77 "$runs: another daily.sh is running here" "wait for it to finish"
+
+quoted() { echo "'${1//\'/\'\'}'"; } # for YAML
+
+number() { # KEY FILE: the first whole number with this key in a file of JSON
+    grep -oE "\"$1\": ?[0-9]+" "$2" | sed -n '1s/.*[: ]//p'
+}
+
+# KEY OPTION...: its value on this day, as JSON. The training gives the warnings, so only an error is shown.
+setting() { "$mtps" config get "${job[@]}" "$@" 2>/dev/null || "$mtps" config get "${job[@]}" "$@"; }
+
+is_written() { # KEY
+    local value
+    value=$("$mtps" config get "${job[@]}" --written "$1" 2>/dev/null) && [ "$value" != null ]
+}
+
+# DAY BEFORE: `job` gets the options of a day that starts from this model, or from none.
+plan_day() {
+    local has_own_start=''
+    job=(-q -c "$config" "${sets[@]}" --set "vars.day=$1")
+    if [ -n "$2" ]; then
+        if is_written hot_start.from || is_written pretrain; then has_own_start=yes; fi
+        job+=(--set "hot_start.from=$(quoted "$2")")
+        if [ -n "$has_own_start" ] || ! is_written hot_start.mode; then job+=(--set hot_start.mode=all); fi
+    elif ! setting --written >/dev/null 2>&1 && setting --written --set hot_start.from=any >/dev/null 2>&1; then
+        # The keys of hot_start are for the later days, and are refused without hot_start.from.
+        job+=(--set hot_start=null)
+    fi
+    is_written data.cache || job+=(--set "data.cache=$(quoted "$runs/cache")")
+    # Only a late day may lack columns. On the newest day that would hide a fault.
+    if is_late "$1"; then job+=(--set "data.optional_columns=$("$mtps" config absent "${job[@]}")"); fi
+}
 
 # FILE: "TASK<tab>AUC" of every task in the JSON of eval.
 auc_of() {
@@ -59,12 +119,19 @@ drop_learnt() {
 # DAY BEFORE: AUC of the day before's model on this day's rows, kept so that it is measured once.
 # It is measured with its own configuration, and with the day's side tables if they fit that.
 evaluate() {
-    local out=$runs/day-$1.before.json rows
+    local out=$runs/day-$1.before.json eval
     [ -s "$out" ] && return
-    rows=(--set data.eval=null --set "data.eval=$(data_value train)" "${optional[@]}")
-    if ! test_model "$2" "${rows[@]}" --set "data.joins=$(data_value joins)" >"$out.tmp" 2>/dev/null &&
-        ! test_model "$2" "${rows[@]}" >"$out.tmp" 2>"$out.err"; then
-        warn "day $1 has no AUC, because the previous model cannot read its data: $(sed -n 's/^error: //p' "$out.err")"
+    eval=("$mtps" eval -q --json --ckpt "$2" --set data.eval=null --set "data.eval=$(setting data.train)")
+    eval+=(--set "data.cache=$(setting data.cache)" --set "data.optional_columns=$(setting data.optional_columns)")
+    if is_written data.eval_counters; then
+        eval+=(--set "data.eval_counters=$(setting data.eval_counters)")
+    else
+        eval+=(--set data.eval_counters=continued)
+    fi
+    if ! "${eval[@]}" --set "data.joins=$(setting data.joins)" >"$out.tmp" 2>/dev/null </dev/null &&
+        ! "${eval[@]}" >"$out.tmp" 2>"$out.err" </dev/null; then
+        warn "day $1 has no AUC, because the previous model cannot read its data:"
+        sed 's/^/  /' "$out.err" >&2
         echo '{}' >"$out.tmp"
     fi
     rm -f "$out.err"
@@ -86,22 +153,11 @@ is_late() { # DAY
     [ -s "$table" ] && [ "$({ echo "$1" && tail -n +2 "$table" | cut -f 1; } | sort -V | tail -n 1)" != "$1" ]
 }
 
-# `optional` gets the option that lets the day lack columns. On the newest day that would hide a fault.
-find_absent_columns() {
-    local name names=''
-    while name=$("$mtps" config check "${job[@]}" "${optional[@]}" 2>&1 |
-        sed -nE "s/.* no column '([^']+)'.*/\1/p; s/.* column \"([^\"]+)\" is not in.*/\1/p" | head -n 1) || true; do
-        [[ $name && $names != *"$(quoted "$name")"* ]] || return 0
-        names+=${names:+, }$(quoted "$name")
-        optional=(--set "data.optional_columns=[$names]")
-    done
-}
-
 # DAY: train, or go on with it.
 train() {
     local run=$runs/day-$1
     [ -s "$run/daily.json" ] && return
-    train_day "$run" "${optional[@]}" --json >"$runs/day-$1.tmp"
+    "${launch[@]}" "$mtps" train "${job[@]}" --run-dir "$run" --json >"$runs/day-$1.tmp" </dev/null
     "$mtps" ckpt digest "$run" --json >>"$runs/day-$1.tmp"
     mv "$runs/day-$1.tmp" "$run/daily.json"
 }
@@ -121,7 +177,7 @@ column() {
 add_columns() {
     local task
     [ -s "$table" ] || printf 'day\trows\twaiting\tsteps\n' >"$table"
-    section tasks | sed -nE "s/^  ['\"]?([^ '\"#:]+)['\"]?:.*/\1/p" | while read -r task; do
+    setting tasks --names | while read -r task; do
         awk -F '\t' -v name="auc.$task" 'NR == 1 { for (i = 1; i <= NF; i++) known += $i == name }
             { print $0 (known ? "" : "\t" (NR == 1 ? name : "-")) }' "$table" >"$table.tmp"
         mv "$table.tmp" "$table"
@@ -156,6 +212,12 @@ clean_up() {
     tail -n +2 "$table" | cut -f 1 | head -n "-$keep" | while read -r day; do rm -rf "$runs/day-$day"; done
 }
 
+# Only what this day has read can serve the next one. A cache elsewhere may serve other jobs, so it is left alone.
+trim_cache() {
+    [ ! -d "$runs/cache" ] ||
+        "$mtps" data cache clean -q --dir "$runs/cache" --older-than "$((SECONDS - began + 1))s" >/dev/null
+}
+
 for day in "${days[@]}"; do
     if is_done "$day"; then continue; fi
     previous=$from
@@ -164,9 +226,8 @@ for day in "${days[@]}"; do
         [ -d "$previous" ] || fail 66 "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder"
     fi
     drop_stale "$day"
-    plan_day "$previous" --set "vars.day=$day"
-    optional=()
-    if is_late "$day"; then find_absent_columns; fi
+    began=$SECONDS
+    plan_day "$day" "$previous"
     [ -z "$previous" ] || [ -s "$runs/day-$day/daily.json" ] || evaluate "$day" "$previous"
     train "$day"
     add_line "$day"

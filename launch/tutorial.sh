@@ -48,6 +48,8 @@ await() {
     done
 }
 
+has_set_aside() { [[ $("$mtps" passes list runs/live --json) == *'"outcome":"set aside"'* ]]; }
+
 # serve FOLDER: starts a server on a free port, and sets `server` and `port`.
 serve() {
     show serve --bundle "feed=$1" --port 0
@@ -127,7 +129,8 @@ mv days/07.csv logs
 await "$job" train.log serves 7
 feed
 awk -F, -v OFS=, 'NR > 1 { $3 = "click" } 1' days/08.csv >logs/08-broken.csv
-await "$job" train.log grep 'set aside' train.log
+await "$job" train.log has_set_aside
+run passes list runs/live --findings
 stop "$job"
 stop "$server"
 

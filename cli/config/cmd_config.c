@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/config/all_errors.h"
 #include "cli/config/model_views.h"
+#include "cli/config/queries.h"
 #include "cli/config/train_check.h"
 #include "common/base/mem.h"
 #include "common/config/print/docs.h"
@@ -14,20 +15,24 @@
 struct args {
     struct common_args common;
     const char *verb, *key;
-    bool follow;
+    bool follow, written, names;
     struct option_group kinds; /* of blocks */
 };
 
 static enum status check_options(struct cli_parser *p)
 {
     const struct args *a = p->args;
+    if (a->verb && !strcmp(a->verb, "get")) return ST_OK;
     if (a->key && strcmp(a->verb, "explain") != 0) return cli_refuse(p, "unexpected argument '%s'", a->key);
+    if (a->written || a->names) return cli_refuse(p, "--written and --names are options of 'get'");
     return ST_OK;
 }
 
 static const struct cli_option options[] = {
     {"follow", AS_FLAG(follow), .sets = "follow.enabled=true",
      .help = "take the configuration as 'mtps train --follow' does"},
+    {"written", AS_FLAG(written), .help = "get: leave out the defaults"},
+    {"names", AS_FLAG(names), .help = "get: print only the names of the keys below KEY, one on each line"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -35,11 +40,13 @@ static const struct cli_syntax command_line = {
     .words = WORDS({AS_TEXT(verb)}, {CONFIG_WORD}, {AS_TEXT(key)}),
     .common = WITH_CONFIG,
     .check = check_options,
-    .usage = "check -c FILE\nshow -c FILE\nblocks -c FILE\ndefinition -c FILE\nexplain [KEY]\nschema",
+    .usage = "check -c FILE\nshow -c FILE\nget -c FILE [KEY]\nabsent -c FILE\nblocks -c FILE\ndefinition -c FILE\nexplain [KEY]\nschema",
     .about = "Check, show and explain configurations.\v"
              "check       check FILE, the files it includes and the header lines of its data, and report "
              "what 'mtps train' would refuse, and whether the model can be exported to ONNX\n"
              "show        print every value and where it was set: FILE:LINE, --set or default\n"
+             "get         print the value of KEY, or all values, as JSON; null if it is not set\n"
+             "absent      print, as JSON, the data.optional_columns with which data.train can be read\n"
              "blocks      list the model's blocks with their inputs, shapes and parameters\n"
              "definition  print the model, of any type, as YAML in blocks, to paste and edit\n"
              "explain     describe a key, its allowed values and its default\n"
@@ -122,6 +129,41 @@ static enum status show(const struct args *a, struct error *err)
     return st;
 }
 
+static enum status print_answer(struct buffer *answer, enum status st, struct error *err)
+{
+    char *text;
+    if (answer->n) buffer_puts(answer, "\n");
+    if (st == ST_OK) st = buffer_take(answer, &text, err);
+    buffer_close(answer);
+    return st == ST_OK ? print_text(text, false, err) : st;
+}
+
+/* Reads no rows, so it leaves the open keys of a short file open. */
+static enum status load_file_alone(const struct common_args *c, struct settings **out, struct error *err)
+{
+    return c->config ? settings_load(c->config, c->sets, c->n_sets, out, err) : cli_settings(c, out, err);
+}
+
+static enum status get(const struct args *a, struct error *err)
+{
+    struct settings *s;
+    struct buffer answer = {0};
+    TRY((a->written ? load_file_alone : cli_settings)(&a->common, &s, err));
+    enum status st = queries_value(s, (struct config_query){a->key, a->written, a->names}, &answer, err);
+    settings_destroy(s);
+    return print_answer(&answer, st, err);
+}
+
+static enum status absent(const struct args *a, struct error *err)
+{
+    struct settings *s;
+    struct buffer answer = {0};
+    TRY(load_file_alone(&a->common, &s, err));
+    enum status st = queries_absent_columns(s, &answer, err);
+    settings_destroy(s);
+    return print_answer(&answer, st, err);
+}
+
 static enum status blocks(const struct args *a, struct error *err)
 {
     struct settings *s;
@@ -192,9 +234,9 @@ struct verb {
 static enum status run(const struct args *a, struct error *err)
 {
     static const struct verb verbs[] = {
-        {"check", check}, {"show", show}, {"blocks", blocks}, {"definition", definition},
+        {"check", check}, {"show", show}, {"get", get}, {"absent", absent}, {"blocks", blocks}, {"definition", definition},
         {"explain", explain}, {"schema", schema}, {"docs", docs}, {"kinds", kinds}, {"keys", keys}};
-    static const char *const known[] = {"check", "show", "blocks", "definition", "explain", "schema"};
+    static const char *const known[] = {"check", "show", "blocks", "definition", "explain", "schema", "get", "absent"};
     for (size_t i = 0; a->verb && i < sizeof verbs / sizeof *verbs; i++)
         if (!strcmp(verbs[i].name, a->verb)) return verbs[i].run(a, err);
     return cli_subcommand("config", a->verb, known, sizeof known / sizeof *known, err);

@@ -110,7 +110,8 @@ enum status version_writer_write(struct version_writer *w,
  * so does closing the writer. */
 struct staged_version {
     char folder[PATH_MAX];
-    const char *served; /* the local folder that has the served version, if there is one */
+    const char
+        *served; /* the local folder that has the served version, if there is one */
     struct served_version version;
 };
 const struct staged_version *version_writer_staged(const struct version_writer *w);

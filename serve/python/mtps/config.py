@@ -177,21 +177,21 @@ class Setup:
             self.words += source(f"data.{name}", data)
         for key, value in (changes or {}).items():
             self.words += assign(key, value)
-        self.shown = call(["config", "show", *self.words])
+        self._yaml = json.loads(call(["config", "show", "--json", *self.words]))["text"]
+        self._written = json.loads(call(["config", "get", "--written", *self.words]))
         if any(frames.is_table(data) for data in sources.values()) and self._has_default("data", "values"):
             self.words += assign("data.values", "normalized")
-        found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*?)  # ', self.shown, re.M)
+        found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*)$', self._yaml, re.M)
         text = found[1] if found else "model"
         self.name: str = json.loads(text) if text.startswith('"') else text
 
     def id(self) -> str:
         """A hash of the settings that affect the model, which excludes log, cluster and checkpoint."""
-        values = re.sub(r"  # .*$", "", self.shown, flags=re.M)
-        values = re.sub(r"^(log|cluster|checkpoint):\n(  .*\n)*", "", values, flags=re.M)
+        values = re.sub(r"^(log|cluster|checkpoint):\n(  .*\n)*", "", self._yaml, flags=re.M)
         return hashlib.blake2b(values.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
 
     def _has_default(self, group: str, key: str) -> bool:
-        return bool(re.search(rf"^{group}:\n(  .*\n)*?  {key}: .*  # default$", self.shown, re.M))
+        return key not in self._written.get(group, {})
 
     def frequent_logs(self) -> list[str]:
         """Logs every second unless log.every is set, for live progress and for the curves of short runs."""

@@ -15,7 +15,7 @@ sed -n 4p feeds | grep -oE '"id":"[0-9]+"' | tr -dc '0-9\n' >videos || true
 zstd -dc "$TOP"/datasets/kuairand-pure/video_features_basic* |
     awk -F, 'NR == FNR { listed[$1]; next } $1 in listed && $7 < 60000 { print $2 }' videos - >authors
 same "the filtered feed has three short videos by three authors" 3 "$(sort -u authors | wc -l)"
-check "the broken file is set aside" grep -q '08-broken.csv) is set aside' log
+check "the broken file is set aside" grep -q 'set aside.*task like' log
 same "and no other" 1 "$(cat t/runs/live/journal/*.jsonl | grep -c '"aside":')"
 check "a page compares the replay" test -s t/replay.html
 check "what is documented is what is run" bash -c "grep -oE '^mtps (init|train|export|passes list|report|serve)' '$TOP/docs/start/feed.md' | sort -u | while read -r c; do grep -qF \"\$ \$c\" log || exit 1; done"
