@@ -47,7 +47,7 @@ nav:
   - Train:
       - Data: [train/data.md, train/joins.md, train/features.md, train/counters.md]
       - Models: [train/models.md, train/blocks.md, train/sequences.md, train/tuning.md, train/compare.md]
-      - Jobs: [train/running.md, train/hot-start.md, train/tables.md, train/several-hosts.md, train/cluster.md, train/kubernetes.md]
+      - Jobs: [train/running.md, train/decisions.md, train/hot-start.md, train/tables.md, train/several-hosts.md, train/cluster.md, train/kubernetes.md]
   - Serve:
       - Scores and feeds: [serve/deployment.md, serve/ranking.md, serve/retrieval.md, serve/recommend.md, serve/impressions.md]
       - Production: [serve/every-day.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]

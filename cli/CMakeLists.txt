@@ -16,6 +16,13 @@ mtps_library(cli
   PRIVATE mtps::from_rows mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
 add_dependencies(mtps_cli mtps_build_id)
 
+# The ranks of a job, and what a run decides.
+mtps_library(job
+  SOURCES job/decide.c job/decide_record.c job/holdout.c job/inherit.c job/job.c job/job_shape.c job/layout.c
+  PUBLIC mtps::base mtps::config mtps::worker mtps::ps
+  PRIVATE mtps::cli mtps::launch mtps::math)
+add_dependencies(mtps_job mtps_build_id)
+
 # "./" tells data/ and launch/ here from the folders at the top of the tree.
 add_executable(mtps
   main.c
@@ -25,8 +32,8 @@ add_executable(mtps
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
   eval/against.c eval/outcomes.c
-  job/follow_job.c job/fresh.c job/holdout.c job/inherit.c job/input_format.c job/job.c job/job_mirror.c job/layout.c
-  job/job_shape.c job/old_model.c job/scoring.c job/start_check.c
+  job/dry_run.c job/follow_job.c job/fresh.c job/input_format.c job/job_mirror.c job/old_model.c job/place.c
+  job/scoring.c job/start_check.c job/training.c job/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c
   predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
@@ -35,5 +42,5 @@ add_executable(mtps
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/feed.c weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE
-  mtps::compare mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
+  mtps::compare mtps::job mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
 add_dependencies(mtps mtps_build_id)

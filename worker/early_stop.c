@@ -41,20 +41,24 @@ double early_stop_value(const struct settings *s, const struct metric_result *re
     return n ? sum / (double)n : (double)NAN;
 }
 
+bool early_stop_stands_in(const struct settings *s, const uint8_t *trains, size_t task)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (!trains[k] && !strcmp(s->tasks[k].name, s->train.early_stop_task))
+            return trains[task] && (s->tasks[task].loss == LOSS_BCE) == (s->tasks[k].loss == LOSS_BCE);
+    return false;
+}
+
 double early_stop_stand_in(const struct settings *s, const struct metric_result *results,
                            const uint8_t *trains)
 {
-    const struct task_cfg *watched = NULL;
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (!trains[k] && !strcmp(s->tasks[k].name, s->train.early_stop_task)) watched = &s->tasks[k];
     double sum = 0;
     size_t n = 0;
-    for (size_t k = 0; watched && k < s->n_scores; k++) {
+    for (size_t k = 0; k < s->n_scores; k++) {
         const struct score_cfg *c = &s->scores[k];
-        if (c->given != SCORE_OF_TASK || !trains[c->task]) continue;
-        const bool is_alike = (s->tasks[c->task].loss == LOSS_BCE) == (watched->loss == LOSS_BCE);
+        if (c->given != SCORE_OF_TASK || !early_stop_stands_in(s, trains, c->task)) continue;
         const double value = metric_of(s, &results[k]);
-        if (!is_alike || !isfinite(value)) continue;
+        if (!isfinite(value)) continue;
         sum += value;
         n++;
     }

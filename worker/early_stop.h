@@ -16,6 +16,8 @@ double early_stop_value(const struct settings *s, const struct metric_result *re
  * trains[n_tasks]. NAN if no frozen task is watched, or if none of those has the metric. */
 double early_stop_stand_in(const struct settings *s, const struct metric_result *results,
                            const uint8_t *trains);
+/* Whether this task counts in that value. */
+bool early_stop_stands_in(const struct settings *s, const uint8_t *trains, size_t task);
 /* True for metrics of which more is better. */
 bool early_stop_rises(const struct settings *s);
 bool early_stop_better(const struct settings *s, double value, double than);

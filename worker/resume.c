@@ -15,6 +15,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
+#include "worker/resume_changes.h"
 
 /* ---- finding a checkpoint ---- */
 
@@ -80,8 +81,29 @@ static enum status refuse_differences(const char *path, const char *diff, size_t
                      (int)(rest - diff), diff, n_diff - MAX_LISTED);
 }
 
+static enum status read_facts(const struct settings *then, const struct settings *now,
+                              struct ckpt *ckpt, struct resume_facts *out,
+                              struct error *err)
+{
+    struct train_state state;
+    TRY(train_state_read(ckpt, &state, err));
+    early_stop_resume(then, now, &state);
+    const uint64_t last = resume_last_step(now, ckpt);
+    const char *from = now->hot_start.from, *began = then->hot_start.from;
+    const bool never_had = state.step > last ||
+                           then->train.precision != now->train.precision ||
+                           then->train.products != now->train.products ||
+                           (from && (!began || strcmp(from, began) != 0));
+    out->shape = shape_of(then);
+    out->is_finished = state.step && (state.step >= last || state.stopped_early ||
+                                      (now->data.one_pass && state.epoch >= 1));
+    /* The config.yaml of a first training says for which settings its figures were asked. */
+    out->keeps_settings = out->is_finished && never_had && !now->split_by;
+    return ST_OK;
+}
+
 enum status resume_check_settings(const struct settings *now, const char *path,
-                                  struct error *err)
+                                  struct resume_facts *out, struct error *err)
 {
     struct ckpt *ckpt;
     struct settings *then = NULL;
@@ -104,6 +126,7 @@ enum status resume_check_settings(const struct settings *now, const char *path,
                      now->run_dir);
         earlier_run_hint(err, st, remedy, now->run_dir);
     }
+    if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
     mem_free(diff);
     settings_destroy(then);
     ckpt_close(ckpt);
@@ -198,9 +221,13 @@ enum status resume_plan_hot(const struct resume_spec *spec, struct error *err)
     /* A run that hot-starts from its own checkpoint continues its steps. One is left out, so that
      * the next checkpoint has a name of its own. */
     if (spec->from_journal) hot->plan->first_step = ckpt_meta(hot->ckpt)->step + 1;
-    TRY(session_after_model(spec->session, NULL, hot->plan, err));
-    if (spec->crew->worker != 0) return ST_OK;
-    enum status st = hot_report_start(hot, spec->session, spec->crew->net, err);
+    return session_after_model(spec->session, NULL, hot->plan, err);
+}
+
+enum status resume_report_hot(const struct resume_spec *spec, struct error *err)
+{
+    if (!spec->hot->plan) return ST_OK;
+    enum status st = hot_report_start(spec->hot, spec->session, spec->crew->net, err);
     return st == ST_OK ? st : fall_back_if_damaged(spec, st, err);
 }
 

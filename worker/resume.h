@@ -3,6 +3,7 @@
 #ifndef MTPS_WORKER_RESUME_H
 #define MTPS_WORKER_RESUME_H
 
+#include "common/config/shape.h"
 #include "worker/hot/hot_start.h"
 
 /* The values of `mtps train --resume`. */
@@ -12,9 +13,17 @@ enum resume_mode { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
  * checkpoints are damaged, that is an error, so that no run starts afresh over somebody's work. */
 enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
                         struct error *err) MUST_USE;
+
+/* How a checkpoint stands to the settings that resume it. */
+struct resume_facts {
+    struct run_shape shape; /* the checkpoint's */
+    bool is_finished;       /* the settings leave it no step to take */
+    bool
+        keeps_settings; /* they then also name a length, a start or an arithmetic that it never had */
+};
 /* ST_MISMATCH, with each difference, if the checkpoint has another configuration. */
 enum status resume_check_settings(const struct settings *now, const char *path,
-                                  struct error *err) MUST_USE;
+                                  struct resume_facts *out, struct error *err) MUST_USE;
 
 /* Everything that this points to is borrowed. At most one of *ckpt and hot->plan is set. */
 struct resume_spec {
@@ -28,8 +37,10 @@ struct resume_spec {
     bool from_journal;
 };
 
-/* Every worker. Plans the hot start, which the leader reports. */
+/* Every worker. Plans the hot start, and writes nothing. */
 enum status resume_plan_hot(const struct resume_spec *spec, struct error *err) MUST_USE;
+/* Leader. Reports that plan in the log and the run directory, if there is one. */
+enum status resume_report_hot(const struct resume_spec *spec, struct error *err) MUST_USE;
 /* Collective. Every worker gets the counters that training starts from. */
 enum status resume_load(const struct resume_spec *spec, struct train_state *start,
                         struct error *err) MUST_USE;

@@ -62,23 +62,14 @@ static void log_length(const struct train_run *r, const struct settings *then)
 
 static void log_shape(const struct train_run *r)
 {
-    const struct settings *s = r->settings;
     const struct step_shapes shapes = shape_history(r->spec->session);
     if (!shapes.n_earlier || shapes.now.first_step != r->state.step) return;
     const struct step_shape_text now = ckpt_shape_text(&shapes.now);
     const struct step_shape_text then =
         ckpt_shape_text(&shapes.earlier[shapes.n_earlier - 1]);
-    bool is_finished = r->state.step >= r->total_steps || r->state.stopped_early ||
-                       (s->data.one_pass && r->state.epoch >= 1);
-    if (!is_finished)
-        log_line(LOG_INFO, "train",
-                 "training continues with %s; until step %" PRIu64 " it had %s", now.text,
-                 r->state.step, then.text);
-    else if (!s->split_by && !s->made_of)
-        log_line(LOG_WARN, "train",
-                 "the run has already finished with %s, so the model stays as it is; "
-                 "add --fresh to train with %s",
-                 then.text, now.text);
+    log_line(LOG_INFO, "train",
+             "training continues with %s; until step %" PRIu64 " it had %s", now.text,
+             r->state.step, then.text);
 }
 
 static void log_changes(const struct train_run *r, const struct settings *then,

@@ -367,7 +367,7 @@ static void warn_of_earlier_training(const char *run_dir, const char *name)
 static void warn_of_moved_run(const char *run_dir)
 {
     char place[PATH_MAX];
-    if (!earlier_run_find(run_dir, run_dir, place)) return;
+    if (!earlier_run_last(run_dir, place)) return;
     log_line(LOG_WARN, "forget",
              "the runs that --fresh has moved aside, such as %s, may still have the ids; "
              "delete them and their mirrors",

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/job/inherit.h"
+#include "cli/job/decide.h"
 #include "common/base/mem.h"
 #include "worker/ckpt/saver.h"
 #include "worker/hot/hot_report.h"
@@ -71,33 +71,27 @@ static enum status print(const struct args *a, const struct hot_start *h,
 static enum status cover(struct hot_start *h, struct session *session, struct hot_coverage **out,
                          struct error *err)
 {
-    TRY(session_after_model(session, NULL, h->plan, err)); /* says what it refuses */
     if (h->ckpt) TRY(ckpt_check_unindexed(h->ckpt, err));
     return hot_coverage_make(h, session, NULL, out, err);
 }
 
-static enum status plan(const struct args *a, struct settings *s, struct hot_start *h,
-                        struct session **session, struct error *err)
+static enum status plan(const struct args *a, struct job *j, struct run_start *start, struct error *err)
 {
+    struct settings *s = j->settings;
+    struct hot_start *h = &start->hot;
     if (!s->hot_start.given) {
         error_set(err, ST_USAGE, "hotstart plan: the configuration has no hot_start");
         return error_hint(err, ST_USAGE, "name the checkpoint to start from with --from PATH");
     }
-    TRY(hot_start_find(s, false, h, err));
-    TRY(inherit_from_checkpoint(s, NULL, h, err));
-    struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
-    TRY(carried_create(&s->data, s->arena, &spec.carried, err));
-    struct run_parts state = {.settings = s, .carried = spec.carried};
-    TRY(state_start(STATE_BEFORE_DATA, &state, (struct state_origin){.hot = h->ckpt}, err));
-    TRY(session_open(&spec, session, err));
-    (*session)->hot = h->ckpt;
-    TRY(session_model(*session, NULL, err));
-    TRY(hot_start_plan(h, *session, err));
+    TRY(decide_origin(s, start, err));
+    if (s->pretrain.settings) TRY(hot_start_find(s, false, h, err));
+    TRY(decide_steps(j, start, err));
+    TRY(decide_model(j, start, err));
     struct hot_coverage *coverage = NULL;
-    enum status st = cover(h, *session, &coverage, err);
+    enum status st = cover(h, j->session, &coverage, err);
     if (saver_may_be_damage(st) && h->path && ckpt_is_damaged(h->path)) {
-        TRY(hot_start_replace(h, *session, err));
-        st = cover(h, *session, &coverage, err);
+        TRY(hot_start_replace(h, j->session, err));
+        st = cover(h, j->session, &coverage, err);
     }
     if (st == ST_OK) st = print(a, h, coverage, err);
     hot_coverage_destroy(coverage);
@@ -108,12 +102,12 @@ static enum status run(struct args *a, struct error *err)
 {
     TRY(cli_subcommand("hotstart", a->verb, (const char *const[]){"plan"}, 1, err));
     struct settings *s = NULL;
-    struct session *session = NULL;
-    struct hot_start h = {0};
-    enum status st = load_settings(a, &s, err);
-    if (st == ST_OK) st = plan(a, s, &h, &session, err);
-    hot_start_close(&h);
-    session_close(session);
+    TRY(load_settings(a, &s, err));
+    struct job j = decide_alone(s, 1);
+    struct run_start start = {.skips_test_files = true};
+    enum status st = plan(a, &j, &start, err);
+    decide_close(&start);
+    session_close(j.session);
     settings_destroy(s);
     return st;
 }

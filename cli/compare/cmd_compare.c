@@ -220,6 +220,7 @@ int cmd_compare(int argc, char **argv)
     if (st == ST_OK) {
         cli_setup_log(&a.common);
         a.compare.files[0] = a.common.config;
+        a.compare.log_level = a.common.verbosity < 0 ? LOG_WARN : a.common.verbosity ? LOG_DEBUG : LOG_INFO;
         a.compare.sets = a.common.sets;
         a.compare.n_sets = a.common.n_sets;
         st = compare_plan(&a.compare, &c, &err);

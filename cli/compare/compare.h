@@ -19,6 +19,7 @@
 #include <jansson.h>
 
 #include "cli/compare/compare_widths.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 
 /* Rows on which runs are measured. */
@@ -28,6 +29,7 @@ extern const char *const compare_on_names[N_ON];
 enum { COMPARE_MAX_SEEDS = 1000 };
 
 struct compare_args {
+    enum log_level log_level;
     const char *const *sets; /* KEY=VALUE for every cell */
     size_t n_sets;
     const char **files; /* configurations; more than one is a key of its own, "config" */
@@ -61,7 +63,6 @@ struct compare_cell {
     uint64_t epoch_steps;
     const char **scores; /* [n_scores] names of the tasks' scores, as configured */
     size_t n_scores;
-    bool keeps_auto; /* each run chooses its batch, because its hot start may skip rows */
     bool early_stop;
     const char *watch_task, *watch_metric; /* of early stopping; NULL: the mean, any */
 };

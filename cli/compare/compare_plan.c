@@ -5,11 +5,12 @@
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
+#include "cli/job/decide.h"
+#include "cli/job/inherit.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/config/auto_epochs.h"
-#include "common/config/load/own_dim.h"
-#include "common/config/load/retrieval_defaults.h"
+#include "common/config/config.h"
 #include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
 #include "common/config/rules/rules.h"
@@ -17,7 +18,6 @@
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
 #include "model/assemble/describe.h"
-#include "worker/hot/plan/hot_changes.h"
 #include "worker/session/session.h"
 #include "worker/session/session_shape.h"
 
@@ -141,9 +141,7 @@ enum status compare_inherit(struct settings *s, struct error *err)
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
     mem_free(path);
     if (st != ST_OK) return ST_OK;
-    st = settings_inherit(s, ckpt_meta(c)->config, INHERIT_WEIGHTS, err);
-    if (st == ST_OK && !ckpt_n_tensors(c)) st = ckpt_read_state(c, err);
-    if (st == ST_OK && !hot_is_imported(c)) st = own_dim_for_hot_start(s, ckpt_meta(c)->config, err);
+    st = inherit_from_checkpoint(s, NULL, &(struct hot_start){.ckpt = c}, err);
     /* cell.yaml gets these numbers, and a finished run is reused only if that file agrees. */
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         if (s->tasks[k].own_dim) s->tasks[k].own_dim_is_auto = false;
@@ -187,7 +185,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
 {
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
-    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 7; /* levels, the shape, log.every */
+    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 7; /* the shape, two periods */
     *cell = (struct compare_cell){.file = args->files[0],
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
@@ -206,7 +204,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
 }
 
 /* PLE with one level is CGC, which is not what a comparison of types asks for. */
-static enum status settle_levels(struct planner *p, struct compare_cell *cell)
+static enum status warn_of_levels(struct planner *p, const struct compare_cell *cell)
 {
     static const char key[] = "model.experts.levels";
     struct settings *s;
@@ -214,15 +212,11 @@ static enum status settle_levels(struct planner *p, struct compare_cell *cell)
     TRY(load_cell(p, cell, &s));
     const struct option *experts = option_find(option_find(&option_root, "model")->group, "experts");
     bool has_one = s->model.expert_levels == 1 && preset_uses(&s->model, option_find(experts->group, "levels"));
-    bool given = config_given(s, key);
     settings_destroy(s);
-    if (!has_one) return ST_OK;
-    if (!p->told_of_levels && given)
+    if (has_one && !p->told_of_levels)
         log_line(LOG_WARN, "compare", "ple with one level is the same model as cgc; add --set %s=2", key);
-    else if (!p->told_of_levels)
-        log_line(LOG_INFO, "compare", "ple gets %s=2, because with one level it is cgc", key);
-    p->told_of_levels = true;
-    return given ? ST_OK : add_set(p, cell, arena_printf(p->c->arena, "%s=2", key));
+    p->told_of_levels |= has_one;
+    return ST_OK;
 }
 
 /* ---- data ---- */
@@ -449,7 +443,7 @@ static enum status name_cell(struct planner *p, struct compare_cell *cell, struc
     if (!cell->id) return no_memory(p->err);
     if (is_auto) TRY(settle_lanes(p, cell, s, fresh));
     TRY(fingerprint(s, SHAPES_RESULT, exact, p->err));
-    cell->fingerprint = arena_printf(p->c->arena, "%s %s%s", hex, exact, cell->keeps_auto ? " auto" : "");
+    cell->fingerprint = arena_printf(p->c->arena, "%s %s", hex, exact);
     return cell->fingerprint ? ST_OK : no_memory(p->err);
 }
 
@@ -495,6 +489,38 @@ static enum status choose_folder(struct planner *p, struct compare_cell *cell)
     }
 }
 
+/* What `mtps train` decides for a cell's settings. */
+struct length {
+    struct run_shape shape;
+    uint64_t steps, epoch_steps;
+};
+
+static bool may_skip_rows(const struct settings *s)
+{
+    return s->hot_start.from && s->hot_start.mode == HOT_ALL;
+}
+
+/* For a cell that trains on other rows than the shared session has. With `whole`, data.holdout takes no
+ * rows away. A checkpoint that does not fit is left for its runs to report, and *out then stays. */
+static enum status decide_length(struct planner *p, const struct compare_cell *cell, bool whole, struct length *out)
+{
+    struct settings *s;
+    struct run_start start = {.skips_test_files = true};
+    TRY((whole ? settings_load : settings_load_to_measure)(cell->file, cell->sets, cell->n_sets, &s, p->err));
+    struct job j = decide_alone(s, 1);
+    log_setup("", 0, LOG_ERROR); /* each run says the same in its own log */
+    enum status st = from_rows_settle(s, false, p->err);
+    if (st == ST_OK) st = decide_origin(s, &start, p->err);
+    if (st == ST_OK) st = assemble_check(s, p->err);
+    if (st == ST_OK) st = decide_steps(&j, &start, p->err);
+    if (st == ST_OK) *out = (struct length){shape_of(s), session_total_steps(j.session), session_epoch_steps(j.session)};
+    log_setup("", 0, p->c->args->log_level);
+    decide_close(&start);
+    session_close(j.session);
+    settings_destroy(s);
+    return st == ST_NOINPUT || st == ST_MISMATCH ? ST_OK : st;
+}
+
 /* How long it trains, and what early stopping looks at. */
 static enum status describe_training(struct planner *p, struct compare_cell *cell,
                                      const struct settings *s)
@@ -502,8 +528,10 @@ static enum status describe_training(struct planner *p, struct compare_cell *cel
     struct session view = *p->session;
     const struct train_cfg *t = &s->train;
     view.spec.settings = s;
-    cell->steps = session_total_steps(&view);
-    cell->epoch_steps = session_epoch_steps(&view);
+    struct length length = {.steps = session_total_steps(&view), .epoch_steps = session_epoch_steps(&view)};
+    if (may_skip_rows(s)) TRY(decide_length(p, cell, false, &length));
+    cell->steps = length.steps;
+    cell->epoch_steps = length.epoch_steps;
     cell->early_stop = t->early_stop;
     if (!t->early_stop) return ST_OK;
     bool mean = !strcmp(t->early_stop_task, "mean");
@@ -536,15 +564,33 @@ static enum status set_progress(struct planner *p, struct compare_cell *cell,
                                 (unsigned long long)(every ? every : 1)));
 }
 
+/* The cell names its batch, so a period that has counted base batches must now count steps. */
+static enum status settle_period(struct planner *p, struct compare_cell *cell, const char *key,
+                                 struct every_cfg every, struct run_shape shape)
+{
+    const struct train_cfg batch = {.batch_size = shape.batch, .base_batch_size = shape.base};
+    char epochs[48] = "", seconds[48] = "";
+    if (!every.steps) return ST_OK;
+    if (every.epochs > 0) snprintf(epochs, sizeof epochs, ", %.15g epochs", every.epochs);
+    if (every.seconds > 0) snprintf(seconds, sizeof seconds, ", %.15g s", every.seconds);
+    return add_set(p, cell, arena_printf(p->c->arena, "%s=[%llu steps%s%s]", key,
+                                         (unsigned long long)shape_steps(&batch, every.steps), epochs, seconds));
+}
+
 /* A batch that auto raises becomes part of the cell, so that its name and its steps show it. */
 static enum status settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s)
 {
     struct arena *a = p->c->arena;
-    struct run_shape shape;
-    TRY(session_shape(p->session, s, 1, &shape, p->err));
+    struct length length;
+    if (!shape_batch_is_auto(s)) return ST_OK;
+    TRY(session_shape(p->session, s, 1, &length.shape, p->err));
+    if (s->split_by || may_skip_rows(s)) TRY(decide_length(p, cell, true, &length));
+    const struct run_shape shape = length.shape;
     if (shape.batch == s->train.batch_size) return ST_OK;
-    cell->keeps_auto = s->hot_start.from && s->hot_start.mode == HOT_ALL && !s->hot_start.relearn;
-    if (cell->keeps_auto) return ST_OK;
+    if (!shape_batch_is_named(s)) {
+        TRY(settle_period(p, cell, "checkpoint.every", s->checkpoint.every, shape));
+        TRY(settle_period(p, cell, "log.every", s->log.every, shape));
+    }
     TRY(add_set(p, cell, arena_printf(a, "train.batch_size=%zu", shape.batch)));
     TRY(add_set(p, cell, arena_printf(a, "train.base_batch_size=%zu", shape.base)));
     TRY(add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
@@ -578,7 +624,7 @@ static enum status add_cell(struct planner *p, const char *const *values)
     struct compare *c = p->c;
     struct compare_cell *cell = &c->cells[c->n_cells];
     TRY(start_cell(p, values, cell));
-    TRY(settle_levels(p, cell));
+    TRY(warn_of_levels(p, cell));
     TRY(describe_cell(p, cell));
     for (size_t i = 0; i < c->n_cells; i++) {
         const struct compare_cell *other = &c->cells[i];

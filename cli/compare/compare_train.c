@@ -137,7 +137,7 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
     enum status st = compare_inherit(s, w->err);
     if (st == ST_OK) st = assemble_check(s, w->err);
     /* All runs are compared with the same shape. */
-    if (st == ST_OK && !cell->keeps_auto) st = shape_set(s, shape_of(s), w->err);
+    if (st == ST_OK) st = shape_set(s, shape_of(s), w->err);
     if (st == ST_OK) st = settings_print(s, false, &text, w->err);
     if (st == ST_OK) st = file_mkdirs(r->dir, w->err);
     if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), w->err);

@@ -7,13 +7,16 @@
 
 #include "build_id.h"
 #include "cli/config/train_check.h"
+#include "cli/job/decide_record.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/config/decisions.h"
 #include "common/config/shape.h"
 #include "data/raw/raw.h"
 #include "worker/follow/follow.h"
+#include "worker/report/decisions_file.h"
 #include "worker/report/model_file.h"
 #include "worker/session/signals.h"
 
@@ -253,9 +256,23 @@ static enum status make_model(struct following *g, struct error *err)
     const struct resume_spec origin = origin_of(g);
     if (g->resumed) st = session_after_model(j->session, g->resumed, NULL, err);
     if (g->f->hot->ckpt) st = resume_plan_hot(&origin, err);
+    if (st == ST_OK && j->leader) st = resume_report_hot(&origin, err);
     struct publisher *publisher = g->f->run.publisher;
     if (st == ST_OK && publisher) st = publisher_check(publisher, j->session, err);
     return job_agree(j, st, "planning the hot start", err);
+}
+
+/* The file describes the newest stage. */
+static void write_decisions(const struct following *g)
+{
+    const struct settings *s = g->j->settings;
+    if (!g->resumed) decisions_drop(s, "hot_start.");
+    decide_record_shape(s, g->plan->checkpoint
+                               ? "it follows from the job's journal and its workers"
+                               : NULL);
+    decide_record(g->j->session, g->f->hot->plan, g->resumed);
+    if (g->resumed) decisions_file_recall(s);
+    decisions_file_write(s);
 }
 
 static enum status work(struct following *g, bool *again, json_t **result,
@@ -272,6 +289,7 @@ static enum status work(struct following *g, bool *again, json_t **result,
     TRY(resume_load(&origin, &run.start, err));
     if (j->leader && !g->resumed) session_log_model(j->session);
     if (j->leader) model_file_write(j->session->model, j->settings->run_dir);
+    if (j->leader) write_decisions(g);
     const struct follow_spec spec = {.run = &run,
                                      .request = &g->request,
                                      .stage = &g->stage,

@@ -1,46 +1,84 @@
 #include "cli/job/fresh.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "build_id.h"
+#include "cli/config/train_check.h"
 #include "cli/job/job_mirror.h"
-#include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "common/store/earlier_run.h"
-#include "data/raw/raw.h"
-#include "data/raw/schema_check.h"
+#include "common/store/journal.h"
+#include "worker/publish/publisher.h"
 
-/* A mistyped file or column must not displace the old run. A launcher's host may lack the files. */
-static enum status check_data(const struct settings *s, bool needs_files,
-                              struct error *err)
+static const char *id_path(const struct settings *s, char out[PATH_MAX])
 {
-    const struct source_cfg *sources[] = {&s->data.train, &s->data.valid.source,
-                                          &s->data.eval, NULL};
-    for (size_t i = 0; needs_files && sources[i]; i++) {
-        struct raw_columns columns;
-        if (!schema_can_read_header(s, sources[i])) continue;
-        TRY(raw_columns_read(&s->data, sources[i], &columns, err));
-        raw_columns_close(&columns);
-    }
-    char *unread;
-    enum status st = schema_check(s, &unread, err);
-    mem_free(unread);
-    return st;
+    snprintf(out, PATH_MAX, "%s/.fresh", s->run_dir);
+    return out;
 }
 
-enum status fresh_start(struct settings *s, struct job *j, struct error *err)
+bool fresh_is_due(const struct settings *s, const char *id)
 {
     const char *restarts = getenv("SLURM_RESTART_COUNT");
+    char path[PATH_MAX], *stored;
+    size_t n;
     if (restarts && strtol(restarts, NULL, 10) > 0) {
         log_line(LOG_WARN, "job",
                  "--fresh is ignored, because Slurm has requeued this job");
-        return ST_OK;
+        return false;
     }
-    /* A followed folder may be empty so far, or begin with a file that the job will skip. */
-    if (!s->follow.enabled) TRY(check_data(s, j != NULL, err));
+    if (!id || file_read_all(id_path(s, path), &stored, &n, PATH_MAX,
+                             &(struct error){0}) != ST_OK)
+        return true;
+    const bool is_due = strcmp(stored, id) != 0;
+    mem_free(stored);
+    return is_due;
+}
+
+enum status fresh_displaces(const struct settings *s, bool *out, struct error *err)
+{
+    *out = s->checkpoint.mirror != NULL;
+    return *out ? ST_OK : earlier_run_has_state(s->run_dir, out, err);
+}
+
+static enum status check_followed(const struct settings *s, const char *replay,
+                                  struct error *err)
+{
+    struct hot_start hot = {.precedes_move = true};
+    struct publisher *publisher = NULL;
+    TRY(train_check_job(s, err));
+    if (replay && !journal_exists(replay))
+        return error_set(err, ST_NOINPUT, "--replay %s: this folder has no journal",
+                         replay);
+    if (s->follow.publish)
+        TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &publisher,
+                           err));
+    publisher_close(publisher);
+    enum status st =
+        s->hot_start.from && !replay ? hot_start_find(s, false, &hot, err) : ST_OK;
+    hot_start_close(&hot);
+    return st;
+}
+
+enum status fresh_check_followed(struct job *j, const char *replay, struct error *err)
+{
+    job_log_level(j, LOG_ERROR); /* the job repeats all of this */
+    enum status st = check_followed(j->settings, replay, err);
+    job_log_level(j, (enum log_level)j->settings->log.level);
+    return st;
+}
+
+enum status fresh_start(struct job *j, const char *id, struct error *err)
+{
+    struct settings *s = j->settings;
+    char path[PATH_MAX];
     /* The mirror comes first: an empty directory would fetch the old run from it again. */
     TRY(job_mirror_retire(s, j, err));
     if (s->pretrain.settings) TRY(job_mirror_retire(s->pretrain.settings, j, err));
-    return earlier_run_move(s->run_dir, err);
+    TRY(earlier_run_move(s->run_dir, err));
+    return id ? file_write_atomic(id_path(s, path), id, strlen(id), err) : ST_OK;
 }
 
 void fresh_hint_resume(bool has_fresh, bool has_until, struct error *err)

@@ -5,8 +5,17 @@
 
 #include "cli/job/job.h"
 
-/* The caller has locked the run directory. j is NULL in `mtps launch`. */
-enum status fresh_start(struct settings *s, struct job *j, struct error *err) MUST_USE;
+/* All are for the leader, which has locked the run directory. `id` names a command of `mtps launch`,
+ * whose first attempt to come so far leaves it in RUN/.fresh. It is NULL in any other command. */
+bool fresh_is_due(const struct settings *s, const char *id);
+/* Whether there may be an old run, so that the command should be checked first (dry_run.h). */
+enum status fresh_displaces(const struct settings *s, bool *out,
+                            struct error *err) MUST_USE;
+/* That check for a followed job. It reads no data: the folder may be empty so far, or begin with a file
+ * that the job will skip. */
+enum status fresh_check_followed(struct job *j, const char *replay,
+                                 struct error *err) MUST_USE;
+enum status fresh_start(struct job *j, const char *id, struct error *err) MUST_USE;
 
 /* Sets the hint of a training that was stopped, since a resume must leave these options out. */
 void fresh_hint_resume(bool has_fresh, bool has_until, struct error *err);

@@ -59,6 +59,46 @@ static enum status give_same_result(struct settings *then, const struct settings
 
 /* ---- the run and its first training ---- */
 
+static bool hold_out_alike(const struct settings *a, const struct settings *b)
+{
+    return raw_text_equal(splits_written(a, &a->data.eval.where),
+                          splits_written(b, &b->data.eval.where));
+}
+
+/* NULL if they cannot be read. */
+static struct settings *stored_settings(const struct settings *s)
+{
+    char path[PATH_MAX];
+    struct settings *then;
+    struct error why;
+    return settings_load(path_of(s, "config.yaml", path), NULL, 0, &then, &why) == ST_OK
+               ? then
+               : NULL;
+}
+
+bool holdout_has_other_rows(const struct settings *s)
+{
+    struct settings *then = stored_settings(s);
+    const bool differs = then && !hold_out_alike(then, s->holdout);
+    settings_destroy(then);
+    return differs;
+}
+
+void holdout_warn_of_shape(const struct settings *s)
+{
+    struct settings *then = stored_settings(s);
+    if (!then) return;
+    struct run_shape measured = shape_of(then);
+    measured.lanes = s->train.lanes; /* they change the bits, but not the quality */
+    if (!shape_equal(measured, shape_of(s)))
+        log_line(
+            LOG_WARN, "train",
+            "data.holdout: the metrics are from a training with %s, and the run now has %s; "
+            "add --fresh to measure that",
+            shape_words(shape_of(then)).text, shape_words(shape_of(s)).text);
+    settings_destroy(then);
+}
+
 /* How far a training has come. All is 0 if it has no checkpoint. */
 struct reached {
     uint64_t step;
@@ -142,9 +182,7 @@ static enum status compare_with(const struct settings *s, struct settings *then,
         *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
         return ST_OK;
     }
-    if (!raw_text_equal(splits_written(then, &then->data.eval.where),
-                        splits_written(s->holdout, &s->holdout->data.eval.where)))
-        return ST_OK;
+    if (!hold_out_alike(then, s->holdout)) return ST_OK;
     TRY(find_first_reached(s, &first, err));
     if (first.step > first.last) return ST_OK;
     if (!run->can_resume && first.has_other_hot_start) return ST_OK;
@@ -256,17 +294,38 @@ static bool began_elsewhere(const json_t *plan, const char *checkpoint)
     return json_object_get(plan, "step") && !began_from(plan, checkpoint);
 }
 
+/* Both trainings start from one pretraining, so only another run can have moved on. */
+static bool is_stale(const struct settings *s, const struct hot_start *hot)
+{
+    if (!hot->path || s->pretrain.settings) return false;
+    json_t *plan = read_plan(s->holdout->run_dir);
+    bool differs = began_elsewhere(plan, hot->path);
+    char *counterpart = differs ? holdout_counterpart(hot->path) : NULL;
+    if (began_from(plan, counterpart)) differs = false;
+    mem_free(counterpart);
+    json_decref(plan);
+    return differs;
+}
+
+enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot,
+                                    char **path, struct error *err)
+{
+    char folder[PATH_MAX];
+    enum first_training first;
+    *path = NULL;
+    if (!file_is_dir(path_of(s, "checkpoints", folder)) || is_stale(s, hot)) return ST_OK;
+    json_t *stored = report_last_result(s->holdout->run_dir);
+    const bool is_finished = json_object_get(stored, "eval") != NULL;
+    json_decref(stored);
+    TRY(decide(s, &(struct reached){0}, is_finished, &first, err));
+    return first == FIRST_STARTS ? ST_OK
+                                 : ckpt_newest_to_load(folder, NULL, NULL, path, err);
+}
+
 enum status holdout_drop_if_stale(const struct settings *s, const struct hot_start *hot,
                                   struct error *err)
 {
-    if (!hot->path) return ST_OK;
-    json_t *plan = read_plan(s->holdout->run_dir);
-    bool is_stale = began_elsewhere(plan, hot->path);
-    char *counterpart = is_stale ? holdout_counterpart(hot->path) : NULL;
-    if (began_from(plan, counterpart)) is_stale = false;
-    mem_free(counterpart);
-    json_decref(plan);
-    if (!is_stale) return ST_OK;
+    if (!is_stale(s, hot)) return ST_OK;
     log_line(LOG_INFO, "train", "%s did not begin from %s, so it starts again",
              s->holdout->run_dir, hot->path);
     return discard(s->holdout->run_dir, err);

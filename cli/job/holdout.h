@@ -15,6 +15,14 @@
 
 /* Whether a first training has been started in this run directory. */
 bool holdout_has_begun(const struct settings *s);
+/* Whether it has held out other rows than the settings do, and would thus be discarded. */
+bool holdout_has_other_rows(const struct settings *s);
+/* A run may change its batch after its first training has finished. */
+void holdout_warn_of_shape(const struct settings *s);
+/* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first
+ * training will resume (mem_free), or NULL. It changes nothing. */
+enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot,
+                                    char **path, struct error *err) MUST_USE;
 
 /* ST_MISMATCH if the run's checkpoint is past its last step, so that no first training with these
  * settings describes its model. */

@@ -205,6 +205,15 @@ enum status job_tell(struct job *j, char **text, struct error *err)
     return ST_OK;
 }
 
+enum status job_tell_flag(struct job *j, bool *flag, struct error *err)
+{
+    char yes[] = "yes", *text = j->leader && *flag ? yes : NULL;
+    TRY(job_tell(j, &text, err));
+    *flag = text != NULL;
+    if (!j->leader) mem_free(text);
+    return ST_OK;
+}
+
 /* ---- kernels ---- */
 
 static void warn_of_kernels(const struct job *j, const struct kernels *of_rank)

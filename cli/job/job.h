@@ -52,6 +52,7 @@ void job_log_level(const struct job *j, enum log_level level);
 enum status job_agree(struct job *j, enum status mine, const char *what, struct error *err) MUST_USE;
 /* The leader's text on every rank (NULL stays NULL); *text is replaced, freed with mem_free. */
 enum status job_tell(struct job *j, char **text, struct error *err) MUST_USE;
+enum status job_tell_flag(struct job *j, bool *flag, struct error *err) MUST_USE;
 
 enum status job_data(struct job *j, const struct session_spec *spec, struct error *err) MUST_USE;
 /* ckpt: open on every worker, or NULL to fit on the training rows. On return

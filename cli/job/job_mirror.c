@@ -124,7 +124,7 @@ enum status job_mirror_retire(struct settings *s, struct job *j, struct error *e
                                        .run_dir = s->run_dir,
                                        .accepts = accept_retiring,
                                        .arg = s,
-                                       .pulse = {j ? beat : NULL, j}};
+                                       .pulse = {beat, j}};
     return mirror_retire(&mirror, err);
 }
 

@@ -16,7 +16,7 @@ struct job_mirror_spec {
 enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
                             struct mirror **out, struct error *err) MUST_USE;
 
-/* For --fresh, before that. j may be NULL. */
+/* For --fresh, before that. */
 enum status job_mirror_retire(struct settings *s, struct job *j,
                               struct error *err) MUST_USE;
 

@@ -72,10 +72,10 @@ enum status job_shape_tell(struct job *j, struct error *err)
     return job_agree(j, st, "choosing the batch", err);
 }
 
-static enum status choose(struct job *j, size_t workers, struct error *err)
+enum status job_shape_choose(struct job *j, struct error *err)
 {
     struct run_shape shape;
-    TRY(session_shape(j->session, j->settings, workers, &shape, err));
+    TRY(session_shape(j->session, j->settings, j->planned_workers, &shape, err));
     if (shape.batch != j->settings->train.batch_size)
         log_line(
             LOG_INFO, "train",
@@ -86,14 +86,7 @@ static enum status choose(struct job *j, size_t workers, struct error *err)
     return shape_set(j->settings, shape, err);
 }
 
-enum status job_shape_choose(struct job *j, size_t workers, struct error *err)
-{
-    TRY(job_agree(j, j->leader ? choose(j, workers, err) : ST_OK, "choosing the batch",
-                  err));
-    return job_shape_tell(j, err);
-}
-
-static enum status choose_again(struct job *j, struct error *err)
+enum status job_shape_choose_again(struct job *j, struct error *err)
 {
     struct settings *s = j->settings;
     const struct run_shape kept = shape_of(s);
@@ -105,10 +98,4 @@ static enum status choose_again(struct job *j, struct error *err)
         log_line(LOG_INFO, "train", "train.batch_size: auto keeps the run's %zu rows",
                  kept.batch);
     return shape_set(s, changes ? shape : kept, err);
-}
-
-enum status job_shape_choose_again(struct job *j, bool is_asked, struct error *err)
-{
-    TRY(job_agree(j, is_asked ? choose_again(j, err) : ST_OK, "choosing the batch", err));
-    return job_shape_tell(j, err);
 }

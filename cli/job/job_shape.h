@@ -15,10 +15,8 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
                              struct error *err) MUST_USE;
 /* Collective: gives all ranks the leader's shape. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
-/* Collective, between job_data() and the model of a new run. A short run gets lanes for so many workers. */
-enum status job_shape_choose(struct job *j, size_t workers, struct error *err) MUST_USE;
-/* The same for a resumed run. Only the leader says whether it has asked for auto. */
-enum status job_shape_choose_again(struct job *j, bool is_asked,
-                                   struct error *err) MUST_USE;
+/* Leader, between job_data() and the model: for a new run, and for a resumed one that asks for auto. */
+enum status job_shape_choose(struct job *j, struct error *err) MUST_USE;
+enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
 
 #endif

@@ -267,7 +267,7 @@ void layout_log(const struct job *j, const struct session_spec *spec)
     bool trains = spec->uses & SESSION_TRAIN;
     bool is_run = spec->carried || spec->columns; /* scoring may read training rows too */
     char ranks[160];
-    if (!j->leader) return;
+    if (!j->leader || !j->threads) return; /* a job without threads only decides */
     if (!trains) log_ranks(j);
     if (trains && is_run &&
         !j->settings->split_by) /* a first training has announced itself */

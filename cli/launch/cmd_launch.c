@@ -22,6 +22,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/unique.h"
 #include "common/net/transport.h"
 #include "common/base/os/file.h"
 #include "common/store/lock.h"
@@ -100,6 +101,7 @@ struct launch {
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
     double owner_ended_at; /* when that attempt ended */
+    char id_option[32];
 };
 
 /* Every host runs this same program, with the arguments from "train" on. */
@@ -131,17 +133,12 @@ static void mark_as_restart(struct launch *l)
     add_option(l, option);
 }
 
-/* No attempt could tell whether an earlier one has moved the old run, so that is done here. */
-static enum status start_fresh(struct launch *l, struct error *err)
+/* By this name an attempt tells whether an earlier one has carried out --fresh. */
+static void name_command(struct launch *l)
 {
-    static char option[] = "--old-run-moved";
-    struct lock *lock;
-    TRY(file_mkdirs(l->settings->run_dir, err));
-    TRY(lock_take(l->settings->run_dir, LOST_RANKS_PAUSE_S, &lock, err));
-    enum status st = fresh_start(l->settings, NULL, err);
-    lock_release(lock);
-    add_option(l, option);
-    return st;
+    snprintf(l->id_option, sizeof l->id_option, "--launch-id=%08x%08x", unique_number(),
+             unique_number());
+    add_option(l, l->id_option);
 }
 
 /* Appends a line to attempts.jsonl. */
@@ -385,12 +382,12 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     TRY(train_settings(argc, argv, &l->settings, &l->train, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     TRY(make_watch(l, err));
-    if (l->train.fresh && !l->train.dry_run) TRY(start_fresh(l, err));
+    if (l->train.fresh) name_command(l);
     long_wait_begin(&l->storage, PROBE_STORAGE_WAIT, l->settings->run_dir);
     TRY(file_mkdirs(l->settings->run_dir, err));
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
-    l->policy = (struct restart_policy){.retries = l->args.retries,
-                                        .step = progress_of(l, &none)};
+    l->policy = (struct restart_policy){
+        .retries = l->args.retries, .step = l->train.fresh ? 0 : progress_of(l, &none)};
     if (runs_command(l->settings)) TRY(rank_variables_send_all(err));
     attempt_signals();
     remote_shell_prepare_srun();

@@ -7,6 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/config/from_rows.h"
+#include "cli/job/decide.h"
 #include "cli/job/layout.h"
 #include "cli/plan/estimate.h"
 #include "cli/plan/step_advice.h"
@@ -63,6 +64,7 @@ struct planner {
     const struct args *args;
     struct settings *settings; /* with the shape for args->hosts */
     struct session *session;
+    bool batch_is_auto, lanes_are_auto; /* in the file */
     bool lanes_follow_hosts;
     struct auto_batch auto_batch;
     double byte_s;
@@ -83,18 +85,18 @@ static size_t servers_of(size_t hosts, const struct cluster_cfg *c)
     return c->servers ? c->servers : at_most(hosts, c->servers_on.n);
 }
 
-/* The settings must not have their shape yet. With train.max_steps, another batch would train on
+/* With train.max_steps, another batch would train on
  * other rows. A configuration that is not valid with auto gets no such advice. */
 static enum status find_auto_batch(struct planner *p, struct error *err)
 {
     const struct common_args *given = &p->args->common;
     const struct train_cfg *t = &p->settings->train;
     struct auto_batch *b = &p->auto_batch;
-    if (shape_batch_is_auto(p->settings) || t->has_max_steps) return ST_OK;
+    if (p->batch_is_auto || t->has_max_steps) return ST_OK;
     if (t->base_batch_size != SHAPE_BASE_BATCH)
         snprintf(b->with[b->n_with++], sizeof *b->with, "train.base_batch_size=%zu",
                  t->base_batch_size);
-    if (!settings_lanes_auto(p->settings))
+    if (!p->lanes_are_auto)
         snprintf(b->with[b->n_with++], sizeof *b->with, "train.lanes=auto");
     size_t n = 0;
     const char **sets = mem_array(given->n_sets + 1 + b->n_with, sizeof *sets);
@@ -113,14 +115,31 @@ static enum status find_auto_batch(struct planner *p, struct error *err)
     return st == ST_USAGE ? ST_OK : st;
 }
 
-static enum status choose_shape(struct planner *p, struct error *err)
+/* The needs of a job can be estimated before its hot start works. */
+static enum status excuse_hot_start(enum status st, const struct error *err)
+{
+    if (st != ST_NOINPUT && st != ST_MISMATCH) return st;
+    log_line(LOG_WARN, "plan",
+             "this estimate leaves out the hot start, which training would refuse: %s",
+             err->text);
+    return ST_OK;
+}
+
+static enum status decide(struct planner *p, struct run_start *start, struct error *err)
 {
     struct settings *s = p->settings;
-    struct run_shape shape;
-    TRY(find_auto_batch(p, err));
-    TRY(session_shape(p->session, s, p->args->hosts, &shape, err));
-    p->lanes_follow_hosts = settings_lanes_auto(s) && shape.batch == s->train.batch_size;
-    return shape_set(s, shape, err);
+    struct job j = decide_alone(s, p->args->hosts);
+    TRY(excuse_hot_start(decide_origin(s, start, err), err));
+    const size_t written_batch = s->train.batch_size;
+    p->batch_is_auto = shape_batch_is_auto(s);
+    p->lanes_are_auto = settings_lanes_auto(s);
+    enum status st = decide_steps(&j, start, err);
+    p->session = j.session;
+    TRY(st);
+    p->lanes_follow_hosts = p->lanes_are_auto && s->train.batch_size == written_batch;
+    st = decide_model(&j, start, err);
+    TRY(p->session->model ? excuse_hot_start(st, err) : st);
+    return find_auto_batch(p, err);
 }
 
 static struct run_shape shape_on(const struct planner *p, size_t hosts, bool auto_batch)
@@ -293,17 +312,16 @@ static void print_plan(const struct planner *p)
 
 static enum status plan(const struct args *a, struct settings *s, struct error *err)
 {
-    struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
+    struct run_start start = {.skips_test_files = true};
     struct planner p = {.args = a, .settings = s};
     TRY(blas_select(s->train.products == PRODUCTS_BLAS, err));
-    TRY(session_open(&spec, &p.session, err));
-    enum status st = choose_shape(&p, err);
-    if (st == ST_OK) st = session_model(p.session, NULL, err);
+    enum status st = decide(&p, &start, err);
     size_t threads = at_most(a->cores, s->cluster.threads);
     if (st == ST_OK) st = estimate_make(p.session, a->hosts, threads, &p.estimate, err);
     if (st == ST_OK) st = find_speed(&p, err);
     if (st == ST_OK) print_plan(&p);
     estimate_close(&p.estimate);
+    decide_close(&start);
     session_close(p.session);
     return st;
 }

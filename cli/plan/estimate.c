@@ -23,6 +23,7 @@
 #include "data/prepared/stream/ahead.h"
 #include "model/train/work.h"
 #include "ps/table/table.h"
+#include "worker/report/decisions_file.h"
 #include "worker/step/dense_sums.h"
 #include "worker/step/staleness.h"
 
@@ -326,7 +327,7 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
 }
 
 void estimate_json(const struct estimate *e, const struct session *s, size_t servers,
-                   size_t workers, json_t *speed)
+                   size_t workers, json_t *more)
 {
     json_t *tables = json_array();
     for (size_t t = 0; t < e->n; t++)
@@ -347,7 +348,8 @@ void estimate_json(const struct estimate *e, const struct session *s, size_t ser
                   "checkpoint_bytes", (json_int_t)e->file);
     json_object_set_new(doc, "batch_size",
                         json_integer((json_int_t)s->spec.settings->train.batch_size));
-    json_object_update(doc, speed);
-    json_decref(speed);
-    cli_print_json(doc, JSON_REAL_PRECISION(6), NULL);
+    json_object_update(doc, more);
+    json_decref(more);
+    json_object_set_new(doc, "decisions", decisions_file_json(s->spec.settings));
+    cli_print_json(doc, JSON_REAL_PRECISION(DECISIONS_DIGITS), NULL);
 }

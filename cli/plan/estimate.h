@@ -37,8 +37,8 @@ void estimate_close(struct estimate *e);
 void estimate_print(const struct estimate *e, const struct session *s, size_t servers,
                     size_t workers, const char *run_dir);
 /* Prints the estimate as one line of JSON, in bytes, without the trial write. Adds the
- * fields of the object `speed`, and takes over its reference. */
+ * decisions and the fields of `more`, which may be NULL, and takes over its reference. */
 void estimate_json(const struct estimate *e, const struct session *s, size_t servers,
-                   size_t workers, json_t *speed);
+                   size_t workers, json_t *more);
 
 #endif

@@ -34,6 +34,14 @@ bool shape_batch_is_auto(const struct settings *s)
     return is_auto(s, "train.batch_size");
 }
 
+/* put_text() replaces a written `auto`, but leaves its key with the place in the file. */
+bool shape_batch_is_named(const struct settings *s)
+{
+    const struct node *train = config_node(s, "train");
+    return strcmp(train->keys[node_find(train, "batch_size")]->at.file, nowhere.file) !=
+           0;
+}
+
 static bool names_auto(const struct settings *s)
 {
     return shape_batch_is_auto(s) && config_given(s, "train.batch_size");
@@ -88,6 +96,26 @@ bool shape_equal(struct run_shape a, struct run_shape b)
     return a.batch == b.batch && a.base == b.base && a.lanes == b.lanes &&
            a.staleness == b.staleness && a.network_staleness == b.network_staleness &&
            a.wire == b.wire;
+}
+
+struct shape_words shape_words(struct run_shape shape)
+{
+    struct shape_words out;
+    char network[48] = "";
+    if (shape.network_staleness != shape.staleness)
+        snprintf(network, sizeof network, ", network_staleness %llu",
+                 (unsigned long long)shape.network_staleness);
+    snprintf(out.text, sizeof out.text,
+             "batch_size %zu, lanes %zu, staleness %llu%s, wire %s", shape.batch,
+             shape.lanes, (unsigned long long)shape.staleness, network,
+             shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32");
+    return out;
+}
+
+bool shape_is_raised_unasked(const struct settings *s)
+{
+    return s->train.batch_size > s->train.base_batch_size && !shape_batch_is_named(s) &&
+           !s->follow.enabled;
 }
 
 /* A long run has many lanes even in one process, so they share the memory of a few windows. */
@@ -159,18 +187,24 @@ bool shape_asks_for_auto(const struct settings *s, const struct settings *then)
 
 /* Whoever writes a number of steps has a batch in mind. The periods of logs and checkpoints do not
  * count, because they must not change the model. */
-static bool counts_steps(const struct settings *s)
+const char *shape_key_in_steps(const struct settings *s)
 {
+    static const char *const if_written[] = {
+        "hot_start.new_task.open", "train.fresh_steps", "model.balance.dwa.window"};
     const struct train_cfg *t = &s->train;
     const struct hot_start_cfg *h = &s->hot_start;
+    if (t->has_max_steps) return "train.max_steps";
+    if (t->schedule.warmup_steps) return "train.schedule.warmup_steps";
+    if (t->schedule.decay == DECAY_STEP) return "train.schedule.decay.step";
+    if (t->eval_every.steps) return "train.eval_every";
+    if (h->rows.max_age) return "hot_start.rows.max_age";
+    if (h->new_task.only_new) return "hot_start.new_task.only_new";
+    if (h->new_task.ramp) return "hot_start.new_task.ramp";
     for (size_t i = 0; i < h->n_freeze; i++)
-        if (h->freeze[i].until != UINT64_MAX) return true;
-    return t->has_max_steps || t->schedule.warmup_steps ||
-           t->schedule.decay == DECAY_STEP || t->eval_every.steps || h->rows.max_age ||
-           h->new_task.only_new || h->new_task.ramp ||
-           config_given(s, "hot_start.new_task.open") ||
-           config_given(s, "train.fresh_steps") ||
-           config_given(s, "model.balance.dwa.window");
+        if (h->freeze[i].until != UINT64_MAX) return "hot_start.freeze";
+    for (size_t i = 0; i < sizeof if_written / sizeof *if_written; i++)
+        if (config_given(s, if_written[i])) return if_written[i];
+    return NULL;
 }
 
 bool shape_has_sgd(const struct settings *s)
@@ -180,11 +214,19 @@ bool shape_has_sgd(const struct settings *s)
     return s->train.optimizer.kind == OPT_SGD || s->model.wide_optimizer.kind == OPT_SGD;
 }
 
-/* A followed log has no number of rows, and the negatives of retrieval are drawn for each step. */
+const char *shape_why_fixed(const struct settings *s)
+{
+    if (s->follow.enabled)
+        return "a followed log has no number of rows for the batch to follow";
+    if (s->retrieve)
+        return "retrieval draws its negatives for each step, so its batch does not grow";
+    return shape_has_sgd(s) ? "sgd cannot be rescaled safely for a larger batch" : NULL;
+}
+
 static bool may_follow_data(const struct settings *s)
 {
-    if (s->follow.enabled || s->retrieve || shape_has_sgd(s)) return false;
-    return config_given(s, "train.batch_size") || !counts_steps(s);
+    return !shape_why_fixed(s) &&
+           (config_given(s, "train.batch_size") || !shape_key_in_steps(s));
 }
 
 enum status shape_check(struct settings *s, struct error *err)

@@ -36,6 +36,19 @@ struct shape_facts {
 bool shape_batch_is_auto(const struct settings *s);
 struct run_shape shape_of(const struct settings *s);
 bool shape_equal(struct run_shape a, struct run_shape b);
+struct shape_words {
+    char text[192];
+};
+struct shape_words shape_words(struct run_shape shape);
+
+/* Whether the configuration has train.batch_size, as a number or as auto; and whether it has not, and
+ * the batch has been raised. Both hold after shape_set() too. */
+bool shape_batch_is_named(const struct settings *s);
+bool shape_is_raised_unasked(const struct settings *s);
+/* Why auto never raises this batch, as a clause; or NULL. */
+const char *shape_why_fixed(const struct settings *s);
+/* A key that counts steps and shapes the model, so that only a named auto raises the batch; or NULL. */
+const char *shape_key_in_steps(const struct settings *s);
 
 /* The shape of a new run. `workers` counts only for the lanes of a batch that auto does not raise. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts,

@@ -24,7 +24,7 @@ static const char *const RUN_PARTS[] = {
     "requests", "weights", "attempts.jsonl", "metrics.jsonl", "metrics.json",
     "metrics.prom", "environment.json", "hot_start.json", "mirror.json", "model.json",
     "result.json", "status.json", "report.html", "call.id", "events.out.tfevents.*",
-    "hot_start_before.json", NULL};
+    "hot_start_before.json", "decisions.json", NULL};
 // clang-format on
 /* The folder `logs` may also hold the user's data. */
 static const char *const LOG_PARTS[] = {"rank-*.log*", NULL};
@@ -144,29 +144,33 @@ enum status earlier_run_finish_move(const char *run_dir, struct error *err)
     return file_fsync(run_dir, err);
 }
 
-static enum status find_state(const char *run_dir, bool *found, struct error *err)
+static enum status find_checkpoint(const char *run_dir, const char *name, bool *found,
+                                   struct error *err)
 {
-    static const char *const folders[] = {"checkpoints", "holdout/checkpoints",
-                                          "pretrain/checkpoints"};
-    *found = journal_exists(run_dir);
-    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
-        char folder[PATH_MAX];
-        const char **names;
-        size_t n;
-        TRY(join(run_dir, folders[i], folder, err));
-        if (!file_is_dir(folder)) continue;
-        TRY(file_list(folder, &names, &n, err));
-        while (n--) *found |= !strncmp(names[n], "step-", strlen("step-"));
-        mem_free(names);
-    }
+    char folder[PATH_MAX];
+    const char **names;
+    size_t n;
+    TRY(join(run_dir, name, folder, err));
+    if (!file_is_dir(folder)) return ST_OK;
+    TRY(file_list(folder, &names, &n, err));
+    while (n--) *found |= !strncmp(names[n], "step-", strlen("step-"));
+    mem_free(names);
     return ST_OK;
+}
+
+enum status earlier_run_has_state(const char *run_dir, bool *found, struct error *err)
+{
+    *found = journal_exists(run_dir);
+    TRY(find_checkpoint(run_dir, "checkpoints", found, err));
+    TRY(find_checkpoint(run_dir, "holdout/checkpoints", found, err));
+    return find_checkpoint(run_dir, "pretrain/checkpoints", found, err);
 }
 
 enum status earlier_run_move(const char *run_dir, struct error *err)
 {
     char leaving[PATH_MAX];
     bool has_state;
-    TRY(find_state(run_dir, &has_state, err));
+    TRY(earlier_run_has_state(run_dir, &has_state, err));
     TRY(join(run_dir, LEAVING, leaving, err));
     if (has_state) TRY(file_mkdirs(leaving, err));
     return earlier_run_finish_move(run_dir, err);
@@ -186,19 +190,47 @@ static const char *below(const char *run_dir, const char *path)
     return file_is_same(".", run_dir) ? path : NULL;
 }
 
-bool earlier_run_find(const char *run_dir, const char *path, char out[PATH_MAX])
+/* Replaces `run` with the run that was moved before it. All records are relative to the run directory. */
+static bool step_back(const char *run_dir, char run[PATH_MAX])
 {
-    char record[PATH_MAX], place[PATH_MAX], *line;
+    char record[PATH_MAX], *line;
     struct error ignored;
     size_t n;
-    const char *part = below(run_dir, path);
-    if (!part || (*part && !matches(RUN_PARTS, part))) return false;
-    if (join(run_dir, RECORD, record, &ignored) != ST_OK) return false;
+    if (join(run, RECORD, record, &ignored) != ST_OK) return false;
     if (file_read_all(record, &line, &n, PATH_MAX, &ignored) != ST_OK) return false;
     line[strcspn(line, "\n")] = '\0';
-    int length = snprintf(place, sizeof place, "%s/%s/%s", run_dir, line, part);
+    const bool fits = join(run_dir, line, run, &ignored) == ST_OK;
     mem_free(line);
-    return length < PATH_MAX && realpath(place, out);
+    return fits;
+}
+
+bool earlier_run_last(const char *run_dir, char out[PATH_MAX])
+{
+    char run[PATH_MAX];
+    snprintf(run, sizeof run, "%s", run_dir);
+    return step_back(run_dir, run) && realpath(run, out);
+}
+
+bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move,
+                      char out[PATH_MAX])
+{
+    enum { MOST_RUNS = 1000 }; /* the records of renamed folders may form a circle */
+    char run[PATH_MAX], place[PATH_MAX];
+    struct error ignored;
+    const char *part = below(run_dir, path);
+    if (!part || (*part && !matches(RUN_PARTS, part))) return false;
+    const bool names_model = !*part || !strcmp(part, "checkpoints");
+    snprintf(run, sizeof run, "%s", run_dir);
+    for (int i = 0; i < MOST_RUNS; i++) {
+        bool has_model = false;
+        if ((i || !precedes_move) && !step_back(run_dir, run)) return false;
+        if (find_checkpoint(run, "checkpoints", &has_model, &ignored) != ST_OK)
+            return false;
+        if (join(run, part, place, &ignored) != ST_OK) return false;
+        if (has_model || (!names_model && file_exists(place)))
+            return realpath(place, out) != NULL;
+    }
+    return false;
 }
 
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy,

@@ -16,9 +16,17 @@
 enum status earlier_run_move(const char *run_dir, struct error *err) MUST_USE;
 enum status earlier_run_finish_move(const char *run_dir, struct error *err) MUST_USE;
 
-/* If `path` is the run directory or a part of its run, gives the same place in the run that was
- * moved last. False if there is no such run. */
-bool earlier_run_find(const char *run_dir, const char *path, char out[PATH_MAX]);
+/* Whether there is a checkpoint or a journal. */
+enum status earlier_run_has_state(const char *run_dir, bool *found,
+                                  struct error *err) MUST_USE;
+
+/* Gives the run that was moved last. False if there is none. */
+bool earlier_run_last(const char *run_dir, char out[PATH_MAX]);
+/* If `path` is the run directory or a part of its run, gives the same place in the last moved run that
+ * has a model. One that was stopped in its first training has none. With `precedes_move`, the run that
+ * is still in the directory counts as moved. False if there is no such place. */
+bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move,
+                      char out[PATH_MAX]);
 
 /* The hint of every refusal to resume. `remedy` says how the run could go on. Gives st back. */
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy,

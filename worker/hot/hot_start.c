@@ -1,5 +1,6 @@
 #include "worker/hot/hot_start.h"
 
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -45,8 +46,11 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
     const char *from = pretrain ? pretrain->run_dir : s->hot_start.from;
     char folder[PATH_MAX], local[PATH_MAX];
     if (!from) return ST_OK;
-    snprintf(folder, sizeof folder, "%s%s", s->run_dir, s->split_by ? "/.." : ""); /* of the whole run */
-    if (h->in_run_dir && !pretrain && earlier_run_find(folder, from, local)) from = local;
+    snprintf(folder, sizeof folder, "%s", s->run_dir);
+    if ((h->in_run_dir || h->precedes_move) && !pretrain) {
+        const char *whole_run = s->split_by ? dirname(folder) : folder;
+        if (earlier_run_find(whole_run, from, h->precedes_move, local)) from = local;
+    }
     if (address_is(from)) {
         fetched_folder(s->run_dir, folder);
         enum status fetched = h->in_run_dir ? fetch_checkpoints(from, folder, FETCH_CHOSEN, local, err)

@@ -24,6 +24,7 @@ struct hot_start {
     /* Set by a job that holds its run directory, and kept by hot_start_close(). An address is then
      * fetched to there, where all ranks can read it, and otherwise to a temporary folder. */
     bool in_run_dir;
+    bool precedes_move; /* --fresh has yet to move the old run (earlier_run.h) */
 };
 
 /* ST_NOINPUT when there is no checkpoint, or a damaged or foreign one. Without `hashes` damage in

@@ -41,6 +41,8 @@ struct report {
     char valid[256];     /* the latest validation, for terminals */
     char faults[HEALTH_FAULTS_SIZE]; /* in the latest evaluation; earlier ones may pass */
     bool warned[N_FILES];
+    bool is_on_trial;
+    json_t *old_status; /* from before the trial, or NULL */
 };
 
 /* Trouble with these files does not stop the run, and is reported once for each. */
@@ -122,8 +124,8 @@ enum status report_settings(struct report *r, struct error *err)
     return st;
 }
 
-enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
-                        struct error *err)
+enum status report_open_on_trial(const char *run_dir, const struct settings *s, struct report **out,
+                                 struct error *err)
 {
     struct report *r = mem_zeroed(1, sizeof *r);
     if (!r || !(r->dir = mem_strdup(run_dir))) {
@@ -131,19 +133,39 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
         return mem_error(err, "report", sizeof *r);
     }
     r->settings = s;
+    r->is_on_trial = true;
     atomic_file_sweep(run_dir); /* a killed job may have left a temporary status.json */
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s", run_dir, file_names[FILE_STATUS]);
+    r->old_status = json_load_file(path, 0, NULL);
+    *out = r;
+    return ST_OK;
+}
+
+void report_accept(struct report *r)
+{
+    if (!r->is_on_trial) return;
+    r->is_on_trial = false;
+    char path[4096];
+    snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, r->dir);
+    if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
+    r->tensorboard = tensorboard_open(r->dir, clock_unix_seconds());
+    if (!r->tensorboard) warn(r, FILE_EVENTS, strerror(errno));
+    tensorboard_add_hparams(r->tensorboard, r->settings, clock_unix_seconds());
+    write_environment(r);
+}
+
+enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
+                        struct error *err)
+{
+    struct report *r = NULL;
+    TRY(report_open_on_trial(run_dir, s, &r, err));
     enum status st = report_settings(r, err);
     if (st != ST_OK) {
         report_close(r);
         return st;
     }
-    char path[4096];
-    snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, run_dir);
-    if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
-    r->tensorboard = tensorboard_open(run_dir, clock_unix_seconds());
-    if (!r->tensorboard) warn(r, FILE_EVENTS, strerror(errno));
-    tensorboard_add_hparams(r->tensorboard, s, clock_unix_seconds());
-    write_environment(r);
+    report_accept(r);
     *out = r;
     return ST_OK;
 }
@@ -153,6 +175,7 @@ void report_close(struct report *r)
     if (!r) return;
     append_file_close(&r->metrics);
     tensorboard_close(r->tensorboard);
+    json_decref(r->old_status);
     mem_free(r->dir);
     mem_free(r);
 }
@@ -195,7 +218,9 @@ void report_end(struct report *r, enum status st, const char *message)
 {
     if (r && *r->valid && log_progress_is_in_place()) log_line(LOG_BRIEF, "valid", "%s", r->valid);
     log_progress_end();
-    if (r) put_state(r, st == ST_STOPPED ? "stopped" : "failed", r->step, message, st);
+    const bool is_refused = st == ST_USAGE || st == ST_DATA || st == ST_NOINPUT || st == ST_MISMATCH;
+    if (r && r->is_on_trial && r->old_status && is_refused) write_json(r, FILE_STATUS, r->old_status, true);
+    else if (r) put_state(r, st == ST_STOPPED ? "stopped" : "failed", r->step, message, st);
 }
 
 void report_failed(const char *run_dir, enum status st, const char *message)

@@ -31,6 +31,11 @@ struct progress {
 struct report;
 enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
                         struct error *err) MUST_USE;
+/* The same for a stored run, whose command may still be refused. Until report_accept() it writes only
+ * the state "preparing", which report_end() takes back after a refusal. Neither writes config.yaml. */
+enum status report_open_on_trial(const char *run_dir, const struct settings *s, struct report **out,
+                                 struct error *err) MUST_USE;
+void report_accept(struct report *r);
 void report_close(struct report *r);
 /* Writes config.yaml again, after the settings have changed. r must not be NULL. */
 enum status report_settings(struct report *r, struct error *err) MUST_USE;

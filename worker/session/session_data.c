@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/duration.h"
 #include "common/config/config.h"
+#include "common/config/decisions.h"
 #include "common/config/seen.h"
 #include "common/store/earlier_run.h"
 #include "data/feature/schema_plan.h"
@@ -21,7 +22,6 @@
 #include "worker/session/data_warnings.h"
 #include "worker/session/session.h"
 #include "worker/session/signals.h"
-#include "worker/session/holdout_refusal.h"
 
 /* From this much training text on, a single epoch is better off with data.one_pass. */
 #define ONE_PASS_ADVICE_BYTES 1e9
@@ -132,9 +132,13 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
 {
     const char *outcome = "chooses no row";
     if (use != USE_EVAL)
-        outcome = use == USE_TRAIN ? HOLDOUT_LEAVES_NO_TRAIN : HOLDOUT_LEAVES_NO_VALID;
+        outcome = use == USE_TRAIN ? "leaves no row to train on"
+                                   : "leaves no row for data.valid";
     error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)",
               s->split_by->text, outcome, (unsigned long long)n_rows);
+    if (use != USE_EVAL) /* the run then goes on without a first training */
+        decisions_put(s, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "it %s",
+                      outcome);
     return error_hint(
         err, ST_DATA,
         "change it so that it holds for a part of the rows, such as the last day, "

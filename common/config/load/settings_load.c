@@ -264,7 +264,6 @@ bool settings_can_inherit(const struct settings *s)
 static enum status inherit_keys(struct settings *s, const char *config, enum inheritance how,
                                 struct error *err)
 {
-    if (!settings_can_inherit(s) || !s->tree->written) return ST_OK;
     const struct settings before = *s;
     struct node *earlier = NULL, *root = node_copy(s->arena, s->tree->written);
     if (!root) return config_no_memory(err);
@@ -283,9 +282,22 @@ static enum status inherit_keys(struct settings *s, const char *config, enum inh
     return st;
 }
 
+enum status settings_copy(const struct settings *s, struct settings **out, struct error *err)
+{
+    struct settings *copy = arena_take(s->arena, 1, sizeof *copy);
+    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
+    if (!copy || !tree) return config_no_memory(err);
+    *copy = *s;
+    *tree = *s->tree;
+    tree->decisions = NULL;
+    copy->tree = tree;
+    *out = copy;
+    return inherit_keys(copy, NULL, INHERIT_RUN, err);
+}
+
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
                              struct error *err)
 {
-    TRY(inherit_keys(s, config, how, err));
+    if (settings_can_inherit(s) && s->tree->written) TRY(inherit_keys(s, config, how, err));
     return how == INHERIT_RUN ? own_dim_keep(s, config, err) : ST_OK;
 }

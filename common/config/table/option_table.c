@@ -165,7 +165,8 @@ static const struct option_group train = {ROWS(train_rows)};
 static const struct option checkpoint_rows[] = {
     {"every", OPTION_PERIOD, .def = "10 min", AT(checkpoint_cfg, every),
      OPERATIONAL,
-     .help = "How often a checkpoint is saved. One is always saved at the end."},
+     .help = "How often a checkpoint is saved. One is always saved at the end. "
+             "Without train.batch_size, steps count base batches."},
     {"keep", OPTION_COUNT, .def = "3", .min = 1, .max = 1e6, .unit = "checkpoints",
      AT(checkpoint_cfg, keep),
      OPERATIONAL,
@@ -281,7 +282,8 @@ static const struct option log_rows[] = {
     {"every", OPTION_PERIOD, .def = "5 s", AT(log_cfg, every),
      OPERATIONAL,
      .help = "How often a progress line is logged. With a time interval, steps 8, 16, 32 and so "
-             "on up to 1,024 are also logged, so that short runs have learning curves."},
+             "on up to 1,024 are also logged, so that short runs have learning curves. "
+             "Steps count as in checkpoint.every."},
 };
 static const struct option_group logging = {ROWS(log_rows)};
 

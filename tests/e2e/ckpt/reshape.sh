@@ -59,9 +59,8 @@ expect_exit 0 "(a run of one shape)" "${train[@]}" --run-dir plain "${sampled[@]
 same_bytes "  it has learnt the same sample" <(trained_rows sampled) <(trained_rows plain)
 
 before=$(digest plain)
-expect_exit 0 "a finished run is started with another batch" "${train[@]}" --run-dir plain "${sampled[@]}" --set train.batch_size=64
-check "  it says that this has no effect" grep -q 'already finished with batch_size 300.*add --fresh' "$err"
-same "  and has none" "$(digest plain)" "$before"
+expect_error 78 'already finished with batch_size 300' "a finished run refuses another batch" "${train[@]}" --run-dir plain "${sampled[@]}" --set train.batch_size=64
+same "  and keeps its model" "$(digest plain)" "$before"
 
 # The rest of the first epoch takes as many steps as a whole one, but is no new epoch.
 emptied=("${train[@]}" --run-dir emptied --set tables.row.evict.each_epoch=true)

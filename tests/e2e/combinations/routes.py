@@ -135,6 +135,26 @@ class Trial:
         if objection:
             raise Broken(f"config check refuses what train accepts: {objection}")
 
+    def check_decisions(self):
+        """A dry run decides as the run did, and as its first training. A resume keeps the decisions."""
+        def stored(run):
+            return json.loads((self.folder / run / "decisions.json").read_text())["decisions"]
+
+        dry = json.loads(self.mtps("train", "job.yaml", "--run-dir", "dry", "--dry-run", "--json"))
+        pairs = [("the dry run", dry["decisions"], stored("whole"))]
+        if "follow" in self.config:
+            # The job takes what depends on rows from its first pass, and the dry run from all files.
+            pairs = [("the dry run", *({name: d for name, d in side.items() if name.startswith(("train.", "cluster."))}
+                                       for side in pairs[0][1:]))]
+        else:
+            pairs.append(("the resumed run", stored("parts"), stored("whole")))
+        if (self.folder / "whole/holdout").exists():
+            pairs.append(("the dry first training", dry["holdout"]["decisions"], stored("whole/holdout")))
+        for route, got, want in pairs:
+            for name in got.keys() | want.keys() | {"train.batch_size"}:
+                if name not in got or got[name] != want.get(name):
+                    raise Broken(f"{route} decides {name} as {got.get(name)} instead of {want.get(name)}")
+
     def resume(self):
         """A run that is stopped, and goes on with other threads or on several ranks, ends with the same bits."""
         train = ("train", "job.yaml", "--run-dir", "parts")
@@ -250,6 +270,7 @@ class Trial:
     def run(self):
         self.train()
         self.resume()
+        self.check_decisions()
         want, counters = self.predict("--ckpt", "whole")
         if not all(0 <= float(row["click"] or "nan") <= 1 for row in want) or len(want) != len(dataset.ASKED):
             raise Broken("the checkpoint does not give a probability for each row")

@@ -9,7 +9,7 @@ on_terminal() { # WORD...: leaves the lines without progress in ./screen
     tr -d '\r' <"$out" | grep -v ' finished: ' >screen
 }
 sed -E 's/levels: [0-9]+, //' small.yaml >open.yaml
-types=(open.yaml --vary 'model.type=share_bottom,mmoe,cgc,ple' --seeds 2 --set train.max_steps=4)
+types=(open.yaml --vary 'model.type=share_bottom,mmoe,cgc,ple' --seeds 2 --set train.max_steps=4 --set model.experts.levels=2)
 
 on_terminal "${types[@]}"
 same "four types are compared on a terminal" 0 "$code"
@@ -35,7 +35,7 @@ pair=(--vary 'model.type=cgc,ple' --set train.max_steps=4)
 expect_exit 0 "PLE with one level" "$MTPS" compare small.yaml "${pair[@]}" --set model.experts.levels=1 -o one
 check "is called CGC before the training" grep -q 'same model as cgc; add --set model.experts.levels=2' "$err"
 check "and in the verdict" grep -q "^verdict  'cgc' and 'ple' agree in every metric" "$err"
-expect_exit 0 "PLE from a file without levels" "$MTPS" compare open.yaml "${pair[@]}"
-check "says that it gets two" grep -q 'ple gets model.experts.levels=2' "$err"
-check "and has them" grep -q 'expert/level1' runs/small-compare/cells/ple-*/seed-7/model.json
+expect_exit 0 "PLE from a file without levels" "$MTPS" compare open.yaml "${pair[@]}" -o open
+check "gets the same warning" grep -q 'same model as cgc; add --set' "$err"
+check "and has one level, as in mtps train" grep -q 'levels: 1' open/cells/ple-*/seed-7/config.yaml
 finish

@@ -136,6 +136,14 @@ static enum status read_settings(struct planning *pl)
 
 /* ---- what each target takes ---- */
 
+static const char *excluded_by(const struct planning *pl, const char *name)
+{
+    const struct list_cfg *patterns = &pl->h->exclude;
+    for (size_t i = 0; i < patterns->n; i++)
+        if (hot_fits(patterns->v[i], name, pl->now.settings, pl->now.features)) return patterns->v[i];
+    return NULL;
+}
+
 /* The mode, then include, then exclude; *reason when it is not loaded. */
 static bool is_wanted(struct planning *pl, const char *name, bool table, const char **reason)
 {
@@ -145,12 +153,9 @@ static bool is_wanted(struct planning *pl, const char *name, bool table, const c
     *reason = wanted ? NULL : by_mode[h->mode];
     for (size_t i = 0; i < h->include.n; i++)
         wanted |= hot_fits(h->include.v[i], name, pl->now.settings, pl->now.features);
-    for (size_t i = 0; i < h->exclude.n; i++) {
-        if (!hot_fits(h->exclude.v[i], name, pl->now.settings, pl->now.features)) continue;
-        *reason = arena_printf(pl->p->arena, "excluded by '%s'", h->exclude.v[i]);
-        return false;
-    }
-    return wanted;
+    const char *pattern = excluded_by(pl, name);
+    if (pattern) *reason = arena_printf(pl->p->arena, "excluded by '%s'", pattern);
+    return wanted && !pattern;
 }
 
 static void set_source(struct planning *pl, struct hot_target *t, size_t at)
@@ -456,6 +461,7 @@ static void list_skipped(struct planning *pl)
         set_source(pl, t, i);
         bool wanted = is_wanted(pl, t->name, t->is_table, &reason);
         t->reason = wanted ? "not in this model" : reason;
+        t->is_excluded = excluded_by(pl, t->name) != NULL;
     }
 }
 

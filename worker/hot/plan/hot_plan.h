@@ -40,6 +40,7 @@ struct hot_target {
     const int *inputs, *outputs; /* [rows], [cols]: the source's row and column, or -1; NULL: in the source's order */
     double shift;       /* added to the loaded values */
     bool restarted;     /* initialised because its meaning has changed */
+    bool is_excluded;   /* skipped because of hot_start.exclude */
     bool zero;          /* initialised with zeros */
     struct optimizer_cfg optimizer; /* in the new run */
     bool keep_state;

@@ -1,0 +1,293 @@
+#include "cli/job/decide.h"
+
+#include <string.h>
+
+#include "cli/job/decide_record.h"
+#include "cli/job/holdout.h"
+#include "cli/job/inherit.h"
+#include "cli/job/job_shape.h"
+#include "common/base/mem.h"
+#include "common/config/decisions.h"
+#include "common/remote/remote.h"
+#include "common/store/earlier_run.h"
+#include "worker/learnt/held_out.h"
+
+void decide_close(struct run_start *start)
+{
+    hot_start_close(&start->hot);
+    ckpt_close(start->ckpt);
+    mem_free(start->resume);
+    start->ckpt = NULL;
+    start->resume = NULL;
+}
+
+/* ---- the checkpoint ---- */
+
+enum status decide_origin(struct settings *s, struct run_start *start, struct error *err)
+{
+    const char *resume = start->resume;
+    if (!resume && s->hot_start.from)
+        TRY(hot_start_find(s, start->checks_hashes, &start->hot, err));
+    if (start->run_resumes)
+        TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
+    TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
+    if (!resume) return ST_OK;
+    TRY(job_shape_resume(s, resume, &start->asks_for_auto, err));
+    TRY(resume_check_settings(s, resume, &start->then, err));
+    return s->holdout ? holdout_check_resume(s, resume, err) : ST_OK;
+}
+
+/* Counters need what the checkpoint carries before any row is read. */
+static enum status open_origin(struct job *j, struct run_start *start,
+                               struct carried **carried, struct error *err)
+{
+    struct settings *s = j->settings;
+    if (j->is_server) return ST_OK;
+    if (start->resume) TRY(ckpt_open(start->resume, false, &start->ckpt, err));
+    TRY(carried_create(&s->data, s->arena, carried, err));
+    if (!j->leader) return ST_OK;
+    struct run_parts state = {.settings = s, .carried = *carried};
+    const struct state_origin origin = {.resumed = start->ckpt, .hot = start->hot.ckpt};
+    return state_start(STATE_BEFORE_DATA, &state, origin, err);
+}
+
+/* ---- the data ---- */
+
+/* Opens the data, and compares it with the checkpoint to resume if there is one. */
+static enum status open_data_once(struct job *j, const struct run_start *start,
+                                  struct carried *carried, struct error *err)
+{
+    const struct data_cfg *cfg = &j->settings->data;
+    struct session_spec data = {.settings = j->settings,
+                                .net = j->net,
+                                .uses = SESSION_TRAIN,
+                                .carried = carried};
+    if (!start->skips_test_files || !cfg->valid.source.files.n)
+        data.uses |= SESSION_VALID;
+    if (!start->skips_test_files && cfg->eval.files.n) data.uses |= SESSION_EVAL;
+    session_close(j->session);
+    j->session = NULL;
+    TRY(job_data(j, &data, err));
+    enum status st =
+        start->ckpt ? session_same_data(j->session, start->ckpt, err) : ST_OK;
+    return job_agree(j, st, "opening the checkpoint", err);
+}
+
+static bool is_at_remote(const struct source_cfg *source)
+{
+    for (size_t i = 0; i < source->files.n; i++)
+        if (!strncmp(source->files.v[i], "rclone:", strlen("rclone:"))) return true;
+    return false;
+}
+
+static bool reads_remote(const struct data_cfg *data)
+{
+    for (size_t i = 0; i < data->n_joins; i++)
+        if (is_at_remote(&data->joins[i].source)) return true;
+    return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
+}
+
+/* An older checkpoint may name the same files at a remote by other checksums, which are costly. They are
+ * computed only if the usual ones do not match. */
+static enum status open_data(struct job *j, struct run_start *start, struct error *err)
+{
+    struct carried *carried = NULL;
+    TRY(job_agree(j, open_origin(j, start, &carried, err), "opening the checkpoint",
+                  err));
+    enum status st = open_data_once(j, start, carried, err);
+    if (st != ST_MISMATCH || !start->resume || !reads_remote(&j->settings->data))
+        return st;
+    remote_use_all_checksums();
+    return open_data_once(j, start, carried, err);
+}
+
+/* Gives every rank the checkpoint that a first training should start from in place of the hot start's own, which
+ * has learnt its test rows (mem_free). It is NULL if that has not, or if there is no other. */
+static enum status choose_counterpart(struct job *j, const struct hot_start *hot,
+                                      char **path, struct error *err)
+{
+    bool is_known = false;
+    *path = j->leader && hot->path ? holdout_counterpart(hot->path) : NULL;
+    TRY(job_tell(j, path, err));
+    if (!*path) return ST_OK;
+    enum status st = j->is_server
+                         ? ST_OK
+                         : held_out_is_known_to(j->session, hot->ckpt, &is_known, err);
+    TRY(st == ST_PEER ? st : job_agree(j, st, "looking for learnt rows", err));
+    if (!j->leader || !is_known) {
+        mem_free(*path);
+        *path = NULL;
+    }
+    return job_tell(j, path, err);
+}
+
+/* The data is opened again, because its counters go on from those of the checkpoint. */
+static enum status avoid_learnt_holdout(struct job *j, struct run_start *start,
+                                        struct error *err)
+{
+    char *path;
+    enum status st = choose_counterpart(j, &start->hot, &path, err);
+    const bool changes = st == ST_OK && path;
+    if (changes && j->leader) {
+        const struct decision moved = {"hot_start.from_first_training",
+                                       DECIDED_FLAG(true)};
+        decisions_put(j->settings, moved, "%s has learnt held-out rows", start->hot.path);
+        log_line(
+            LOG_INFO, "train",
+            "data.holdout: the first training starts from the earlier run's first training, "
+            "because %s has learnt held-out rows",
+            start->hot.path);
+        hot_start_close(&start->hot);
+        st = hot_start_open(path, &start->hot, err);
+    }
+    mem_free(path);
+    if (!changes) return st;
+    TRY(job_agree(j, st, "opening the checkpoint", err));
+    return open_data(j, start, err);
+}
+
+/* Gives every worker the checkpoint of a hot start, and a session that knows of it. */
+static enum status share_hot(struct job *j, struct hot_start *hot, struct error *err)
+{
+    char *path = j->leader ? hot->path : NULL;
+    TRY(job_tell(j, &path, err));
+    enum status st =
+        path && !hot->ckpt && !j->is_server ? hot_start_open(path, hot, err) : ST_OK;
+    if (!j->leader) mem_free(path);
+    if (j->session) j->session->hot = hot->ckpt;
+    return job_agree(j, st, "opening the checkpoint", err);
+}
+
+/* ---- the batch ---- */
+
+static enum status refuse_finished(const struct settings *s, struct run_shape then,
+                                   struct error *err)
+{
+    error_set(err, ST_MISMATCH,
+              "%s has already finished with %s, so no step is left to take with %s",
+              s->run_dir, shape_words(then).text, shape_words(shape_of(s)).text);
+    return earlier_run_hint(err, ST_MISMATCH,
+                            "undo the change, or raise train.epochs or train.max_steps",
+                            s->run_dir);
+}
+
+static enum status shape_resumed_run(struct job *j, const struct run_start *start,
+                                     struct error *err)
+{
+    struct settings *s = j->settings;
+    if (start->asks_for_auto)
+        TRY(start->run ? shape_set(s, shape_of(start->run), err)
+                       : job_shape_choose_again(j, err));
+    if (start->then.is_finished && !shape_equal(shape_of(s), start->then.shape)) {
+        /* The run may still have steps to take when a training before its own has none. */
+        if (!s->split_by && !s->made_of)
+            return refuse_finished(s, start->then.shape, err);
+        TRY(shape_set(s, start->then.shape, err));
+    }
+    decide_record_shape(s, start->asks_for_auto
+                               ? NULL
+                               : "it follows from the checkpoint that the run resumes");
+    return ST_OK;
+}
+
+/* The run chooses for both trainings of data.holdout. Until it has a checkpoint, that of the first
+ * training remembers the choice, whatever ranks the job resumes on. */
+static enum status shape_new_run(struct job *j, const struct run_start *start,
+                                 struct error *err)
+{
+    struct settings *s = j->settings;
+    char *first = NULL;
+    bool asks_for_auto = false;
+    if (s->holdout && start->in_place)
+        TRY(holdout_find_checkpoint(s, &start->hot, &first, err));
+    enum status st = first ? job_shape_resume(s, first, &asks_for_auto, err)
+                           : job_shape_choose(j, err);
+    if (st == ST_OK && asks_for_auto) st = job_shape_choose_again(j, err);
+    decide_record_shape(
+        s, first ? "it follows from the checkpoint of the first training of data.holdout"
+                 : NULL);
+    mem_free(first);
+    return st;
+}
+
+static enum status choose_shape(struct job *j, const struct run_start *start,
+                                struct error *err)
+{
+    if (start->resume) return shape_resumed_run(j, start, err);
+    if (!start->run) return shape_new_run(j, start, err);
+    TRY(shape_set(j->settings, shape_of(start->run), err));
+    decide_record_shape(
+        j->settings,
+        "a first training measures the run's model, so it has the run's value");
+    return ST_OK;
+}
+
+/* These periods must not change the model, so they cannot keep the batch small. They keep their
+ * length in rows instead. */
+static void rescale_period(const struct settings *s, const char *key,
+                           struct every_cfg *every)
+{
+    const uint64_t written = every->steps;
+    if (!written || !shape_is_raised_unasked(s)) return;
+    every->steps = shape_steps(&s->train, written);
+    decisions_put(
+        s, (struct decision){key, DECIDED_COUNT(every->steps), .key = "train.batch_size"},
+        "the file names no batch, so its %llu steps count %zu rows each",
+        (unsigned long long)written, s->train.base_batch_size);
+}
+
+enum status decide_steps(struct job *j, struct run_start *start, struct error *err)
+{
+    struct settings *s = j->settings;
+    if (start->resume) TRY(job_shape_tell(j, err));
+    TRY(open_data(j, start, err));
+    if (start->run && !start->resume) TRY(avoid_learnt_holdout(j, start, err));
+    TRY(share_hot(j, &start->hot, err));
+    /* A hot start may skip most rows, and the batch follows those that remain. */
+    enum status st =
+        j->is_server ? ST_OK : session_select_rows(j->session, start->ckpt, err);
+    TRY(st == ST_PEER ? st : job_agree(j, st, "building the model", err));
+    TRY(job_agree(j, j->leader ? choose_shape(j, start, err) : ST_OK,
+                  "choosing the batch", err));
+    TRY(job_shape_tell(j, err));
+    rescale_period(s, "checkpoint.every", &s->checkpoint.every);
+    rescale_period(s, "log.every", &s->log.every);
+    return ST_OK;
+}
+
+/* ---- the model ---- */
+
+static enum status start_model(struct job *j, struct run_start *start, struct error *err)
+{
+    const struct settings *s = j->settings;
+    const struct resume_spec origin = job_resume_spec(j, &start->ckpt, &start->hot);
+    if (start->ckpt) return session_after_model(j->session, start->ckpt, NULL, err);
+    /* A preview may come before the checkpoint, as before a pretraining. */
+    const bool lacks_source =
+        (s->pretrain.settings || s->hot_start.from) && !start->hot.ckpt;
+    return s->hot_start.given && !lacks_source ? resume_plan_hot(&origin, err) : ST_OK;
+}
+
+enum status decide_model(struct job *j, struct run_start *start, struct error *err)
+{
+    enum status st = job_make_model(j, start->ckpt, err);
+    /* The run has built this model from all rows, so the split is at fault. */
+    if (st == ST_DATA && start->run)
+        decisions_put(j->settings, (struct decision){"data.holdout", DECIDED_FLAG(false)},
+                      "%s", err->text);
+    TRY(st);
+    st = j->is_server ? ST_OK : start_model(j, start, err);
+    if (j->leader)
+        decide_record(j->session, st == ST_OK ? start->hot.plan : NULL, start->ckpt);
+    return job_agree(j, st, "planning the hot start", err);
+}
+
+enum status decide_if_skipped(struct job *j, enum status outcome, bool *is_skipped,
+                              struct error *err)
+{
+    if (outcome != ST_DATA) return outcome;
+    const struct decision *holds_out = decisions_find(j->settings, "data.holdout");
+    *is_skipped = holds_out && !holds_out->flag;
+    TRY(job_tell_flag(j, is_skipped, err));
+    return *is_skipped ? ST_OK : outcome;
+}

@@ -1,0 +1,58 @@
+/* The one step that turns the settings, the data and a checkpoint into a run's decisions
+ * (docs/train/decisions.md). Training, a resume, the dry run, `plan`, `hotstart plan` and
+ * `compare` all take it, so they cannot disagree. Its parts come in this order:
+ *
+ *   decide_origin   the leader takes what the file leaves open from the checkpoint
+ *   decide_steps    opens the data, and chooses the rows and the batch
+ *   decide_model    fits the statistics, builds the model and plans the hot start
+ *
+ * The last two are collective, and leave the session in the job. The step may fill the data
+ * cache, but it changes nothing of a run, so a command that it refuses loses nothing. */
+#ifndef MTPS_CLI_JOB_DECIDE_H
+#define MTPS_CLI_JOB_DECIDE_H
+
+#include "cli/job/job.h"
+#include "common/config/shape.h"
+
+/* What a training starts from. A zeroed struct stands for a new run. */
+struct run_start {
+    /* The caller sets these. */
+    char *
+        resume; /* the checkpoint to go on from (mem_free), on all ranks after decide_origin() */
+    const struct settings *run; /* in a first training of data.holdout: the decided run */
+    bool run_resumes;
+    bool
+        in_place; /* the caller holds the run directory, so a first training there counts */
+    bool checks_hashes;    /* of the hot start's checkpoint, in advance */
+    bool skips_test_files; /* they decide nothing, and a preview may not have them yet */
+
+    struct hot_start hot;
+    struct ckpt *ckpt; /* at `resume`; on workers */
+    /* At the leader. */
+    struct resume_facts then; /* of that checkpoint */
+    bool asks_for_auto;       /* in place of its batch */
+};
+void decide_close(struct run_start *start);
+
+enum status decide_origin(struct settings *s, struct run_start *start,
+                          struct error *err) MUST_USE;
+enum status decide_steps(struct job *j, struct run_start *start,
+                         struct error *err) MUST_USE;
+enum status decide_model(struct job *j, struct run_start *start,
+                         struct error *err) MUST_USE;
+
+/* Collective, with the outcome of those two in a new first training. If data.holdout has left too few
+ * rows or labels, it sets *is_skipped and gives ST_OK. */
+enum status decide_if_skipped(struct job *j, enum status outcome, bool *is_skipped,
+                              struct error *err) MUST_USE;
+
+/* A job without ranks and threads, for a command that only decides. The caller closes its session. */
+static inline struct job decide_alone(struct settings *s, size_t workers)
+{
+    return (struct job){.settings = s,
+                        .leader = true,
+                        .planned_workers = workers,
+                        .crew = {.n_workers = 1}};
+}
+
+#endif

@@ -1,0 +1,224 @@
+#include "cli/job/decide_record.h"
+
+#include <string.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/config/auto_epochs.h"
+#include "common/config/config.h"
+#include "common/config/decisions.h"
+#include "common/config/shape.h"
+#include "common/math/optim.h"
+#include "worker/early_stop.h"
+#include "worker/hot/plan/rates.h"
+
+static const char WRITTEN[] = "the configuration sets it";
+
+/* ---- the shape ---- */
+
+/* For a decision that is the value of the key of its name. */
+static void put_key(const struct settings *s, struct decision d, const char *reason)
+{
+    d.key = d.name;
+    decisions_put(s, d, "%s", config_given(s, d.key) ? WRITTEN : reason);
+}
+
+static const char *why_batch(const struct settings *s)
+{
+    const struct train_cfg *t = &s->train;
+    const char *key = shape_key_in_steps(s), *fixed = shape_why_fixed(s), *text;
+    if (fixed) return fixed;
+    if (t->batch_size != t->base_batch_size)
+        text = arena_printf(
+            s->arena,
+            "it is the largest batch that leaves %d steps and fits the limits of an epoch and of memory",
+            SHAPE_LEAST_STEPS);
+    else if (key && !shape_batch_is_named(s))
+        text = arena_printf(
+            s->arena, "%s counts steps, so the batch grows only if the file names auto",
+            key);
+    else
+        text = arena_printf(
+            s->arena,
+            "a batch of %zu rows would leave too few steps, or take too much memory",
+            SHAPE_LEAST_FACTOR * t->batch_size);
+    return text ? text : "";
+}
+
+static void record_rate(const struct settings *s, const char *name, const char *table,
+                        struct optimizer_cfg cfg)
+{
+    enum { AFTER_RISING = 1000 }; /* updates */
+    cfg = shape_optimizer(&s->train, cfg);
+    if (cfg.kind != OPT_ADAM || cfg.batches == 1) return;
+    const double rate = cfg.lr * (double)optim_make(&cfg, cfg.lr, AFTER_RISING).rise;
+    decisions_put(s,
+                  (struct decision){name, DECIDED_NUMBER(rate), .of = table,
+                                    .key = "train.base_batch_size"},
+                  "the rate of %g refers to %zu rows, and a step has %zu", cfg.lr,
+                  s->train.base_batch_size, s->train.batch_size);
+}
+
+void decide_record_shape(const struct settings *s, const char *taken)
+{
+    const struct train_cfg *t = &s->train;
+    const bool is_raised =
+        t->batch_size != t->base_batch_size && !config_given(s, "train.batch_size");
+    const char *lanes = is_raised ? "they follow the raised batch and the model's size"
+                                  : "they follow the number of workers";
+    const char *traffic =
+        is_raised ? "with a raised batch, it shortens the wait for the servers"
+                  : "the batch is not raised";
+    const char *wire = s->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32";
+    put_key(s, (struct decision){"train.batch_size", DECIDED_COUNT(t->batch_size)},
+            taken ? taken : why_batch(s));
+    put_key(s, (struct decision){"train.lanes", DECIDED_COUNT(t->lanes)},
+            taken ? taken : lanes);
+    put_key(s, (struct decision){"train.staleness", DECIDED_COUNT(t->staleness)},
+            taken ? taken : traffic);
+    put_key(s, (struct decision){"cluster.wire", DECIDED_TEXT(wire)},
+            taken ? taken : traffic);
+    record_rate(s, "train.adam_lr.dense", NULL, t->optimizer);
+    for (const struct table_cfg *table = s->tables; table < s->tables + s->n_tables;
+         table++)
+        record_rate(s, "train.adam_lr.tables.*", table->name, table->optimizer);
+    if (t->window_rows != s->data.shuffle_window)
+        decisions_put(s,
+                      (struct decision){"train.window_rows",
+                                        DECIDED_COUNT(t->window_rows),
+                                        .key = "data.shuffle_window"},
+                      "%zu lanes share the memory of %d shuffle windows of %zu rows",
+                      t->lanes, SHAPE_LEAST_FACTOR, s->data.shuffle_window);
+}
+
+/* ---- the length ---- */
+
+static void record_epochs(const struct session *session)
+{
+    const struct settings *s = session->spec.settings;
+    const double epochs = auto_epochs_for(s, dataset_expected_rows(session->train));
+    struct decision d = {"train.epochs", DECIDED_NUMBER(epochs), .key = "train.epochs"};
+    if (session->continues_model && auto_epochs_continued(s, epochs) < epochs) {
+        d.number = auto_epochs_continued(s, epochs);
+        d.key = "train.continued_epochs";
+        decisions_put(s, d, "an unchanged model goes on with new rows");
+    } else if (!auto_epochs_is_set(s)) {
+        put_key(s, d, "it is the default");
+    } else if (auto_epochs_most(s) == 1) {
+        decisions_put(s, d,
+                      "auto gives one epoch to ranking tasks, and to data.one_pass");
+    } else {
+        decisions_put(s, d, "auto gives retrieval %g epochs, and fewer on a large log",
+                      auto_epochs_most(s));
+    }
+}
+
+static void record_length(const struct session *session, const struct ckpt *resumed)
+{
+    const struct settings *s = session->spec.settings;
+    const uint64_t rows = session->is_idle ? 0 : dataset_expected_rows(session->train);
+    struct decision steps = {"train.steps", DECIDED_COUNT(session_total_steps(session)),
+                             .key = "train.max_steps"};
+    const char *why_rows = "so many rows remain for each epoch",
+               *why_steps = "they follow from the rows, the epochs and the batch";
+    if (s->data.one_pass)
+        why_rows = why_steps = "data.one_pass estimates them from a sample";
+    if (session->is_idle) why_rows = why_steps = "the checkpoint has learnt every row";
+    if (s->train.has_max_steps && s->train.max_steps == steps.count) why_steps = WRITTEN;
+    if (resumed && ckpt_meta(resumed)->step > session_step_limit(session)) {
+        steps.count = ckpt_meta(resumed)->step;
+        why_steps = "the checkpoint is past the last step that the configuration allows";
+    }
+    decisions_put(
+        s,
+        (struct decision){"rows.trained", DECIDED_COUNT(rows), .key = "data.train.where"},
+        "%s", why_rows);
+    decisions_put(s, steps, "%s", why_steps);
+    record_epochs(session);
+}
+
+/* ---- a hot start ---- */
+
+static void record_early_stop(const struct session *session)
+{
+    const struct settings *s = session->spec.settings;
+    const uint8_t *trains = rates_sole_tasks(session->rates);
+    struct buffer names = {0};
+    if (!trains || !s->train.early_stop || !session->valid) return;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (early_stop_stands_in(s, trains, k))
+            buffer_printf(&names, "%s%s", names.n ? ", " : "", s->tasks[k].name);
+    const char *key = "train.early_stop.task";
+    if (names.n)
+        decisions_put(s, (struct decision){key, DECIDED_TEXT(names.text), .key = key},
+                      "%s is frozen, so its metric cannot change",
+                      s->train.early_stop_task);
+    buffer_close(&names);
+}
+
+/* The key that overrides what a note reports, or NULL. Names and actions are those of hot_start.json. */
+static const char *key_of_note(const struct hot_note *n)
+{
+    if (!strncmp(n->name, "hot_start.", strlen("hot_start."))) return n->name;
+    if (!strncmp(n->name, "optimiser/", strlen("optimiser/"))) return "hot_start.state";
+    return strcmp(n->action, "frozen") == 0 ? "hot_start.relearn" : NULL;
+}
+
+static void record_notes(const struct hot_plan *p)
+{
+    const struct settings *s = p->settings;
+    for (const struct hot_note *n = p->notes; n < p->notes + p->n_notes; n++) {
+        const char *name = arena_printf(s->arena, "hot_start.%s.*", n->action);
+        if (name)
+            decisions_put(s,
+                          (struct decision){name, DECIDED_FLAG(true), .of = n->name,
+                                            .key = key_of_note(n)},
+                          "%s",
+                          n->reason ? n->reason : "it has changed since the checkpoint");
+    }
+}
+
+static void record_plan(const struct hot_plan *p)
+{
+    const struct settings *s = p->settings;
+    decisions_put(s,
+                  (struct decision){"hot_start.step",
+                                    DECIDED_COUNT(ckpt_meta(p->ckpt)->step),
+                                    .key = "hot_start.from"},
+                  "the run starts from %s", p->path);
+    decisions_put(s,
+                  (struct decision){"hot_start.loaded", DECIDED_COUNT(p->n_loaded),
+                                    .key = "hot_start.mode"},
+                  "the mode is %s, and the model has %zu tables and tensors",
+                  hot_mode_name(s->hot_start.mode), p->n_tables + p->n_tensors);
+    record_notes(p);
+}
+
+void decide_record(const struct session *session, const struct hot_plan *plan,
+                   const struct ckpt *resumed)
+{
+    const struct settings *s = session->spec.settings;
+    if (!s->follow.enabled) record_length(session, resumed);
+    /* A pretraining is part of the run, and has no checkpoint yet when the run is previewed. */
+    if (plan && plan->ckpt && !s->pretrain.settings) record_plan(plan);
+    record_early_stop(session);
+    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
+        const struct decision dim = {"tasks.*.own_dim", DECIDED_COUNT(t->own_dim),
+                                     .of = t->name, .key = "tasks.*.own_dim"};
+        if (t->own_dim && t->own_dim_is_auto)
+            decisions_put(
+                s, dim,
+                "a task that a hot start adds gets embeddings of its own, and later runs keep them");
+    }
+}
+
+void decide_record_holdout(const struct settings *s, bool is_skipped)
+{
+    const struct decision *why =
+        is_skipped ? decisions_find(s->holdout, "data.holdout") : NULL;
+    decisions_put(s,
+                  (struct decision){"data.holdout", DECIDED_FLAG(!is_skipped),
+                                    .key = "data.holdout"},
+                  "%s",
+                  why ? why->reason
+                      : "a first training without the held-out rows gives the metrics");
+}

@@ -1,0 +1,16 @@
+/* Records what the rules on steps and on hot starts have chosen (common/config/decisions.h). Those
+ * rules are also asked about runs that never happen, so they record nothing themselves. For the leader. */
+#ifndef MTPS_CLI_JOB_DECIDE_RECORD_H
+#define MTPS_CLI_JOB_DECIDE_RECORD_H
+
+#include "worker/hot/hot_start.h"
+
+/* `taken` is the reason if the open keys of the shape were taken over, and NULL if they were chosen. */
+void decide_record_shape(const struct settings *s, const char *taken);
+/* All the rest, once the session has its model. `plan` and `resumed` may be NULL. */
+void decide_record(const struct session *session, const struct hot_plan *plan,
+                   const struct ckpt *resumed);
+/* Whether the run has a first training, after that one has been decided. */
+void decide_record_holdout(const struct settings *s, bool is_skipped);
+
+#endif

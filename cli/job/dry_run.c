@@ -1,0 +1,194 @@
+#include "cli/job/dry_run.h"
+
+#include "build_id.h"
+#include "cli/job/decide_record.h"
+#include "cli/job/holdout.h"
+#include "cli/job/inherit.h"
+#include "cli/job/layout.h"
+#include "cli/job/place.h"
+#include "cli/plan/estimate.h"
+#include "common/base/mem.h"
+#include "common/config/load/unsaved.h"
+#include "worker/hot/hot_coverage.h"
+#include "worker/report/decisions_file.h"
+
+/* One training of the command. */
+struct trial {
+    const struct training_options *options;
+    const char *run_dir; /* of the whole run */
+    struct job job; /* the command's ranks, with this training's settings and session */
+    struct run_start start;
+    bool is_skipped;
+};
+
+static struct trial trial_of(const struct training_options *a, const struct job *j,
+                             struct settings *s)
+{
+    struct trial t = {.options = a,
+                      .run_dir = j->settings->run_dir,
+                      .job = *j,
+                      .start = {.in_place = !a->fresh,
+                                .checks_hashes = true,
+                                .hot = {.in_run_dir = true, .precedes_move = a->fresh}}};
+    t.job.settings = s;
+    t.job.session = NULL;
+    return t;
+}
+
+static void close_trial(struct trial *t)
+{
+    decide_close(&t->start);
+    session_close(t->job.session);
+    if (t->job.leader) hot_start_discard_fetched(t->job.settings->run_dir);
+}
+
+/* ---- deciding ---- */
+
+/* `found` says how the leader's search for t->start.resume has ended. */
+static enum status find_origin(struct trial *t, enum status found, struct error *err)
+{
+    struct job *j = &t->job;
+    if (found == ST_OK && j->leader) found = decide_origin(j->settings, &t->start, err);
+    TRY(job_agree(j, found, "run directory", err));
+    TRY(inherit_share(j, NULL, err));
+    return job_tell(j, &t->start.resume, err);
+}
+
+/* The filters of a hot start may leave no embedding row, which shows only when they are counted. */
+static enum status check_loaded_rows(const struct trial *t, struct error *err)
+{
+    const struct hot_start *hot = &t->start.hot;
+    struct hot_coverage *coverage;
+    if (!t->job.leader || !hot->plan || !hot->plan->n_loaded || t->start.run)
+        return ST_OK;
+    TRY(hot_coverage_make(hot, t->job.session, t->job.net, &coverage, err));
+    hot_coverage_destroy(coverage);
+    return ST_OK;
+}
+
+static enum status decide(struct trial *t, struct error *err)
+{
+    struct job *j = &t->job;
+    TRY(decide_steps(j, &t->start, err));
+    layout_log_lanes(j);
+    TRY(decide_model(j, &t->start, err));
+    if (j->leader && t->start.resume) decisions_file_recall(j->settings);
+    return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
+}
+
+/* A run that resumes has its first training, unless it now holds out other rows. */
+static enum status decide_first(struct trial *run, bool *is_decided, struct error *err)
+{
+    const struct settings *s = run->job.settings;
+    struct trial t = trial_of(run->options, &run->job, s->holdout);
+    t.start.run = s;
+    t.start.run_resumes = run->start.resume != NULL;
+    *is_decided = t.job.leader && (!t.start.run_resumes || !holdout_has_begun(s) ||
+                                   holdout_has_other_rows(s));
+    enum status st = job_tell_flag(&t.job, is_decided, err);
+    if (st == ST_OK && *is_decided) st = find_origin(&t, ST_OK, err);
+    if (st == ST_OK && *is_decided)
+        st = decide_if_skipped(&t.job, decide(&t, err), &t.is_skipped, err);
+    decide_record_holdout(s, t.is_skipped);
+    *is_decided &= !t.is_skipped;
+    close_trial(&t);
+    return st;
+}
+
+/* ---- printing ---- */
+
+static enum status print(const struct trial *t, bool has_first, struct error *err)
+{
+    const struct job *j = &t->job;
+    const struct settings *s = j->settings;
+    const size_t servers = j->net ? j->topology.n_servers : 1,
+                 workers = j->crew.n_workers;
+    struct estimate e;
+    TRY(estimate_make(j->session, workers, threads_size(j->threads), &e, err));
+    if (t->options->json) {
+        estimate_json(&e, j->session, servers, workers,
+                      has_first ? json_pack("{s:{s:o}}", "holdout", "decisions",
+                                            decisions_file_json(s->holdout))
+                                : NULL);
+    } else {
+        estimate_print(&e, j->session, servers, workers, t->run_dir);
+        if (!s->made_of) decisions_file_print(s, "decision");
+        if (has_first) decisions_file_print(s->holdout, "first training");
+    }
+    estimate_close(&e);
+    return ST_OK;
+}
+
+/* ---- all trainings ---- */
+
+static enum status try_pretraining(struct trial *run, bool prints, struct error *err)
+{
+    struct trial t =
+        trial_of(run->options, &run->job, run->job.settings->pretrain.settings);
+    enum status st = ST_OK;
+    if (t.job.leader && t.start.in_place)
+        st = place_find_resume(t.job.settings, RESUME_AUTO, &t.start.resume, err);
+    st = find_origin(&t, st, err);
+    if (st == ST_OK) st = decide(&t, err);
+    if (st == ST_OK && prints)
+        st = job_agree(&t.job, t.job.leader ? print(&t, false, err) : ST_OK,
+                       "the dry run", err);
+    close_trial(&t);
+    return st == ST_OK ? st : error_wrap(err, st, "pretrain");
+}
+
+static enum status check_publishing(const struct job *j, struct error *err)
+{
+    const struct settings *s = j->settings;
+    struct publisher *publisher;
+    if (!s->follow.publish) return ST_OK;
+    TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &publisher, err));
+    enum status st = publisher_check(publisher, j->session, err);
+    publisher_close(publisher);
+    return st;
+}
+
+static enum status try_all(struct trial *t, struct error *err)
+{
+    const struct training_options *a = t->options;
+    struct job *j = &t->job;
+    const struct settings *s = j->settings;
+    enum status st = ST_OK;
+    bool has_first = false;
+    if (j->leader && !a->fresh)
+        st = place_find_resume(s, a->resume, &t->start.resume, err);
+    TRY(find_origin(t, st, err));
+    TRY(place_check_hosts(j, err));
+    if (s->pretrain.settings && !t->start.resume)
+        TRY(try_pretraining(t, a->dry_run && !a->json, err));
+    TRY(decide(t, err));
+    if (s->holdout) TRY(decide_first(t, &has_first, err));
+    if (j->leader) st = a->dry_run ? print(t, has_first, err) : check_publishing(j, err);
+    return job_agree(j, st, "the dry run", err);
+}
+
+static enum status try_with(const struct training_options *a, const struct job *j,
+                            struct settings *s, struct error *err)
+{
+    struct trial t = trial_of(a, j, s);
+    enum status st = try_all(&t, err);
+    close_trial(&t);
+    return st;
+}
+
+enum status dry_run_print(const struct training_options *a, struct job *j,
+                          struct error *err)
+{
+    return try_with(a, j, j->settings, err);
+}
+
+enum status dry_run_check(const struct training_options *a, struct job *j,
+                          struct error *err)
+{
+    struct settings *copy = NULL;
+    TRY(job_agree(j, settings_copy(j->settings, &copy, err), "the configuration", err));
+    job_log_level(j, LOG_ERROR);
+    enum status st = try_with(a, j, copy, err);
+    job_log_level(j, (enum log_level)j->settings->log.level);
+    return st;
+}

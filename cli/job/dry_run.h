@@ -1,0 +1,18 @@
+/* Decides all trainings of a command (decide.h), and runs none. Both functions are collective, and the
+ * leader has locked the run directory. */
+#ifndef MTPS_CLI_JOB_DRY_RUN_H
+#define MTPS_CLI_JOB_DRY_RUN_H
+
+#include "cli/job/job.h"
+#include "cli/job/training_options.h"
+
+/* `mtps train --dry-run`: prints the job's needs and its decisions. */
+enum status dry_run_print(const struct training_options *a, struct job *j,
+                          struct error *err) MUST_USE;
+
+/* For a command that would displace stored work: gives its refusal in advance. It logs nothing, and
+ * leaves the job and its settings as they were. */
+enum status dry_run_check(const struct training_options *a, struct job *j,
+                          struct error *err) MUST_USE;
+
+#endif

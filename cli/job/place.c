@@ -1,0 +1,161 @@
+#include "cli/job/place.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "build_id.h"
+#include "cli/job/holdout.h"
+#include "cli/job/job_mirror.h"
+#include "cli/job/start_check.h"
+#include "cli/report/run_page.h"
+#include "common/base/mem.h"
+#include "common/base/os/file.h"
+#include "common/base/os/terminal.h"
+#include "common/store/ckpt/ckpt_rehearse.h"
+#include "common/store/earlier_run.h"
+#include "common/store/lock.h"
+#include "worker/report/report.h"
+
+enum { LOCK_WAIT_S = 3 };
+
+static void make_uuid(char out[40])
+{
+    unsigned char b[16] = {0};
+    FILE *f = fopen("/dev/urandom", "rb");
+    if (!f || fread(b, 1, sizeof b, f) != sizeof b) b[0] = 1;
+    if (f) fclose(f);
+    for (size_t i = 0, n = 0; i < sizeof b; i++) {
+        n += (size_t)snprintf(out + n, 40 - n, "%02x", b[i]);
+        if (i == 3 || i == 5 || i == 7 || i == 9) out[n++] = '-';
+    }
+}
+
+void place_open_log(const struct job *j)
+{
+    char path[4096];
+    int rank = j->net ? transport_rank(j->net) : 0;
+    snprintf(path, sizeof path, "%s/logs/rank-%03d.%s.log", j->settings->run_dir, rank,
+             j->is_server ? "server" : "worker");
+    if (!log_file(path))
+        log_line(LOG_WARN, "job", "%s cannot be opened, so this rank writes no log file",
+                 path);
+}
+
+/* One file may hold the sizes of several model types, so this is no warning. */
+static enum status log_unused_keys(const struct settings *s, struct error *err)
+{
+    char *keys;
+    TRY(settings_unused_model_keys(s, &keys, err));
+    if (*keys)
+        log_line(LOG_DETAIL, "config", "model type %s does not use %s",
+                 settings_model_name(s), keys);
+    mem_free(keys);
+    return ST_OK;
+}
+
+enum status place_lock(const struct settings *s, struct place *p, struct error *err)
+{
+    TRY(file_mkdirs(s->run_dir, err));
+    enum status locked = lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err);
+    /* A mounted bucket may refuse even the lock's file. */
+    if (locked != ST_BUSY && locked != ST_STOPPED) TRY(ckpt_rehearse(s->run_dir, err));
+    TRY(locked);
+    return earlier_run_finish_move(s->run_dir, err);
+}
+
+enum status place_open(const struct training_options *a, struct job *j, struct place *p,
+                       struct error *err)
+{
+    const struct settings *s = j->settings;
+    char logs[4096];
+    snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
+    TRY(file_mkdirs(logs, err));
+    place_open_log(j);
+    if (lock_is_weak(p->lock))
+        log_line(LOG_WARN, "job",
+                 "%s: the file system has no locks; if this job freezes for "
+                 "%d s, a job on another host may take the run directory over",
+                 s->run_dir, LOCK_SILENCE_S);
+    p->start.in_place = p->start.hot.in_run_dir = true;
+    const struct job_mirror_spec mirror = {p->lock, a->resume, a->is_restart};
+    if (!a->dry_run) TRY(job_mirror_open(j, mirror, &p->mirror, err));
+    if (s->follow.publish && !p->publisher && !a->dry_run && !a->is_earlier)
+        TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &p->publisher,
+                           err));
+    if (p->publisher) publisher_await_mirror(p->publisher, p->mirror);
+    make_uuid(p->uuid);
+    return log_unused_keys(s, err);
+}
+
+enum status place_find_resume(const struct settings *s, enum resume_mode mode,
+                              char **path, struct error *err)
+{
+    const bool has_begun = mode == RESUME_REQUIRE && s->holdout && holdout_has_begun(s);
+    return resume_find(s->run_dir, has_begun ? RESUME_AUTO : mode, path, err);
+}
+
+/* One pass needs the cache only for its other sources. */
+static enum status check_cache(struct job *j, struct error *err)
+{
+    const struct data_cfg *data = &j->settings->data;
+    if (data->one_pass && !data->eval.files.n && !data->valid.source.files.n &&
+        !j->settings->pretrain.settings && !j->settings->holdout)
+        return ST_OK;
+    enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
+    TRY(job_agree(j, st, "creating the data cache folder", err));
+    return start_check_shared(j, data->cache, "the folder of prepared data (data.cache)",
+                              err);
+}
+
+enum status place_check_hosts(struct job *j, struct error *err)
+{
+    TRY(start_check_clocks(j, err));
+    TRY(start_check_shared(j, j->settings->run_dir, "the run directory", err));
+    return j->settings->follow.enabled ? ST_OK : check_cache(j, err);
+}
+
+/* report.html, which the run does not need: trouble with it is a warning. Metrics that take
+ * more than a second and 100 MB to read are left to `mtps report`. */
+static void write_page(const struct training_options *a, const char *run_dir)
+{
+    enum { MAX_METRICS = 16 << 20 };
+    char metrics[4096], page[4096];
+    struct error err;
+    uint64_t bytes;
+    snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", run_dir);
+    snprintf(page, sizeof page, "%s/report.html", run_dir);
+    if (file_size(metrics, &bytes, &err) != ST_OK) return;
+    if (bytes > MAX_METRICS) {
+        log_line(LOG_INFO, "report",
+                 "report.html was skipped because metrics.jsonl is large; run "
+                 "'mtps report %s' to write it",
+                 run_dir);
+        return;
+    }
+    if (run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, &err) != ST_OK)
+        log_line(LOG_WARN, "report", "report.html could not be written: %s", err.text);
+    else if (a->is_earlier)
+        return;
+    else if (!a->json && terminal_is_watched(STDOUT_FILENO))
+        printf("report        %s\n", page);
+    else /* programs know the lines of stdout */
+        log_line(LOG_INFO, "report", "the report is %s", page);
+}
+
+/* A rank that ends the whole job does so perhaps before the leader has noticed
+ * anything: then it writes the status. */
+void place_leave(const struct training_options *a, const struct job *j, struct place *p,
+                 enum status st, const struct error *err)
+{
+    publisher_close(p->publisher);
+    mirror_close(p->mirror);
+    if (st != ST_OK) report_end(p->report, st, err->text);
+    if (job_aborts(j, st) && !p->report && j->settings)
+        report_failed(j->settings->run_dir, st, err->text);
+    if (st == ST_OK && p->report && !p->is_skipped) write_page(a, j->settings->run_dir);
+    report_close(p->report);
+    decide_close(&p->start);
+    if (p->lock) hot_start_discard_fetched(j->settings->run_dir);
+    lock_release(p->lock);
+    json_decref(p->held_out);
+}

@@ -1,0 +1,22 @@
+/* What the command line asks of a training, beside its settings. */
+#ifndef MTPS_CLI_JOB_TRAINING_OPTIONS_H
+#define MTPS_CLI_JOB_TRAINING_OPTIONS_H
+
+#include "worker/resume.h"
+#include "worker/run.h"
+
+struct training_options {
+    enum resume_mode resume;
+    bool json, dry_run, requests_only, follow, is_restart, skips_eval;
+    bool fresh;
+    const char
+        *fresh_id; /* from mtps launch, the same in all its attempts (fresh.h); or NULL */
+    const char *replay;
+    uint64_t until;    /* 0: the end */
+    uint64_t pause_fd; /* 0: none */
+    bool
+        is_earlier; /* a training before the run's own: it neither prints nor publishes */
+    struct run_sequel sequel; /* of the run's own training, which then prints no result */
+};
+
+#endif

@@ -1,0 +1,28 @@
+/* RUN/decisions.json, and the table of the same decisions (common/config/decisions.h). The file has a
+ * line for each, so that a shell script can read it:
+ *
+ *   {"format": 1, "decisions": {
+ *     "train.lanes": {"value": 8, "key": "train.lanes", "reason": "..."}
+ *   }} */
+#ifndef MTPS_WORKER_REPORT_DECISIONS_FILE_H
+#define MTPS_WORKER_REPORT_DECISIONS_FILE_H
+
+#include <jansson.h>
+
+#include "common/config/settings.h"
+
+#define DECISIONS_FILE "decisions.json"
+enum { DECISIONS_DIGITS = 12 }; /* of a number; enough for a time in seconds */
+
+/* For a run that resumes, after it has decided: takes from its file what only the run's start
+ * decides, and the first reasons of the values that have stayed. A missing or damaged file gives nothing. */
+void decisions_file_recall(const struct settings *s);
+/* Trouble is a warning, as with all reports. */
+void decisions_file_write(const struct settings *s);
+
+/* The member "decisions". A new reference, or NULL when out of memory. */
+json_t *decisions_file_json(const struct settings *s);
+/* On stdout. `heading` stands above the names. */
+void decisions_file_print(const struct settings *s, const char *heading);
+
+#endif
