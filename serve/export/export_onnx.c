@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/os/file.h"
+#include "model/net.h"
 #include "serve/export/onnx/onnx.h"
 
 enum { MAX_CONFIG = 16 << 20 };
@@ -48,6 +49,24 @@ static enum status write_tables(const struct export *e, const struct mtps_model 
     return ST_OK;
 }
 
+/* A hot start gives an added task these inputs unasked, and the clients of the old model lack them. */
+static void warn_of_task_inputs(const struct export *e, const struct mtps_model *m)
+{
+    enum { MOST_NAMED = 8 };
+    struct buffer text = {0};
+    size_t n = 0;
+    buffer_puts(&text, "the ONNX model has further inputs for its tasks' own embeddings: ");
+    for (size_t i = 0; i < m->kinds->n_task_inputs; i++) {
+        const struct task_input *own = &m->kinds->task_inputs[i];
+        if (m->features[own->feature].kind == MTPS_FEATURE_NUMBERS) continue; /* buckets stay in the graph */
+        if (n++ < MOST_NAMED) buffer_printf(&text, "%s%s", n > 1 ? ", " : "", m->model->inputs[own->input].name);
+    }
+    if (n > MOST_NAMED) buffer_printf(&text, " and %zu more", n - MOST_NAMED);
+    buffer_puts(&text, "; clients must send them as MODEL_CARD.md describes, or train with tasks.TASK.own_dim: 0");
+    if (n > 0 && !text.failed && e->spec->warn) e->spec->warn(NULL, text.text);
+    buffer_close(&text);
+}
+
 static enum status write_model(const struct export *e, struct mtps_model *m, const char *folder,
                                struct buffer *signature, struct export_result *out, struct error *err)
 {
@@ -63,6 +82,7 @@ static enum status write_model(const struct export *e, struct mtps_model *m, con
     st = file_write_atomic(path, bytes, n, err);
     mem_free(bytes);
     if (st == ST_OK && !opt.tables) st = write_tables(e, m, folder, err);
+    if (st == ST_OK && !opt.tables) warn_of_task_inputs(e, m);
     return st;
 }
 

@@ -4,6 +4,7 @@
 #include "common/store/ckpt/ckpt_imported.h"
 #include "serve/export/export_impl.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -310,12 +311,24 @@ struct row_filter export_filter(const struct export *e, size_t table)
     return row_filter_at(e->steps, e->spec->min_count, e->spec->max_age);
 }
 
+static void warn_if_spared(const struct export *e, size_t table)
+{
+    const struct export_spec *spec = e->spec;
+    const char *name = e->kinds->name[table];
+    char text[512];
+    if (!spec->warn || !(spec->min_count || spec->max_age) || !ckpt_table_is_imported(e->ckpt, name)) return;
+    snprintf(text, sizeof text, "table %.255s keeps all its embedding rows despite %s, because imported vectors have no counts or ages",
+             name, spec->min_count ? "--min-count" : "--max-age");
+    spec->warn(NULL, text);
+}
+
 enum status export_count_rows(struct export *e, struct error *err)
 {
     for (size_t t = 0; t < e->kinds->n; t++) {
         uint64_t n = ckpt_table_rows(e->ckpt, e->table[t]);
         if (e->spec->min_count || e->spec->max_age || e->base) TRY(go_over_table(e, t, NULL, &n, err));
         e->kept[t] = n;
+        warn_if_spared(e, t);
     }
     return ST_OK;
 }

@@ -103,6 +103,7 @@ run "$MTPS" "${next[@]}" --until 2
 expect_exit 0 "a later hot start resumes on two servers, and publishes" ranks 3 "$MTPS" "${next[@]}" --servers 2
 same "  the imported vector" "$(score next)" "$(score versions)"
 run "$MTPS" export next -o bundle --min-count 5 --max-age 2
+check "an export says which table its filters spare" grep -q 'keeps all its embedding rows despite --min-count' "$err"
 same "an export keeps it too" "$(score next)" "$(score bundle)"
 different "  and still filters other tables" "$("$MTPS" predict -q next train.csv | cut -c1-5)" "$("$MTPS" predict -q bundle train.csv | cut -c1-5)"
 

@@ -198,6 +198,7 @@ part one_task --set model.funnel=null --set model.type=deepfm --set tasks.like=n
 expect_exit 0 "a wide part without tables" "$MTPS" export --ckpt runs/wide_deep -o t/wide_deep --to onnx --onnx-rows 0 --version 2
 check "has vectors of its own" grep -q '^| wide/user | float \[batch, 3\]' t/wide_deep/2/MODEL_CARD.md
 expect_exit 0 "a task's own embeddings without tables" "$MTPS" export --ckpt runs/own_dim -o t/own_dim --to onnx --onnx-rows 0 --version 2
+check "  which the export names" grep -q 'further inputs .*own_dim/like/user' "$err"
 check "are inputs too" grep -q '^| own_dim/finish/tags | float \[batch, 6\]' t/own_dim/2/MODEL_CARD.md
 cat >more.yaml <<'YAML'
 version: 1
