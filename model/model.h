@@ -220,7 +220,6 @@ struct model_lane {
     float *const *row_grad; /* [n_tables] -> [U_t, dim] */
     double *loss;  /* [K] sum of row_weight * loss * scale, neither weighted nor balanced */
     float *logits; /* [B, K] of the forward pass, with dropout; may be NULL */
-    const double *scale; /* [K] replaces the scale of the step; may be NULL */
 };
 
 struct model_step {

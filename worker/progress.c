@@ -15,8 +15,16 @@
 struct worker_progress {
     uint64_t rows, loss_rows; /* trained; that the losses are sums over */
     struct stage_times times;
-    double loss[];
+    struct loss_sum loss[];
 };
+
+static void add_losses(struct loss_sum *to, const struct loss_sum *more, size_t n)
+{
+    for (size_t k = 0; k < n; k++) {
+        to[k].sum += more[k].sum;
+        to[k].rows += more[k].rows;
+    }
+}
 
 struct gathering {
     struct worker_progress *sum;
@@ -38,7 +46,7 @@ static enum status add_share(void *arg, size_t worker, const struct message *m,
     if (g->waits) wait_times_record(g->waits, worker, &s->times);
     if (worker == 0) sum->times = s->times;
     size_t n = (m->bytes - sizeof *s) / sizeof *s->loss;
-    for (size_t k = 0; k < n; k++) sum->loss[k] += s->loss[k];
+    add_losses(sum->loss, s->loss, n);
     return ST_OK;
 }
 
@@ -52,8 +60,10 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     servers.evicted += r->state.evicted;
     double now = clock_seconds();
     size_t n = r->settings->n_tasks;
-    for (size_t k = 0; k < n && sum->loss_rows; k++)
-        sum->loss[k] /= (double)sum->loss_rows;
+    double *loss = mem_zeroed(n, sizeof *loss);
+    if (!loss) return mem_error(err, "progress", n * sizeof *loss);
+    for (size_t k = 0; k < n; k++)
+        if (sum->loss[k].rows > 0) loss[k] = sum->loss[k].sum / sum->loss[k].rows;
     struct progress p = {.step = r->state.step,
                          .total_steps = r->expected_end,
                          .updates = r->state.updates,
@@ -64,7 +74,7 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
                          .seconds = now - r->started_s,
                          .rows_per_s = (double)(sum->rows - r->reported_rows) /
                                        (now - r->reported_s),
-                         .loss = sum->loss,
+                         .loss = loss,
                          .weight = dwa_weight(r->dwa),
                          .times = sum->times,
                          .servers = &servers,
@@ -74,7 +84,8 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     const struct session *s = r->spec->session;
     /* Without held-out rows, only the training loss can show a useless model. */
     if (p.step == p.total_steps && !session_has_eval(s) && !s->valid)
-        loss_warn_training(s, sum->loss, sum->loss_rows);
+        loss_warn_training(s, loss, sum->loss_rows);
+    mem_free(loss);
     json_decref(p.ranks);
     const struct train_cfg *t = &r->settings->train;
     bool last = p.step == p.total_steps;
@@ -87,7 +98,8 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
 
 static size_t progress_bytes(const struct train_run *r)
 {
-    return sizeof(struct worker_progress) + r->settings->n_tasks * sizeof(double);
+    return sizeof(struct worker_progress) +
+           r->settings->n_tasks * sizeof(struct loss_sum);
 }
 
 /* Sets `own`, which is zeroed, to this worker's progress with all its trainers. The losses are
@@ -108,7 +120,7 @@ static void take_progress(struct train_run *r, struct worker_progress *own)
     own->times.wait += e->times.wait;
     own->times.model += e->times.model;
     own->times.apply += e->times.apply;
-    for (size_t k = 0; k < r->settings->n_tasks; k++) own->loss[k] += e->loss[k];
+    add_losses(own->loss, e->loss, r->settings->n_tasks);
     e->loss_rows = 0;
     memset(e->loss, 0, r->settings->n_tasks * sizeof *e->loss);
 }

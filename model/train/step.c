@@ -462,12 +462,11 @@ static bool step_lanes(const struct model *m, const struct model_step *step, str
         for (size_t first = 0; first < w->n_lanes; first += w->n_groups) {
             size_t rounds = count_rounds(w, step->lanes + first);
             for (size_t i = 0; i < w->n_groups; i++) {
-                const double *scale = step->lanes[first + i].scale;
                 w->steps[i] = (struct member_step){.w = &w->groups[i],
                                                    .lane = &step->lanes[first + i],
                                                    .member = member,
                                                    .params = step->params,
-                                                   .scale = scale ? scale : step->scale,
+                                                   .scale = step->scale,
                                                    .weight = step->weight,
                                                    .rounds = rounds,
                                                    .packs = packs && first == 0};

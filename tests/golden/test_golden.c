@@ -443,7 +443,7 @@ static void step(struct golden_case *c, struct part *p, double *loss)
     float *row_grad[N_TABLES];
     struct model_rows r = rows_of(c, p, rows, place);
     for (size_t t = 0; t < N_TABLES; t++) row_grad[t] = c->row_grad[t];
-    const struct model_lane lane = {&p->batch, r, c->grad, row_grad, loss, NULL, NULL};
+    const struct model_lane lane = {&p->batch, r, c->grad, row_grad, loss, NULL};
     assert_true(model_step(c->model, &(struct model_step){c->params, scale, c->weight, &lane}, c->work));
 }
 

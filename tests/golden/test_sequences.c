@@ -211,7 +211,7 @@ static struct result train(struct fixture *f, size_t n_threads)
         r.row_grad[t] = take(f, IDS * f->dim[t], sizeof(float));
     const double scale = 1.0 / (double)n;
     const struct model_lane lane = {&f->batch,  f->rows, r.grad,
-                                    r.row_grad, &r.loss, r.logits, NULL};
+                                    r.row_grad, &r.loss, r.logits};
     const struct model_step step = {.params = f->params, .scale = &scale, .lanes = &lane};
     struct threads *threads;
     struct model_work *work;

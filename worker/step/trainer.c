@@ -1,6 +1,7 @@
 #include "worker/step/trainer.h"
 
 #include <assert.h>
+#include <math.h>
 #include <string.h>
 #include <time.h>
 
@@ -19,6 +20,7 @@
 /* A step from its message until the answer to it: whether it counts is known then. */
 struct in_flight_step {
     double *loss; /* [n_local, n_tasks] */
+    double *labelled; /* [n_local, n_tasks] as loss_sum.rows */
     size_t *rows; /* [n_local] */
 };
 
@@ -47,7 +49,7 @@ struct trainer {
     size_t n_in_flight;
     uint32_t flags; /* of the answers since the last edge; WIRE_SAVING when none came */
     uint64_t rows, skipped, updates, rows_lag, network_lag;
-    double *loss; /* [n_tasks] of the rows since they were taken */
+    struct loss_sum *loss; /* [n_tasks] of the rows since they were taken */
     uint64_t loss_rows;
     struct stage_times times;
     struct step_profile *profile;
@@ -166,6 +168,7 @@ static enum status make_arrays(struct trainer *t, struct error *err)
     ARENA_ARRAY(a, t->in_flight, t->n_in_flight);
     for (size_t i = 0; t->in_flight && i < t->n_in_flight; i++) {
         ARENA_ARRAY(a, t->in_flight[i].loss, t->n_local * t->n_tasks);
+        ARENA_ARRAY(a, t->in_flight[i].labelled, t->n_local * t->n_tasks);
         ARENA_ARRAY(a, t->in_flight[i].rows, t->n_local);
     }
     ARENA_ARRAY(a, t->lane, t->n_local);
@@ -338,7 +341,10 @@ static void collect_losses(struct trainer *t, uint64_t step)
     const struct in_flight_step *s = &t->in_flight[step % t->n_in_flight];
     for (size_t i = 0; i < t->n_local; i++) {
         const double *loss = s->loss + i * t->n_tasks;
-        for (size_t k = 0; k < t->n_tasks; k++) t->loss[k] += loss[k];
+        for (size_t k = 0; k < t->n_tasks; k++) {
+            t->loss[k].sum += loss[k];
+            t->loss[k].rows += s->labelled[i * t->n_tasks + k];
+        }
         if (t->spec.dwa) dwa_add(t->spec.dwa, t->first_lane + i, loss, s->rows[i]);
         t->loss_rows += s->rows[i];
     }
@@ -423,6 +429,20 @@ enum status trainer_begin(struct trainer *t, struct error *err)
     return exchange(t, &first, t->step, err);
 }
 
+/* Training divides a loss by the labels that a batch is expected to have. Reports need those that it
+ * has, because a label may be in only a part of the log. */
+static double labelled_rows(const struct session *s, const struct batch *b, size_t task)
+{
+    const struct settings *settings = s->spec.settings;
+    const double presence = fit_presence(s->fit, task);
+    const bool is_even = presence == 1 && !settings->tasks[task].row_weight.text;
+    if (is_even || task >= settings->n_ranking_tasks) return (double)b->n_rows;
+    double weight = 0;
+    for (size_t at = task; at < b->n_rows * b->n_tasks; at += b->n_tasks)
+        weight += isnan(b->labels[at]) ? 0 : (double)b->weights[at];
+    return weight / presence;
+}
+
 /* A lane's loss is divided by the rows of a full batch. Gives the rows of the step. */
 static uint64_t note_losses(struct trainer *t)
 {
@@ -431,10 +451,13 @@ static uint64_t note_losses(struct trainer *t)
     double full = (double)t->spec.session->spec.settings->train.batch_size;
     uint64_t rows = 0;
     for (size_t i = 0; i < t->n_local; i++) {
-        for (size_t k = 0; k < t->n_tasks; k++)
+        const struct batch *b = batches_of(t->batches, t->step)[i];
+        for (size_t k = 0; k < t->n_tasks; k++) {
             s->loss[i * t->n_tasks + k] =
                 t->lane[i].loss[k] / rates_loss(rates, k, t->step) * full;
-        s->rows[i] = batches_of(t->batches, t->step)[i]->n_rows;
+            s->labelled[i * t->n_tasks + k] = labelled_rows(t->spec.session, b, k);
+        }
+        s->rows[i] = b->n_rows;
         rows += s->rows[i];
     }
     return rows;
@@ -579,7 +602,7 @@ uint64_t trainer_rows(const struct trainer *t)
     return t->rows;
 }
 
-void trainer_take_losses(struct trainer *t, double *loss, uint64_t *rows)
+void trainer_take_losses(struct trainer *t, struct loss_sum *loss, uint64_t *rows)
 {
     memcpy(loss, t->loss, t->n_tasks * sizeof *loss);
     memset(t->loss, 0, t->n_tasks * sizeof *t->loss);

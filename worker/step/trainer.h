@@ -76,10 +76,14 @@ uint64_t trainer_updates(const struct trainer *t);   /* as the servers count the
 void trainer_lag(const struct trainer *t, uint64_t *rows, uint64_t *network);
 uint64_t trainer_skipped(const struct trainer *t);   /* steps skipped for non-finite numbers */
 uint64_t trainer_rows(const struct trainer *t);      /* rows of this worker's lanes */
-/* Losses of this worker's lanes since the last call, [n_tasks], and the rows that they
- * are sums over; resets both. The sums of all workers, divided by all rows, are the
- * mean over each task's own sample space. Skipped steps do not count. */
-void trainer_take_losses(struct trainer *t, double *loss, uint64_t *rows);
+/* Added up over all workers, sum / rows is the mean loss of a task's labelled rows. */
+struct loss_sum {
+    double sum;
+    double rows; /* so many average training rows have as much labelled weight */
+};
+/* Losses of this worker's lanes since the last call, [n_tasks], and all rows of these steps;
+ * resets both. Skipped steps do not count. */
+void trainer_take_losses(struct trainer *t, struct loss_sum *loss, uint64_t *rows);
 void trainer_times(const struct trainer *t, struct stage_times *out);
 
 #endif

@@ -106,7 +106,7 @@ static void learn_as_if_alone(const struct toy_cfg *cfg)
     struct toy *t = &b.toy;
     struct model_caps caps = caps_of(&b);
     assert_int_equal(model_work_create(b.all, &caps, 1, NULL, &work, &err), ST_OK);
-    const struct model_lane lane = {&t->batch, b.at, b.grad, b.row_grad, loss, NULL, NULL};
+    const struct model_lane lane = {&t->batch, b.at, b.grad, b.row_grad, loss, NULL};
     assert_true(
         model_step(b.all, &(struct model_step){b.params, t->scale, NULL, &lane}, work));
     for (size_t i = 0; i < N; i++) {

@@ -402,7 +402,7 @@ void toy_randomise(struct toy *t)
 
 bool toy_step(struct toy *t)
 {
-    const struct model_lane lane = {&t->batch, t->rows, t->grad, t->row_grad, t->loss, NULL, NULL};
+    const struct model_lane lane = {&t->batch, t->rows, t->grad, t->row_grad, t->loss, NULL};
     return model_step(t->model, &(struct model_step){t->params, t->scale, t->weight, &lane}, t->work);
 }
 

@@ -274,7 +274,7 @@ static void step(struct toy *t, struct threads *threads)
     const struct model_caps caps = {MOST_ROWS, (size_t[]){IDS, IDS, IDS, IDS, IDS}};
     const struct model_lane lane = {&t->batch, {.rows = (const float *const *)t->rows},
                                     t->grad,   t->row_grad,
-                                    t->loss,   t->logits, NULL};
+                                    t->loss,   t->logits};
     assert_int_equal(model_work_create(t->model, &caps, 1, threads, &w, NULL), ST_OK);
     assert_int_equal(model_work_reserve(w, 2, NULL), ST_OK);
     assert_int_equal(model_work_reserve(w, t->pool.items.n_rows, NULL), ST_OK);

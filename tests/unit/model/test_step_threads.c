@@ -35,7 +35,7 @@ static struct model_lane lane_of(const struct toy *t, struct results *r)
         ARENA_ARRAY(&r->arena, r->row_grad[k], table_floats(t, k));
     assert_int_equal(arena_status(&r->arena, "results", NULL), ST_OK);
     return (struct model_lane){&t->batch,   t->rows, r->grad,
-                               r->row_grad, r->loss, r->logits, NULL};
+                               r->row_grad, r->loss, r->logits};
 }
 
 /* Lanes alternate between the two toys, which differ only in their rows. */

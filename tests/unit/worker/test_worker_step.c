@@ -248,11 +248,11 @@ static void first_losses(const char *const *sets, size_t n_sets, double losses[F
     struct job j;
     job_open(&j, 1, sets, n_sets);
     for (int i = 0; i < FIRST_STEPS; i++) {
-        double loss[2];
+        struct loss_sum loss[2];
         uint64_t rows;
         steps(&j, 1);
         trainer_take_losses(j.trainer, loss, &rows);
-        losses[i] = loss[0];
+        losses[i] = loss[0].sum;
     }
     job_close(&j);
 }
