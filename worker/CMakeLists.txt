@@ -36,6 +36,7 @@ mtps_library(worker
     session/data_warnings.c session/kernels.c session/row_checks.c session/session.c session/session_data.c
     session/session_parts.c session/session_shape.c session/shape_history.c session/signals.c
     state/arrays.c state/parts.c state/train_state.c
+    session/label_decisions.c
     step/batches.c step/dense_sums.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
     step/trainer.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON

@@ -281,6 +281,7 @@ static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
     TRY(check_bundle_options(a, err));
     TRY(from_bundle_open(a->scoring.ckpt, 0, &a->scoring.common, &model, &settings, err));
     if (a->n_files) settings->data.eval = scoring_files(settings, a->files, a->n_files, "FILE");
+    from_bundle_use_test_rows(model, settings);
     const struct from_bundle_spec spec = {model, settings, &settings->data.eval, .what = a->on->what};
     struct metric_result *metrics = NULL;
     uint64_t rows;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/config/bare_columns.h"
 #include "cli/config/row_sample.h"
 #include "cli/init/guess_impl.h"
 #include "common/base/containers/buffer.h"
@@ -330,6 +331,7 @@ static enum status look_at_rows(struct settling *x, struct error *err)
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
 {
     if (!open_keys_exist(s)) return ST_OK;
+    TRY(bare_columns_settle(s, err));
     struct settling x = {.s = s, .tells = tells};
     enum status st = look_at_rows(&x, err);
     for (size_t as = 0; as < N_READINGS; as++) buffer_close(&x.names[as]);

@@ -1,5 +1,7 @@
 #include "cli/job/scoring.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,6 +13,7 @@
 #include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/launcher.h"
+#include "common/config/load/bare_tasks.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/shape.h"
 #include "common/store/output.h"
@@ -72,7 +75,9 @@ static enum status settings_from(const struct scoring_args *a, const char *text,
     else if (st == ST_OK)
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : settings_parse(text, what, c->sets, c->n_sets, &now, err);
+    if (st == ST_OK) bare_tasks_limit_to(now, then);
     if (st == ST_OK) st = settings_inherit(now, text, INHERIT_RUN, err);
+    if (st == ST_OK && a->stands_in && now->holdout) now = now->holdout; /* both have one arena */
     /* `mtps calibrate` stores these settings with the checkpoint's state. */
     if (st == ST_OK && c->config) st = shape_set(now, shape_of(then), err);
     if (st == ST_OK && c->config) st = settings_check_paths(now, err);
@@ -118,17 +123,31 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
     return st;
 }
 
+static bool run_has(const char *checkpoint, const char *name)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/../../%s", checkpoint, name);
+    return access(path, F_OK) == 0;
+}
+
 enum status scoring_use_first_training(struct scoring_args *a, char **path, struct settings **settings,
                                        struct error *err)
 {
-    char *first = (*settings)->holdout ? holdout_counterpart(*path) : NULL, *again = NULL;
-    if (!first) return ST_OK;
-    if (launcher_rank() == 0)
+    if (!(*settings)->holdout) return ST_OK;
+    /* A command that gave held-out figures must not turn to learnt rows because a folder is gone. */
+    if (run_has(*path, "result.json") && !run_has(*path, SETTINGS_HOLDOUT_DIR "/checkpoints")) return ST_OK;
+    char *first = holdout_counterpart(*path), *again = NULL;
+    if (launcher_rank() == 0 && first)
         log_line(LOG_INFO, "ckpt", "the run has learnt the rows of data.holdout, so its first training scores them");
+    else if (launcher_rank() == 0)
+        log_line(LOG_WARN, "ckpt", "no files are named, so the rows of data.holdout are scored; "
+                                   "this checkpoint may have learnt them, so its metrics on them may be too good");
     settings_destroy(*settings);
     *settings = NULL;
-    mem_free(*path);
-    a->ckpt = *path = first;
+    if (first) {
+        mem_free(*path);
+        a->ckpt = *path = first;
+    }
     a->stands_in = true;
     enum status st = scoring_settings(a, &again, settings, err);
     mem_free(again);

@@ -14,7 +14,7 @@ struct scoring_args {
     const char *ckpt; /* checkpoint or run directory */
     bool hash_first;  /* the choice of scoring_settings is final */
     bool calibrates;  /* the command fits a calibration, so its keys may change */
-    bool stands_in;   /* `ckpt` is the first training of the run that the user named */
+    bool stands_in;   /* the rows of data.holdout are data.eval, as in its first training */
     size_t servers;   /* SIZE_MAX: as configured */
 };
 
@@ -40,7 +40,8 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
                              struct error *err) MUST_USE;
 
 /* For a command that reads data.eval, after scoring_settings(). A run with data.holdout has learnt
- * its test rows, so its first training replaces *path, *settings and a->ckpt, if it is still there. */
+ * its test rows, so its first training replaces *path, *settings and a->ckpt, if it is still there.
+ * A paused, earlier or copied checkpoint scores those rows itself, with a warning. */
 enum status scoring_use_first_training(struct scoring_args *a, char **path, struct settings **settings,
                                        struct error *err) MUST_USE;
 

@@ -188,6 +188,7 @@ static enum status run_bundle(struct args *a, struct error *err)
     struct settings *settings = NULL;
     unsigned flags = a->precision | (a->mmap ? MTPS_MMAP : 0);
     TRY(from_bundle_open(a->bundle, flags, &a->scoring.common, &model, &settings, err));
+    if (!a->n_input) from_bundle_use_test_rows(model, settings);
     struct source_cfg input = input_source(a, settings);
     struct score_file_spec file;
     const struct from_bundle_spec spec = {.model = model,

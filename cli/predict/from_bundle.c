@@ -126,6 +126,23 @@ enum status from_bundle_open(const char *path, unsigned flags,
     return st;
 }
 
+void from_bundle_use_test_rows(const struct mtps_model *model, struct settings *settings)
+{
+    struct data_cfg *d = &settings->data;
+    struct error absent;
+    const char *where;
+    if (d->eval.files.n ||
+        bundle_text(model->bundle, "test_rows", &where, &absent) != ST_OK)
+        return;
+    d->eval = d->train;
+    d->eval.where = (struct text_cfg){
+        .text = where, .at = {model->bundle->path, 1, 1}, .values = d->train.values};
+    log_line(
+        LOG_WARN, "data",
+        "no files are named, so the rows of data.holdout are scored; the bundle has learnt them, "
+        "so its metrics on them are too good; `mtps eval RUN` gives held-out metrics");
+}
+
 /* ---- rows ---- */
 
 static bool has_label(const struct scored_block *b, size_t tasks)
@@ -255,9 +272,12 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
     evaluator_drop_meaningless(s, results);
-    log_line(LOG_INFO, "data",
-             "a bundle does not list its training files, so it is unknown whether these "
-             "rows are held out; `mtps eval RUN FILE` checks that");
+    if (spec->source->files.v !=
+        s->data.train.files.v) /* else they are known to be learnt */
+        log_line(
+            LOG_INFO, "data",
+            "a bundle does not list its training files, so it is unknown whether these "
+            "rows are held out; `mtps eval RUN FILE` checks that");
     /* Rows that are only scored may well have labels that are all the same. */
     if (spec->file)
         warn_ungrouped(s, results, spec->what);

@@ -38,4 +38,8 @@ struct from_bundle_spec {
 enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *rows,
                               struct metric_result **metrics, struct error *err) MUST_USE;
 
+/* For a command that was given no files. If the bundle's run had data.holdout in place of data.eval,
+ * these rows become data.eval, with a warning. The settings then borrow from the model. */
+void from_bundle_use_test_rows(const struct mtps_model *model, struct settings *settings);
+
 #endif

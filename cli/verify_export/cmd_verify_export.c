@@ -466,9 +466,8 @@ int cmd_verify_export(int argc, char **argv)
     a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) settings->ranking = own->ranking; /* an export may have changed it */
-    /* Learnt rows serve for a comparison too, unless counters have counted them. */
-    if (st == ST_OK && settings->holdout && !settings->data.n_counters)
-        settings->data.eval = settings->data.train;
+    /* Learnt rows serve for a comparison too. */
+    if (st == ST_OK && settings->holdout) settings->data.eval = settings->data.train;
     if (st == ST_OK) st = check_checkpoint(model, path, &err);
     if (st == ST_OK) st = temp_file(scores, sizeof scores, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);

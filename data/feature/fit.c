@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "common/math/fmath.h"
 #include "data/feature/fit_impl.h"
+#include "data/feature/label_rules.h"
 
 /* ---- transforms ---- */
 
@@ -78,6 +79,8 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->base = arena_take(f->arena, tasks, sizeof *f->base);
     f->label_scales = arena_take(f->arena, tasks, sizeof *f->label_scales);
     f->weight_caps = arena_take(f->arena, tasks, sizeof *f->weight_caps);
+    f->stored_weights = arena_take(f->arena, tasks, sizeof *f->stored_weights);
+    f->label_facts = arena_take(f->arena, tasks, sizeof *f->label_facts);
     f->labels = arena_take(f->arena, tasks, sizeof *f->labels);
     f->limits = arena_take(f->arena, tasks, sizeof *f->limits);
     f->funnel = arena_take(f->arena, tasks, sizeof *f->funnel);
@@ -85,13 +88,15 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->mean_per_row = arena_take(f->arena, s->n_ids + 1, sizeof *f->mean_per_row);
     if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
         !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
-        !f->mean_per_row || !f->limits || !f->weight_caps || !f->label_scales) {
+        !f->mean_per_row || !f->limits || !f->weight_caps || !f->label_scales ||
+        !f->stored_weights || !f->label_facts) {
         fit_destroy(f);
         return no_memory(err);
     }
     for (size_t k = 0; k < tasks; k++) {
         f->limits[k].label = f->limits[k].weight = INFINITY;
         f->weight_caps[k] = 1;
+        f->stored_weights[k] = NAN;
     }
     for (size_t i = 0; i < s->n_features; i++) {
         const struct schema_feature *g = &s->features[i];
@@ -193,21 +198,6 @@ double fit_loss_unit(const struct fit *f, size_t task)
     const struct label_scale scale = f->label_scales[task];
     if (!label_scale_is_set(scale)) return 1;
     return fit_loss_of_error(&f->schema->settings->tasks[task], scale.spread);
-}
-
-/* A weight that already makes up for the unit stays. One on the other side of 1 multiplies the factor. */
-double fit_task_weight(const struct fit *f, size_t task)
-{
-    const struct task_cfg *t = &f->schema->settings->tasks[task];
-    if (t->loss_expression.text) return t->weight / fit_loss_unit(f, task);
-    double factor = f->weight_caps[task];
-    if (label_scale_is_set(f->label_scales[task])) {
-        const double even = FIT_EVEN_LOSS / fit_loss_unit(f, task);
-        /* The cap is lower only if the labels have outgrown the scale that a hot start kept. */
-        factor = factor < 1 ? fmin(factor, even) : even;
-    }
-    return factor <= 1 ? fmin(t->weight, fmax(t->weight, 1) * factor)
-                       : fmax(t->weight, fmin(t->weight, 1) * factor);
 }
 
 double fit_base(const struct fit *f, size_t task)

@@ -3,9 +3,10 @@
 
 #include "common/base/mem.h"
 #include "data/feature/fit_impl.h"
+#include "data/feature/label_rules.h"
 
-/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK
- * and observed/NAME. Everything is found by name, so the order of features may change. */
+/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK,
+ * task_weight/TASK and observed/NAME. Everything is found by name, so the order of features may change. */
 
 enum { REPEAT = 2, LABELS = 2, LIMITS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
 
@@ -80,15 +81,21 @@ static bool list_limits(struct fit *f, size_t task)
     return add(f, limits_array(f, task), DTYPE_F32, LIMITS, 0, limits);
 }
 
-static const char *cap_array(struct fit *f, size_t task)
+static const char *task_array(struct fit *f, const char *prefix, size_t task)
 {
-    return arena_printf(f->arena, "weight_cap/%s", f->schema->settings->tasks[task].name);
+    return arena_printf(f->arena, "%s/%s", prefix, f->schema->settings->tasks[task].name);
 }
 
-static bool list_cap(struct fit *f, size_t task)
+/* Leaves out the value that a reader assumes anyway. */
+static bool list_number(struct fit *f, const char *prefix, size_t task, double value, double implied)
 {
-    const double *cap = &f->weight_caps[task];
-    return *cap == 1 || add(f, cap_array(f, task), DTYPE_F64, 1, 0, cap);
+    return value == implied || add(f, task_array(f, prefix, task), DTYPE_F64, 1, 0, &value);
+}
+
+static bool list_weights(struct fit *f, size_t k)
+{
+    return list_number(f, "weight_cap", k, f->weight_caps[k], 1) &&
+           list_number(f, "task_weight", k, fit_task_weight(f, k), label_rules_implied_weight(f, k));
 }
 
 /* The scale makes a task's array longer, so that no reader can overlook it. */
@@ -97,7 +104,7 @@ enum { SCALED_LABELS = LABELS + 2 };
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 3 * s->n_features + 3 * s->settings->n_tasks + 1;
+    size_t most = 3 * s->n_features + 4 * s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
@@ -120,7 +127,7 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
         const size_t n = label_scale_is_set(scale) ? SCALED_LABELS : LABELS;
         const char *name =
             arena_printf(f->arena, "fit/task/%s", s->settings->tasks[k].name);
-        ok = add(f, name, DTYPE_F64, n, 0, labels) && list_limits(f, k) && list_cap(f, k);
+        ok = add(f, name, DTYPE_F64, n, 0, labels) && list_limits(f, k) && list_weights(f, k);
     }
     return ok ? ST_OK : no_memory(err);
 }
@@ -243,15 +250,23 @@ static enum status restore_limits(struct fit *f, const struct fit_source *from, 
     return ST_OK;
 }
 
-static enum status restore_cap(struct fit *f, const struct fit_source *from, size_t task,
-                               struct error *err)
+/* *value stays if there is no such array. */
+static enum status restore_number(struct fit *f, const struct fit_source *from, const char *name,
+                                  double *value, struct error *err)
 {
     const struct named_array *a;
-    const char *name = cap_array(f, task);
     if (name && !from->find(from->arg, name)) return ST_OK;
     TRY(find(f, from, name, DTYPE_F64, 1, 0, &a, err));
-    f->weight_caps[task] = *(const double *)a->data;
+    *value = *(const double *)a->data;
     return ST_OK;
+}
+
+static enum status restore_weights(struct fit *f, const struct fit_source *from, size_t k,
+                                   struct error *err)
+{
+    TRY(restore_number(f, from, task_array(f, "weight_cap", k), &f->weight_caps[k], err));
+    f->stored_weights[k] = label_rules_implied_weight(f, k);
+    return restore_number(f, from, task_array(f, "task_weight", k), &f->stored_weights[k], err);
 }
 
 static enum status restore_labels(struct fit *f, const struct fit_source *from, size_t task,
@@ -284,7 +299,7 @@ static enum status restore(struct fit *f, const struct fit_source *from, struct 
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
         TRY(restore_labels(f, from, k, err));
         TRY(restore_limits(f, from, k, err));
-        TRY(restore_cap(f, from, k, err));
+        TRY(restore_weights(f, from, k, err));
     }
     return fit_list_arrays(f, err);
 }

@@ -424,7 +424,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task)
 {
     now->label_scales[task] = old->label_scales[old_task];
-    if (now->labels[task] == FIT_LABELS_ABSENT)
+    if (now->labels[task] == FIT_LABELS_ABSENT &&
+        now->schema->settings->tasks[task].standardize)
         now->weight_caps[task] = old->weight_caps[old_task];
 }
 

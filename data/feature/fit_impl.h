@@ -31,7 +31,6 @@ struct fit {
     double *presence, *base;               /* [n_tasks] */
     double *weight_caps;                   /* [n_tasks] in (0, 1]: fit_task_weight() */
     double *stored_weights;                /* [n_tasks] of loaded statistics; else NaN */
-    double *labelled_shares;               /* [n_tasks] presence without row weights */
     struct label_facts *label_facts;       /* [n_tasks] label_rules.h; 0 if loaded */
     struct label_scale *label_scales;      /* [n_tasks] */
     enum fit_labels *labels;               /* [n_tasks] */

@@ -364,6 +364,7 @@ enum status export_head(const struct export *e, bool projected, char **out, stru
         digest_hex(&digest, hex);
         export_put_member(&b, "checkpoint", hex);
         export_put_member(&b, "manifest", ckpt_sha256(e->ckpt));
+        export_put_test_rows(e, &b);
         uint64_t erasure = ckpt_last_erasure(e->ckpt).mark;
         if (erasure) buffer_printf(&b, "\"erasure\": %llu, ", (unsigned long long)erasure);
     }

@@ -180,6 +180,8 @@ void export_card_counters(const struct export *e, const struct mtps_model *m, st
 /* Its sections about training. */
 void export_card_training(const struct export *e, struct buffer *b);
 void export_card_metrics(const struct export *e, struct buffer *b);
+/* The header's "test_rows", if the run has data.holdout. */
+void export_put_test_rows(const struct export *e, struct buffer *b);
 /* Users' text in a card, also in a cell of a table: it stays text, whatever it holds. */
 void export_put_cell(struct buffer *b, const char *text);
 void export_put_code(struct buffer *b, const char *text); /* in the letters of code */

@@ -119,6 +119,33 @@ void export_card_training(const struct export *e, struct buffer *b)
     buffer_printf(b, "| prepared data | %s |\n| run | %s |\n", m->data_digest, m->run_uuid);
 }
 
+/* The settings of the first training of data.holdout, or NULL if its checkpoint is gone. */
+static struct settings *read_first_training(const struct export *e)
+{
+    char folder[PATH_MAX], *path = NULL;
+    struct ckpt *ckpt = NULL;
+    struct settings *first = NULL;
+    struct error ignored;
+    snprintf(folder, sizeof folder, "%s/../../" SETTINGS_HOLDOUT_DIR "/checkpoints", ckpt_path(e->ckpt));
+    const bool found =
+        ckpt_newest_to_load(folder, NULL, NULL, &path, &ignored) == ST_OK && path &&
+        ckpt_open(path, false, &ckpt, &ignored) == ST_OK &&
+        settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &first, &ignored) == ST_OK;
+    ckpt_close(ckpt);
+    mem_free(path);
+    return found ? first : NULL;
+}
+
+/* Only the first training knows the time at which newest() has split the rows. */
+void export_put_test_rows(const struct export *e, struct buffer *b)
+{
+    const struct settings *first = e->settings->holdout;
+    struct settings *stored = NULL;
+    if (first && strstr(first->data.eval.where.text, "newest")) first = stored = read_first_training(e);
+    if (first && first->data.eval.where.text) export_put_member(b, "test_rows", first->data.eval.where.text);
+    settings_destroy(stored);
+}
+
 /* ---- metrics ---- */
 
 /* Kinds of evaluations, in the order of the card; of each the last line of this step. */

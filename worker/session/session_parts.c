@@ -7,6 +7,7 @@
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
+#include "worker/session/label_decisions.h"
 #include "worker/session/session.h"
 #include "worker/state/part_functions.h"
 #include "worker/state/train_state.h"
@@ -72,12 +73,7 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from,
     if (!team_self(s->team)) warn_labels(s->fit, settings);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
     if (from) TRY(hot_changes_make(s->schema, s->fit, from, &s->changes, err));
-    for (size_t k = 0; !team_self(s->team) && k < settings->n_tasks; k++)
-        if (fit_task_weight(s->fit, k) != settings->tasks[k].weight)
-            log_line(
-                LOG_INFO, "data",
-                "task %s has the weight %.2g, which makes up for the unit of its label",
-                settings->tasks[k].name, fit_task_weight(s->fit, k));
+    if (!team_self(s->team)) label_decisions_record(settings, s->fit);
     return ST_OK;
 }
 

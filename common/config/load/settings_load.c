@@ -3,6 +3,7 @@
 
 #include "common/config/config.h"
 #include "common/config/decisions.h"
+#include "common/config/load/bare_tasks.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
@@ -117,14 +118,29 @@ static bool is_from_command_line(const struct node *node)
     return node && node->at.file && !strcmp(node->at.file, "--set");
 }
 
+/* A data.eval with only a condition chooses among the training files. Training leaves these rows out,
+ * unless the command line gives its condition too. */
+static enum status choose_eval_rows(struct arena *a, struct node *data, struct node *where, struct error *err)
+{
+    struct node *train = node_get(data, "train");
+    if (!is_from_command_line(node_get(train, "where")))
+        return holdout_split(a, data, &(struct text_cfg){.text = where->text, .at = where->at}, err);
+    struct node *eval = node_copy(a, train);
+    if (!eval || !node_put(a, eval, "where", where->at, where) || !node_put(a, data, "eval", where->at, eval))
+        return config_no_memory(err);
+    return ST_OK;
+}
+
 /* Both keys choose the test rows, and the command line overrides the file. */
-static void let_eval_replace_holdout(struct node *root)
+static enum status let_eval_replace_holdout(struct arena *a, struct node *root, struct error *err)
 {
     struct node *data = node_get(root, "data");
-    if (!data || data->kind != NODE_MAP) return;
-    const struct node *holdout = node_get(data, "holdout");
-    if (!holdout || is_from_command_line(holdout)) return;
-    if (is_from_command_line(node_get(data, "eval"))) node_take(data, "holdout");
+    if (!data || data->kind != NODE_MAP) return ST_OK;
+    const struct node *holdout = node_get(data, "holdout"), *eval = node_get(data, "eval");
+    if (!holdout || is_from_command_line(holdout) || !is_from_command_line(eval)) return ST_OK;
+    node_take(data, "holdout");
+    struct node *where = eval->n == 1 ? node_get(eval, "where") : NULL;
+    return where && where->kind == NODE_SCALAR && node_get(data, "train") ? choose_eval_rows(a, data, where, err) : ST_OK;
 }
 
 /* From the whole tree to the settings. */
@@ -154,7 +170,7 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
     if (is_file) {
-        let_eval_replace_holdout(root);
+        TRY(let_eval_replace_holdout(s->arena, root, err));
         TRY(short_forms_complete(s->arena, root, err));
         TRY(model_sizes_add(s, root, err));
         s->tree->written = node_copy(s->arena, root);
@@ -163,6 +179,21 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
         TRY(retrieval_defaults_add(s->arena, root, NULL, INHERIT_RUN, err));
     }
     return settle(s, root, err);
+}
+
+/* For a file that was refused with *err. If it is valid without its bare tasks, *root becomes its
+ * tree. Otherwise the first error stays. */
+static enum status settle_without_bare_tasks(struct settings *s, struct node **root, struct error *err)
+{
+    struct error later;
+    TRY(bare_tasks_drop_all(s, err ? err->text : "the file is invalid with it", err));
+    *root = node_copy(s->arena, s->tree->written);
+    if (!*root) return config_no_memory(err);
+    bare_tasks_remove(*root, NULL);
+    *s = (struct settings){.arena = s->arena, .tree = s->tree};
+    enum status st = retrieval_defaults_add(s->arena, *root, NULL, INHERIT_RUN, &later);
+    if (st == ST_OK) st = settle(s, *root, &later);
+    return st == ST_NOMEM ? config_no_memory(err) : st;
 }
 
 /* A stored text is complete: it includes no files, has no short forms, and gets no defaults of retrieval. */
@@ -181,6 +212,7 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
     if (st == ST_OK) st = fill(s, &root, name, how != LOAD_STORED, sets, n_sets, err);
+    if (st == ST_USAGE && bare_tasks_are_in_doubt(s)) st = settle_without_bare_tasks(s, &root, err);
     struct node *written = s->tree->written;
     if (st == ST_OK)
         st = how == LOAD_FILE_TO_MEASURE ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
@@ -270,6 +302,7 @@ static enum status inherit_keys(struct settings *s, const char *config, enum inh
     if (config)
         TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
                        &earlier, err));
+    bare_tasks_remove(root, how == INHERIT_RUN ? earlier : NULL);
     TRY(open_keys_fill(s, root, earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);

@@ -159,6 +159,7 @@ enum status short_forms_keep_bare_tasks(struct settings *s, struct node *layer,
         }
         tasks->items[i] = node_map(s->arena, name->at);
         if (!tasks->items[i]) return config_no_memory(err);
+        tasks->items[i]->is_bare = true;
     }
     return ST_OK;
 }
@@ -169,6 +170,7 @@ static enum status add_labels(struct arena *a, struct node *tasks, struct error 
 {
     for (size_t i = 0; tasks && tasks->kind == NODE_MAP && i < tasks->n; i++) {
         struct node *task = tasks->items[i];
+        if (task->n > 0) task->is_bare = false; /* a higher layer has given it keys */
         if (task->kind != NODE_MAP || node_get(task, "label") ||
             node_get(task, "retrieve"))
             continue;

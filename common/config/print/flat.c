@@ -329,6 +329,12 @@ static enum status flat_valid_where(struct flattening *f)
     return add(f, "data.valid.files where");
 }
 
+/* For any other task, `standardize: auto` and true are the same. */
+static bool is_weighted_regression(const struct task_cfg *t)
+{
+    return (t->loss == LOSS_MSE || t->loss == LOSS_HUBER) && t->weight != 1;
+}
+
 static enum status flat_option(struct flattening *f, const struct option_row *row,
                                const char *struct_base, const char *key)
 {
@@ -352,6 +358,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
     default:
         if (!strcmp(key, "train.epochs")) flag = auto_epochs_is_set(f->s);
         if (!strcmp(o->key, "own_dim")) flag = true; /* auto stands for its number by now */
+        if (!strcmp(o->key, "standardize")) flag &= is_weighted_regression((const void *)base);
         put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
         return add(f, key);
     }

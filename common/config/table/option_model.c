@@ -336,8 +336,9 @@ static const struct option task_rows[] = {
          "Condition under which the label is valid. Other rows are skipped for this task."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
      .shapes = SHAPES_TRAINING,
-     .help = "Weight of the task's loss. For mse and huber, mtps adjusts it to the "
-             "unit of the label (docs/reference/values.md#labels)."},
+     .help =
+         "Weight of the task's loss. For mse and huber, `standardize` says whether it "
+         "multiplies the standardised or the raw loss."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce",
@@ -366,11 +367,14 @@ static const struct option task_rows[] = {
      AT(task_cfg, huber_delta), .flags = OPTION_ABOVE_MIN, .shapes = SHAPES_MODEL,
      .help =
          "The Huber loss is quadratic for errors up to this size and linear above it."},
-    {"standardize", OPTION_BOOL, .def = "true", AT(task_cfg, standardize),
-     .shapes = SHAPES_TRAINING, .since = "0.7.0", .unhashed = UNHASHED_ALWAYS,
+    {"standardize", OPTION_BOOL, .def = "auto", .word = "auto", AT(task_cfg, standardize),
+     FLAG(task_cfg, standardize_is_auto), .shapes = SHAPES_TRAINING, .since = "0.7.0",
+     .unhashed = UNHASHED_ALWAYS,
      .help =
          "Lets mse and huber learn large or small labels in standard units. Predictions "
-         "keep the label's unit (docs/reference/values.md#labels)."},
+         "keep the label's unit. With true, `weight` multiplies the standardised loss, and "
+         "with false the raw loss. auto is like true, but a weight below 1 for large labels, "
+         "or above 1 for small ones, multiplies the raw loss (docs/reference/values.md#labels)."},
     {"list_weight", OPTION_REAL, .def = "0", .min = 0, .max = 1000,
      AT(task_cfg, list_weight), .shapes = SHAPES_MODEL, .since = "0.6.0", .unhashed = "0",
      .help =

@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/math/target.h"
 #include "data/feature/fit_values.h"
+#include "data/feature/label_rules.h"
 #include "data/feature/task_columns.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/fit/repeats.h"
@@ -235,37 +236,31 @@ static struct label_scale scale_of(const struct task_cfg *t, const struct label_
     return variance > 0 ? (struct label_scale){mean, sqrt(variance)} : (struct label_scale){0};
 }
 
-/* Labels such as ratings are learnt well as they are, and servers of every release can score them. */
-static bool has_usual_size(struct label_scale s)
-{
-    return s.spread >= 0.25 && s.spread <= 2 && fabs(s.mean) <= 100;
-}
-
 /* About the loss of predicting the mean. It is at least 1, which stands for any loss without a unit. */
 static double usual_loss(const struct task_cfg *t, const struct label_summary *l)
 {
     return t->loss_expression.text ? 1 : fmax(1, fit_loss_of_error(t, scale_of(t, l).spread));
 }
 
-/* A loss in squared seconds would decide the shared layers alone. So even without a scale, no task's
- * loss may be more than twice that of another. */
+/* The unit factor of an output that cannot be standardised. A loss in squared seconds would decide
+ * the shared layers alone, so it may be at most twice that of a task without a unit. */
 static double weight_cap(const struct fitting *g, const struct summary *s, size_t task)
 {
     const struct settings *settings = g->schema->settings;
-    double least = INFINITY;
-    for (size_t k = 0; k < settings->n_tasks; k++) {
-        const struct task_cfg *t = &settings->tasks[k];
-        if (k != task && t->weight > 0)
-            least = fmin(least, t->standardize ? 1 : usual_loss(t, &s->labels[k]));
-    }
-    return fmin(1, 2 * least / usual_loss(&settings->tasks[task], &s->labels[task]));
+    for (size_t k = 0; k < settings->n_tasks; k++)
+        if (k != task && settings->tasks[k].weight > 0)
+            return fmin(1, 2 / usual_loss(&settings->tasks[task], &s->labels[task]));
+    return 1;
 }
 
 static void fit_unit(struct fitting *g, const struct summary *s, size_t k)
 {
     const struct task_cfg *t = &g->schema->settings->tasks[k];
     const struct label_scale scale = scale_of(t, &s->labels[k]);
-    if (t->standardize && !has_usual_size(scale)) g->fit->label_scales[k] = scale;
+    g->fit->label_facts[k] = (struct label_facts){scale, fit_loss_of_error(t, scale.spread),
+                                                  s->labels[k].n_placeholders};
+    if (!t->standardize || label_rules_is_usual_size(scale)) return;
+    if (!label_rules_needs_raw_output(t, scale)) g->fit->label_scales[k] = scale;
     g->fit->weight_caps[k] = weight_cap(g, s, k);
 }
 

@@ -31,7 +31,7 @@ BASE = {
 ROWS, DENSE = "tables.default.optimizer", "train.optimizer"
 SCALED_WATCH = {"tasks.watch": {"label": "seconds", "loss": "mse"}}
 WATCH = {**SCALED_WATCH, "tasks.watch.standardize": False}
-# The weight of a formula has no cap, so this task drowns the others.
+# Like any raw loss in seconds, this formula drowns the others.
 HEAVY_WATCH = {**WATCH, "tasks.watch.loss_expression": "(label - prediction) * (label - prediction)"}
 LIGHT_WATCH = {**WATCH, "tasks.watch.weight": 0.0001}
 LIKE = {"tasks.like": {"label": "like"}}
@@ -64,12 +64,12 @@ CHANGES = [
     ("", SCALED_WATCH, {"tasks.watch": None}, "kept kept"),
     ("tasks.TASK.standardize", WATCH, {"tasks.watch.standardize": True}, "fresh fresh"),
     ("", {}, WATCH, "kept fresh"),
-    ("", WATCH, {"tasks.watch": None}, "fresh fresh"),
+    ("", WATCH, {"tasks.watch": None}, "fresh none"),
     ("tasks.TASK.weight", HEAVY_WATCH, {"tasks.watch.weight": 0}, "fresh none"),
     ("tasks.TASK.weight", {**LR, **LIKE, "tasks.click.weight": 1000}, {"tasks.click.weight": 1}, "fresh converted"),
     ("tasks.TASK.label", HEAVY_WATCH, {"tasks.watch.label": "seconds / 200"}, "fresh none"),
     ("tasks.TASK.loss", HEAVY_WATCH, {"tasks.watch.loss": "huber", "tasks.watch.loss_expression": None}, "fresh none"),
-    ("tasks.TASK.huber_delta", HUBER, {"tasks.watch.huber_delta": 0.1}, "converted fresh"),
+    ("tasks.TASK.huber_delta", HUBER, {"tasks.watch.huber_delta": 0.1}, "fresh none"),
     ("*.list_weight", {}, {**LISTS, "tasks.click.list_weight": 5}, "kept converted"),
     ("*.list_weight", {**LISTS, "tasks.click.list_weight": 50}, {"tasks.click.list_weight": 0}, "fresh fresh"),
     ("*.loss_expression", {"tasks.click.loss_expression": "999 * (label - prediction) * (label - prediction)"}, {"tasks.click.loss_expression": None}, "fresh fresh"),

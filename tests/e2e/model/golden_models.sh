@@ -7,7 +7,7 @@
 # shellcheck shell=bash
 declare -A golden=(
     [mmoe]=3fae03361483e2b905f13d1eb888ddaf
-    [ple]=0960be94b6b88fd919f2317cd0f61140
+    [ple]=160d76c22c683130c340c8ca5b8c3ebb
     [cgc]=c2377b824865c7f08ec1ab30b40f6d70
     [deepfm]=83dfe6c3d071b774f856db38b9fd6d78
     [wide_deep]=f154d1f2412ff89cc3072a596eda121d

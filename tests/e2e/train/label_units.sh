@@ -81,7 +81,8 @@ hot run first data.train=unlabelled.csv train.max_steps=0
 same_bytes "  keeps the scores without labels" first.csv <(scores run)
 
 train raw tasks.y.standardize=false
-holds "  learns next to nothing" "$(figure raw y.rmse) > 700"
+check "  warns of its raw loss" grep -q 'task y: .*may drown the other tasks' "$err"
+holds "  which drowns the click" "$(figure raw click.auc) < $(figure alone click.auc) - 0.05"
 hot run raw && learns run
 
 # The unit changes in the files, where no key shows it.

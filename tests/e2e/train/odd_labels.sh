@@ -119,7 +119,7 @@ check "  and is a part of the mean, 0.209" awk -F, 'NR > 1 { sum += $3 } END { e
 rows 5 >units.csv && rows 6 >later.csv
 auc_of_like() { train units.csv --set data.eval=later.csv "$@" 2>"$err" | awk '$1 == "like" && $2 == "auc" { print $3; exit }'; }
 alone=$(auc_of_like)
-for keys in 'loss: huber, huber_delta: 100000' 'loss: mse, weight: 0.5' 'loss: mse'; do
+for keys in 'loss: huber, huber_delta: 100000' 'loss: mse, weight: 0.5, standardize: true' 'loss: mse'; do
     task=(--set "tasks.watch={label: 1000 * seconds, $keys}")
     check "milliseconds with $keys leave like alone" awk "BEGIN { exit !($(auc_of_like "${task[@]}") > $alone - 0.02) }"
 done
