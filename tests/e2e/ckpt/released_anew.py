@@ -1,0 +1,204 @@
+"""Runs the configurations and commands of earlier releases anew, and compares the outcomes with theirs.
+
+    released_anew.py stored N          in the unpacked released/N.tar.*: trains its runs again
+    released_anew.py scripts           runs SCRIPTS, and compares with released/outcomes.jsonl
+    released_anew.py record RELEASE    rewrites that release's lines of the file; MTPS must be its program
+
+Exit codes, tasks, rows, steps and the steps of checkpoints must be equal. Weights must agree in two digits.
+A new training need not have the old bits, so a metric may be a little worse, and any amount better.
+"""
+
+import json
+import os
+import random
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+MTPS = os.environ["MTPS"]
+OUTCOMES = Path(__file__).resolve().parent / "released" / "outcomes.jsonl"
+# By how much a metric may fall, and by what share an error may grow.
+MAY_FALL = {"auc": 0.02, "recall@20": 0.02}
+MAY_GROW = {"logloss": 0.02, "rmse": 0.03}
+
+# The options of `mtps train` behind the stored runs. Archives 2 and 3 list theirs in variants.txt.
+STORED = {
+    "4": ["graph -c graph.yaml", "counted -c counted.yaml"],  # not pairs, whose defaults changed in 0.5.0
+    "5": ["chain -c chain.yaml --until 30"],
+    "6": ["half -c half.yaml", "lists -c lists.yaml"],
+    "7": ["short short.yaml", "grown grown.yaml", "lists lists.yaml", "auto auto.yaml --until 200"],
+}
+
+CONFIG = """version: 2
+data: {train: {files: [day1.csv]}, eval: {files: [test.csv]}}
+features: [{names: [user_id, video_id]}]
+tables: {default: {dim: 4, optimizer: {adagrad: {lr: 0.1}}}}
+model: {type: share_bottom, bottom: {layers: [16]}, towers: {layers: [8]}}
+train: {batch_size: 32, optimizer: {adam: {lr: 0.01}}}
+tasks:
+  click: {label: click}
+"""
+TRAIN = "train -c m.yaml --run-dir run"
+HOT = "train -c m.yaml --run-dir next --set 'hot_start={from: run, mode: all}'"
+DRAFT = "init --data clicks.csv --label click --quick -o draft.yaml"
+SIX, SEVEN = ["0.6.0"], ["0.7.0"]
+BOTH = SIX + SEVEN
+
+
+def watch(keys):
+    return f"  watch: {{{keys}}}\n"
+
+
+# A name: the releases whose outcomes hold, the end of m.yaml, and commands. Where the releases disagree,
+# that one holds which did what the file says.
+SCRIPTS = {
+    "a weight that makes up for seconds": (SIX, watch("label: seconds, loss: mse, weight: 0.001"), [TRAIN]),
+    "a larger weight": (SIX, watch("label: seconds, loss: mse, weight: 0.01"), [TRAIN]),
+    "a smaller weight": (BOTH, watch("label: seconds, loss: mse, weight: 0.0001"), [TRAIN]),
+    "a weight for huber": (SIX, watch("label: seconds, loss: huber, weight: 0.1"), [TRAIN]),
+    "a weight for a formula": (
+        SIX, watch("label: seconds, loss: mse, weight: 0.02, loss_expression: abs(label - prediction)"), [TRAIN]),
+    "a weight for small labels": (BOTH, watch("label: seconds / 1000, loss: mse, weight: 1000"), [TRAIN]),
+    "labels of the usual size": (SIX, watch("label: seconds / 20, loss: mse"), [TRAIN]),
+    "no weight": (SEVEN, watch("label: 1000 * seconds, loss: mse"), [TRAIN]),
+    "a weight above 1": (SEVEN, watch("label: seconds, loss: mse, weight: 3"), [TRAIN]),
+    "a task that is commented out": (
+        SIX, "  share:\n    # label: is_share\n",
+        [f"{TRAIN} --until 50", TRAIN, "eval run -c m.yaml", "export run -o bundle", "eval bundle -c m.yaml"]),
+    "a bare task": (SEVEN, "  like:\n", [TRAIN]),
+    "periods of checkpoints": (
+        BOTH, "checkpoint: {every: 50 steps}\n",
+        [f"{TRAIN} --until 70", TRAIN, f"{TRAIN} --set train.epochs=2", f"{TRAIN} --set tables.default.dim=8"]),
+    "the next day": (BOTH, "", [TRAIN, f"{HOT} --set data.train.files=[day2.csv]"]),
+    "the same day again": (BOTH, "", [TRAIN, HOT]),
+    "a growing log": (SEVEN, "", [TRAIN, f"{HOT} --set data.train.files=[day1.csv,day2.csv]"]),
+    "an added task": (BOTH, "", [TRAIN, f"{HOT} --set data.train.files=[day2.csv] --set tasks.like.label=like"]),
+    # A newer draft is another model, so it has no --run-dir, and only exit codes are compared.
+    "a draft": (
+        SIX, "",
+        [DRAFT, "train -c draft.yaml", "eval runs/draft", "predict runs/draft -o a.csv", "importance runs/draft",
+         "export runs/draft -o bundle", "eval bundle", "predict --bundle bundle -o b.csv",
+         "verify-export runs/draft --bundle bundle", "ckpt merge runs/draft -o merged", "eval merged",
+         "train -c draft.yaml --set name=paused --until 3", "eval runs/paused",
+         "train -c draft.yaml --set name=split --set 'data.eval.where=time > 1709500000' --dry-run"]),
+}  # fmt: skip
+
+
+def write_logs(folder):
+    draw = random.Random(1).random  # its sequence is the same in every version of Python
+    keen, appeal, loved = ([draw() for _ in range(30)] for _ in range(3))
+    for day, name in enumerate(["day1", "day2", "test"]):
+        lines = ["time,user_id,video_id,click,like,seconds"]
+        for n in range(4000):
+            user, video = int(30 * draw()), int(30 * draw())
+            click, like = draw() < keen[user] * appeal[video], draw() < 0.5 * loved[video] ** 2
+            time, seconds = 1709251200 + 86400 * day + 20 * n, 100 * loved[video] * (0.5 + draw())
+            lines.append(f"{time},u{user},v{video},{click:d},{like:d},{seconds:.1f}")
+        (folder / f"{name}.csv").write_text("\n".join(lines) + "\n")
+    (folder / "clicks.csv").write_text("".join(line.rsplit(",", 2)[0] + "\n" for line in lines))
+
+
+def weights_of(run, tasks):
+    """Release 0.7.0 logs a weight that differs from the written one, and later releases store it."""
+    config = (run / "config.yaml").read_text().split("\ntasks:\n")[1]
+    weights = dict(re.findall(r"^  (\w+):\n(?:    .*\n)*?    weight: (.*)", config, re.M))
+    if (run / "decisions.json").exists():
+        decided = json.loads((run / "decisions.json").read_text())["decisions"]
+        weights |= {task: decided[key]["value"] for task in tasks if (key := f"tasks.{task}.weight") in decided}
+    else:
+        for log in run.glob("logs/*"):
+            weights |= re.findall(r"task (\w+) has the weight (\S+),", log.read_text())
+    return {task: float(f"{float(weights[task]):.2g}") for task in tasks}
+
+
+def outcome_of(run):
+    lines = [json.loads(line) for line in (run / "metrics.jsonl").read_text().splitlines()]
+    outcome = {"checkpoints": sorted({line["step"] for line in lines if line["kind"] == "checkpoint"})}
+    if (run / "result.json").exists():
+        result = json.loads((run / "result.json").read_text())
+        outcome |= {"rows": result["rows"], "steps": result["steps"], "tasks": sorted(result["eval"])}
+        outcome["quality"] = {
+            f"{task} {metric}": round(value, 5)
+            for task, metrics in result["eval"].items()
+            for metric, value in metrics.items()
+            if metric in MAY_FALL | MAY_GROW
+        }
+    return outcome
+
+
+def execute(words, folder):
+    threads = ["--set", "cluster.threads=1"] if words[0] == "train" else []
+    done = subprocess.run([MTPS, *words, *threads], cwd=folder, capture_output=True, text=True, check=False)
+    if done.returncode not in (0, 75, 78):
+        print(shlex.join(words), done.stderr[-500:], file=sys.stderr)
+    return done.returncode
+
+
+def run_script(ending, commands):
+    outcomes = []
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        write_logs(folder)
+        (folder / "m.yaml").write_text(CONFIG + ending)
+        for words in map(shlex.split, commands):
+            outcome = {"exit": execute(words, folder)}
+            if "--run-dir" in words and outcome["exit"] in (0, 75):
+                run = folder / words[words.index("--run-dir") + 1]
+                outcome |= outcome_of(run)
+                outcome["weights"] = weights_of(run, outcome.get("tasks", []))
+            outcomes.append(outcome)
+    return outcomes
+
+
+def differences(what, then, now):
+    for key in sorted(then.keys() - {"quality"}):
+        if then[key] != now.get(key):
+            yield f"{what}: {key} was {then[key]}, and is {now.get(key)}"
+    for name, old in then.get("quality", {}).items():
+        new, metric = now.get("quality", {}).get(name, float("nan")), name.split()[-1]
+        if not (new >= old - MAY_FALL[metric] if metric in MAY_FALL else new <= old * (1 + MAY_GROW[metric])):
+            yield f"{what}: {name} was {old}, and is {new}"
+
+
+def check_stored(archive):
+    for line in STORED.get(archive) or Path("variants.txt").read_text().splitlines():
+        name, *options = line.split()
+        config = ["-c", "config.yaml"] if archive == "2" else []
+        then = {"exit": 75 if "--until" in options else 0} | outcome_of(Path("runs", name))
+        now = {"exit": execute(["train", *config, *options, "--run-dir", f"anew/{name}"], ".")}
+        if now["exit"] == then["exit"]:
+            now |= outcome_of(Path("anew", name))
+        yield from differences(name, then, now)
+
+
+def recorded():
+    lines = map(json.loads, OUTCOMES.read_text().splitlines())
+    return {(release, name): outcomes for release, name, outcomes in lines}
+
+
+def check_scripts():
+    known = recorded()
+    for name, (releases, ending, commands) in SCRIPTS.items():
+        outcomes = run_script(ending, commands)
+        for release in releases:
+            for command, then, now in zip(commands, known[release, name], outcomes, strict=True):
+                yield from differences(f"{release}, {name}, mtps {command}", then, now)
+
+
+def record(release):
+    if release not in subprocess.check_output([MTPS, "version"], text=True).splitlines()[0]:
+        sys.exit(f"MTPS is not release {release}")
+    known = {key: outcomes for key, outcomes in recorded().items() if key[0] != release}
+    for name, (releases, ending, commands) in SCRIPTS.items():
+        if release in releases:
+            known[release, name] = run_script(ending, commands)
+    OUTCOMES.write_text("".join(json.dumps([*key, known[key]]) + "\n" for key in sorted(known)))
+    return []
+
+
+if __name__ == "__main__":
+    action = {"stored": check_stored, "scripts": check_scripts, "record": record}[sys.argv[1]]
+    sys.exit("\n".join(action(*sys.argv[2:])) or 0)
