@@ -1,6 +1,6 @@
-# What the first rows say about the keys that a short file leaves open.
+# What the rows say about the keys that a short file leaves open.
 mtps_library(from_rows
-  SOURCES config/from_rows.c config/row_sample.c
+  SOURCES config/from_rows.c config/plain_columns.c
   PUBLIC mtps::base mtps::config
   PRIVATE mtps::init mtps::raw)
 

@@ -5,8 +5,7 @@
 #include <string.h>
 
 #include "cli/config/bare_columns.h"
-#include "cli/config/row_sample.h"
-#include "cli/init/guess_impl.h"
+#include "cli/config/plain_columns.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/config/config.h"
@@ -16,34 +15,31 @@
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
-/* Quantile buckets need no scale, and suit skewed numbers, outliers and missing values alike. */
-enum { BUCKETS = 32 };
+/* Every start of a job reads the sample, so it has few rows, and fewer if they are wide. */
+enum { MOST_ROWS = 20000, LEAST_ROWS = 200, MOST_CELLS = 4000000 };
 enum { NAMES_SHOWN = 6 };
-
-enum reading { AS_ID, AS_NUMBER, AS_LIST, AS_VECTOR, AS_DOUBTFUL_ID, N_READINGS };
 
 struct settling {
     struct settings *s;
     struct raw_columns columns;
     struct schema *schema;
-    struct row_sample sample;
-    struct buffer names[N_READINGS]; /* the first features with each reading */
-    size_t n_names[N_READINGS];
+    struct guess *guess;                /* of the columns that the open keys need */
+    struct buffer names[N_PLAIN_KINDS]; /* the first features of each kind */
+    size_t n_names[N_PLAIN_KINDS];
     bool tells;
 };
 
-/* The other values are then bad rows, which training reports. */
-static bool nearly_all(size_t part, size_t whole)
+/* A name that is no column has no values to sample, just like a counter. */
+static int owner_of(const struct raw_columns *columns, const char *name)
 {
-    return part > 0 && 10 * part >= 9 * whole;
+    for (size_t i = 0; i < columns->n; i++)
+        if (!strcmp(columns->names[i], name)) return columns->owner[i];
+    return COLUMN_OF_COUNTER;
 }
 
 static bool has_column(const struct raw_columns *columns, const char *name)
 {
-    for (size_t i = 0; i < columns->n; i++)
-        if (!strcmp(columns->names[i], name))
-            return columns->owner[i] != COLUMN_OF_COUNTER;
-    return false;
+    return owner_of(columns, name) != COLUMN_OF_COUNTER;
 }
 
 /* ---- features ---- */
@@ -64,77 +60,31 @@ static bool identifies(const struct settings *s, const char *name)
            (s->retrieve && is_same(s->retrieve->item_column, name));
 }
 
-/* The separator of a column of lists, or 0. */
-static char separator_of(const struct sampled_column *c)
-{
-    if (2 * c->arrays > c->present) return ',';
-    for (size_t k = 0; ROW_SAMPLE_SEPARATORS[k]; k++)
-        if (20 * c->lists[k] > c->present) return ROW_SAMPLE_SEPARATORS[k];
-    return 0;
-}
-
-/* Ids fill their range, with a standard deviation near 0.29 of it. Amounts have thin tails. */
-static bool is_spread_like_ids(const struct sampled_column *c)
-{
-    const double least = 0.2 * (c->high - c->low);
-    return !c->fractions && c->squares > least * least * (double)c->numbers;
-}
-
-/* Values cannot tell whole amounts from ids, nor the list 3,17 from a decimal comma. There the name
- * decides. */
-static enum reading reading_of(const struct settings *s, const struct sampled_column *c)
-{
-    const unsigned hints = guess_hints(c->name);
-    const bool is_numeric = nearly_all(c->numbers, c->present);
-    if (identifies(s, c->name)) return AS_ID;
-    if (nearly_all(c->vectors, c->present)) return AS_VECTOR;
-    if (separator_of(c) && (!is_numeric || hints & HINT_KEY)) return AS_LIST;
-    if (hints & (HINT_USER | HINT_ITEM)) return AS_ID;
-    const bool has_many = c->distinct.n > BUCKETS;
-    if (is_numeric && c->fractions && (has_many || !(hints & HINT_ID))) return AS_NUMBER;
-    if (hints & HINT_KEY) return AS_ID;
-    if (is_numeric && has_many && hints & (HINT_NUMBER | HINT_AMOUNT | HINT_TIME))
-        return AS_NUMBER;
-    /* An amount does little harm as an id if each of its values has enough rows. */
-    size_t rows_of_value = 2;
-    if (4 * c->numbers > c->present) rows_of_value = is_spread_like_ids(c) ? 5 : 50;
-    if (hints & HINT_NUMBER) rows_of_value = 50;
-    const bool is_thin = has_many && rows_of_value * c->distinct.n > c->present;
-    return is_thin || !c->present ? AS_DOUBTFUL_ID : AS_ID;
-}
-
-static enum reading reading_of_counter(const struct counter_cfg *c)
-{
-    return c && c->kind != COUNTER_LIST && c->gives != COUNTER_SESSION ? AS_NUMBER
-                                                                       : AS_ID;
-}
-
 static enum status settle_feature(struct settling *x, const char *name, struct error *err)
 {
-    const struct sampled_column *c = row_sample_find(&x->sample, name);
-    const enum reading as =
-        c ? reading_of(x->s, c) : reading_of_counter(counter_named(&x->s->data, name));
-    char keys[64] = "{}";
-    if (as == AS_NUMBER) snprintf(keys, sizeof keys, "{bucketize: %d}", BUCKETS);
-    if (c && as == AS_VECTOR)
-        snprintf(keys, sizeof keys, "{kind: dense, width: %zu}", c->width);
-    if (c && as == AS_LIST)
-        snprintf(keys, sizeof keys, "{split: \"%c\", pool: mean}", separator_of(c));
-    if (x->n_names[as]++ < NAMES_SHOWN)
-        buffer_printf(&x->names[as], "%s%s", x->names[as].n ? ", " : "", name);
-    return open_keys_note_feature(x->s, name, keys, err);
+    struct guess_column *c = guess_find(x->guess, name);
+    if (c && identifies(x->s, name)) c->said = SAID_TOKEN;
+    const struct plain_reading r =
+        c ? plain_column_feature(x->guess, c)
+          : plain_column_counter(x->guess, counter_named(&x->s->data, name));
+    TRY(guess_status(x->guess, ST_OK, err));
+    if (r.warning && x->tells) log_line(LOG_WARN, "config", "%s", r.warning);
+    if (x->n_names[r.kind]++ < NAMES_SHOWN)
+        buffer_printf(&x->names[r.kind], "%s%s", x->names[r.kind].n ? ", " : "", name);
+    return open_keys_note_feature(x->s, name, r.keys, r.reason, err);
 }
 
 static void tell_features(struct settling *x)
 {
-    static const char *const words[] = {
-        [AS_NUMBER] = "numbers", [AS_LIST] = "lists of ids", [AS_VECTOR] = "vectors"};
-    for (size_t as = AS_NUMBER; as < N_READINGS; as++) {
+    static const char *const words[] = {[PLAIN_NUMBER] = "numbers",
+                                        [PLAIN_LIST] = "lists of ids",
+                                        [PLAIN_VECTOR] = "vectors"};
+    for (size_t as = PLAIN_NUMBER; as < N_PLAIN_KINDS; as++) {
         struct buffer *names = &x->names[as];
         if (x->n_names[as] > NAMES_SHOWN)
             buffer_printf(names, " and %zu more", x->n_names[as] - NAMES_SHOWN);
         if (!names->n || names->failed) continue;
-        if (as != AS_DOUBTFUL_ID)
+        if (as != PLAIN_DOUBTFUL_ID)
             log_line(LOG_INFO, "config", "these columns hold %s: %s", words[as],
                      names->text);
         else
@@ -142,31 +92,26 @@ static void tell_features(struct settling *x)
                      "these columns are read as ids, but may be numbers or have too many "
                      "values: %s; write {name: NAME, bucketize: %d} for a number, "
                      "or {name: NAME} for an id",
-                     names->text, BUCKETS);
+                     names->text, PLAIN_BUCKETS);
     }
 }
 
 /* ---- tasks ---- */
 
-/* Two values, such as -1 and 1, are classes in another spelling, and a few stray values are bad
- * rows. Training explains both. */
 static enum status settle_loss(const struct settling *x, const struct task_cfg *t,
                                struct error *err)
 {
-    enum { LARGEST_RATING = 10 };
-    const struct sampled_column *c = row_sample_find(&x->sample, t->label.text);
-    if (!c || !nearly_all(c->numbers, c->present)) return ST_OK;
-    if (c->distinct.n <= 2 || 100 * (c->negative + c->above_one) < c->numbers)
-        return ST_OK;
-    if (c->distinct.n == 3 && c->negative)
-        return ST_OK; /* -1 may stand for a missing label */
-    /* The squared errors of a large amount would drown the other tasks. */
-    bool is_large = c->largest > LARGEST_RATING && 100 * c->negative < c->numbers;
-    const char *keys = is_large ? "{loss: log_mse}" : "{loss: mse}";
-    if (x->tells)
+    const struct guess_column *c = guess_find(x->guess, t->label.text);
+    if (!c) return ST_OK;
+    const struct plain_reading r = plain_column_loss(x->guess, c, t->name);
+    TRY(guess_status(x->guess, ST_OK, err));
+    if (x->tells && r.warning)
+        log_line(LOG_WARN, "config", "%s", r.warning);
+    else if (x->tells && r.kind == PLAIN_NUMBER)
         log_line(LOG_INFO, "config",
-                 "the label of task %s is an amount, so the task has %s", t->name, keys);
-    return open_keys_note_task(x->s, t->name, keys, err);
+                 "the label of task %s is an amount, so a new task gets %s", t->name,
+                 r.keys);
+    return open_keys_note_task(x->s, t->name, r.keys, r.reason, err);
 }
 
 /* ---- a share of the rows ---- */
@@ -207,20 +152,20 @@ static void put_hashed(const struct settling *x, const char *text, struct buffer
 static bool put_varied_columns(const struct settling *x, struct buffer *values)
 {
     enum { MOST_COLUMNS = 6, FEWEST_KEYS = 100, ENOUGH_KEYS = 1000000000 };
-    const struct sampled_column *taken[MOST_COLUMNS];
+    const struct guess_column *taken[MOST_COLUMNS];
     double keys = 1;
     for (size_t n = 0; n < MOST_COLUMNS && keys < ENOUGH_KEYS; n++) {
-        const struct sampled_column *best = NULL;
+        const struct guess_column *best = NULL;
         for (size_t i = 0; i < x->columns.n && x->columns.owner[i] == -1; i++) {
-            const struct sampled_column *c =
-                row_sample_find(&x->sample, x->columns.names[i]);
-            bool is_free = !c->arrays && !c->vectors;
+            const struct guess_column *c = guess_find(x->guess, x->columns.names[i]);
+            bool is_free = !c->profile->arrays && c->profile->width < 2;
             for (size_t k = 0; k < n; k++) is_free &= taken[k] != c;
-            if (is_free && c->distinct.n > (best ? best->distinct.n : 2)) best = c;
+            if (is_free && c->profile->tally.n > (best ? best->profile->tally.n : 2))
+                best = c;
         }
         if (!best) break;
         taken[n] = best;
-        keys *= (double)best->distinct.n;
+        keys *= (double)best->profile->tally.n;
         put_hashed(x, best->name, values);
     }
     return keys >= FEWEST_KEYS;
@@ -270,23 +215,50 @@ static enum status settle_share(const struct settling *x, struct error *err)
 
 /* ---- the whole ---- */
 
+static enum status want_column(struct settling *x, const char *name, struct error *err)
+{
+    if (guess_find(x->guess, name) || !has_column(&x->columns, name)) return ST_OK;
+    return guess_add_column(x->guess, name, owner_of(&x->columns, name), err);
+}
+
+static enum status want_columns(struct settling *x, struct error *err)
+{
+    const struct settings *s = x->s;
+    TRY(guess_reserve_columns(x->guess, x->columns.n, err));
+    for (size_t i = 0; i < x->schema->n_features; i++)
+        if (open_keys_has_feature(s, x->schema->features[i].cfg))
+            TRY(want_column(x, x->schema->features[i].name, err));
+    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
+        if (open_keys_has_loss(s, t)) TRY(want_column(x, t->label.text, err));
+    bool hashes_rows = open_keys_share(s) && !s->data.time.text && !splits_by_group(s);
+    for (size_t i = 0; hashes_rows && i < x->columns.n && x->columns.owner[i] == -1; i++)
+        TRY(want_column(x, x->columns.names[i], err));
+    return ST_OK;
+}
+
 static enum status read_sample(struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
     TRY(raw_columns_read(&s->data, &s->data.train, &x->columns, err));
     TRY(schema_build(s, &x->columns, false, &x->schema, err));
-    for (size_t i = 0; i < x->schema->n_features; i++) {
-        const struct schema_feature *f = &x->schema->features[i];
-        if (open_keys_has_feature(s, f->cfg) && has_column(&x->columns, f->name))
-            TRY(row_sample_want(&x->sample, f->name, err));
-    }
-    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
-        if (open_keys_has_loss(s, t) && has_column(&x->columns, t->label.text))
-            TRY(row_sample_want(&x->sample, t->label.text, err));
-    bool hashes_rows = open_keys_share(s) && !s->data.time.text && !splits_by_group(s);
-    for (size_t i = 0; hashes_rows && i < x->columns.n && x->columns.owner[i] == -1; i++)
-        TRY(row_sample_want(&x->sample, x->columns.names[i], err));
-    return row_sample_read(&x->sample, &s->data, err);
+    TRY(guess_create(&x->guess, err));
+    x->guess->data = s->data;
+    TRY(want_columns(x, err));
+    if (!x->guess->n_columns) return ST_OK;
+    const uint64_t rows = LEAST_ROWS + MOST_CELLS / x->guess->n_columns;
+    struct row_sample sample = {rows < MOST_ROWS ? rows : MOST_ROWS, .filters = true,
+                                .skips_bad_files = true};
+    enum status st = guess_profile_sample(x->guess, &sample, err);
+    if (!s->data.train.where.text || (st == ST_OK ? sample.n_rows > 0 : st != ST_USAGE))
+        return st;
+    /* Training reports a filter that is wrong or leaves no row. */
+    if (st == ST_OK && sample.is_partial && x->tells)
+        log_line(
+            LOG_WARN, "config",
+            "no sampled row passes data.train.where, so the other rows decide the kinds of plain columns; "
+            "check them with mtps config show");
+    sample.filters = false;
+    return guess_profile_sample(x->guess, &sample, err);
 }
 
 static enum status note_findings(struct settling *x, struct error *err)
@@ -314,7 +286,7 @@ static enum status settle_unread(const struct settling *x, struct error *err)
             LOG_WARN, "config",
             "the rows cannot be read before training, so a new model takes every plain column "
             "in `features` for ids; write {name: NAME, bucketize: %d} for a number",
-            BUCKETS);
+            PLAIN_BUCKETS);
     return ST_OK;
 }
 
@@ -334,8 +306,8 @@ enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
     TRY(bare_columns_settle(s, err));
     struct settling x = {.s = s, .tells = tells};
     enum status st = look_at_rows(&x, err);
-    for (size_t as = 0; as < N_READINGS; as++) buffer_close(&x.names[as]);
-    row_sample_close(&x.sample);
+    for (size_t as = 0; as < N_PLAIN_KINDS; as++) buffer_close(&x.names[as]);
+    guess_destroy(x.guess);
     schema_destroy(x.schema);
     raw_columns_close(&x.columns);
     return st == ST_OK ? settings_inherit(s, NULL, INHERIT_RUN, err) : st;

@@ -1,11 +1,11 @@
-# Drafts of configurations, from the first rows of data files or from PaddleRec and EasyRec files.
+# Drafts of configurations, from a sample of data files or from PaddleRec and EasyRec files.
 mtps_library(init
   SOURCES
     guess.c guess_tools.c
     columns/guess_bad_values.c columns/guess_boolean.c columns/guess_kind.c columns/guess_label.c
     columns/guess_label_values.c columns/guess_leak.c columns/guess_names.c columns/guess_profile.c
     columns/guess_split.c columns/guess_tally.c columns/guess_task.c columns/guess_vocabulary.c
-    columns/guess_words.c
+    columns/guess_commas.c columns/guess_words.c
     impressions/counters.c impressions/list_weights.c impressions/survey.c
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
@@ -17,7 +17,7 @@ mtps_library(init
     log/log_failures.c log/log_false_ids.c log/log_kinds.c log/log_lists.c log/log_roles.c
     log/log_measure.c log/log_order.c log/log_patterns.c
     lists/step.c lists/step_actions.c lists/step_joins.c lists/step_yaml.c
-    sniff/guess_head.c sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
+    sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
     sniff/guess_locale.c sniff/guess_sparse.c sniff/guess_table.c sniff/guess_title_lines.c
     times/formula.c times/parts.c times/prepare.c times/tell.c
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c

@@ -162,7 +162,7 @@ static enum status write_top(struct guess *g, const struct args *a,
     else
         g->origin = arena_printf(
             g->arena, "Drafted by mtps init from %s%llu rows of %s%s%s.",
-            g->whole || g->retrieval ? "all " : "the first ", rows_read(g),
+            g->whole || g->retrieval ? "all " : "a sample of ", rows_read(g),
             g->data.train.files.v[0], a->paddlerec ? " and from " : "",
             a->paddlerec ? a->paddlerec : "");
     g->command =
@@ -268,11 +268,13 @@ static void tell(const struct args *a, struct guess *g)
         const struct guess_column *c = &g->columns[i];
         if (c->kind != GUESS_OUT) continue;
         n_left_out++;
-        if (!strncmp(c->why, GUESS_LEAK, strlen(GUESS_LEAK)))
+        if (c->why == c->leak)
             log_line(LOG_WARN, "init", "dropped column '%s' as a %s; --ids keeps it", c->name, c->why);
-        if (!strcmp(c->why, GUESS_OUTCOME)) outcomes = guess_append(g, outcomes, ", ", c->name);
+        if (c->why == guess_outcome) outcomes = guess_append(g, outcomes, ", ", c->name);
     }
-    if (outcomes) log_line(LOG_INFO, "init", "names that suggest outcomes are no features: %s; --ids keeps one", outcomes);
+    if (outcomes) log_line(LOG_INFO, "init", "names that suggest outcomes are no features: %s; --ids keeps one, and --label predicts it", outcomes);
+    for (size_t k = 0; k < g->n_tasks; k++)
+        if (g->tasks[k].loss == LOSS_LOG_MSE) log_line(LOG_INFO, "init", "%s", guess_log_mse_note(g, g->tasks[k].name));
     drafted_counters_tell(g);
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)
         log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; pass --eval FILE "

@@ -1,4 +1,4 @@
-/* A draft configuration, inferred from the first rows of data files (mtps init).
+/* A draft configuration, inferred from a sample of data files (mtps init).
  * guess_impl.h lists the stages and their files.
  *
  * A guess is for a person to read: whatever is left out is named with the reason. In
@@ -96,6 +96,7 @@ struct guess_column {
     bool has_parts, is_time_part;          /* the formula reads other columns; this is one of those */
     bool read; /* by the expression of a label */
     const char *doubt; /* why it may be known only after the label; NULL: no such sign */
+    const char *leak;  /* that doubt, if the values prove it */
     bool of_path; /* in the names of folders */
     bool has_missing;
     bool unsure;       /* GUESS_ID: whole numbers that may be amounts */
@@ -125,6 +126,8 @@ struct guess_task {
     const char *label; /* expression as it goes into the configuration */
     const char *present; /* expression that excludes odd labels; NULL: none */
     enum loss_kind loss;
+    const char *picked;    /* its column, if no option has named the label */
+    bool is_nearly_always; /* a picked label is 1 in over 99% of the rows */
     const char *note;             /* for the comment; may be NULL */
     const char *options;          /* more keys, as "weight: 0.5"; may be NULL */
     uint64_t labelled, positives; /* rows looked at; positive: more than 0.5 */
@@ -219,6 +222,7 @@ struct guess {
     uint64_t rows_seen, bad_seen;
     double bad_share; /* of rows that are malformed or have a bad value */
     bool whole;  /* rows_seen is all there are */
+    bool is_partly_read; /* the data is too large to be sampled evenly */
     double rows; /* training and evaluation, estimated unless whole */
     struct guess_plan plan;
     const char *origin,
@@ -239,10 +243,9 @@ void guess_destroy(struct guess *g);
 /* A plain model for the number of tasks, which the importers and guess_tune() refine. */
 void guess_plan_default(struct guess *g);
 
-/* The reason of a dropped column begins so when the column reveals a label. */
-#define GUESS_LEAK "label leak: "
 #define GUESS_UNSURE_IDS "the user and the item are a guess from the values; --user and --item name others"
-#define GUESS_OUTCOME "its name suggests an outcome, unknown at prediction time"
+/* The reason of every column that is dropped for its name. */
+extern const char guess_outcome[];
 
 /* The configuration as text; caller frees with mem_free. It parses, which is
  * checked here: ST_INTERNAL when it does not. */

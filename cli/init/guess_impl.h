@@ -1,4 +1,4 @@
-/* The stages of mtps init and what they share. Private to cli/init.
+/* The stages of mtps init and what they share. Short files use the profiles, kinds and losses too.
  *
  * guess_read() runs these stages in order:
  *
@@ -27,10 +27,11 @@
 #define MTPS_DATA_GUESS_IMPL_H
 
 #include "cli/init/guess.h"
+#include "cli/init/columns/guess_commas.h"
 #include "cli/init/columns/guess_tally.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
-#include "data/raw/raw.h"
+#include "data/raw/row_sample.h"
 
 /* ---- what a name says (guess_names.c) ---- */
 
@@ -56,12 +57,13 @@ size_t guess_token(struct text t);
 
 /* ---- what values look like (guess_profile.c) ---- */
 
-enum { LIST_SEPARATORS = 9, SHOWN_TEXTS = 32, PROFILE_WORDS = 8 };
+enum { LIST_SEPARATORS = 9, LIST_COMMA = 1, SHOWN_TEXTS = 32, PROFILE_WORDS = 8 };
 extern const char list_separators[LIST_SEPARATORS];
 
 /* Values as lists cut at one separator. */
 struct list_profile {
     uint64_t rows, cells; /* with the separator; distinct ones of these */
+    uint64_t spaced;      /* of these rows, those with a space */
     uint64_t pieces;      /* of these rows */
     uint64_t fewest, most;
     uint64_t plain;    /* pieces that look like an id or a name */
@@ -89,6 +91,8 @@ struct guess_profile {
     uint64_t values;        /* slot text has several a row */
     uint64_t fewest, most;  /* values of a row that has some */
     uint64_t numbers, whole, zero_led, keys, tokens;
+    uint64_t unreadable; /* values that training would refuse as numbers */
+    struct comma_profile commas;
     uint64_t times[TIME_OTHER]; /* values that read as one */
     uint64_t hours, days;       /* in which there are times: a bit for each remainder of 61 */
     bool token_seen[GUESS_TOKENS];
@@ -105,7 +109,7 @@ struct guess_profile {
     } words[PROFILE_WORDS];
     uint64_t markers; /* values among these that stand for a missing number */
     uint64_t signed_numbers; /* numbers with a sign of a currency or of percent */
-    uint64_t arrays;         /* values like ["a", "b"] */
+    uint64_t arrays;         /* values like ["a", "b"] or [3, 17] */
     /* The usual width of vectors of floats, and its lead over other texts in a vote. */
     size_t width;
     uint64_t width_lead;
@@ -135,39 +139,12 @@ uint64_t guess_two_values(const struct guess_profile *p, size_t two[2]);
 /* Rows to look at: as asked, fewer when the data are very wide. */
 uint64_t guess_rows(const struct guess *g, uint64_t rows);
 
-/* ---- rows of the head, from every file in turn (guess_head.c) ---- */
-
-#define GUESS_ALL_ROWS UINT64_MAX
-
-struct guess_head {
-    /* Shared among the files, but each file gives a minimum. GUESS_ALL_ROWS reads everything. */
-    uint64_t most_rows;
-    const char *const *columns;
-    size_t n_columns;
-    /* Only times_head() computes these. During a visit, numbers[i] is the value of expressions[i]:
-     * NaN if that is missing or no number, and 1 for a NULL expression. */
-    const char *const *expressions;
-    double *numbers;
-    size_t n_expressions;
-    enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
-    void *arg;
-    /* Results: */
-    uint64_t n_rows, n_bad;
-    uint64_t n_true;     /* rows in which the first expression holds; `visit` may then be NULL */
-    char first_bad[512]; /* the place and the fault of the first malformed row */
-    bool whole;      /* the files have no further rows */
-    double all_rows; /* an estimate unless whole */
-};
-/* Calls h->visit() for the first rows of data->train, and stops at its first failure. */
-enum status guess_head(const struct data_cfg *data, struct guess_head *h,
-                       struct error *err) MUST_USE;
-
-/* ---- the same rows with their labels (guess_label_values.c) ---- */
+/* ---- sampled rows with their labels (guess_label_values.c) ---- */
 
 /* The row has a field for each of g->columns. y[k] is the label of task k, or NaN. */
 typedef enum status guess_labeled_fn(void *arg, const struct raw_row *row,
                                      const double *y, struct error *err);
-/* Calls visit() for those of the first rows that pass the filter of data.train. */
+/* Calls visit() for those sampled rows that pass the filter of data.train. */
 enum status guess_label_values(struct guess *g, uint64_t most_rows,
                                guess_labeled_fn *visit, void *arg,
                                struct error *err) MUST_USE;
@@ -184,6 +161,10 @@ bool guess_asks_for_retrieval(const struct guess_request *q);
 enum status guess_layout(struct guess *g, const struct guess_request *q,
                          struct error *err) MUST_USE;
 enum status guess_profile(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
+/* Its steps, for some columns of g->data. The owner is that of struct raw_columns. */
+enum status guess_reserve_columns(struct guess *g, size_t n, struct error *err) MUST_USE;
+enum status guess_add_column(struct guess *g, const char *name, int owner, struct error *err) MUST_USE;
+enum status guess_profile_sample(struct guess *g, struct row_sample *sample, struct error *err) MUST_USE;
 /* Renews the profiles after a change of how values are read. */
 enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 /* Makes two labels of "a,b", unless a column has that name. */
@@ -193,6 +174,17 @@ enum status guess_tasks(struct guess *g, const struct guess_request *q,
 /* Whether the column has two values, or numbers and the name of an outcome. */
 bool guess_may_be_label(const struct guess_column *c);
 enum status guess_kinds(struct guess *g, struct error *err) MUST_USE;
+/* The same for one column, without messages. A slot may have several values in a row. */
+void guess_kind(struct guess *g, struct guess_column *c, bool is_slot);
+/* A separator at which many cells could be split, or 0. */
+char guess_possible_separator(const struct guess_column *c);
+/* NULL unless the column's commas may mean something else than they are read as. */
+const char *guess_comma_warning(struct guess *g, const struct guess_column *c);
+/* The loss for a label with these values, apart from stray ones (guess_label.c). */
+enum loss_kind guess_loss_of_column(const struct guess_profile *p);
+const char *guess_log_mse_note(struct guess *g, const char *task);
+/* Adds a task to the picked ones, if the column has enough rows of both classes. */
+enum status guess_pick_outcome(struct guess *g, struct guess_column *c, struct guess_task t, struct error *err) MUST_USE;
 struct log_reading;
 enum status guess_leaks(struct log_reading *log, struct error *err) MUST_USE;
 /* Labels that are one value throughout, to g->idle. keep: no error when none is left. */
@@ -201,7 +193,7 @@ enum status guess_split(struct guess *g, struct error *err) MUST_USE;
 enum status guess_bad_values(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 
 /* Counts what the text says about the decimal sign and the order of dates (guess_locale.c). */
-void guess_locale_add(struct guess_profile *p, struct text t, bool plain);
+void guess_locale_add(struct guess_profile *p, struct text t, bool plain, bool is_new);
 /* data.decimal and data.dates as the columns prove them. true: one of them changed, so the
  * columns are to be looked at again. */
 bool guess_locale(struct guess *g);
@@ -286,6 +278,9 @@ bool guess_contains(const char *const *v, size_t n, const char *text);
 
 /* For qsort(): compares doubles, or structs that begin with one. */
 int guess_by_number(const void *a, const void *b);
+
+/* To follow advice about --user, --item or --time, which by themselves ask for a feed. */
+const char *guess_label_advice(const struct guess *g);
 
 /* NULL when there is no such column. */
 struct guess_column *guess_find(const struct guess *g, const char *name);

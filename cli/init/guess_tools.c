@@ -22,6 +22,8 @@ const char *const guess_encodings[] = {[ENCODING_UTF8] = "utf-8",
                                        [ENCODING_SHIFT_JIS] = "shift-jis",
                                        [ENCODING_EUC_KR] = "euc-kr"};
 
+const char guess_outcome[] = "its name suggests an outcome, unknown at prediction time";
+
 enum status guess_no_memory(struct error *err)
 {
     return mem_error(err, "the draft configuration", sizeof(struct guess));
@@ -146,6 +148,11 @@ int guess_by_number(const void *a, const void *b)
 {
     double x = *(const double *)a, y = *(const double *)b;
     return (x > y) - (x < y);
+}
+
+const char *guess_label_advice(const struct guess *g)
+{
+    return g->picked ? "; also name the labels with --label, or the draft becomes a feed" : "";
 }
 
 enum status guess_leave_out(struct guess_column *c, const char *why)

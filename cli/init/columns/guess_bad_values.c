@@ -81,16 +81,16 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
     struct guess *g = k->g;
     struct data_cfg data = g->data;
     data.train = *source;
-    struct guess_head head = {.most_rows = rows,
-                              .columns = k->names,
-                              .n_columns = k->n,
-                              .visit = check_row,
-                              .arg = k};
+    struct row_sample sample = {.most_rows = rows,
+                                .columns = k->names,
+                                .n_columns = k->n,
+                                .visit = check_row,
+                                .arg = k};
     k->n_bad = 0;
-    TRY(times_head(g, &data, &head, err));
-    if (head.n_rows)
-        g->bad_share = fmax(g->bad_share, (double)(k->n_bad + head.n_bad) /
-                                              (double)(head.n_rows + head.n_bad));
+    TRY(times_sample(g, &data, &sample, NULL, err));
+    if (sample.n_rows)
+        g->bad_share = fmax(g->bad_share, (double)(k->n_bad + sample.n_bad) /
+                                              (double)(sample.n_rows + sample.n_bad));
     for (struct checked_column *c = k->columns; c < k->columns + k->n; c++) {
         if (c->n_bad && k->n_warnings++ < MOST_WARNINGS)
             log_line(
@@ -98,7 +98,7 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
                 "%s: column '%s' is not %s in %llu of %llu inspected rows, for example "
                 "'%s'; training skips such rows",
                 source->files.v[0], c->c->name, expected(g, c->c),
-                (unsigned long long)c->n_bad, (unsigned long long)head.n_rows,
+                (unsigned long long)c->n_bad, (unsigned long long)sample.n_rows,
                 c->example);
         c->n_bad = 0;
     }

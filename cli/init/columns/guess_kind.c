@@ -58,9 +58,11 @@ static bool is_quantity(const struct guess_column *c, unsigned hints)
 {
     const struct guess_profile *p = c->profile;
     if (!is_numeric(p)) return false;
-    if (!all(p->whole, p->numbers)) return !(hints & (HINT_USER | HINT_ITEM | HINT_ROW));
+    /* An app's versions 1.2 and 1.10 have no order as numbers. */
+    bool has_few = p->tally.n <= SHOWN_TEXTS && 10 * p->tally.n < p->values;
+    if (!all(p->whole, p->numbers)) return !(hints & (has_few ? HINT_ID : HINT_USER | HINT_ITEM | HINT_ROW));
     if (hints & HINT_ID) return false;
-    if (hints & HINT_NUMBER) return true;
+    if (hints & HINT_NUMBER || (hints & (HINT_AMOUNT | HINT_TIME) && p->tally.n > SHOWN_TEXTS)) return true;
     /* Ids are not negative, but for one or two that stand for unknown. Signed hashes are. */
     uint64_t negative = 0;
     for (size_t i = 0; i < p->tally.n; i++) negative += p->tally.v[i].number < 0;
@@ -95,7 +97,7 @@ static bool take_vector(struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     uint64_t values = p->values - p->tokens;
-    if (p->width < 2 || p->most > 1 || p->width_lead * 2 < values) return false;
+    if (p->width < 2 || guess_is_number(p) || p->most > 1 || p->width_lead * 2 < values) return false;
     c->kind = GUESS_NUMBER;
     c->width = p->width;
     return true;
@@ -109,12 +111,42 @@ static bool is_weighted(const struct list_profile *l)
     return 2 * l->weighted > l->pieces && 2 * l->clocks < l->pieces;
 }
 
-static bool is_list(const struct guess_profile *p, const struct list_profile *l)
+/* Names and times have spaces too, so a space separates only items such as 17 and v17. */
+char guess_possible_separator(const struct guess_column *c)
 {
-    if (l->rows < 2 || l->rows * 20 < p->present) return false;
+    for (size_t i = 0; i < LIST_SEPARATORS && !c->time && !(guess_hints(c->name) & (HINT_USER | HINT_ITEM)); i++) {
+        const struct list_profile *l = &c->profile->lists[i];
+        const char separator = list_separators[i];
+        if (10 * l->plain < 9 * l->pieces) continue; /* such as the interval (0,10] */
+        bool has_items = separator == ' ' ? all(l->digits, l->pieces)
+                                          : separator == '|' || (separator != '#' && 2 * l->spaced < l->rows);
+        if (has_items && 20 * l->rows > c->profile->present) return separator;
+    }
+    return 0;
+}
+
+/* Most cells may hold one number, as in 12 and 12|65. As numbers, the others would be bad rows. */
+static bool is_list_of_numbers(const struct guess_column *c, size_t separator)
+{
+    const struct guess_profile *p = c->profile;
+    const struct list_profile *l = &p->lists[separator];
+    if (separator == LIST_COMMA && commas_meaning(c)) return commas_meaning(c) == COMMAS_LIST;
+    return all(p->whole, p->numbers) && all(l->digits, l->pieces) && all(l->plain, l->pieces) &&
+           !guess_few(l->rows, p->present) && p->unreadable >= l->rows &&
+           !(guess_hints(c->name) & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM));
+}
+
+static bool is_list(const struct guess_column *c, size_t separator)
+{
+    const struct guess_profile *p = c->profile;
+    const struct list_profile *l = &p->lists[separator];
+    if (is_list_of_numbers(c, separator)) return true;
+    if (guess_is_number(p) || l->rows < 2 || l->rows * 20 < p->present) return false;
     if (2 * p->arrays > p->present) return l->rows >= p->arrays;
     if (!all(l->plain, l->pieces)) return false;
     if (!guess_few(l->weighted, l->pieces)) return is_weighted(l);
+    if (list_separators[separator] == '|' && !l->spaced && (l->fewest < l->most || !all(l->rows, p->present)))
+        return true;
     bool combined = l->pieces >= 3 * l->tally.n && l->tally.n < l->cells;
     bool numbered = all(l->digits, l->pieces) && l->most >= 3 && l->fewest < l->most;
     return !l->tally.n_more ? combined || numbered : numbered;
@@ -124,7 +156,7 @@ static bool is_list(const struct guess_profile *p, const struct list_profile *l)
 static bool is_mapping(const struct guess *g, const struct guess_column *c)
 {
     const struct source_cfg *s = &g->data.train;
-    return s->n_features &&
+    return s->n_features && s->features->weight_split &&
            guess_contains(s->features->names.v, s->features->names.n, c->name);
 }
 
@@ -143,7 +175,7 @@ static bool take_list(struct guess *g, struct guess_column *c)
 {
     for (size_t i = 0; i < LIST_SEPARATORS; i++) {
         const struct list_profile *l = &c->profile->lists[i];
-        if (!is_list(c->profile, l) && !(l->rows && is_mapping(g, c))) continue;
+        if (!is_list(c, i) && !(l->rows && is_mapping(g, c))) continue;
         set_list(g, c, i);
         c->weighted = is_weighted(l) || (l->weighted && is_mapping(g, c));
         c->counted = c->weighted && l->large > 0;
@@ -155,16 +187,10 @@ static bool take_list(struct guess *g, struct guess_column *c)
 
 /* ---- one column ---- */
 
-static enum status decide_text(struct guess *g, struct guess_column *c, unsigned hints)
+static enum status decide_text(struct guess_column *c, unsigned hints)
 {
     const struct guess_profile *p = c->profile;
     bool known = hints & (HINT_USER | HINT_ITEM);
-    if (take_vector(c) || take_list(g, c)) return ST_OK;
-    if (2 * p->signed_numbers > p->values)
-        log_line(LOG_WARN, "init",
-                 "column '%s' is not read as numbers, because values such as '%.40s' have "
-                 "a currency or percent sign; remove the sign to use it as a dense feature",
-                 c->name, p->words[0].text);
     bool unique = !known && p->rows >= ROWS_UNIQUE && !p->markers &&
                   all(p->tally.n + p->tally.n_more, p->values);
     if (unique && 2 * p->dates_unclear > p->values)
@@ -251,13 +277,10 @@ static enum status decide_typed(struct guess *g, struct guess_column *c)
     return ST_OK;
 }
 
-static enum status decide(struct guess *g, struct guess_column *c)
+static enum status decide(struct guess *g, struct guess_column *c, bool slot)
 {
     const struct guess_profile *p = c->profile;
     unsigned hints = guess_hints(c->name);
-    const struct list_cfg *fixed = &g->data.slot.fixed;
-    bool slot = g->data.train.format == SOURCE_SLOT &&
-                !guess_contains(fixed->v, fixed->n, c->name);
     c->distinct = p->tally.n;
     c->capped = p->tally.n_more > 0;
     c->has_missing = p->present < p->rows || p->tokens > 0 || p->markers > 0 || c->formula;
@@ -276,7 +299,7 @@ static enum status decide(struct guess *g, struct guess_column *c)
                                guess_print(g, "constant: always '%.40s'", p->texts[0]));
     /* Signed numbers are no outcome, whatever their name: y may be a coordinate. */
     bool outcome = hints & (HINT_OUTCOME | HINT_AMOUNT) && !(p->usual_low < -1);
-    if (outcome && !c->doubt && c->said != SAID_TOKEN) c->doubt = GUESS_OUTCOME;
+    if (outcome && !c->doubt && c->said != SAID_TOKEN) c->doubt = guess_outcome;
     if (slot && p->most == 1 && hints & (HINT_ROW | HINT_TIME) && p->tally.n * 20 > p->values)
         return guess_leave_out(
             c, "its name suggests a timestamp, or a row, request or session id");
@@ -285,17 +308,52 @@ static enum status decide(struct guess *g, struct guess_column *c)
         return ST_OK;
     }
     if (c->said != SAID_NOTHING) return decide_typed(g, c);
+    if (take_vector(c) || take_list(g, c)) return ST_OK;
     if (is_quantity(c, hints)) {
         take_number(c);
         return ST_OK;
     }
-    TRY(decide_text(g, c, hints));
+    TRY(decide_text(c, hints));
     c->unsure = c->kind == GUESS_ID && is_unsure(c, hints);
     if (c->unsure) c->log = guess_is_skewed(p);
     return ST_OK;
 }
 
+void guess_kind(struct guess *g, struct guess_column *c, bool is_slot)
+{
+    (void)decide(g, c, is_slot);
+}
+
+const char *guess_comma_warning(struct guess *g, const struct guess_column *c)
+{
+    const enum comma_meaning meaning = commas_meaning(c);
+    if (meaning == COMMAS_NONE || meaning == COMMAS_LIST || c->said) return NULL;
+    if (c->kind != GUESS_NUMBER && !guess_is_number(c->profile))
+        return guess_print(g, "column '%s' is not read as numbers, but may hold numbers with a comma; set data.decimal "
+                              "for numbers, or write {name: %s, split: \",\"} for lists", c->name, c->name);
+    /* Where the comma is the decimal sign, spreadsheets separate values by semicolons. */
+    const char *delimiter = (c->join ? &c->join->source : &g->data.train)->delimiter;
+    if (meaning == COMMAS_NUMBER || (delimiter && *delimiter == ';')) return NULL;
+    return guess_print(g, "column '%s' is read as numbers with a comma, but may hold lists of ids; write "
+                          "{name: %s, split: \",\"} for lists, or {name: %s, bucketize: 32} for numbers",
+                       c->name, c->name, c->name);
+}
+
 /* ---- all of them ---- */
+
+static void warn_of_doubts(struct guess *g, const struct guess_column *c)
+{
+    const char *warning = c->read ? NULL : guess_comma_warning(g, c);
+    if (warning) log_line(LOG_WARN, "init", "%s", warning);
+    if (g->is_partly_read && c->kind == GUESS_OUT && !c->read && c->distinct == (c->profile->numbers > 0))
+        log_line(LOG_WARN, "init", "column '%s' does not vary in the sample, so it is dropped; if other rows have "
+                 "numbers in it, add {name: %s, bucketize: 32} to the features", c->name, c->name);
+    if (!c->read && !c->said && 2 * c->profile->signed_numbers > c->profile->values)
+        log_line(LOG_WARN, "init",
+                 "column '%s' is not read as numbers, because values such as '%.40s' have "
+                 "a currency or percent sign; remove the sign to use it as a dense feature",
+                 c->name, c->profile->words[0].text);
+}
 
 static enum status add_missing(struct guess *g, const char *text, struct error *err)
 {
@@ -342,7 +400,11 @@ static bool is_full(const struct guess *g)
 
 enum status guess_kinds(struct guess *g, struct error *err)
 {
-    for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i]));
+    const struct list_cfg *fixed = &g->data.slot.fixed;
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        guess_kind(g, c, g->data.train.format == SOURCE_SLOT && !guess_contains(fixed->v, fixed->n, c->name));
+        warn_of_doubts(g, c);
+    }
     if (g->data.train.format == SOURCE_LIBSVM) g->sparse = !is_full(g);
     for (size_t i = 0; i < g->n_columns; i++) TRY(take_tokens(g, &g->columns[i], err));
     return ST_OK;

@@ -73,12 +73,12 @@ static enum status add_eval(struct guess *g, const struct guess_column *c,
     bool present = guess_contains(known.names, known.n, c->name);
     raw_columns_close(&known);
     if (!present) return ST_OK; /* guess_split() reports the missing column. */
-    struct guess_head head = {.most_rows = GUESS_ROWS,
-                              .columns = &c->name,
-                              .n_columns = 1,
-                              .visit = add_eval_row,
-                              .arg = all};
-    return guess_head(&data, &head, err);
+    struct row_sample sample = {.most_rows = GUESS_ROWS,
+                                .columns = &c->name,
+                                .n_columns = 1,
+                                .visit = add_eval_row,
+                                .arg = all};
+    return row_sample_read(&data, &sample, err);
 }
 
 static void add_train(const struct guess_profile *p, struct label_values *all)
@@ -281,6 +281,24 @@ static bool all_numbers(const struct guess_profile *p, const struct label_values
     return guess_is_number(p) && !(p->words[0].text && all->n == 2 && p->low == p->high);
 }
 
+static bool holds_probabilities(const struct guess_profile *p)
+{
+    return p->usual_low >= 0 && p->usual_high <= 1 && p->whole * 2 < p->numbers;
+}
+
+enum loss_kind guess_loss_of_column(const struct guess_profile *p)
+{
+    if (!guess_is_number(p) || (p->low >= 0 && p->high <= 1) || guess_two_values(p, (size_t[2]){0})) return LOSS_BCE;
+    if (holds_probabilities(p) && (p->high > 2 || p->low < 0)) return LOSS_BCE;
+    return guess_is_skewed(p) ? LOSS_LOG_MSE : LOSS_MSE;
+}
+
+const char *guess_log_mse_note(struct guess *g, const char *task)
+{
+    return guess_print(g, "task %s gets the loss log_mse, which ranks well, but whose predictions add up to far less than "
+                          "its labels; if totals matter, set tasks.%s.loss to weighted_logistic", task, task);
+}
+
 /* Two numbers other than 0 and 1 become a comparison. Stray numbers, which would change
  * the loss or dominate it, are excluded. */
 static void label_of_numbers(struct guess *g, const struct guess_column *c,
@@ -302,9 +320,7 @@ static void label_of_numbers(struct guess *g, const struct guess_column *c,
         return;
     }
     double span = p->usual_high - p->usual_low;
-    bool probability =
-        p->usual_low >= 0 && p->usual_high <= 1 && p->whole * 2 < p->numbers;
-    if (probability && (p->high > 2 || p->low < 0))
+    if (guess_loss_of_column(p) == LOSS_BCE)
         t->present = guess_print(g, "%s >= 0 and %s <= 1", name, name);
     else if (guess_is_skewed(p) && p->low < 0)
         t->present = guess_print(g, "%s >= 0", name);

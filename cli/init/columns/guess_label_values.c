@@ -33,7 +33,6 @@ enum status guess_label_values(struct guess *g, uint64_t most_rows,
         texts[g->n_tasks + k] = g->tasks[k].present;
     }
     texts[n - 1] = g->data.train.where.text;
-    struct guess_head head = {most_rows, g->names, g->n_columns,       texts,
-                              l.y,       n,        .visit = visit_row, .arg = &l};
-    return times_head(g, &g->data, &head, err);
+    struct row_sample sample = {most_rows, g->names, g->n_columns, visit_row, .arg = &l};
+    return times_sample(g, &g->data, &sample, &(struct row_expressions){texts, l.y, .n = n}, err);
 }

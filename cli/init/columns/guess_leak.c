@@ -1,4 +1,4 @@
-/* A second look at the head, now that the labels are known: what the labels are,
+/* A second look at the sample, now that the labels are known: what the labels are,
  * and which columns give one away. A column that knows the answer makes a model
  * that is right on these rows and useless on new ones. */
 #include <math.h>
@@ -9,7 +9,9 @@
 #include "cli/init/log/log_reading.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/text/raw_text.h"
 #include "common/math/fmath.h"
+#include "data/feature/values/values.h"
 
 enum { VALUES_IN_ALL = 8 << 20 };
 /* A column orders a label too well from this AUC on, if there are enough rows of
@@ -369,14 +371,14 @@ static enum status judge(const struct leak *l, const struct suspect *s, struct e
         struct finding f;
         TRY(find_leak(l, s, k, &f, err));
         if (f.why && f.is_sure && !is_kept)
-            c->doubt = guess_print(l->g, GUESS_LEAK "%s", f.why);
+            c->doubt = c->leak = guess_print(l->g, "label leak: %s", f.why);
         if (!doubt) doubt = f.why;
         evidence = fmax(evidence, f.evidence);
     }
     /* Few columns have the name of an action, so these need less evidence. */
     bool is_open = is_deed || (l->log->user.c && l->log->item.c && !name_tells_known(c->name));
     if (is_open && !is_kept && !c->doubt && evidence > fmath_log(is_deed ? 1e3 : 1e8) && is_of_row(l->log, c)) {
-        if (is_deed && c->distinct == 2) c->doubt = GUESS_OUTCOME;
+        if (is_deed && c->distinct == 2) c->doubt = guess_outcome;
         l->may_be_outcome[c - l->g->columns] |= !doubt || !l->of_labels;
     }
     if (c->doubt) return guess_leave_out(c, c->doubt);
@@ -398,14 +400,11 @@ static enum status decide_loss(struct guess *g, struct guess_task *t, struct err
                           "a label must be numeric or have two values, such as yes and "
                           "no; check --label");
     }
-    if (t->low >= 0 && t->high <= 1) {
-        t->loss = LOSS_BCE;
-        return ST_OK;
-    }
     const struct guess_column *c = guess_find(g, t->label);
-    double mean = t->sum / (double)t->labelled;
-    bool skewed = c ? guess_is_skewed(c->profile) : t->high > 20 && t->high > 5 * mean;
-    t->loss = t->low >= 0 && skewed ? LOSS_LOG_MSE : LOSS_MSE;
+    /* Of an expression, only the range and the mean are known. */
+    const struct guess_profile computed = {.values = 1, .numbers = 1, .low = t->low, .high = t->high,
+        .usual_low = t->low, .usual_high = t->high, .usual_mean = t->sum / (double)t->labelled};
+    t->loss = guess_loss_of_column(c ? c->profile : &computed);
     return ST_OK;
 }
 
@@ -429,7 +428,7 @@ static enum status tell_unsure(struct guess *g, const bool *may_be_outcome)
     const char *names = NULL;
     bool has_deed = false;
     for (size_t i = 0; i < g->n_columns; i++) {
-        if (!may_be_outcome[i] || g->columns[i].kind == GUESS_OUT) continue;
+        if (!may_be_outcome[i] || g->columns[i].kind >= GUESS_LABEL) continue;
         names = guess_append(g, names, ", ", g->columns[i].name);
         has_deed |= name_tells_deed(g->columns[i].name);
     }
@@ -454,10 +453,18 @@ enum status guess_leaks(struct log_reading *log, struct error *err)
     for (struct guess_column *c = g.columns; c < g.columns + g.n_columns; c++) {
         if (!c->doubt || c->kind == GUESS_LABEL || c->kind == GUESS_TIME) continue;
         guess_leave_out(c, c->doubt);
-        if (c->distinct == 2 && c->profile->low == 0 && c->profile->high == 1 && g.n_tasks < MOST_FLAGS)
+        const struct guess_profile *p = c->profile;
+        bool is_flag = c->distinct == 2 && p->texts[1] && p->low == 0 && p->high == (p->numbers > 0) &&
+                       values_truth(raw_text_of(p->texts[0])) + values_truth(raw_text_of(p->texts[1])) == 1;
+        if (is_flag && g.n_tasks < MOST_FLAGS)
             flags[g.n_tasks++] = (struct guess_task){.name = c->name, .label = c->name};
     }
     if (g.n_tasks) TRY(look_again(log, &g, may_be_outcome, err));
+    /* Without --label, an outcome that only its values revealed gets a task like the others. */
+    for (size_t k = 0; g.picked && k < g.n_tasks; k++) {
+        struct guess_column *c = guess_find(&g, flags[k].label);
+        if (c->why == guess_outcome) TRY(guess_pick_outcome(log->g, c, flags[k], err));
+    }
     return tell_unsure(log->g, may_be_outcome);
 }
 
@@ -467,10 +474,16 @@ enum status guess_drop_constant(struct guess *g, bool keep, struct error *err)
 {
     struct guess_task *idle = arena_take(g->arena, g->n_tasks, sizeof *idle);
     if (!idle) return guess_no_memory(err);
-    size_t n = 0;
+    size_t n = 0, n_useful = 0;
+    for (size_t k = 0; k < g->n_tasks; k++) n_useful += !g->tasks[k].is_nearly_always;
     for (size_t k = 0; k < g->n_tasks; k++) {
         const struct guess_task *t = &g->tasks[k];
-        if (t->low < t->high || !g->whole)
+        if (t->is_nearly_always)
+            log_line(LOG_WARN, "init", "'%s' is 1 in %.4g%% of the rows, so %s", t->name, 100 * t->sum / (double)t->labelled,
+                     n_useful ? "it gets no task; --label makes it one" : "its task has little to learn; --label names another");
+        if (t->is_nearly_always && n_useful)
+            guess_leave_out(guess_find(g, t->picked), "an outcome that nearly every row has");
+        else if (t->low < t->high || !g->whole)
             g->tasks[n++] = *t;
         else
             idle[g->n_idle++] = *t;

@@ -1,4 +1,4 @@
-/* What the values of every column look like: one pass over the head. */
+/* What the values of every column look like: one pass over a sample. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -145,6 +145,7 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     if (!l->rows || n < l->fewest) l->fewest = n;
     if (n > l->most) l->most = n;
     l->rows++;
+    l->spaced += memchr(t.s, ' ', t.n) != NULL;
     l->cells += fresh;
     return ST_OK;
 }
@@ -213,15 +214,16 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
                              struct error *err)
 {
     struct value v;
-    bool plain = text_number(t, &v), number = plain;
-    guess_locale_add(p, t, plain);
-    if (!plain && values_truth(t) < 0)
-        number = values_number(&r->g->data.values, t, &v) == VALUES_OK;
+    const bool plain = text_number(t, &v);
+    const enum values_result read = plain ? VALUES_OK : values_number(&r->g->data.values, t, &v);
+    const bool number = plain || (read == VALUES_OK && values_truth(t) < 0);
+    p->unreadable += read != VALUES_OK && read != VALUES_NONE;
     size_t place, token = number ? SIZE_MAX : guess_token(t);
     uint64_t n_before = p->tally.n;
     double x = !number ? (double)NAN : v.kind == VALUE_INT ? (double)v.i : v.f;
     TRY(tally_add(&p->tally, hash_id(t.s, t.n), x, &place, err));
     bool fresh = p->tally.n > n_before;
+    guess_locale_add(p, t, plain, fresh);
     if (fresh && place < SHOWN_TEXTS) {
         p->texts[place] = arena_strndup(r->g->arena, t.s, t.n);
         if (!p->texts[place]) return guess_no_memory(err);
@@ -239,14 +241,14 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
     enum guess_time time = time_of(r, t, plain ? &v : NULL);
     if (time != TIME_NONE) p->times[time]++;
     if (time != TIME_NONE && values_time(&r->g->data.values, t, &x) == VALUES_OK) guess_note_time(p, x);
-    /* 1,234 is one number, once the file's decimal sign is known. */
-    bool one = plain || (number && r->g->data.values.decimal != DECIMAL_OPEN);
+    /* 1 234 is one number, once the file's decimal sign is known. Commas are judged later. */
+    bool one = plain || (number && r->g->data.values.decimal != DECIMAL_OPEN && !memchr(t.s, ',', t.n));
     struct values_items items;
     bool mapping = !one && is_mapping(t, &items);
-    bool array = t.n > 3 && t.s[0] == '[' && (t.s[1] == '"' || t.s[1] == '\'');
+    bool array = t.n > 2 && t.s[0] == '[' && t.s[t.n - 1] == ']' && strchr("\"'-0123456789", t.s[1]);
     p->arrays += array;
     for (size_t i = 0; !one && i < LIST_SEPARATORS; i++)
-        if (mapping || array ? list_separators[i] == ','
+        if (mapping || array || (number && memchr(t.s, ',', t.n)) ? i == LIST_COMMA
                     : memchr(t.s, list_separators[i], t.n) != NULL)
             TRY(add_list(r, &p->lists[i], list_separators[i], t, fresh, err));
     return ST_OK;
@@ -292,33 +294,24 @@ static enum status add_field(struct profiler *r, const struct guess_column *c,
 
 /* ---- the pass ---- */
 
-static void create_tallies(struct guess_profile *p, size_t limit)
+enum status guess_reserve_columns(struct guess *g, size_t n, struct error *err)
 {
-    tally_init(&p->tally, limit, 0);
-    for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_init(&p->lists[k].tally, limit / 4, 0);
+    g->columns = arena_take(g->arena, n, sizeof *g->columns);
+    g->names = arena_take(g->arena, n, sizeof *g->names);
+    return guess_status(g, ST_OK, err);
 }
 
-static enum status create_columns(struct guess *g, const struct raw_columns *known,
-                                  struct error *err)
+enum status guess_add_column(struct guess *g, const char *name, int owner, struct error *err)
 {
-    g->columns = arena_take(g->arena, known->n, sizeof *g->columns);
-    g->names = arena_take(g->arena, known->n, sizeof *g->names);
-    if (!g->columns || !g->names) return guess_no_memory(err);
-    size_t limit = tally_limit(VALUES_IN_ALL / (known->n ? known->n : 1));
-    for (size_t i = 0; i < known->n; i++) {
-        struct guess_column *c = &g->columns[i];
-        c->name = g->names[i] = arena_strdup(g->arena, known->names[i]);
-        c->of_path = known->owner[i] == COLUMN_OF_PATH;
-        c->profile = arena_take(g->arena, 1, sizeof *c->profile);
-        if (!c->name || !c->profile ||
-            text_set_add(&g->index, raw_text_of(c->name)) == SET_NONE)
-            return guess_no_memory(err);
-        int join = known->owner[i];
-        c->join = join < 0 ? NULL : &g->data.joins[join];
-        c->said = guess_says(g, c->join ? &c->join->source : &g->data.train, c->name);
-        create_tallies(c->profile, limit);
-        g->n_columns++;
-    }
+    struct guess_column *c = &g->columns[g->n_columns];
+    c->name = g->names[g->n_columns] = arena_strdup(g->arena, name);
+    c->of_path = owner == COLUMN_OF_PATH;
+    c->profile = arena_take(g->arena, 1, sizeof *c->profile);
+    if (!c->name || !c->profile || text_set_add(&g->index, raw_text_of(c->name)) == SET_NONE)
+        return guess_no_memory(err);
+    c->join = owner < 0 ? NULL : &g->data.joins[owner];
+    c->said = guess_says(g, c->join ? &c->join->source : &g->data.train, c->name);
+    g->n_columns++;
     return ST_OK;
 }
 
@@ -334,10 +327,11 @@ static void forget(struct guess *g)
 {
     for (size_t i = 0; i < g->n_columns; i++) {
         struct guess_profile *p = g->columns[i].profile;
-        size_t limit = p->tally.limit;
+        size_t limit = tally_limit(VALUES_IN_ALL / g->n_columns);
         guess_profile_close(p);
         *p = (struct guess_profile){.hours = p->hours, .days = p->days};
-        create_tallies(p, limit);
+        tally_init(&p->tally, limit, 0);
+        for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_init(&p->lists[k].tally, limit / 4, 0);
     }
 }
 
@@ -376,25 +370,34 @@ static enum status summarize(struct guess_profile *p, struct error *err)
     return ST_OK;
 }
 
-static enum status read_rows(struct profiler *r, uint64_t rows, struct error *err)
+enum status guess_profile_sample(struct guess *g, struct row_sample *sample, struct error *err)
 {
-    struct guess *g = r->g;
-    struct guess_head head = {.most_rows = rows,
-                              .columns = g->names,
-                              .n_columns = g->n_columns,
-                              .visit = add_row,
-                              .arg = r};
-    TRY(times_head(g, &g->data, &head, err));
-    if (head.n_bad * 10 > head.n_rows)
-        return error_set(err, ST_DATA, "%llu of the first %llu rows are malformed, for example %s",
-                         (unsigned long long)head.n_bad, (unsigned long long)(head.n_rows + head.n_bad), head.first_bad);
-    if (!head.n_rows)
+    struct profiler r = {.g = g};
+    sample->columns = g->names;
+    sample->n_columns = g->n_columns;
+    sample->visit = add_row;
+    sample->arg = &r;
+    forget(g);
+    enum status st = times_sample(g, &g->data, sample, NULL, err);
+    mem_free(r.room);
+    for (size_t i = 0; st == ST_OK && i < g->n_columns; i++) st = summarize(g->columns[i].profile, err);
+    return st;
+}
+
+enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err)
+{
+    struct row_sample sample = {.most_rows = guess_rows(g, rows)};
+    TRY(guess_profile_sample(g, &sample, err));
+    if (sample.n_bad * 10 > sample.n_rows)
+        return error_set(err, ST_DATA, "%llu of %llu inspected rows are malformed, for example %s",
+                         (unsigned long long)sample.n_bad, (unsigned long long)(sample.n_rows + sample.n_bad), sample.first_bad);
+    if (!sample.n_rows)
         return error_set(err, ST_DATA, "%s: the file contains no readable data row", g->data.train.files.v[0]);
-    g->rows_seen = head.n_rows;
-    g->bad_seen = head.n_bad;
-    g->whole = head.whole;
-    g->rows = head.all_rows;
-    for (size_t i = 0; i < g->n_columns; i++) TRY(summarize(g->columns[i].profile, err));
+    g->rows_seen = sample.n_rows;
+    g->bad_seen = sample.n_bad;
+    g->whole = sample.whole;
+    g->is_partly_read = sample.is_partial;
+    g->rows = sample.all_rows;
     return ST_OK;
 }
 
@@ -423,15 +426,6 @@ static void take_as_list(const struct guess *g, struct raw_columns *known)
     known->n = n;
 }
 
-enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err)
-{
-    struct profiler r = {.g = g};
-    forget(g);
-    enum status st = read_rows(&r, guess_rows(g, rows), err);
-    mem_free(r.room);
-    return st;
-}
-
 enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
 {
     struct raw_columns known;
@@ -445,7 +439,8 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     raw_columns_close(&known);
     TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
     take_as_list(g, &known);
-    enum status st = create_columns(g, &known, err);
+    enum status st = guess_reserve_columns(g, known.n, err);
+    for (size_t i = 0; st == ST_OK && i < known.n; i++) st = guess_add_column(g, known.names[i], known.owner[i], err);
     raw_columns_close(&known);
     TRY(st);
     TRY(guess_profile_again(g, rows, err));

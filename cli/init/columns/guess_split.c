@@ -66,13 +66,13 @@ static enum status read_times(struct guess *g, const struct source_cfg *source, 
     struct guess_column *c = guess_find(g, g->when);
     const char *formula = c->formula;
     struct data_cfg data = g->data;
-    struct guess_head head = {
-        .most_rows = GUESS_ALL_ROWS, .columns = &g->when, .n_columns = 1, .visit = add_row_time, .arg = t};
+    struct row_sample sample = {.most_rows = guess_is_small(g) ? ROW_SAMPLE_ALL : SAMPLE,
+                                .columns = &g->when, .n_columns = 1, .visit = add_row_time, .arg = t};
     t->n = t->seen = 0;
     t->step = 1;
     data.train = *source;
     c->formula = text;
-    enum status st = times_head(g, &data, &head, err);
+    enum status st = times_sample(g, &data, &sample, NULL, err);
     c->formula = formula;
     qsort(t->v, t->n, sizeof *t->v, guess_by_number);
     return st;
@@ -261,8 +261,8 @@ static enum status split_by_hash(struct guess *g, struct error *err)
     double chosen = 0, n_lists = has_lists(g) ? g->rows / g->impressions->mean_length : HUGE_VAL;
     if (n_lists < 10) return ST_OK;
     /* Of a few lists, a fixed remainder might choose none, so the first row's is taken. */
-    struct guess_head first = {1, .expressions = &tenth, .numbers = &chosen, .n_expressions = 1};
-    if (n_lists < 100) TRY(times_head(g, &g->data, &first, err));
+    struct row_sample first = {1, .takes_first_rows = true};
+    if (n_lists < 100) TRY(times_sample(g, &g->data, &first, &(struct row_expressions){&tenth, &chosen, .n = 1}, err));
     g->split_note =
         has_lists(g) ? "10% of the lists, chosen by a hash" :
         "10% of the rows, chosen by a hash of the columns with the most distinct values";
@@ -277,8 +277,11 @@ static void find_time_features(struct guess *g)
     const struct guess_column *c = g->when ? guess_find(g, g->when) : NULL;
     if (!c || c->time == TIME_OTHER) return;
     /* Until its values come again, such a feature only names a period that later rows do not have. */
-    g->hours = c->time != TIME_DATE && __builtin_popcountll(c->profile->hours) > 30;
-    g->weekdays = __builtin_popcountll(c->profile->days) >= 14;
+    const int days = __builtin_popcountll(c->profile->days);
+    /* The sample of large compressed files has only the first hours of each. */
+    const bool hours_repeat = __builtin_popcountll(c->profile->hours) > 30 || (days >= 3 && !guess_is_small(g));
+    g->hours = c->time != TIME_DATE && hours_repeat;
+    g->weekdays = days >= 14;
 }
 
 /* What the configuration reads must be in the evaluation files too. */
@@ -317,7 +320,7 @@ enum status guess_split(struct guess *g, struct error *err)
     if (g->data.eval.files.n) {
         TRY(check_eval(g, err));
     } else {
-        if (g->when && guess_is_small(g)) TRY(split_by_time(g, err));
+        if (g->when && !guess_is_huge(g)) TRY(split_by_time(g, err));
         if (!g->data.eval.files.n) TRY(split_by_hash(g, err));
     }
     bool held = g->data.eval.files.n > 0;

@@ -7,6 +7,7 @@
 #include "cli/init/guess_impl.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 
 /* A label that is picked without being asked for has at least so many rows of
  * either kind, or one in so many of all. */
@@ -221,6 +222,20 @@ static bool is_good(const struct guess_column *c, unsigned kind)
                                      n * ENOUGH_SHARE >= c->profile->rows);
 }
 
+enum status guess_pick_outcome(struct guess *g, struct guess_column *c, struct guess_task t, struct error *err)
+{
+    const struct guess_profile *p = c->profile;
+    size_t two[2];
+    const uint64_t n = guess_two_values(p, two);
+    if (!is_good(c, outcome_of(c))) return ST_OK;
+    t.name = name_of_column(g, c);
+    t.picked = c->name;
+    t.is_nearly_always = n && 100 * n < p->present && values_truth(raw_text_of(p->texts[two[0]])) == 1 &&
+                         values_truth(raw_text_of(p->texts[two[1]])) == 0;
+    g->tasks[g->n_tasks] = t;
+    return guess_label(g, c, &g->tasks[g->n_tasks++], err);
+}
+
 static size_t count_kind(const struct guess *g, unsigned kind)
 {
     size_t n = 0;
@@ -261,21 +276,19 @@ static enum status pick(struct guess *g, struct error *err)
     } ways[] = {{HINT_OUTCOME, MOST_PICKED, "a binary column with a typical label name"},
                 {HINT_AMOUNT, 1, "the only numeric column with a typical label name"},
                 {HINT_ID, 1, "the only column with exactly two values"}};
-    size_t w = 0, n = 0;
-    for (; w < 3; w++)
-        if ((n = count_kind(g, ways[w].kind))) break;
-    if (!n || n > ways[w].most) return none_stands_out(g, err);
-    g->picked = ways[w].what;
-    g->tasks = arena_take(g->arena, n, sizeof *g->tasks);
+    g->tasks = arena_take(g->arena, g->n_columns, sizeof *g->tasks);
     if (!g->tasks) return guess_no_memory(err);
-    for (size_t i = 0; i < g->n_columns; i++) {
-        struct guess_column *c = &g->columns[i];
-        if (!is_good(c, ways[w].kind)) continue;
-        struct guess_task *t = &g->tasks[g->n_tasks++];
-        t->name = name_of_column(g, c);
-        TRY(guess_label(g, c, t, err));
+    /* The click in a log of plays is nearly always 1, and must not hide the watch time. */
+    for (size_t w = 0, n_useful = 0; !n_useful && w < (g->n_tasks ? 2 : 3); w++) {
+        if (count_kind(g, ways[w].kind) > ways[w].most) break;
+        for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+            if (!is_good(c, ways[w].kind)) continue;
+            TRY(guess_pick_outcome(g, c, (struct guess_task){0}, err));
+            n_useful += !g->tasks[g->n_tasks - 1].is_nearly_always;
+            g->picked = ways[w].what;
+        }
     }
-    return ST_OK;
+    return g->n_tasks ? ST_OK : none_stands_out(g, err);
 }
 
 enum status guess_tasks(struct guess *g, const struct guess_request *q, struct error *err)

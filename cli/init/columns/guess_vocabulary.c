@@ -335,7 +335,8 @@ bool name_tells_known(const char *name)
 {
     WORD_LIST(known, "count", "cnt", "num", "rate", "avg", "mean", "score", "user",
               "item", "hist", "history", "past", "last", "prev", "prior", "since", "sale",
-              "price", "d", "days", "before", "ever", "already", "earlier");
+              "price", "d", "days", "before", "ever", "already", "earlier", "hourmin",
+              "weekday");
     return has_word(name, known) || guess_hints(name) & HINT_ID;
 }
 

@@ -51,7 +51,7 @@ static void take_lists(struct log_reading *l, struct guess_impressions *m)
         if (c->column->kind < GUESS_LABEL && c->column->said != SAID_TOKEN &&
             !log_has_role(l, c) && name_tells_reaction(c->column->name) &&
             log_decides(l, list, c))
-            guess_leave_out(c->column, GUESS_OUTCOME);
+            guess_leave_out(c->column, guess_outcome);
 }
 
 /* Without lists, the metrics group the rows by the session, or else by the user. */
@@ -86,7 +86,7 @@ static enum status suggest_options(struct log_reading *l)
                  l->list.c->column->name);
     else if (l->g->when)
         log_line(LOG_INFO, "init",
-                 "no column is clearly an item; if one is, give --item and --user");
+                 "no column is clearly an item; if one is, give --item and --user%s", guess_label_advice(l->g));
     return ST_OK;
 }
 
@@ -181,10 +181,10 @@ void impressions_tell_roles(struct guess *g)
         log_line(LOG_INFO, "init",
                  "'%s' holds the shown items, so the draft reads one row for each",
                  g->data.train.items.of);
-    log_line(LOG_INFO, "init", "the rows are impressions, with %s, %s and %s",
+    log_line(LOG_INFO, "init", "the rows are impressions, with %s, %s and %s%s",
              role_text(g, "user", m->user), role_text(g, "item", m->item),
-             role_text(g, "time", m->time));
-    if (m->is_user_unsure) log_line(LOG_INFO, "init", GUESS_UNSURE_IDS);
+             role_text(g, "time", m->time), m->user && m->item && m->time ? "" : guess_label_advice(g));
+    if (m->is_user_unsure) log_line(LOG_INFO, "init", GUESS_UNSURE_IDS "%s", guess_label_advice(g));
     if (m->has_lists)
         tell_lists(g, m);
     else

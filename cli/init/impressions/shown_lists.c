@@ -63,12 +63,12 @@ static enum status read_sample(struct list_sample *s, const struct data_cfg *dat
     s->n_columns = known->n;
     for (size_t i = 0; i < known->n; i++)
         s->columns[i] = (struct list_column){.name = guess_copy(s->g, known->names[i])};
-    struct guess_head head = {.most_rows = SAMPLE_ROWS,
-                              .columns = known->names,
-                              .n_columns = known->n,
-                              .visit = add_row,
-                              .arg = s};
-    return guess_head(data, &head, err);
+    struct row_sample sample = {.most_rows = SAMPLE_ROWS,
+                                .columns = known->names,
+                                .n_columns = known->n,
+                                .visit = add_row,
+                                .arg = s, .takes_first_rows = true};
+    return row_sample_read(data, &sample, err);
 }
 
 /* NULL if few cells hold several items. The blank comes late, because it may follow a comma. */

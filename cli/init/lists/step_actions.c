@@ -36,10 +36,10 @@ enum status step_count_events(struct step *s, const char *where, uint64_t *n,
     struct guess events = *s->g;
     events.data.train = s->actions;
     events.data.values = s->feed->data.values;
-    struct guess_head head = {guess_rows(s->g, s->q->actions.rows), .expressions = &text,
-                              .numbers = &(double){0}, .n_expressions = 1};
-    TRY(times_head(&events, &events.data, &head, err));
-    *n = head.n_true;
+    struct row_sample sample = {.most_rows = guess_rows(s->g, s->q->actions.rows)};
+    struct row_expressions condition = {&text, &(double){0}, .n = 1};
+    TRY(times_sample(&events, &events.data, &sample, &condition, err));
+    *n = condition.n_true;
     return ST_OK;
 }
 

@@ -146,17 +146,17 @@ static enum status add_row(void *arg, const struct raw_row *row, struct error *e
     return ST_OK;
 }
 
-static enum status read_rows(struct event_table *t, struct guess_head head,
+static enum status read_rows(struct event_table *t, struct row_sample sample,
                              struct error *err)
 {
     const char *names[EVENT_COLUMNS];
     struct data_cfg data = t->g->data;
     data.n_joins = 0;
     for (size_t i = 0; i < t->n_columns; i++) names[i] = t->columns[i].column->name;
-    head.columns = names;
-    head.n_columns = t->n_columns;
+    sample.columns = names;
+    sample.n_columns = t->n_columns;
     drop_rows(t);
-    TRY(times_head(t->g, &data, &head, err));
+    TRY(times_sample(t->g, &data, &sample, NULL, err));
 
     size_t n = t->n_rows + 2;
     t->order = mem_array(n, sizeof *t->order);
@@ -180,7 +180,7 @@ enum status event_table_read_head(struct event_table *t, uint64_t rows, struct e
 {
     rows = (uint64_t)fmin((double)rows, most_rows(t));
     return read_rows(
-        t, (struct guess_head){.most_rows = rows, .visit = add_row, .arg = t}, err);
+        t, (struct row_sample){rows, .visit = add_row, .arg = t, .takes_first_rows = true}, err);
 }
 
 struct user_sampler {
@@ -237,7 +237,7 @@ enum status event_table_read_users(struct event_table *t, const struct event_col
     struct user_sampler s = {t, user, item, share};
     return read_rows(
         t,
-        (struct guess_head){.most_rows = GUESS_ALL_ROWS, .visit = sample_row, .arg = &s},
+        (struct row_sample){.most_rows = ROW_SAMPLE_ALL, .visit = sample_row, .arg = &s},
         err);
 }
 

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
+#include "common/base/log.h"
+#include "common/base/text/raw_text.h"
 #include "common/config/check/command.h"
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
@@ -151,6 +153,45 @@ static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
     return ST_OK;
 }
 
+static enum status read_names(const struct data_cfg *data, struct text_set *names, struct error *err)
+{
+    struct raw_columns known;
+    enum status st = ST_OK;
+    TRY(raw_columns_read(data, &data->train, &known, err));
+    for (size_t i = 0; i < known.n && st == ST_OK; i++)
+        if (text_set_add(names, raw_text_of(known.names[i])) == SET_NONE) st = guess_no_memory(err);
+    raw_columns_close(&known);
+    return st;
+}
+
+/* Warns if later files have columns that the first one lacks, which the draft cannot use. */
+static enum status compare_headers(const struct source_cfg *source, struct error *err)
+{
+    enum { MAX_FILES = 32 };
+    struct data_cfg data = {.train = *source};
+    struct text_set names = {0};
+    const char **files;
+    size_t n_files;
+    data.train.columns = (struct list_cfg){0};
+    TRY(raw_expand(source, &files, &n_files, err));
+    enum status st = n_files > 1 ? read_names(&data, &names, err) : ST_OK;
+    size_t n_first = names.n, n_chosen = n_files < MAX_FILES ? n_files : MAX_FILES;
+    /* read_names() adds to `names`, so the loop ends at the first file with a new column. */
+    for (size_t i = 1; i < n_chosen && st == ST_OK && names.n == n_first; i++) {
+        data.train.files = (struct list_cfg){.v = &files[row_sample_spread(i, n_chosen, n_files)], .n = 1};
+        /* A file that cannot be read is reported when its rows are. */
+        if (read_names(&data, &names, NULL) != ST_OK || names.n == n_first) continue;
+        struct text name = text_set_get(&names, n_first);
+        log_line(LOG_WARN, "init",
+                 "%s has the column '%.*s'%s, which the first file lacks; the draft uses only "
+                 "the columns of the first file",
+                 data.train.files.v[0], (int)name.n, name.s, names.n > n_first + 1 ? " and others" : "");
+    }
+    text_set_close(&names);
+    mem_free(files);
+    return st;
+}
+
 static enum status look_at_rows(struct guess *g, const struct guess_request *q,
                                 struct error *err)
 {
@@ -167,7 +208,7 @@ static enum status look_at_rows(struct guess *g, const struct guess_request *q,
     TRY(command_check(train, "--command", err));
     bool clean, eval_clean = true;
     TRY(guess_source(g, train, q, &clean, err));
-    if (clean && train->header) TRY(guess_compare_headers(train, err));
+    if (clean && train->header) TRY(compare_headers(train, err));
     g->names_listed = !clean;
     eval->features = train->features;
     eval->n_features = train->n_features;

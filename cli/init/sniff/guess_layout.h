@@ -31,10 +31,6 @@ static inline size_t guess_count_char(struct text t, char c)
 enum status guess_lines(const char *path, const char *name, struct source_cfg *source,
                         struct first_lines *l, struct error *err) MUST_USE;
 
-/* Whether the file has a line that is not empty. */
-enum status guess_has_lines(const char *path, const char *name, enum encoding encoding,
-                            bool *has, struct error *err) MUST_USE;
-
 /* Gives ST_DATA with a hint when the file is JSON but not JSON Lines. */
 enum status guess_refuse_json(const struct first_lines *l, const char *path,
                               struct error *err) MUST_USE;
@@ -77,10 +73,6 @@ enum status guess_table(struct guess *g, struct source_cfg *source, struct first
 enum status guess_source(struct guess *g, struct source_cfg *source,
                          const struct guess_request *q, bool *clean,
                          struct error *err) MUST_USE;
-
-/* Warns if later files have columns that the first one lacks, which the draft cannot use. */
-enum status guess_compare_headers(const struct source_cfg *source,
-                                  struct error *err) MUST_USE;
 
 /* Fills g->data.joins with the side tables of the request, or with those that a known
  * data set keeps next to its main file. */

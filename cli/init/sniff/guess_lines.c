@@ -72,36 +72,14 @@ static enum status collect(struct source_lines *source, const char *path,
     return ST_OK;
 }
 
-static enum status open_lines(const char *path, const char *name, enum encoding encoding,
-                              struct source_lines **out, struct error *err)
-{
-    TRY(source_lines_open(path, encoding, out, err));
-    if (path != name) source_file_unguard(source_lines_file(*out)); /* converted text */
-    return ST_OK;
-}
-
-enum status guess_has_lines(const char *path, const char *name, enum encoding encoding,
-                            bool *has, struct error *err)
-{
-    struct source_lines *source;
-    enum source_line kind = LINE_OK;
-    struct text line = {0};
-    enum status st = ST_OK;
-    TRY(open_lines(path, name, encoding, &source, err));
-    while (st == ST_OK && kind == LINE_OK && !line.n)
-        st = source_lines_next(source, &kind, &line, err);
-    source_lines_close(source);
-    *has = kind != LINE_END;
-    return st;
-}
-
 static enum status read_lines(const char *path, const char *name, enum encoding encoding,
                               struct first_lines *l, struct error *err)
 {
     struct source_lines *source;
     l->n = l->skipped = 0;
     buffer_clear(&l->text);
-    TRY(open_lines(path, name, encoding, &source, err));
+    TRY(source_lines_open(path, encoding, &source, err));
+    if (path != name) source_file_unguard(source_lines_file(source)); /* converted text */
     enum status st = collect(source, name, l, err);
     source_lines_close(source);
     if (l->text.failed) return mem_error(err, "first lines", l->text.n);

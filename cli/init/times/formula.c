@@ -17,7 +17,8 @@ struct formula {
 
 struct formula_reader {
     struct arena arena;
-    struct guess_head *wanted;
+    struct row_sample wanted;
+    struct row_expressions *more;
     const struct values_cfg *values;
     const char **names; /* the wanted columns, then the other inputs of formulas */
     struct formula *formulas;
@@ -68,9 +69,9 @@ static enum status add_formula(struct formula_reader *r, const struct guess *g,
 static enum status open_formulas(struct formula_reader *r, const struct guess *g,
                                  struct error *err)
 {
-    const struct guess_head *h = r->wanted;
+    const struct row_sample *h = &r->wanted;
     ARENA_ARRAY(&r->arena, r->names, h->n_columns + g->n_columns);
-    ARENA_ARRAY(&r->arena, r->formulas, h->n_columns + h->n_expressions);
+    ARENA_ARRAY(&r->arena, r->formulas, h->n_columns + r->more->n);
     ARENA_ARRAY(&r->arena, r->fields, h->n_columns + 1);
     TRY(arena_status(&r->arena, "columns", err));
     for (size_t i = 0; i < h->n_columns; i++) r->names[r->n_names++] = h->columns[i];
@@ -79,10 +80,10 @@ static enum status open_formulas(struct formula_reader *r, const struct guess *g
         if (c && c->formula)
             TRY(add_formula(r, g, c->formula, (struct formula){.column = i}, err));
     }
-    for (size_t i = 0; i < h->n_expressions; i++) {
-        const struct formula f = {.number = &h->numbers[i]};
+    for (size_t i = 0; i < r->more->n; i++) {
+        const struct formula f = {.number = &r->more->numbers[i]};
         *f.number = 1;
-        if (h->expressions[i]) TRY(add_formula(r, g, h->expressions[i], f, err));
+        if (r->more->texts[i]) TRY(add_formula(r, g, r->more->texts[i], f, err));
     }
     return expr_scratch_create(&r->scratch, err);
 }
@@ -128,29 +129,32 @@ static void compute(struct formula *f, const struct raw_row *row,
 static enum status visit(void *arg, const struct raw_row *row, struct error *err)
 {
     struct formula_reader *r = arg;
-    if (!r->n_formulas) return r->wanted->visit(r->wanted->arg, row, err);
-    memcpy(r->fields, row->fields, r->wanted->n_columns * sizeof *r->fields);
+    if (!r->n_formulas) return r->wanted.visit(r->wanted.arg, row, err);
+    memcpy(r->fields, row->fields, r->wanted.n_columns * sizeof *r->fields);
     for (struct formula *f = r->formulas; f < r->formulas + r->n_formulas; f++) {
         compute(f, row, r);
         if (f->number) continue;
         if (f->text.failed) return guess_no_memory(err);
         r->fields[f->column] = (struct raw_field){.v = &f->value, .n = f->value.n > 0};
     }
-    r->wanted->n_true += r->wanted->n_expressions && fabs(r->wanted->numbers[0]) > 0;
+    r->more->n_true += r->more->n && fabs(r->more->numbers[0]) > 0;
     struct raw_row computed = *row;
     computed.fields = r->fields;
-    return r->wanted->visit ? r->wanted->visit(r->wanted->arg, &computed, err) : ST_OK;
+    return r->wanted.visit ? r->wanted.visit(r->wanted.arg, &computed, err) : ST_OK;
 }
 
-enum status times_head(const struct guess *g, const struct data_cfg *data,
-                       struct guess_head *h, struct error *err)
+enum status times_sample(const struct guess *g, const struct data_cfg *data, struct row_sample *h,
+                         struct row_expressions *more, struct error *err)
 {
-    struct guess_head wanted = *h;
-    struct formula_reader r = {.wanted = &wanted, .values = &g->data.values};
+    struct row_expressions none = {0};
+    struct formula_reader r = {.wanted = *h, .more = more ? more : &none, .values = &g->data.values};
     enum status st = open_formulas(&r, g, err);
-    *h = (struct guess_head){h->most_rows, r.names, r.n_names, .visit = visit, .arg = &r};
-    if (st == ST_OK) st = guess_head(data, h, err);
-    h->n_true = wanted.n_true;
+    h->columns = r.names;
+    h->n_columns = r.n_names;
+    h->visit = visit;
+    h->arg = &r;
+    if (st == ST_OK) st = row_sample_read(data, h, err);
+    h->arg = NULL;
     for (size_t i = 0; i < r.n_formulas; i++) {
         expr_destroy(r.formulas[i].expr);
         buffer_close(&r.formulas[i].text);

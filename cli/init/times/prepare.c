@@ -148,13 +148,13 @@ static enum status scan(struct time_scan *s, const struct guess_request *q,
     if (!s->n) return ST_OK;
     struct data_cfg data = g->data;
     data.n_joins = 0;
-    struct guess_head head = {.most_rows = guess_is_small(g) ? GUESS_ALL_ROWS
+    struct row_sample sample = {.most_rows = guess_is_small(g) ? ROW_SAMPLE_ALL
                                                              : guess_rows(g, q->rows),
-                              .columns = s->names,
-                              .n_columns = s->n,
-                              .visit = count_row,
-                              .arg = s};
-    return times_head(g, &data, &head, err);
+                                .columns = s->names,
+                                .n_columns = s->n,
+                                .visit = count_row,
+                                .arg = s};
+    return times_sample(g, &data, &sample, NULL, err);
 }
 
 /* ---- the order of day and month ---- */

@@ -76,8 +76,8 @@ static bool tell_unused(const struct guess *g, const struct guess_column *c)
         log_line(
             LOG_WARN, "init",
             NOT_USED
-            "it is missing in %.2g%% of the rows; name it with --time to use it anyway",
-            c->name, percent_missing(p));
+            "it is missing in %.2g%% of the rows; name it with --time to use it anyway%s",
+            c->name, percent_missing(p), guess_label_advice(g));
     else
         return false;
     return true;
@@ -99,7 +99,7 @@ static bool tell_far_dates(const struct guess_column *c)
 }
 
 /* A number such as 93005 may be 9:30:05, seconds since midnight, or a duration. */
-static bool tell_unused_clock(const struct guess_column *date,
+static bool tell_unused_clock(const struct guess *g, const struct guess_column *date,
                               const struct guess_column *c)
 {
     bool is_short_number = guess_is_number(c->profile) && c->profile->high < 240000;
@@ -108,8 +108,8 @@ static bool tell_unused_clock(const struct guess_column *date,
     log_line(
         LOG_WARN, "init",
         "the time '%s' has only dates, so rows of the same day do not see each other; if '%s' is the time of day, "
-        "give it the form 21:10:07 and name it with --time",
-        date->name, c->name);
+        "give it the form 21:10:07 and name it with --time%s",
+        date->name, c->name, guess_label_advice(g));
     return true;
 }
 
@@ -144,7 +144,7 @@ void times_tell(const struct guess *g)
         if (c == used || c->is_time_part || c->said == SAID_TOKEN ||
             c->kind == GUESS_LABEL)
             continue;
-        if ((has_dates && tell_unused_clock(used, c)) || tell_unused(g, c)) return;
+        if ((has_dates && tell_unused_clock(g, used, c)) || tell_unused(g, c)) return;
         if (!used && tell_far_dates(c)) return;
     }
 }

@@ -20,10 +20,18 @@ struct guess_column *times_join_parts(struct guess *g, struct guess_request *q);
 /* Whether the column holds texts such as 21:10. */
 bool times_are_of_day(const struct guess_column *c);
 
-/* The same as guess_head(), but a column with a formula has the formula's values. Only the results
- * in *h are valid afterwards. */
-enum status times_head(const struct guess *g, const struct data_cfg *data,
-                       struct guess_head *h, struct error *err) MUST_USE;
+/* During a visit, numbers[i] is the value of texts[i]: NaN if that is missing or no number, and 1
+ * for a NULL text. */
+struct row_expressions {
+    const char *const *texts;
+    double *numbers;
+    size_t n;
+    uint64_t n_true; /* the result: rows in which the first one holds */
+};
+/* Like row_sample_read(), but a column with a formula has the formula's values. Either `more` or
+ * h->visit may be NULL. Afterwards, the columns and the visitor in *h are not valid. */
+enum status times_sample(const struct guess *g, const struct data_cfg *data, struct row_sample *h,
+                         struct row_expressions *more, struct error *err) MUST_USE;
 
 /* The column's formula or its name, for use in an expression. */
 const char *times_expression(struct guess *g, const struct guess_column *c);

@@ -168,6 +168,9 @@ static const char *why_unused(const struct guess *g, const struct guess_column *
     if (g->plan.ids == IDS_ALL || c->kind != GUESS_ID || c->unsure || c->table) return NULL;
     if (g->survey->columns[c - g->columns].is_passing) return "most later rows have new ids";
     /* Only the user's counters can stand for the user. */
+    const struct surveyed_column *s = &g->survey->columns[c - g->columns];
+    bool may_be_user = !g->impressions->user && c != g->impressions->item && !s->is_of_item && !s->is_another_item;
+    if (may_be_user) return NULL;
     if (c == g->impressions->user && !(drafted_counters_allowed(g) & DRAFTED_USER)) return NULL;
     return g->plan.ids == IDS_COMMON && is_rare(g, c) ? "its ids have few rows each" : NULL;
 }

@@ -260,10 +260,15 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     static const char *const losses[] = {
         [LOSS_MSE] = "mse", [LOSS_HUBER] = "huber", [LOSS_LOG_MSE] = "log_mse"};
     if (t->note) text_comment(b, 2, "%s", t->note);
+    if (t->loss == LOSS_LOG_MSE)
+        text_comment(b, 2, "log_mse ranks well, but its predictions add up to far less than the labels. "
+                           "If totals matter, use weighted_logistic.");
     text_entry(b, "  ", t->name, ": ");
     text_entry(b, "{label: ", t->label, "");
     if (t->present) text_entry(b, ", present: ", t->present, "");
     if (t->loss != LOSS_BCE) buffer_printf(b, ", loss: %s", losses[t->loss]);
+    /* Another trainer's weight is meant for the raw loss. */
+    if ((t->loss == LOSS_MSE || t->loss == LOSS_HUBER) && !t->options) buffer_puts(b, ", standardize: true");
     if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
     if (g->plan.weighs_tasks && guess_task_weight(g, t) > 1)
         buffer_printf(b, ", weight: %g", guess_task_weight(g, t));

@@ -8,6 +8,7 @@
 #include "common/base/text/number.h"
 #include "common/base/text/text.h"
 #include "common/config/config.h"
+#include "common/config/decisions.h"
 #include "common/config/tree/flow.h"
 
 #define HASH_BEGIN "hash(concat("
@@ -131,21 +132,23 @@ static enum status find_section(struct settings *s, const char *key, struct node
 }
 
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys,
-                                   struct error *err)
+                                   const char *reason, struct error *err)
 {
     struct node *features, *entry;
     TRY(find_section(s, "features", &features, err));
     TRY(parse_finding(s, keys, &entry, err));
+    TRY(derived_put_text(s->arena, entry, "reason", reason, entry->at, err));
     TRY(derived_put_text(s->arena, entry, "name", name, entry->at, err));
     return node_append(s->arena, features, NULL, entry) ? ST_OK : config_no_memory(err);
 }
 
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys,
-                                struct error *err)
+                                const char *reason, struct error *err)
 {
     struct node *tasks, *task;
     TRY(find_section(s, "tasks", &tasks, err));
     TRY(parse_finding(s, keys, &task, err));
+    TRY(derived_put_text(s->arena, task, "reason", reason, task->at, err));
     return node_put(s->arena, tasks, name, task->at, task) ? ST_OK
                                                            : config_no_memory(err);
 }
@@ -172,6 +175,7 @@ enum status open_keys_note_newest(struct settings *s, const char *time, const ch
 /* ---- filling in ---- */
 
 struct filling {
+    const struct settings *s;
     struct arena *arena;
     const struct node *earlier, *found; /* each may be NULL */
     struct error *err;
@@ -188,6 +192,39 @@ static enum status copy_missing(const struct filling *f, const struct node *from
             return config_no_memory(f->err);
     }
     return ST_OK;
+}
+
+static const char *kind_of(const struct node *feature)
+{
+    const char *kind = text_of(child(feature, "kind")),
+               *width = text_of(child(feature, "width"));
+    if (node_given(feature, "bucketize")) return "number";
+    if (kind && !strcmp(kind, "dense"))
+        return width && strcmp(width, "1") != 0 ? "vector" : "number";
+    return node_given(feature, "split") ? "list" : "id";
+}
+
+static const char *loss_of(const struct node *task)
+{
+    const char *loss = text_of(child(task, "loss"));
+    return loss ? loss : "bce";
+}
+
+/* `used` is the checkpoint's entry or the `found` one. Each may be NULL. */
+static void record(const struct filling *f, struct decision d,
+                   const char *(*value_of)(const struct node *), const struct node *used,
+                   const struct node *found)
+{
+    if (!used) return;
+    d.type = DECISION_TEXT;
+    d.text = value_of(used);
+    if (!found)
+        decisions_put(f->s, d, "the checkpoint has it");
+    else if (strcmp(d.text, value_of(found)) != 0)
+        decisions_put(f->s, d, "the checkpoint has it; the rows alone would give %s",
+                      value_of(found));
+    else
+        decisions_put(f->s, d, "%s", node_get(found, "reason")->text);
 }
 
 /* A mapping from the name of each feature of a tree, which may be NULL, to its entry. */
@@ -256,6 +293,9 @@ static enum status fill_features(const struct filling *f, struct node *root)
         const struct node *from = node_get(earlier, name);
         if (!from || is_computed(from)) from = node_get(found, name);
         TRY(copy_missing(f, from, keys, list->items[i]));
+        const struct decision kind = {"features.*.kind", .of = name,
+                                      .key = "features.*.kind"};
+        record(f, kind, kind_of, from, node_get(found, name));
     }
     return ST_OK;
 }
@@ -272,6 +312,8 @@ static enum status fill_losses(const struct filling *f, struct node *tasks)
             child(from, "retrieve"))
             from = child(child(f->found, "tasks"), name);
         TRY(copy_missing(f, from, keys, task));
+        const struct decision loss = {"tasks.*.loss", .of = name, .key = "tasks.*.loss"};
+        record(f, loss, loss_of, from, child(child(f->found, "tasks"), name));
     }
     return ST_OK;
 }
@@ -330,7 +372,7 @@ static enum status fill_share(const struct filling *f, struct node *root)
 enum status open_keys_fill(const struct settings *s, struct node *root,
                            const struct node *earlier, struct error *err)
 {
-    const struct filling f = {s->arena, earlier, s->tree->found, err};
+    const struct filling f = {s, s->arena, earlier, s->tree->found, err};
     const struct node *version = node_get(root, "version");
     /* A plain column that is added to a file without `version` must not change the other ids. */
     if (earlier && version && version->is_open) {

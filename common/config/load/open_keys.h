@@ -22,11 +22,11 @@ bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
 /* Where the file asks for a share of test rows, or NULL. */
 const struct origin *open_keys_share(const struct settings *s);
 
-/* `keys` is a mapping as flow text, such as {bucketize: 32}. */
+/* `keys` is a mapping as flow text, such as {bucketize: 32}. The reason goes to the run's decisions. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys,
-                                   struct error *err) MUST_USE;
+                                   const char *reason, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys,
-                                struct error *err) MUST_USE;
+                                const char *reason, struct error *err) MUST_USE;
 /* `values` are arguments of concat(). Rows with the same values stay together. */
 enum status open_keys_note_hash(struct settings *s, const char *values,
                                 struct error *err) MUST_USE;

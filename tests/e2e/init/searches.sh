@@ -38,7 +38,7 @@ check "  is a leak" has '#   x +label leak'
 log 300 10 100 day=date stars=f booking_no=x booking_no=z profile=open_profile clicked_before click booking
 drafts "two leaks that decide each other"
 same_count "  are both dropped" 2 "$(grep -c '#   [xz] *label leak' draft.yaml)"
-check "  another action is dropped" grep -q "no features: open_profile; --ids" "$err"
+check "  another action is a label" grep -q "the labels are .*open_profile" "$err"
 same "  but an earlier one gets none" 0 "$(grep -c clicked_before "$err")"
 check "  numbered days split the rows" has '(holdout|where): .*date'
 trains

@@ -1,0 +1,189 @@
+#include "cli/config/plain_columns.h"
+
+#include <math.h>
+
+/* ---- features ---- */
+
+static struct plain_reading as_id(const char *reason)
+{
+    return (struct plain_reading){PLAIN_ID, "{}", reason, NULL};
+}
+
+static struct plain_reading as_number(struct guess *g, const char *reason)
+{
+    return (struct plain_reading){
+        PLAIN_NUMBER, guess_print(g, "{bucketize: %d}", PLAIN_BUCKETS), reason, NULL};
+}
+
+static const char *split_key(struct guess *g, char separator)
+{
+    return guess_print(g, separator < ' ' ? "split: \"\\x%02x\"" : "split: \"%c\"",
+                       separator);
+}
+
+static struct plain_reading read_list(struct guess *g, const struct guess_column *c,
+                                      char separator)
+{
+    const bool has_weights = c->weighted || c->said == SAID_BAG;
+    const char *keys = guess_print(g, "{%s%s, pool: %s}", split_key(g, separator),
+                                   has_weights ? ", weight_split: \":\"" : "",
+                                   has_weights && !c->counted ? "sum" : "mean");
+    return (struct plain_reading){PLAIN_LIST, keys, "its cells hold several ids", NULL};
+}
+
+static struct plain_reading read_number(struct guess *g, const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    if (c->width > 1)
+        return (struct plain_reading){
+            PLAIN_VECTOR, guess_print(g, "{kind: dense, width: %zu}", c->width),
+            guess_print(g, "its cells hold %zu numbers each", c->width), NULL};
+    if (p->whole == p->numbers && p->tally.n <= PLAIN_BUCKETS)
+        return as_id("it has so few whole numbers that each can have an embedding");
+    /* Training would skip the rows with words. */
+    if (10 * p->unreadable > p->values) {
+        struct plain_reading r = as_id("it has many words among its numbers");
+        r.warning = guess_print(
+            g,
+            "column '%s' is read as ids, because it has many words among its numbers; "
+            "if they stand for missing values, list them in data.missing; for ids, write {name: %s}",
+            c->name, c->name);
+        return r;
+    }
+    return as_number(g, guess_print(g, "the sampled values are numbers from %g to %g",
+                                    p->low, p->high));
+}
+
+/* Ids fill their range, with a standard deviation near 0.29 of it. Amounts have thin tails. */
+static bool is_spread_like_ids(const struct guess_profile *p)
+{
+    const double least = 0.2 * (p->high - p->low);
+    double squares = 0, n = 0;
+    for (const struct tally_value *v = p->tally.v; v < p->tally.v + p->tally.n; v++) {
+        if (isnan(v->number)) continue;
+        squares +=
+            (double)v->n * (v->number - p->usual_mean) * (v->number - p->usual_mean);
+        n += (double)v->n;
+    }
+    return squares > least * least * n;
+}
+
+/* An amount does little harm as an id if each of its values has enough rows. */
+static bool is_doubtful_id(const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    const unsigned hints = guess_hints(c->name);
+    const bool has_numbers =
+        4 * (p->numbers - p->zero_led + p->signed_numbers) > p->values;
+    if (hints & HINT_KEY) return false;
+    /* A score may be empty or 0 until it goes live. */
+    if (!p->present || (has_numbers && p->tally.n == 1)) return true;
+    if (has_numbers && p->whole < p->numbers && !(hints & HINT_ID)) return true;
+    uint64_t rows_of_value = 2;
+    if (has_numbers) rows_of_value = is_spread_like_ids(p) ? 5 : 50;
+    if (hints & HINT_NUMBER) rows_of_value = 50;
+    return p->tally.n > PLAIN_BUCKETS &&
+           rows_of_value * (p->tally.n + p->tally.n_more) > p->values;
+}
+
+/* Cells that hardly repeat teach nothing as ids, so they are split. */
+static struct plain_reading
+read_possible_list(struct guess *g, const struct guess_column *c, char separator)
+{
+    const bool splits = c->capped || 5 * c->distinct > c->profile->present;
+    struct plain_reading r =
+        splits ? read_list(g, c, separator) : as_id("its cells repeat as a whole");
+    r.warning = guess_print(g,
+                            "column '%s' may hold ids or lists, and is read as %s; "
+                            "write {name: %s} for ids, or {name: %s, %s} for lists",
+                            c->name, splits ? "lists" : "ids", c->name, c->name,
+                            split_key(g, separator));
+    return r;
+}
+
+static struct plain_reading read_column(struct guess *g, struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    if (c->said == SAID_TOKEN) return as_id("another key uses the column as an id");
+    guess_kind(g, c, p->most > 1);
+    const bool is_clock =
+        c->kind == GUESS_TIME && c->time != TIME_DATE && guess_is_number(p);
+    if (c->kind == GUESS_NUMBER || is_clock) return read_number(g, c);
+    if (c->kind == GUESS_LIST)
+        return c->split ? read_list(g, c, *c->split)
+                        : as_id("the slot holds several ids");
+    if (guess_possible_separator(c))
+        return read_possible_list(g, c, guess_possible_separator(c));
+    struct plain_reading r =
+        as_id(guess_is_number(p) ? "nothing shows that its numbers are amounts"
+              : p->present       ? "the sampled values are texts"
+                                 : "it is empty in the sampled rows");
+    if (is_doubtful_id(c)) r.kind = PLAIN_DOUBTFUL_ID;
+    return r;
+}
+
+struct plain_reading plain_column_feature(struct guess *g, struct guess_column *c)
+{
+    struct plain_reading r = read_column(g, c);
+    const char *of_commas =
+        g->data.values.decimal == DECIMAL_OPEN ? guess_comma_warning(g, c) : NULL;
+    if (of_commas) r.warning = of_commas;
+    return r;
+}
+
+struct plain_reading plain_column_counter(struct guess *g,
+                                          const struct counter_cfg *counter)
+{
+    if (!counter) return as_id("the first rows do not have it");
+    return counter->kind != COUNTER_LIST && counter->gives != COUNTER_SESSION
+               ? as_number(g, "the counter gives numbers")
+               : as_id("the counter gives ids");
+}
+
+/* ---- tasks ---- */
+
+static uint64_t count_beyond_probabilities(const struct guess_profile *p)
+{
+    uint64_t n = 0;
+    for (const struct tally_value *v = p->tally.v; v < p->tally.v + p->tally.n; v++)
+        if (v->number < 0 || v->number > 1) n += v->n;
+    return n;
+}
+
+struct plain_reading plain_column_loss(struct guess *g, const struct guess_column *c,
+                                       const char *task)
+{
+    const struct guess_profile *p = c->profile;
+    const enum loss_kind loss = guess_loss_of_column(p);
+    if (!guess_is_number(p) && p->numbers + p->commas.cells > 0 &&
+        p->tally.n > PLAIN_BUCKETS)
+        return (struct plain_reading){
+            .keys = "{}",
+            .reason = "many sampled labels cannot be read as numbers",
+            .warning = guess_print(
+                g,
+                "label '%s' seems to be an amount, but many of its values cannot be read; "
+                "set data.decimal for numbers with a comma, or data.missing for words",
+                c->name)};
+    /* Beside two classes, -1 may stand for a missing label. Training refuses it and explains. */
+    if (loss == LOSS_BCE || (p->tally.n == 3 && p->low < 0))
+        return (struct plain_reading){
+            .keys = "{}", .reason = "the sampled labels are classes or probabilities"};
+    struct plain_reading r = {
+        .kind = PLAIN_NUMBER,
+        .keys = "{loss: mse, standardize: true}",
+        .reason = guess_print(g, "the sampled labels are amounts from %g to %g", p->low,
+                              p->high)};
+    if (loss == LOSS_LOG_MSE) {
+        r.keys = "{loss: log_mse}";
+        r.reason = guess_print(g, "%s, with a long tail", r.reason);
+        r.warning = guess_log_mse_note(g, task);
+    } else if (100 * count_beyond_probabilities(p) < p->numbers - p->tally.n_more) {
+        r.warning = guess_print(
+            g,
+            "label '%s' is read as an amount, but over 99%% of its values are from 0 to 1; "
+            "set tasks.%s.loss to mse for an amount, or to bce if the other values are mistakes",
+            c->name, task);
+    }
+    return r;
+}

@@ -1,0 +1,38 @@
+/* The keys of a short file's plain columns and tasks, from what the guesser of mtps init finds in
+ * their values. A draft may drop a column or use it twice. A short file must read it in one way,
+ * and so warns where the values allow another. */
+#ifndef MTPS_CLI_CONFIG_PLAIN_COLUMNS_H
+#define MTPS_CLI_CONFIG_PLAIN_COLUMNS_H
+
+#include "cli/init/guess_impl.h"
+
+/* Quantile buckets need no scale, and suit skewed numbers, outliers and missing values alike. */
+enum { PLAIN_BUCKETS = 32 };
+
+enum plain_kind {
+    PLAIN_ID,
+    PLAIN_NUMBER,
+    PLAIN_LIST,
+    PLAIN_VECTOR,
+    PLAIN_DOUBTFUL_ID,
+    N_PLAIN_KINDS
+};
+
+/* The guess owns the texts. */
+struct plain_reading {
+    enum plain_kind kind; /* of a feature */
+    const char *keys;     /* a mapping, as flow text */
+    const char *reason;
+    const char *warning; /* or NULL; all doubtful ids share one */
+};
+
+/* Each takes a column with a profile. */
+struct plain_reading plain_column_feature(struct guess *g, struct guess_column *c);
+struct plain_reading plain_column_loss(struct guess *g, const struct guess_column *c,
+                                       const char *task);
+
+/* The counter may be NULL, for a name that the first rows of sparse text do not have. */
+struct plain_reading plain_column_counter(struct guess *g,
+                                          const struct counter_cfg *counter);
+
+#endif

@@ -1,0 +1,61 @@
+#include "cli/init/columns/guess_commas.h"
+
+#include <string.h>
+
+#include "cli/init/guess_impl.h"
+
+static unsigned __int128 bit_of(const char *digits)
+{
+    const int first = digits[0] - '0';
+    return (unsigned __int128)1
+           << (digits[1] == ',' ? first : 10 * first + digits[1] - '0');
+}
+
+static int count_bits(unsigned __int128 x)
+{
+    return __builtin_popcountll((uint64_t)x) + __builtin_popcountll((uint64_t)(x >> 64));
+}
+
+void commas_add(struct comma_profile *p, struct text cell, bool may_be_number)
+{
+    for (size_t i = 0; i < cell.n; i++)
+        if (cell.s[i] != ',' && (cell.s[i] < '0' || cell.s[i] > '9')) return;
+    const char *comma = memrchr(cell.s, ',', cell.n);
+    if (!comma || cell.s[0] == ',' || cell.s[cell.n - 1] == ',') return;
+    const size_t width = (size_t)(cell.s + cell.n - comma - 1);
+    p->cells++;
+    p->no_numbers += !may_be_number || (cell.s[0] == '0' && cell.s[1] != ',');
+    p->widths[width < 4 ? width - 1 : 3]++;
+    p->heads |= bit_of(cell.s);
+    p->point_zero += width == 1 && comma[1] == '0';
+    if (width == 1) return;
+    p->zero_led += comma[1] == '0';
+    p->zero_ended += comma[width] == '0';
+    p->tails |= bit_of(comma + 1);
+}
+
+enum comma_meaning commas_meaning(const struct guess_column *c)
+{
+    const struct guess_profile *all = c->profile;
+    const struct comma_profile *p = &all->commas;
+    const unsigned hints = guess_hints(c->name);
+    if (!p->cells || 2 * (p->cells + all->numbers) < all->tally.n) return COMMAS_NONE;
+    const bool has_zero_led = !guess_few(p->zero_led, p->cells);
+    /* India separates thousands as in 1,23,045. */
+    if (has_zero_led && p->widths[2] == p->cells) return COMMAS_NUMBER;
+    if (guess_few(all->lists[LIST_COMMA].rows, all->present)) return COMMAS_NONE;
+    if (!guess_few(p->no_numbers, p->cells) &&
+        (!has_zero_led || 20 * p->no_numbers > p->cells))
+        return COMMAS_LIST;
+    if (has_zero_led || all->usual_low < 0) return COMMAS_NUMBER;
+    /* A tenth of varied fractions would begin with 0. */
+    if (count_bits(p->tails) >= 50 && count_bits(p->heads) >= 30) return COMMAS_LIST;
+    if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM)) return COMMAS_NUMBER;
+    /* No program writes both 12,60 and 12,6 as numbers. */
+    if (!guess_few(p->zero_ended, p->cells) && !guess_few(p->widths[0], p->cells))
+        return COMMAS_LIST;
+    /* A data frame writes the id 7 as 7,0. */
+    if (hints & HINT_KEY && p->point_zero < p->cells && p->widths[2] < p->cells)
+        return COMMAS_LIST;
+    return count_bits(p->heads) > 2 ? COMMAS_UNCLEAR : COMMAS_NUMBER;
+}

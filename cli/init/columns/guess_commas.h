@@ -1,0 +1,27 @@
+/* Tells lists of numbered ids, such as the tags 12,65, from numbers with a comma. */
+#ifndef MTPS_CLI_INIT_COLUMNS_GUESS_COMMAS_H
+#define MTPS_CLI_INIT_COLUMNS_GUESS_COMMAS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/text/text.h"
+
+/* Counts of the distinct cells that have only digits and commas. */
+struct comma_profile {
+    uint64_t cells, no_numbers;    /* all; such as 12,65,60 or 03,17 */
+    uint64_t zero_led, zero_ended; /* 12,05 and 12,60 */
+    uint64_t point_zero;           /* 12,0 */
+    uint64_t widths[4];            /* of the last part: 1, 2, 3 and more digits */
+    unsigned __int128 heads,
+        tails; /* a bit for the first two digits of the first and last part */
+};
+
+enum comma_meaning { COMMAS_NONE, COMMAS_LIST, COMMAS_NUMBER, COMMAS_UNCLEAR };
+
+struct guess_column;
+void commas_add(struct comma_profile *p, struct text cell, bool may_be_number);
+/* COMMAS_NONE unless the column has such cells, and hardly any words. */
+enum comma_meaning commas_meaning(const struct guess_column *c);
+
+#endif

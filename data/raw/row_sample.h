@@ -1,0 +1,47 @@
+/* A sample of the rows of data.train, at a cost that does not grow with the data.
+ *
+ * The sampler reads *pieces*: whole files if the data is small, and otherwise the beginnings of
+ * ranges (raw_range.h) that are spread over the files and through each file. A compressed text
+ * file is one range. A first pass counts the rows of the pieces, and a second one visits evenly
+ * spaced runs of them, from the first row to the last. Runs keep what neighbouring rows show,
+ * such as the repeated id of a request.
+ *
+ * The sample depends only on the files, so every process gets the same one. */
+#ifndef MTPS_DATA_RAW_ROW_SAMPLE_H
+#define MTPS_DATA_RAW_ROW_SAMPLE_H
+
+#include "data/raw/raw.h"
+
+#define ROW_SAMPLE_ALL UINT64_MAX
+
+struct row_sample {
+    uint64_t most_rows;         /* ROW_SAMPLE_ALL reads everything, once */
+    const char *const *columns; /* no counters */
+    size_t n_columns;
+    enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
+    void *arg;
+    /* Takes the first rows of up to 32 files, for patterns that need long unbroken runs. Each of
+     * several files may give 1,000 rows, even beyond most_rows. */
+    bool takes_first_rows;
+    /* Applies data.train.where. A row stays if the answer needs a counter or newest(). */
+    bool filters;
+    /* Passes over a damaged file, for callers after which training will report it. */
+    bool skips_bad_files;
+
+    /* Results: */
+    uint64_t n_rows;     /* visited */
+    uint64_t n_bad;      /* malformed rows, in proportion to n_rows */
+    char first_bad[512]; /* the place and the fault of the first one */
+    bool whole;          /* the files have no further rows */
+    bool is_partial;     /* some rows were not even counted */
+    double all_rows;     /* an estimate if is_partial */
+};
+
+/* Calls s->visit() in the order of the files, and stops at its first failure. */
+enum status row_sample_read(const struct data_cfg *data, struct row_sample *s,
+                            struct error *err) MUST_USE;
+
+/* The i-th of n indexes that are spread evenly from 0 to all - 1. */
+size_t row_sample_spread(size_t i, size_t n, size_t all);
+
+#endif

@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# Short files and mtps init find the same kinds and losses, from rows throughout the data.
+. "${TOP:?}/tests/e2e/lib.sh"
+unset MTPS_VERBOSE
+
+# ROWS X [Y]: the awk expressions of the columns x and y, in the row i
+table() {
+    awk "function r(n) { return 1 + int(n * rand()) }
+        BEGIN { srand(1); print \"part,city,x,y\"
+            for (i = 0; i < $1; i++) print int(10 * i / $1) \",c\" r(9) \",\\\"\" ($2) \"\\\",\" (${3:-r(2) - 1}) }"
+}
+printf 'data: {train: log.csv}\nfeatures: [x]\ntasks: [y]\nmodel: lr\ncluster: {threads: 1}\n' >short.yaml
+short_kind() {
+    "$MTPS" config show short.yaml "$@" 2>"$err" | awk 'BEGIN { kind = "failed" } /^features/ { kind = "id" }
+        /^ *bucketize: 32/ { kind = "number" } /^ *split: "/ { kind = "list" } END { print kind }'
+}
+draft() { "$MTPS" init --quick --data log.csv "$@" 2>"$err" >draft.yaml; }
+drafted_kind() {
+    draft --label y "$@" || return
+    awk '/name: x, split/ { print "list" } /names: .*[[ ]x[],]/ { print /]}$/ && !/dense/ ? "id" : "number" }' draft.yaml
+}
+both_find() { # KIND WHAT X [OPTION OF THE SHORT FILE]
+    table 1500 "$3" >log.csv
+    same "$2: a short file, without a doubt" "$1 0" "$(short_kind "${@:4}") $(grep -c "'x'\|: x;" "$err")"
+    same "  and a draft" "$1 0" "$(drafted_kind) $(grep -c "column 'x'" "$err")"
+}
+
+# ---- the sample
+table 24000 'i < 21000 ? 0 : rand()' >log.csv
+gzip -k log.csv
+awk -F, 'NR > 1 { gsub(/"/, ""); print "{\"x\": " $3 ", \"y\": " $4 "}" }' log.csv >log.jsonl
+mkdir days && awk -F, 'NR == 1 { top = $0; next } { f = "days/" $1 ".csv" } !seen[f]++ { print top >f } { print >f }' log.csv
+for files in log.csv log.csv.gz log.jsonl days; do
+    same "a score that goes live late is a number in $files" number "$(short_kind --set data.train=$files)"
+done
+if python=$(python_with pyarrow); then
+    "$python" -c 'import pyarrow.csv as c, pyarrow.parquet as p; p.write_table(c.read_csv("log.csv"), "log.parquet")'
+    same "  and in Parquet" number "$(short_kind --set data.train=log.parquet)"
+fi
+same "  and in a draft" number "$(drafted_kind --rows 2000)"
+same "where it is still 0, a warning names it" "id 1" "$(short_kind --set 'data.train.where=part < 2') $(grep -c ': x; write' "$err")"
+head -c 100 log.csv.gz >days/5b.csv.gz
+same "a damaged file does not hide the others" number "$(short_kind --set data.train=days)"
+
+table 2000 'i < 1600 ? "v" r(9) : rand()' 'i < 1600 ? r(5) : r(2) - 1' >log.csv
+same "rows that the filter leaves out do not count" "id number" "$(short_kind) $(short_kind --set 'data.train.where=part >= 8')"
+same "  also beside newest()" number "$(short_kind --set 'data.train.where=part >= 8 and not newest(part + 0, 0.1)')"
+decided() { sed -nE 's/^ *"(features.x.kind|tasks.y.loss)": ."value": "([a-z_]*)".*/\2/p' "$1/decisions.json" | xargs; }
+expect_exit 0 "a quiet run" "$MTPS" train -q short.yaml --run-dir early --set 'data.train.where=part < 8'
+same "  records the kind and the loss" "id mse" "$(decided early)"
+expect_exit 0 "a hot start on other values" "$MTPS" train -q short.yaml --run-dir late --set 'data.train.where=part >= 8' \
+    --set hot_start.from=early
+same "  records those of its checkpoint" "id mse" "$(decided late)"
+check "  and what the rows say" grep -q 'the rows alone would give number' late/decisions.json
+
+# ---- commas and other separators
+both_find list "one to three tags" 'r(60) (i % 4 ? "" : "," r(60)) (i % 100 ? "" : "," r(60))'
+both_find list "one or two tags" 'r(60) (i % 4 ? "" : "," r(60))'
+both_find list "tags with three digits" '(99 + r(800)) (i % 3 ? "" : "," 99 + r(800))'
+both_find list "tags with leading zeros" 'sprintf(i % 3 ? "%02d" : "%02d,%02d", r(40), r(40))'
+both_find list "a rare second tag" 'r(60) (i % 50 ? "" : "|" r(60))'
+both_find list "an array of ids" '"[" r(9000) (i % 2 ? "" : ", " r(9000)) "]"'
+both_find id "intervals" 'i % 2 ? "(0,10]" : "(10,50]"'
+both_find number "a decimal comma" 'sprintf("%d,%02d", r(60), r(100) - 1)'
+table 1500 'sprintf("%d,%03d", r(60), r(1000) - 1)' >log.csv
+short_kind >"$out"
+check "12,345 needs data.decimal, and a warning says so" grep -q "'x'.*set data.decimal" "$err"
+short_kind --set 'tasks=[x]' --set 'features=[city]' >"$out"
+check "  also for a label" grep -q "label 'x'.*set data.decimal" "$err"
+both_find list "tags beside decimal commas" 'r(60) (i % 4 ? "" : "," r(60))' --set=data.decimal=comma
+both_find number "heights in metres" '"1," 49 + r(50)'
+table 1500 'r(9) (i % 2 ? "" : "," r(9))' >log.csv
+for kind in short_kind drafted_kind; do
+    $kind >"$out"
+    check "3,7 is ambiguous, so $kind names the key" grep -q '{name: x, split: ","}' "$err"
+done
+table 1500 'i % 4 ? rand() : "unknown"' >log.csv
+same "a word among numbers gets advice" "id 1" "$(short_kind) $(grep -c "'x'.*data.missing" "$err")"
+same "  which works" number "$(short_kind --set 'data.missing=[unknown]')"
+
+# ---- losses
+loss_in() { "$MTPS" config show "$1" 2>"$err" | awk '$1 == "loss:" { print $2 }'; }
+for case in 'bce rand()' 'mse r(5)' 'mse r(100)' 'log_mse int(exp(10*rand()))'; do
+    table 500 'r(3)' "${case#* }" >log.csv
+    draft --label y
+    same "the label ${case#* } has one loss" "${case% *} ${case% *}" "$(loss_in draft.yaml) $(loss_in short.yaml)"
+    [ "${case% *}" != mse ] || check "  and is standardised" grep -q 'loss: mse, standardize: true' draft.yaml
+done
+same "both name the loss for totals" 2 "$(grep -l weighted_logistic draft.yaml "$err" | wc -l)"
+
+# ---- the labels and ids of a draft
+awk 'BEGIN { srand(1); print "time,device_id,video_id,click,like,open_profile,watch_time"
+    for (i = 0; i < 7000; i++) { like = rand() < 0.2
+        print 1710000000 + 84 * i ",a" int(400 * rand()) ",v" int(i / 10 + 50 * rand()) "," (i % 500 > 0) "," like "," \
+            (rand() < 0.05 + 0.2 * like) "," int(100 * rand()) } }' >plays.csv
+tasks() { draft "$@" && sed -n 's/^  \([a-z_]*\): {label.*/\1/p' draft.yaml | xargs; }
+cp plays.csv log.csv
+same "every binary outcome that varies gets a task" "like open_profile" "$(tasks)"
+check "  and the other a warning" grep -q "'click' is 1 in 99.8% .* no task" "$err"
+check "an id that may be the user stays" grep -q 'names: .*device_id' draft.yaml
+check "advice to name the user also names --label" grep -q -e '--user.*--label' "$err"
+draft --user device_id
+check "  and a feed warns of the labels that it ignores" grep -q "'like' looks like a label" "$err"
+same "--label is obeyed" "click like" "$(tasks --label click like)"
+cut -d, -f1-4,7 plays.csv >log.csv
+same "such a click does not hide the watch time" watch_time "$(tasks)"
+finish

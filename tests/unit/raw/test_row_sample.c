@@ -1,0 +1,125 @@
+/* data/raw/row_sample: each row holds its own number, so the sample shows where it comes from. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "data/feature/values/values.h"
+#include "data/raw/row_sample.h"
+#include "tests/lib/tmpdir.h"
+
+enum { PARTS = 10 };
+
+struct log {
+    int n_files, rows_of_file, padding;
+    const char *where;
+    /* Of the visited rows: */
+    int64_t first, last;
+    int in_log[PARTS], in_file[PARTS], n_neighbours;
+};
+
+static enum status note_row(void *arg, const struct raw_row *row,
+                            UNUSED struct error *err)
+{
+    struct log *l = arg;
+    int64_t n = 0;
+    assert_true(values_digits(row->fields[0].v[0], &n));
+    assert_true(n > l->last);
+    if (l->last < 0) l->first = n;
+    l->n_neighbours += n == l->last + 1;
+    l->last = n;
+    l->in_log[n * PARTS / l->n_files / l->rows_of_file]++;
+    l->in_file[n % l->rows_of_file * PARTS / l->rows_of_file]++;
+    return ST_OK;
+}
+
+/* Every row has a cell of two lines, in which most ranges begin. */
+static void write_files(const struct log *l, const struct tmpdir *dir)
+{
+    for (int i = 0; i < l->n_files; i++) {
+        char name[32], path[512];
+        snprintf(name, sizeof name, "%04d.csv", i);
+        FILE *f = fopen(tmpdir_path(dir, name, path, sizeof path), "w");
+        assert_non_null(f);
+        fputs("n,text\n", f);
+        for (int k = 0; k < l->rows_of_file; k++)
+            fprintf(f, "%d,\"a%*s\nb\"\n", i * l->rows_of_file + k, l->padding, "");
+        fclose(f);
+    }
+}
+
+static struct row_sample sample_of(struct log *l, uint64_t most_rows)
+{
+    static const char *const columns[] = {"n"};
+    struct tmpdir dir;
+    struct error err;
+    tmpdir_create(&dir);
+    write_files(l, &dir);
+    const char *folder = dir.path;
+    const struct data_cfg data = {.train = {.files = {.v = &folder, .n = 1},
+                                            .format = SOURCE_CSV,
+                                            .delimiter = ",",
+                                            .header = true,
+                                            .where = {.text = l->where}}};
+    struct row_sample s = {most_rows, columns, 1, note_row, l, .filters = true};
+    l->last = -1;
+    assert_int_equal(row_sample_read(&data, &s, &err), ST_OK);
+    assert_int_equal(s.n_bad, 0);
+    tmpdir_remove(&dir);
+    return s;
+}
+
+static void test_few_rows_are_all_visited(UNUSED void **state)
+{
+    struct log l = {.n_files = 200, .rows_of_file = 5};
+    assert_true(sample_of(&l, 1000).whole);
+    assert_int_equal(l.n_neighbours, 1000);
+    assert_false(sample_of(&l, 999).whole);
+}
+
+static void test_runs_reach_from_the_first_row_to_the_last(UNUSED void **state)
+{
+    struct log l = {.n_files = 3, .rows_of_file = 10000};
+    const struct row_sample s = sample_of(&l, 6400);
+    assert_int_equal(s.n_rows, 6400);
+    assert_true(s.all_rows == 30000 && l.first == 0 && l.last == 29999);
+    assert_true(l.n_neighbours >= 6300);
+    for (int i = 0; i < PARTS; i++) assert_in_range(l.in_log[i], 570, 710);
+}
+
+/* 40 MB are beyond the budget, as one file and as many. */
+static void test_large_data_is_sampled_throughout(UNUSED void **state)
+{
+    for (int n_files = 1; n_files <= 100; n_files *= 100) {
+        struct log l = {
+            .n_files = n_files, .rows_of_file = 200000 / n_files, .padding = 190};
+        const struct row_sample s = sample_of(&l, 10000);
+        assert_int_equal(s.n_rows, 10000);
+        assert_in_range((uint64_t)s.all_rows, 196000, 204000);
+        for (int i = 0; i < PARTS; i++) {
+            assert_in_range(l.in_log[i], 500, 1500);
+            assert_in_range(l.in_file[i], 500, 1500);
+        }
+    }
+}
+
+/* The first search passes over the second file. */
+static void test_filter_finds_one_of_many_files(UNUSED void **state)
+{
+    struct log l = {.n_files = 400, .rows_of_file = 10, .where = "n >= 10 and n < 20"};
+    assert_int_equal(sample_of(&l, 1000).n_rows, 10);
+    assert_true(l.first == 10 && l.last == 19);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_few_rows_are_all_visited),
+        cmocka_unit_test(test_runs_reach_from_the_first_row_to_the_last),
+        cmocka_unit_test(test_large_data_is_sampled_throughout),
+        cmocka_unit_test(test_filter_finds_one_of_many_files)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
