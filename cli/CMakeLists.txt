@@ -31,13 +31,14 @@ add_executable(mtps
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
-  eval/against.c eval/outcomes.c
+  eval/against.c eval/measure.c eval/outcomes.c
   job/dry_run.c job/follow_job.c job/fresh.c job/input_format.c job/job_mirror.c job/old_model.c job/place.c
   job/scoring.c job/start_check.c job/training.c job/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c
   predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
   recommend/cmd_recommend.c recommend/list_file.c
+  retrain/cmd_retrain.c retrain/promotion.c retrain/retrain_options.c retrain/runs.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/feed.c weights/stored_scores.c)

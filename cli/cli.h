@@ -64,6 +64,7 @@ int cmd_serve(int argc, char **argv);
 int cmd_bench(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_launch(int argc, char **argv);
+int cmd_retrain(int argc, char **argv);
 int cmd_passes(int argc, char **argv);
 int cmd_forget(int argc, char **argv);
 int cmd_top(int argc, char **argv);

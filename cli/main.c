@@ -42,6 +42,7 @@ static const struct command commands[] = {
     {IMPROVE, "hotstart", cmd_hotstart, "preview what a hot start would load from a checkpoint"},
     {OPERATE, "plan", cmd_plan, "estimate the memory, traffic and time of a training run"},
     {OPERATE, "launch", cmd_launch, "train on many hosts and restart after failures"},
+    {OPERATE, "retrain", cmd_retrain, "train, test, and publish the model unless it is worse"},
     {OPERATE, "top", cmd_top, "show the live status of a training run"},
     {OPERATE, "passes", cmd_passes, "list, accept or roll back the passes of a followed log"},
     {OPERATE, "forget", cmd_forget, "erase users or other ids from the checkpoints and later versions of a run"},
@@ -67,7 +68,7 @@ static void print_help(FILE *out)
           "'mtps COMMAND --help' describes a command.\n\n"
           "Exit codes:\n"
           "  0   success\n"
-          "  1   the check of verify-export, weights or eval --against has failed\n"
+          "  1   the check of verify-export, weights, retrain or eval --against has failed\n"
           "  64  invalid command line or configuration\n"
           "  65  invalid data\n"
           "  66  an input or checkpoint is missing or unusable\n"

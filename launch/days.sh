@@ -1,5 +1,5 @@
-# What retrain.sh and daily.sh share: their common options, the lock, and how a day is trained and
-# tested. Sourced by a script that has set `runs` and `keep` to its defaults.
+# The retrain.sh and daily.sh of release 0.7.0 source this file, so it stays as it was for copies of them.
+# The present scripts do not need it.
 # shellcheck shell=bash disable=SC2034 # those scripts read the options
 set -euo pipefail
 export LC_ALL=C

@@ -3,28 +3,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/eval/against.h"
+#include "cli/eval/measure.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/base/os/terminal.h"
 #include "data/feature/expr/expr.h"
-#include "worker/calibrate/calibrator.h"
-#include "worker/learnt/fitted_files.h"
-#include "worker/learnt/held_out.h"
-#include "worker/report/report_repeats.h"
-#include "worker/session/data_warnings.h"
-#include "worker/eval/evaluator.h"
-#include "worker/eval/recall_warnings.h"
-#include "worker/loss_warning.h"
-#include "worker/report/report.h"
-#include "worker/report/result_table.h"
-#include "worker/eval/slices.h"
-#include "worker/publish/served_recall.h"
-#include "worker/calibrate/applied/session_calibration.h"
+#include "data/raw/raw.h"
 
 enum { MAX_COLUMNS = 64, MAX_FILES = 4096, EXIT_WORSE = 1 };
 
@@ -97,125 +84,39 @@ static const struct cli_syntax command_line = {
              "  mtps eval runs/my\n"
              "  mtps eval runs/my new.csv --json"};
 
-static void print_slice_table(const struct settings *s, size_t score, const struct slice *slices, size_t n)
-{
-    json_t *values = json_object();
-    for (size_t i = 0; i < n; i++)
-        json_object_set_new_nocheck(values, slices[i].value, report_metric_json(&slices[i].results[score]));
-    putchar('\n');
-    result_table_print(values, s->scores[score].name, true);
-    json_decref(values);
-}
-
-static void print_text(const struct settings *s, const struct metric_result *results,
-                       size_t n_members, const struct slice *slices, size_t n)
-{
-    json_t *tasks = report_scores_json(s, results);
-    scoring_print_metrics(s, results, "");
-    report_repeats_print(tasks, stdout);
-    json_decref(tasks);
-    for (size_t k = 0; n_members && k < s->n_scores; k++) {
-        char *line = report_members_line(s, results, n_members, k);
-        if (line) terminal_say("%s", line);
-        mem_free(line);
-    }
-    if (n && terminal_is_watched(STDOUT_FILENO)) {
-        for (size_t k = 0; k < s->n_scores; k++) print_slice_table(s, k, slices, n);
-        return;
-    }
-    for (size_t i = 0; i < n; i++) {
-        printf("%s\n", slices[i].value);
-        scoring_print_metrics(s, slices[i].results, "  ");
-    }
-}
-
-static void print_json(const struct session *session, uint64_t rows, const struct metric_result *results,
-                       size_t n_members, const struct health_result *health, bool by, const struct slice *slices,
-                       size_t n, json_t *calibrated)
-{
-    const struct settings *s = session->spec.settings;
-    json_t *doc = json_pack("{s:I, s:o}", "rows", (json_int_t)rows, "eval", report_scores_json(s, results));
-    if (n_members) json_object_set_new(doc, "members", report_members_json(s, results, n_members));
-    if (calibrated) json_object_set(doc, "calibrated", calibrated);
-    json_t *values = json_object();
-    for (size_t i = 0; i < n; i++)
-        json_object_set_new(values, slices[i].value, report_scores_json(s, slices[i].results));
-    if (by) json_object_set(doc, "by", values);
-    json_decref(values);
-    json_t *found = json_object();
-    report_health_json(s, health, found);
-    json_object_set_new(doc, "health", found);
-    held_out_add_json(session, doc);
-    cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
-}
-
 static struct dataset *data_of(const struct args *a, const struct session *s)
 {
     if (a->on->use == SESSION_VALID) return s->valid;
     return a->on->use == SESSION_TRAIN ? s->train : s->eval;
 }
 
-static enum status print(const struct args *a, const struct job *j, uint64_t rows,
-                         const struct metric_result *results, struct health *health,
-                         const struct slice *slices, size_t n, json_t *calibrated, struct error *err)
-{
-    struct health_result found;
-    char text[HEALTH_FAULTS_SIZE];
-    size_t members = model_n_members(j->session->model);
-    TRY(health_finalize(health, &found, err));
-    report_health_line(j->settings, &found, text, sizeof text);
-    if (*text) log_line(LOG_DETAIL, a->on->name, "%s", text);
-    report_health_faults(j->settings, &found, results, text);
-    if (*text) log_line(LOG_INFO, "model", "%s", text);
-    if (a->scoring.common.json)
-        print_json(j->session, rows, results, members, &found, a->by != NULL, slices, n, calibrated);
-    else
-        print_text(j->settings, results, members, slices, n);
-    if (!a->scoring.common.json) calibrator_print(calibrated, stdout);
-    return ST_OK;
-}
-
 static enum status measure(const struct args *a, struct job *j, const char *path, const struct text_cfg *by,
                            struct error *err)
 {
-    size_t n_results = j->settings->n_scores * (1 + model_n_members(j->session->model));
-    struct metric_result *results = mem_zeroed(n_results, sizeof *results);
-    if (!results) return mem_error(err, "results", sizeof *results);
-    struct scorer_spec scorer = {.session = j->session,
-                                 .data = data_of(a, j->session),
-                                 .client = j->client,
-                                 .crew = &j->crew,
-                                 .threads = j->threads},
-                       watched = scorer;
-    struct slice *slices = NULL;
-    size_t n = 0;
-    json_t *calibrated = NULL;
-    if (a->uncalibrated) session_set_calibration(j->session, NULL);
-    watched.members = true;
-    enum status st = fitted_files_check(j->session, path, scorer.data, a->on->what, err);
-    if (st == ST_OK && a->on->use == SESSION_TRAIN && a->scoring.common.json)
-        st = held_out_count_train(j->session, err);
-    if (st == ST_OK) st = health_create(j->session->model, &watched.health, err);
-    if (st == ST_OK) st = unseen_create(j->session, &watched.unseen, err);
-    if (st == ST_OK) st = evaluate(&watched, results, err);
-    if (st == ST_OK && j->leader) {
-        if (a->on->use == SESSION_EVAL && !a->uncalibrated) served_recall_measure(j->session, path, results);
-        if (a->on->use != SESSION_TRAIN && !held_out_is_spoilt(j->session, scorer.data))
-            recall_warn(j->settings, results, a->on->what);
-        unseen_warn(watched.unseen, a->on->what);
-        warn_results(j->settings, results, a->on->what);
-        loss_warn_held_out(j->session, scorer.data, a->on->what, results, j->step);
-    }
-    if (st == ST_OK) st = calibrator_compare(&scorer, a->on->what, results, &calibrated, err);
-    if (st == ST_OK && by) st = evaluate_slices(&scorer, by, &slices, &n, err);
-    if (st == ST_OK && j->leader)
-        st = print(a, j, dataset_rows(scorer.data), results, watched.health, slices, n, calibrated, err);
-    json_decref(calibrated);
-    health_destroy(watched.health);
-    unseen_destroy(watched.unseen);
-    slices_free(slices, n);
-    mem_free(results);
-    return st;
+    json_t *result = NULL;
+    const struct measure_spec spec = {.data = data_of(a, j->session),
+                                      .name = a->on->name,
+                                      .what = a->on->what,
+                                      .checkpoint = path,
+                                      .step = j->step,
+                                      .by = by,
+                                      .uncalibrated = a->uncalibrated,
+                                      .json = a->scoring.common.json ? &result : NULL};
+    TRY(measure_rows(j, &spec, err));
+    if (result) cli_print_json(result, JSON_REAL_PRECISION(12), NULL);
+    return ST_OK;
+}
+
+/* False also if the header cannot be read. */
+static bool lacks_column(const struct data_cfg *data, const char *name)
+{
+    struct raw_columns columns;
+    struct error unused;
+    if (!data->eval.files.n || raw_columns_read(data, &data->eval, &columns, &unused) != ST_OK) return false;
+    bool lacks = true;
+    for (size_t i = 0; i < columns.n; i++) lacks &= strcmp(columns.names[i], name) != 0;
+    raw_columns_close(&columns);
+    return lacks;
 }
 
 static enum status check_rows(const struct args *a, const struct settings *s, struct error *err)
@@ -255,7 +156,7 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
     if (st == ST_OK) st = job_data(j, &data, err);
     if (st == ST_OK) st = scoring_check_rows(j, path, a->on->what, err);
     if (st == ST_OK) st = scoring_load(j, path, a->scoring.ckpt, only_scored(a, j), err);
-    if (st == ST_USAGE && as_column && strstr(err->text, "--by")) *err = syntax;
+    if (st == ST_USAGE && as_column && j->leader && lacks_column(&j->settings->data, a->by)) *err = syntax;
     if (st == ST_OK && !j->is_server) st = measure(a, j, path, a->by ? &text : NULL, err);
     expr_destroy(by);
     return st;
@@ -274,6 +175,20 @@ static enum status check_bundle_options(const struct args *a, struct error *err)
     return error_hint(err, ST_USAGE, "name the run directory that the bundle was exported from");
 }
 
+static enum status compare(const struct args *a, const struct from_bundle_spec *candidate, bool *is_worse,
+                           struct error *err)
+{
+    json_t *result;
+    TRY(against_compare(&(struct against_spec){*candidate, .served = a->against}, &result, err));
+    *is_worse = against_is_worse(result);
+    if (a->scoring.common.json)
+        cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
+    else
+        against_print(result, a->against);
+    json_decref(result);
+    return ST_OK;
+}
+
 static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
 {
     struct mtps_model *model;
@@ -289,7 +204,7 @@ static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
     if (!spec.source->files.n)
         st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files after the bundle");
     if (st == ST_OK && a->against) {
-        st = against_compare(&spec, a->against, a->scoring.common.json, is_worse, err);
+        st = compare(a, &spec, is_worse, err);
     } else if (st == ST_OK) {
         st = from_bundle_score(&spec, &rows, &metrics, err);
         if (st == ST_OK) scoring_print_result(&a->scoring.common, settings, rows, metrics);

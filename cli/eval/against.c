@@ -23,6 +23,7 @@ struct side {
 };
 
 struct comparison {
+    const struct team *team; /* only its leader has the outcomes, and judges them */
     struct side candidate, served;
     json_t *tasks;
     size_t n_judged;
@@ -75,9 +76,10 @@ static enum status compare_lists(const struct comparison *c, size_t task,
 {
     const size_t top_k = c->candidate.spec.settings->metrics.top_k.v[0];
     struct user_outcomes own, other = {0};
-    enum status st = outcomes_of_users(&c->candidate.spec, task, top_k, &own, err);
+    enum status st =
+        outcomes_of_users(&c->candidate.spec, c->team, task, top_k, &own, err);
     if (st == ST_OK)
-        st = outcomes_of_users(&c->served.spec, served_task, top_k, &other, err);
+        st = outcomes_of_users(&c->served.spec, c->team, served_task, top_k, &other, err);
     *out = pair_users(&own, &other);
     out->tolerance = c->candidate.spec.settings->guard.tolerance;
     snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
@@ -146,6 +148,7 @@ static enum status compare_task(struct comparison *c, size_t task, struct error 
     const size_t served_task = find_served_task(c, task);
     struct task_means m;
     if (served_task == SIZE_MAX) return ST_OK;
+    if (task < s->n_ranking_tasks && team_self(c->team)) return ST_OK;
     TRY(task < s->n_ranking_tasks ? compare_scores(c, task, served_task, &m, err)
                                   : compare_lists(c, task, served_task, &m, err));
     json_t *entry = json_pack(
@@ -158,10 +161,14 @@ static enum status compare_task(struct comparison *c, size_t task, struct error 
 
 /* ---- the two models ---- */
 
-static enum status score_side(struct side *s, const char *whose, struct error *err)
+/* Collective. */
+static enum status agree(const struct comparison *c, enum status mine, struct error *err)
 {
-    enum status st = outcomes_of_rows(&s->spec, &s->rows, err);
-    if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
+    return mine == ST_PEER ? mine : team_agree(c->team, mine, err);
+}
+
+static enum status check_times(const struct side *s, const char *whose, struct error *err)
+{
     if (!s->rows.n_rows)
         return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
     double most = MOST_COVERED * (double)s->rows.n_rows;
@@ -184,20 +191,33 @@ static enum status score_side(struct side *s, const char *whose, struct error *e
         "test on rows that are later than all training rows of both models");
 }
 
+static enum status score_side(const struct comparison *c, struct side *s,
+                              const char *whose, struct error *err)
+{
+    enum status st = outcomes_of_rows(&s->spec, c->team, &s->rows, err);
+    if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
+    return agree(c, team_self(c->team) ? ST_OK : check_times(s, whose, err), err);
+}
+
+static enum status check_same_rows(const struct comparison *c, struct error *err)
+{
+    if (c->served.rows.n_rows == c->candidate.rows.n_rows) return ST_OK;
+    return error_set(
+        err, ST_DATA, "%s: the new model reads %zu rows, but the served one %zu",
+        c->candidate.spec.what, c->candidate.rows.n_rows, c->served.rows.n_rows);
+}
+
 static enum status compare_tasks(struct comparison *c, struct error *err)
 {
     const char *what = c->candidate.spec.what;
-    TRY(score_side(&c->served, "served", err));
-    if (c->served.rows.n_rows != c->candidate.rows.n_rows)
-        return error_set(err, ST_DATA,
-                         "%s: the new model reads %zu rows, but the served one %zu", what,
-                         c->candidate.rows.n_rows, c->served.rows.n_rows);
+    TRY(score_side(c, &c->served, "served", err));
+    TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < c->candidate.spec.settings->n_tasks; k++)
-        TRY(compare_task(c, k, err));
-    if (c->n_judged) return ST_OK;
+        TRY(agree(c, compare_task(c, k, err), err));
+    if (c->n_judged || team_self(c->team)) return ST_OK;
     if (!json_object_size(c->tasks))
         return error_set(err, ST_MISMATCH,
-                         "--against: the two models have no task in common");
+                         "the new model and the served one have no task in common");
     error_set(err, ST_DATA,
               "%s: no task has the %d users or labelled rows that a comparison needs",
               what, LEAST_PAIRS);
@@ -221,24 +241,67 @@ static enum status find_if_empty(const char *place, bool *out, struct error *err
     return st;
 }
 
-static enum status compare_with(struct comparison *c, const char *served,
-                                struct error *err)
+static enum status open_served(struct comparison *c, const struct against_spec *against,
+                               const char *path, struct settings **settings,
+                               struct error *err)
 {
     struct from_bundle_spec *spec = &c->served.spec;
-    struct settings *settings;
-    bool is_empty;
-    TRY(score_side(&c->candidate, "new", err));
-    TRY(find_if_empty(served, &is_empty, err));
-    if (is_empty) return ST_OK;
-    *spec = c->candidate.spec;
-    TRY(from_bundle_open(served, 0, &(struct common_args){0}, &spec->model, &settings,
-                         err));
-    settings->cluster.threads = c->candidate.spec.settings->cluster.threads;
-    spec->settings = settings;
+    TRY(from_bundle_open(path, against->open_flags, &(struct common_args){0},
+                         &spec->model, settings, err));
+    (*settings)->cluster.threads = against->candidate.settings->cluster.threads;
+    spec->settings = *settings;
+    spec->source = against->candidate.source;
+    spec->what = against->candidate.what;
     spec->labels_optional = true;
-    enum status st = compare_tasks(c, err);
+    return ST_OK;
+}
+
+/* Leader. `path` stays empty if nothing is served. Several workers must all open the same version. */
+static enum status find_served(const struct against_spec *spec, struct buffer *path,
+                               struct error *err)
+{
+    bool is_empty;
+    TRY(find_if_empty(spec->served, &is_empty, err));
+    if (is_empty) return ST_OK;
+    buffer_puts(path, spec->served);
+    const uint64_t version =
+        team_size(spec->team) > 1 ? bundle_newest_version(spec->served) : 0;
+    if (version) buffer_printf(path, "/%llu", (unsigned long long)version);
+    return ST_OK;
+}
+
+static enum status compare_with(struct comparison *c, const struct against_spec *spec,
+                                struct error *err)
+{
+    struct settings *settings = NULL;
+    struct buffer path = {0};
+    TRY(score_side(c, &c->candidate, "new", err));
+    enum status st =
+        agree(c, team_self(c->team) ? ST_OK : find_served(spec, &path, err), err);
+    if (st == ST_OK) st = team_tell(c->team, &path, err);
+    if (st == ST_OK && path.n)
+        st = agree(c, open_served(c, spec, path.text, &settings, err), err);
+    if (st == ST_OK && path.n) st = agree(c, compare_tasks(c, err), err);
     settings_destroy(settings);
-    mtps_close(spec->model);
+    mtps_close(c->served.spec.model);
+    buffer_close(&path);
+    return st;
+}
+
+enum status against_compare(const struct against_spec *spec, json_t **result,
+                            struct error *err)
+{
+    struct comparison c = {
+        .team = spec->team, .candidate.spec = spec->candidate, .tasks = json_object()};
+    enum status st = compare_with(&c, spec, err);
+    *result = NULL;
+    if (st == ST_OK && !team_self(c.team)) {
+        *result = json_pack("{s:b, s:O}", "worse", c.is_worse, "tasks", c.tasks);
+        if (!*result) st = mem_error(err, "the comparison", sizeof c);
+    }
+    json_decref(c.tasks);
+    mem_free(c.candidate.rows.v);
+    mem_free(c.served.rows.v);
     return st;
 }
 
@@ -250,32 +313,31 @@ static double number_in(const json_t *entry, const char *key)
     return json_is_number(value) ? json_number_value(value) : (double)NAN;
 }
 
-static void print_text(const struct comparison *c, const char *served)
+bool against_is_worse(const json_t *result)
 {
+    return json_is_true(json_object_get(result, "worse"));
+}
+
+void against_describe(const json_t *result, const char *served, struct buffer *out)
+{
+    json_t *tasks = json_object_get(result, "tasks");
     const char *name;
     const json_t *e;
-    if (!c->n_judged) printf("%s has no version to compare with.\n", served);
-    json_object_foreach (c->tasks, name, e) {
-        printf("%-13s %s  new %.5f  served %.5f  standard error %.5f  pairs %.0f  %s\n",
-               name, json_string_value(json_object_get(e, "metric")), number_in(e, "new"),
-               number_in(e, "served"), number_in(e, "standard_error"),
-               number_in(e, "pairs"), json_string_value(json_object_get(e, "verdict")));
+    if (!json_object_size(tasks))
+        buffer_printf(out, "%s has no version to compare with.\n", served);
+    json_object_foreach (tasks, name, e) {
+        buffer_printf(
+            out, "%-13s %s  new %.5f  served %.5f  standard error %.5f  pairs %.0f  %s\n",
+            name, json_string_value(json_object_get(e, "metric")), number_in(e, "new"),
+            number_in(e, "served"), number_in(e, "standard_error"), number_in(e, "pairs"),
+            json_string_value(json_object_get(e, "verdict")));
     }
 }
 
-enum status against_compare(const struct from_bundle_spec *candidate, const char *served,
-                            bool as_json, bool *is_worse, struct error *err)
+void against_print(const json_t *result, const char *served)
 {
-    struct comparison c = {.candidate.spec = *candidate, .tasks = json_object()};
-    enum status st = compare_with(&c, served, err);
-    *is_worse = c.is_worse;
-    if (st == ST_OK && as_json)
-        cli_print_json(json_pack("{s:b, s:O}", "worse", c.is_worse, "tasks", c.tasks),
-                       JSON_REAL_PRECISION(12), NULL);
-    else if (st == ST_OK)
-        print_text(&c, served);
-    json_decref(c.tasks);
-    mem_free(c.candidate.rows.v);
-    mem_free(c.served.rows.v);
-    return st;
+    struct buffer text = {0};
+    against_describe(result, served, &text);
+    if (text.n) fputs(text.text, stdout);
+    buffer_close(&text);
 }

@@ -2,8 +2,11 @@
 
 #include <assert.h>
 #include <math.h>
+#include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/base/os/control_group.h"
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/key.h"
@@ -13,6 +16,7 @@
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/list_queries.h"
 #include "serve/score/score_rows.h"
+#include "worker/session/signals.h"
 
 #define WHAT "the outcomes of the test rows"
 
@@ -21,10 +25,26 @@ static size_t threads_of(const struct settings *s)
     return s->cluster.threads ? s->cluster.threads : usable_cores();
 }
 
+static enum status goes_on(UNUSED void *arg, struct error *err)
+{
+    return signals_stopping()
+               ? error_set(err, ST_STOPPED, "stopped during the comparison")
+               : ST_OK;
+}
+
+static enum status files_differ(struct error *err)
+{
+    error_set(err, ST_MISMATCH,
+              "the test files changed while the workers were reading them");
+    return error_hint(err, ST_MISMATCH, "run the same command again");
+}
+
 /* ---- rows ---- */
 
 struct scoring {
     const struct from_bundle_spec *spec;
+    const struct team *team;
+    double told_at; /* when the progress was last logged */
     struct row_outcomes *out;
     struct expr *time; /* NULL: the bundle knows no time */
     struct expr_scratch *scratch;
@@ -75,10 +95,19 @@ static double time_of(const struct scoring *s, const struct text *cells)
     return time >= VALUES_EARLIEST_TIME ? time : (double)NAN;
 }
 
+static void tell_progress(struct scoring *s)
+{
+    enum { EVERY_S = 10 };
+    if (team_self(s->team) || clock_seconds() - s->told_at < EVERY_S) return;
+    s->told_at = clock_seconds();
+    log_line(LOG_INFO, "eval", "%s: about %zu rows are scored so far", s->spec->what,
+             s->out->n_rows * team_size(s->team));
+}
+
 static enum status take_block(void *scoring, const struct scored_block *b,
                               struct error *err)
 {
-    const struct scoring *s = scoring;
+    struct scoring *s = scoring;
     const struct settings *settings = s->spec->settings;
     const size_t width = settings->n_ranking_tasks;
     struct row_outcomes *out = s->out;
@@ -94,13 +123,16 @@ static enum status take_block(void *scoring, const struct scored_block *b,
         out->n_covered += time <= s->spec->model->counters.until;
         out->n_early += time <= s->spec->model->learnt_until;
     }
-    return ST_OK;
+    tell_progress(s);
+    return goes_on(NULL, err);
 }
 
-enum status outcomes_of_rows(const struct from_bundle_spec *spec,
-                             struct row_outcomes *out, struct error *err)
+static enum status score_own_rows(const struct from_bundle_spec *spec,
+                                  const struct team *team, struct row_outcomes *out,
+                                  struct error *err)
 {
-    struct scoring s = {.spec = spec, .out = out};
+    struct scoring s = {
+        .spec = spec, .team = team, .told_at = clock_seconds(), .out = out};
     struct bad_rows bad;
     uint64_t n_rows;
     *out = (struct row_outcomes){0};
@@ -116,6 +148,8 @@ enum status outcomes_of_rows(const struct from_bundle_spec *spec,
                                          .keep_option = "data.time",
                                          .model = spec->model,
                                          .every_row = true,
+                                         .part = team_self(team),
+                                         .n_parts = team_size(team),
                                          .take = take_block,
                                          .arg = &s};
     if (st == ST_OK) st = score_rows(&rows, &bad, &n_rows, err);
@@ -125,10 +159,57 @@ enum status outcomes_of_rows(const struct from_bundle_spec *spec,
     return st;
 }
 
+struct gathering {
+    size_t n_members, width;
+    struct row_outcomes all;
+};
+
+static void add_counts(void *own, void *sums)
+{
+    const struct row_outcomes *from = own;
+    struct row_outcomes *to = sums;
+    to->n_rows += from->n_rows;
+    to->n_covered += from->n_covered;
+    to->n_early += from->n_early;
+}
+
+/* The rows return to the order of the files, so that their sums have the same bits on any layout. */
+static enum status place_rows(void *gathering, size_t from, struct text bytes,
+                              struct error *err)
+{
+    struct gathering *g = gathering;
+    const size_t row_bytes = g->width * sizeof *g->all.v;
+    TRY(ARRAY_NEED(g->all.v, g->all.capacity, g->all.n_rows * g->width + 1, WHAT, err));
+    for (size_t i = 0; i * row_bytes < bytes.n; i++) {
+        const size_t block = i / SCORE_ROWS_BLOCK * g->n_members + from;
+        const size_t row = block * SCORE_ROWS_BLOCK + i % SCORE_ROWS_BLOCK;
+        if (row >= g->all.n_rows) return files_differ(err);
+        memcpy(g->all.v + row * g->width, bytes.s + i * row_bytes, row_bytes);
+    }
+    return ST_OK;
+}
+
+enum status outcomes_of_rows(const struct from_bundle_spec *spec, const struct team *team,
+                             struct row_outcomes *out, struct error *err)
+{
+    struct gathering g = {team_size(team), .width = spec->settings->n_ranking_tasks};
+    struct buffer own = {0};
+    TRY(team_agree(team, score_own_rows(spec, team, out, err), err));
+    if (g.n_members == 1) return ST_OK;
+    TRY(team_fold(team, &g.all, sizeof g.all, add_counts, out, err));
+    if (out->n_rows) buffer_add(&own, out->v, out->n_rows * g.width * sizeof *out->v);
+    mem_free(out->v);
+    enum status st = team_gather(team, &own, place_rows, &g, err);
+    buffer_close(&own);
+    *out = team_self(team) ? (struct row_outcomes){0} : g.all;
+    return st;
+}
+
 /* ---- users ---- */
 
 struct asking {
     struct list_queries queries;
+    const struct team *team;
     size_t top_k;
     struct user_outcome *of_query; /* [queries.n] */
 };
@@ -137,9 +218,10 @@ static enum status ask(void *asking, const struct list_turn *turn, struct error 
 {
     const struct asking *a = asking;
     const struct mtps_query query = {.user = turn->query->request, .top_k = a->top_k};
-    struct mtps_recommendations list;
+    struct mtps_recommendations list = {0};
     size_t hits = 0;
-    TRY(recommender_run(turn->scorer, &query, &list, err));
+    if (turn->index % team_size(a->team) == team_self(a->team))
+        TRY(recommender_run(turn->scorer, &query, &list, err));
     for (size_t i = 0; i < list.n; i++)
         hits += list_queries_is_target(&a->queries, turn->query, &list.items[i]);
     a->of_query[turn->index] =
@@ -172,13 +254,31 @@ static enum status ask_all(struct asking *a, struct user_outcomes *out, struct e
     return ST_OK;
 }
 
-static enum status goes_on(UNUSED void *arg, UNUSED struct error *err)
+/* Every member has the same users, but only the hits of its own queries. */
+static enum status add_hits(void *outcomes, size_t from, struct text bytes,
+                            struct error *err)
 {
+    struct user_outcomes *out = outcomes;
+    const struct user_outcome *theirs = (const void *)bytes.s;
+    if (bytes.n != out->n * sizeof *theirs) return files_differ(err);
+    for (size_t i = 0; from && i < out->n; i++) out->v[i].hits += theirs[i].hits;
     return ST_OK;
 }
 
-enum status outcomes_of_users(const struct from_bundle_spec *spec, size_t task,
-                              size_t top_k, struct user_outcomes *out, struct error *err)
+static enum status gather_users(const struct team *team, struct user_outcomes *out,
+                                struct error *err)
+{
+    struct buffer own = {0};
+    buffer_add(&own, out->v, out->n * sizeof *out->v);
+    enum status st = team_gather(team, &own, add_hits, out, err);
+    buffer_close(&own);
+    if (team_self(team)) out->n = 0;
+    return st;
+}
+
+enum status outcomes_of_users(const struct from_bundle_spec *spec,
+                              const struct team *team, size_t task, size_t top_k,
+                              struct user_outcomes *out, struct error *err)
 {
     const struct list_recall_spec lists = {.model = spec->model,
                                            .settings = spec->settings,
@@ -187,10 +287,11 @@ enum status outcomes_of_users(const struct from_bundle_spec *spec, size_t task,
                                            .one_in = 1,
                                            .n_threads = threads_of(spec->settings),
                                            .goes_on = goes_on};
-    struct asking a = {.top_k = top_k};
+    struct asking a = {.team = team, .top_k = top_k};
     *out = (struct user_outcomes){0};
     enum status st = list_queries_open(&lists, &a.queries, err);
     if (st == ST_OK) st = ask_all(&a, out, err);
     list_queries_close(&a.queries);
-    return st;
+    TRY(team_agree(team, st, err));
+    return gather_users(team, out, err);
 }

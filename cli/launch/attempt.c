@@ -257,19 +257,20 @@ static void conclude(struct attempt *a, const struct job_status *s,
     add_earlier_training(a, "holdout", own);
     bool failed = own && !strcmp(s->name, "failed");
     a->st = restart_policy_status(a->code);
-    bool done = own && !strcmp(s->name, "done");
+    bool done = own && !strcmp(s->name, "done") && !(a->verdict_code && killed);
     bool stopped = own && !strcmp(s->name, "stopped");
     bool cut_off = !done && !stopped && was_cut_off(a, killed);
     if (killed || cut_off || (stopped && a->st == ST_PEER))
         a->st = done ? ST_OK : stopped ? ST_STOPPED : ST_PEER;
     if (failed && s->code) a->st = restart_policy_status(s->code);
+    if (a->verdict_code && a->code == a->verdict_code) a->st = ST_OK;
     if (a->st == ST_PEER && stop_requested && !a->trained) {
         a->st = ST_STOPPED;
         snprintf(a->message, sizeof a->message, "stopped before training began");
         return;
     }
     if (a->st == ST_OK) return;
-    const char *reason = own && *s->message ? s->message : last_error;
+    const char *reason = (failed || stopped) && *s->message ? s->message : last_error;
     a->message_printed = *reason || a->st == ST_BUSY;
     /* The job's own message comes first, because another job may hold its mirror or its versions, and
      * not its run directory. */

@@ -24,6 +24,9 @@ struct attempt {
     bool dry_run;              /* the job writes no status */
     struct long_wait *storage; /* renewed while the run directory does not block us */
     struct host_watch *watch;  /* may have the job stopped */
+    /* If this is not 0, the job may fail after its training is done, and this exit code is a result and
+     * no failure. */
+    int verdict_code;
 
     /* attempt_run() fills in the rest. */
     enum status st;               /* ST_STOPPED if the job stopped on request */

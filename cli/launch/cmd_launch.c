@@ -19,6 +19,7 @@
 #include "cli/launch/rank_variables.h"
 #include "cli/launch/remote_shell.h"
 #include "cli/launch/restart_policy.h"
+#include "cli/retrain/runs.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -74,7 +75,7 @@ static const struct cli_option options[] = {
 static const struct cli_syntax command_line = {
     .options = options,
     .common = WITH_LOG,
-    .usage = "train TRAIN-OPTION...",
+    .usage = "train TRAIN-OPTION...\nretrain RETRAIN-OPTION...",
     .about =
         "Train on many hosts, and restart from the last checkpoint when a process, "
         "a host or a network link fails. Hosts that return, or are added to the file of "
@@ -91,6 +92,10 @@ struct launch {
     char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
     struct train_flags train;
+    struct retrain_config retrain; /* zeroed for `train` */
+    /* For `retrain` these are the folder of --runs and its link to the current run. */
+    const char *folder, *run_dir;
+    bool is_worse; /* `retrain` has refused the model */
     struct hosts hosts;
     struct host_watch *watch;
     struct restart_policy policy;
@@ -145,7 +150,7 @@ static void name_command(struct launch *l)
 static void write_attempt(const struct launch *l, const struct attempt *a, bool again)
 {
     char path[4096];
-    snprintf(path, sizeof path, "%s/" RUN_LOG_ATTEMPTS, l->settings->run_dir);
+    snprintf(path, sizeof path, "%s/" RUN_LOG_ATTEMPTS, l->folder);
     json_t *doc = json_pack(
         "{s:I, s:I, s:f, s:s, s:I, s:i, s:i, s:I, s:I, s:s, s:b}", "attempt",
         (json_int_t)l->n, "end", (json_int_t)clock_unix_seconds(), "seconds", a->seconds,
@@ -193,7 +198,7 @@ static enum status find_hosts(struct launch *l, struct error *err)
     if (l->n) host_watch_read_list(l->watch);
     size_t wanted = l->args.use < l->hosts.n ? l->args.use : l->hosts.n;
     const struct probe_spec spec = {.mpirun = &l->mpirun,
-                                    .run_dir = l->settings->run_dir,
+                                    .run_dir = l->folder,
                                     .storage = &l->storage,
                                     .wanted = wanted,
                                     .limit_s = answer_limit_s(l),
@@ -229,7 +234,7 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
         hosts_line(&l->hosts, l->args.use, l->args.per_host, &hosts, &n, err);
     if (st == ST_PEER && l->n) { /* hosts answered earlier, so retry */
         a->st = st;
-        a->checkpoint = attempt_checkpoint(l->settings->run_dir);
+        a->checkpoint = attempt_checkpoint(l->run_dir);
         snprintf(a->message, sizeof a->message, "%s", err->text);
         l->n++;
         return ST_OK;
@@ -240,8 +245,10 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
                           .remote = l->hosts.remote,
                           .n_ranks = n * l->args.per_host,
                           .command = l->command,
-                          .run_dir = l->settings->run_dir,
+                          .run_dir = l->run_dir,
                           .dry_run = l->train.dry_run,
+                          .verdict_code =
+                              l->retrain.options.runs ? RETRAIN_EXIT_WORSE_LAUNCHED : 0,
                           .storage = &l->storage,
                           .watch = l->watch,
                           .deadline_s = l->settings->cluster.deadline_s};
@@ -256,7 +263,7 @@ static uint64_t progress_of(struct launch *l, const struct attempt *a)
 {
     if (!l->settings->follow.enabled) return a->earlier_checkpoints + a->checkpoint;
     l->n_healthy += a->idle_s >= HEALTHY_IDLE_S;
-    return a->earlier_checkpoints + a->checkpoint + attempt_passes(l->settings->run_dir) +
+    return a->earlier_checkpoints + a->checkpoint + attempt_passes(l->run_dir) +
            l->n_healthy;
 }
 
@@ -307,7 +314,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
         }
         /* A job that a signal killed cannot write its own final status. */
         if (a.st == ST_PEER && (a.owned_run_dir || !a.hosts))
-            report_failed(l->settings->run_dir, a.st, a.message);
+            report_failed(l->run_dir, a.st, a.message);
         bool again = tries_again(l, &a) && !attempt_stopping();
         bool is_planned = stopped_for_hosts(&a);
         if (is_planned)
@@ -316,6 +323,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
         write_attempt(l, &a, again);
         mem_free((char *)a.hosts);
         l->message_printed = a.message_printed && !again;
+        l->is_worse = a.verdict_code && a.code == a.verdict_code;
         if (!again) return report_outcome(&a, err);
         log_line(is_planned ? LOG_INFO : LOG_WARN, "launch",
                  "attempt %zu ended after %.0f s at step %llu: %s; resuming from step "
@@ -365,11 +373,33 @@ static enum status make_watch(struct launch *l, struct error *err)
                                          .list = l->args.hosts,
                                          .most = l->args.use,
                                          .mpirun = &l->mpirun,
-                                         .run_dir = s->run_dir,
+                                         .run_dir = l->run_dir,
                                          .lanes =
                                              settings_lanes_auto(s) ? 0 : s->train.lanes,
                                          .until = l->train.until};
     return host_watch_create(&spec, &l->watch, err);
+}
+
+static enum status read_train(struct launch *l, int argc, char **argv, struct error *err)
+{
+    TRY(train_settings(argc, argv, &l->settings, &l->train, err));
+    l->folder = l->run_dir = l->settings->run_dir;
+    return ST_OK;
+}
+
+static enum status read_retrain(struct launch *l, int argc, char **argv,
+                                struct error *err)
+{
+    static char option[] = "--" RETRAIN_LAUNCHED_OPTION;
+    struct retrain_config *c = &l->retrain;
+    TRY(retrain_config_read(argc, argv, c, err));
+    add_option(l, option);
+    l->settings = c->written;
+    c->written = NULL;
+    l->train.until = c->options.until;
+    l->folder = c->options.runs;
+    l->run_dir = arena_printf(&c->arena, "%s/" RUNS_CURRENT, l->folder);
+    return arena_status(&c->arena, "--runs", err);
 }
 
 static enum status start(struct launch *l, int argc, char **argv, struct error *err)
@@ -379,13 +409,13 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
         return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
     TRY(make_command(l, argc, argv, err));
-    TRY(train_settings(argc, argv, &l->settings, &l->train, err));
+    TRY((strcmp(*argv, "retrain") ? read_train : read_retrain)(l, argc, argv, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     TRY(make_watch(l, err));
     if (l->train.fresh) name_command(l);
-    long_wait_begin(&l->storage, PROBE_STORAGE_WAIT, l->settings->run_dir);
-    TRY(file_mkdirs(l->settings->run_dir, err));
-    const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
+    long_wait_begin(&l->storage, PROBE_STORAGE_WAIT, l->folder);
+    TRY(file_mkdirs(l->folder, err));
+    const struct attempt none = {.checkpoint = attempt_checkpoint(l->run_dir)};
     l->policy = (struct restart_policy){
         .retries = l->args.retries, .step = l->train.fresh ? 0 : progress_of(l, &none)};
     if (runs_command(l->settings)) TRY(rank_variables_send_all(err));
@@ -397,9 +427,9 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
 /* Whether the word is a command of mtps that runs on ranks. A program of such a name needs its path. */
 static bool lacks_program(const char *word)
 {
-    static const char *const commands[] = {"train",      "eval",      "predict",
-                                           "importance", "calibrate", "weights",
-                                           "bench",      "data",      "verify-export"};
+    static const char *const commands[] = {
+        "train",   "eval",  "predict", "importance",    "calibrate",
+        "weights", "bench", "data",    "verify-export", "retrain"};
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         if (!strcmp(word, commands[i])) return true;
     return false;
@@ -446,11 +476,11 @@ static enum status run(struct launch *l, int argc, char **argv, int *code,
                          : start(l, argc, argv, err);
 }
 
-/* Launch's own arguments end before "train", after --sshd, or after the value of --local. */
+/* Launch's own arguments end before "train" or "retrain", after --sshd, or after the value of --local. */
 static int count_own_args(int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
-        if (!strcmp(argv[i], "train")) return i;
+        if (!strcmp(argv[i], "train") || !strcmp(argv[i], "retrain")) return i;
         if (!strcmp(argv[i], "--sshd")) return i + 1;
         if (!strcmp(argv[i - 1], "--local") || !strncmp(argv[i], "--local=", 8))
             return i + 1;
@@ -475,6 +505,8 @@ int cmd_launch(int argc, char **argv)
     hosts_close(&l.hosts);
     settings_destroy(l.settings);
     mem_free(l.command);
+    if (l.is_worse) code = retrain_exit_worse(&l.retrain.options);
+    retrain_config_close(&l.retrain);
     if (code) return code;
     return st != ST_OK && l.message_printed ? status_exit_code(st) : cli_finish(st, &err);
 }

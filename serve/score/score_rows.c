@@ -69,6 +69,7 @@ struct scoring {
     struct mtps_value *values;
     struct arena *texts; /* of the block */
     uint64_t rows;
+    uint64_t n_dealt;            /* the rows of all parts so far */
     uint64_t n_read, *n_matched; /* [n_joins] of the rows that were read */
     struct score_warnings warnings;
 };
@@ -643,6 +644,13 @@ static void warn_inputs(const struct scoring *s)
     score_warnings_log(&s->warnings, what);
 }
 
+/* Whether the next row of the files, readable or not, belongs to spec->part. */
+static bool deal_row(struct scoring *s)
+{
+    const uint64_t block = s->n_dealt++ / SCORE_ROWS_BLOCK;
+    return s->spec->n_parts < 2 || block % s->spec->n_parts == s->spec->part;
+}
+
 static enum status run(struct scoring *s, struct bad_rows *ledger, struct error *err)
 {
     TRY(open_rows(s, ledger, err));
@@ -650,10 +658,11 @@ static enum status run(struct scoring *s, struct bad_rows *ledger, struct error 
         const struct raw_row *row;
         uint64_t bad_before = ledger->n_bad;
         TRY(raw_next(s->raw, &row, err)); /* passes over rows that it cannot read */
-        TRY(skip_rows(s, ledger->n_bad - bad_before, NULL, err));
+        for (uint64_t i = bad_before; i < ledger->n_bad; i++)
+            if (deal_row(s)) TRY(skip_rows(s, 1, NULL, err));
         if (!row) break;
         count_matches(s, row);
-        if (s->n_read > s->spec->first_row) TRY(next_row(s, row, err));
+        if (s->n_read > s->spec->first_row && deal_row(s)) TRY(next_row(s, row, err));
     }
     TRY(bad_rows_check(ledger, true, err));
     TRY(score_shares(s, err));

@@ -46,6 +46,9 @@ struct score_rows_spec {
     const enum model_side *vectors;
     bool
         every_row; /* rows that cannot be read come, too, with scores and labels that are NaN */
+    /* With every_row and without a `where`, processes can share the work. Each reads all lines, but takes
+     * only the blocks part, part + n_parts and so on. With n_parts 0, it takes all. */
+    size_t part, n_parts;
     bool values; /* keep the values of the rows, for scoring them once more */
     bool unscored; /* the rows are read and checked, but the blocks have no scores */
     enum status (*take)(void *arg, const struct scored_block *b, struct error *err);

@@ -7,7 +7,8 @@
  * PATH:   a part of the file's path, or `*` for any.
  * ACTION: milliseconds to wait before the call; the name of an error; `hold`, which
  *         waits while the working directory contains a file named `hold`; or `kill`, which
- *         ends the process by SIGKILL in place of call number TIMES.
+ *         ends the process by SIGKILL in place of call number TIMES; or `full`, which
+ *         fails that call and all later ones with ENOSPC.
  *         For clock: milliseconds that the time of day is ahead; or `cpu`, which makes
  *         the monotonic clock count the processor time of the process.
  * RANK:   the rank in the job, or -1 for all.
@@ -115,6 +116,10 @@ static int meet(const char *call, const char *path)
             continue;
         if (!strcmp(r->action, "kill")) {
             if (atomic_fetch_add(&r->used, 1) + 1 == r->times) kill(getpid(), SIGKILL);
+            continue;
+        }
+        if (!strcmp(r->action, "full")) {
+            if (atomic_fetch_add(&r->used, 1) + 1 >= r->times) return ENOSPC;
             continue;
         }
         if (r->times && atomic_fetch_add(&r->used, 1) >= r->times) continue;

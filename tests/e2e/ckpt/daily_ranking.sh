@@ -28,8 +28,8 @@ gzip log/1.csv && before=$(ls served)
 expect_exit 0 "an old file is compressed" retrain -c m.yaml --publish served --hot
 same "  which publishes nothing" "$before" "$(ls served)"
 gunzip log/1.csv.gz
-mkdir tools && printf '#!/bin/sh\nexit 71\n' >tools/flock && chmod +x tools/flock
-PATH=$PWD/tools:$PATH expect_exit 0 "a file system without locks" retrain -c m.yaml --publish served --hot
+LD_PRELOAD=$BUILD/tests/libmtps_faults.so FAULTS='flock * ENOLCK -1 0;' \
+    expect_exit 0 "a file system without locks" retrain -c m.yaml --publish served --hot
 echo 'the checksum of another release' >runs/retrain/served/settings
 expect_exit 0 "a night without new rows after an upgrade" retrain -c m.yaml --publish served --hot --set data.bad_rows.max=7
 same "  learns no row again" 0 "$(json steps <runs/retrain/served/result.json)"

@@ -8,11 +8,12 @@ from pathlib import Path
 import kubernetes_validate
 import yaml
 
-STOPPED = 75
+WORSE, STOPPED = 1, 75
 
 
 def templates_of(document):
     spec = document.get("spec", {})
+    spec = spec.get("jobTemplate", {}).get("spec", spec)
     return [owner["template"] for owner in [spec, *spec.get("mpiReplicaSpecs", {}).values()] if "template" in owner]
 
 
@@ -31,14 +32,25 @@ def check_restricted(pod):
         assert rights.keys() <= {"fsGroup", "fsGroupChangePolicy", "readOnlyRootFilesystem"}
 
 
+def actions_on(job, code):
+    rules = job["podFailurePolicy"]["rules"]
+    return [rule["action"] for rule in rules if code in rule.get("onExitCodes", {}).get("values", [])]
+
+
 def check_indexed_job(job, service):
     pod = job["template"]["spec"]
     variables = {variable["name"]: variable["value"] for variable in pod["containers"][0]["env"]}
     assert job["completions"] == job["parallelism"] == int(variables["MTPS_PODS"])
     assert pod["subdomain"] == service["metadata"]["name"]
     assert service["spec"]["selector"] == job["template"]["metadata"]["labels"]
-    rules = job["podFailurePolicy"]["rules"]
-    assert [rule["action"] for rule in rules if STOPPED in rule.get("onExitCodes", {}).get("values", [])] == ["Ignore"]
+    assert actions_on(job, STOPPED) == ["Ignore"]
+
+
+def check_cron_job(cron, service):
+    job = cron["jobTemplate"]["spec"]
+    check_indexed_job(job, service)
+    assert cron["concurrencyPolicy"] == "Forbid"
+    assert actions_on(job, WORSE) == ["FailJob"]
 
 
 documents = {document["kind"]: document for file in sys.argv[1:] for document in yaml.safe_load_all(Path(file).read_text())}
@@ -52,6 +64,8 @@ for template in templates:
         assert "command" not in container  # It would replace the entry point.
 if "Job" in documents:
     check_indexed_job(documents["Job"]["spec"], documents["Service"])
+if "CronJob" in documents:
+    check_cron_job(documents["CronJob"]["spec"], documents["Service"])
 # Kubernetes has no schema for an MPIJob, but it has one for its pods.
 pods = [{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "pod"}, "spec": template["spec"]}
         for template in templates_of(documents.pop("MPIJob", {}))]

@@ -154,7 +154,7 @@ faults_of() { # COMMAND
             help=''
         elif [ "$word" = launch/slurm.sh ]; then
             help=$("$MTPS" train --help)
-        elif [[ "$previous" =~ (^|bin/)mtps$ && "$word" =~ ^[a-z-]+$ ]] || [[ -n "$help" && "$word" = train ]]; then
+        elif [[ "$previous" =~ (^|bin/)mtps$ && "$word" =~ ^[a-z-]+$ ]] || [[ -n "$help" && "$word" =~ ^(re)?train$ ]]; then
             help+=$("$MTPS" "$word" --help 2>/dev/null) || echo "no command mtps $word"
         elif [ -n "$help" ] && [[ "$word" == --?* ]]; then
             grep -qE -e "${word%%=*}([^a-z-]|\$)" <<<"$help" || echo "no option ${word%%=*}"

@@ -43,7 +43,9 @@ expect_exit 0 "the next day" retrain
 same "  has a run and a version of its own" "run-1 run-2 2" "$(runs) $(versions)"
 check "  the new recall is that of eval" close "$(printed next new)" "$(json 'served.recall@20' <runs/retrain/run-2/test.json)"
 different "  and the served one is another" "$(printed next new)" "$(printed next served)"
-expect_exit 0 "another seed differs only by noise" retrain --set seed=5
+expect_exit 0 "another seed differs only by noise" retrain --set seed=5 --set cluster.servers=1 --launch "$TOP/launch/local.sh 3"
+same_bytes "  and two workers compare as one process does" runs/retrain/run-3/comparison.txt \
+    <("$MTPS" eval -q served/3 test.csv --against served/2)
 same "  and the oldest run is deleted" "run-2 run-3 3" "$(runs) $(versions)"
 
 # ---- tests that cannot decide

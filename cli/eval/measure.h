@@ -1,0 +1,24 @@
+/* The metrics of a job's model on one of its data sets, with the warnings that belong to them. */
+#ifndef MTPS_CLI_EVAL_MEASURE_H
+#define MTPS_CLI_EVAL_MEASURE_H
+
+#include <jansson.h>
+
+#include "cli/job/job.h"
+
+struct measure_spec {
+    struct dataset *data;      /* the session's train, valid or eval */
+    const char *name;          /* which of these it is */
+    const char *what;          /* names the rows in warnings */
+    const char *checkpoint;    /* of the model; only the leader needs it */
+    uint64_t step;             /* of that checkpoint */
+    const struct text_cfg *by; /* also measures each value of this expression; or NULL */
+    bool uncalibrated;
+    json_t **json; /* gets the leader's result; if it is NULL, the leader prints text */
+};
+
+/* Collective over the workers. A failure may be that of one worker alone. */
+enum status measure_rows(struct job *j, const struct measure_spec *spec,
+                         struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,154 @@
+/* mtps retrain: one job that chooses a run (runs.h), trains it, and then tests and publishes its model
+ * (promotion.h). */
+#include <stdio.h>
+
+#include "cli/eval/against.h"
+#include "cli/job/training.h"
+#include "cli/retrain/promotion.h"
+#include "worker/session/signals.h"
+
+struct retraining {
+    struct retrain_config config;
+    struct job job;
+    struct run_series runs;
+    struct common_args run_args;
+    struct settings *settings; /* of the current run */
+    struct promotion promotion;
+};
+
+/* ---- training ---- */
+
+/* Gives every rank the leader's path. */
+static enum status share_path(struct job *j, char path[PATH_MAX], struct error *err)
+{
+    char *text = j->leader ? path : NULL;
+    TRY(job_tell(j, &text, err));
+    if (j->leader) return ST_OK;
+    snprintf(path, PATH_MAX, "%s", text ? text : "");
+    mem_free(text);
+    return ST_OK;
+}
+
+static enum status load_settings(struct retraining *r, struct error *err)
+{
+    const char *served = *r->runs.served ? r->runs.served : NULL;
+    struct settings *s;
+    TRY(retrain_config_of_run(&r->config, r->runs.current, served, &r->run_args, err));
+    TRY(cli_settings(&r->run_args, &s, err));
+    settings_destroy(r->settings);
+    r->job.settings = r->settings = s;
+    return ST_OK;
+}
+
+static enum status train_current(struct retraining *r, struct error *err)
+{
+    struct job *j = &r->job;
+    const struct retrain_options *o = &r->config.options;
+    struct place place = {0};
+    TRY(share_path(j, r->runs.current, err));
+    TRY(share_path(j, r->runs.served, err));
+    TRY(job_agree(j, load_settings(r, err), "configuration", err));
+    r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs};
+    const struct training_options options = {.until = o->until,
+                                             .is_restart = o->is_restart,
+                                             .json = o->common.json,
+                                             .sequel = promotion_sequel(&r->promotion)};
+    enum status st = job_outcome(j, training_run(&options, j, &place, err), err);
+    place_leave(&options, j, &place, st, err);
+    return st;
+}
+
+static enum status choose_run(struct retraining *r, bool *is_new, struct error *err)
+{
+    TRY(runs_open(&r->runs, &r->config, err));
+    return runs_choose(&r->runs, is_new, err);
+}
+
+/* The last run resumes, unless it refuses today's files. */
+static enum status train(struct retraining *r, struct error *err)
+{
+    struct job *j = &r->job;
+    bool is_new = false;
+    TRY(job_agree(j, j->leader ? choose_run(r, &is_new, err) : ST_OK, "--runs", err));
+    TRY(job_tell_flag(j, &is_new, err));
+    enum status st = train_current(r, err);
+    if (st != ST_MISMATCH || is_new || j->serving) return st;
+    if (j->leader)
+        log_line(LOG_DETAIL, "retrain", "%s does not resume: %s", r->runs.current,
+                 err->text);
+    log_file(NULL); /* that run may be removed */
+    TRY(job_reset(j, ST_OK, err));
+    TRY(job_agree(j, j->leader ? runs_begin(&r->runs, err) : ST_OK, "--runs", err));
+    return train_current(r, err);
+}
+
+/* ---- the result ---- */
+
+static void print_json(const struct retraining *r)
+{
+    static const char *const outcomes[] = {[PROMOTION_PUBLISHED] = "published",
+                                           [PROMOTION_UNCHANGED] = "unchanged",
+                                           [PROMOTION_WORSE] = "worse"};
+    const struct promotion *p = &r->promotion;
+    cli_print_json(json_pack("{s:s, s:o?, s:I, s:O*, s:O*}", "outcome",
+                             outcomes[p->outcome], "run", json_string(r->runs.current),
+                             "version", (json_int_t)p->version, "test", p->test,
+                             "comparison", p->comparison),
+                   JSON_REAL_PRECISION(12), NULL);
+}
+
+static void print_text(const struct retraining *r)
+{
+    const struct promotion *p = &r->promotion;
+    if (p->comparison) against_print(p->comparison, p->options->publish);
+    if (p->outcome == PROMOTION_UNCHANGED)
+        printf("Nothing is new since %s was published.\n", r->runs.served);
+    if (p->outcome == PROMOTION_PUBLISHED)
+        printf("%s is published in %s.\n", r->runs.current, p->options->publish);
+}
+
+static void print_result(const struct retraining *r)
+{
+    log_progress_end();
+    (r->config.options.common.json ? print_json : print_text)(r);
+    if (r->promotion.outcome != PROMOTION_WORSE) return;
+    fflush(stdout);
+    fprintf(stderr,
+            "error: retrain: %s is worse than the served model, which stays\n"
+            "hint: check the newest files, or use --force\n",
+            r->runs.current);
+}
+
+/* The servers leave first, so that all ranks learn how the test has ended. */
+static enum status retrain(struct retraining *r, bool *is_worse, struct error *err)
+{
+    struct job *j = &r->job;
+    TRY(job_reset(j, train(r, err), err));
+    if (r->promotion.test) runs_trim_cache(&r->runs);
+    *err = r->promotion.err;
+    TRY(job_agree(j, r->promotion.status, "testing and publishing", err));
+    if (j->leader) print_result(r);
+    *is_worse = r->promotion.outcome == PROMOTION_WORSE;
+    return job_tell_flag(j, is_worse, err);
+}
+
+int cmd_retrain(int argc, char **argv)
+{
+    struct retraining r = {0};
+    const struct retrain_options *o = &r.config.options;
+    struct error err = {0};
+    bool is_worse = false;
+    signals_install(); /* before other ranks are waited for */
+    lock_stop_waiting_when(signals_stopping);
+    enum status st = retrain_config_read(argc, argv, &r.config, &err);
+    st = job_open(&r.job, r.config.written, o->servers, st, &err);
+    if (st == ST_OK) st = retrain(&r, &is_worse, &err);
+    int code = job_close(&r.job, st, &err);
+    if (!code && is_worse) code = retrain_exit_worse(o);
+    json_decref(r.promotion.test);
+    json_decref(r.promotion.comparison);
+    runs_close(&r.runs);
+    settings_destroy(r.settings);
+    retrain_config_close(&r.config);
+    return code;
+}

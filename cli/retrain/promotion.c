@@ -1,0 +1,323 @@
+#include "cli/retrain/promotion.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "build_id.h"
+#include "cli/eval/against.h"
+#include "cli/eval/measure.h"
+#include "cli/job/scoring.h"
+#include "common/base/os/shared_file.h"
+#include "common/config/config.h"
+#include "serve/publish/version_writer.h"
+#include "worker/learnt/held_out.h"
+#include "worker/session/signals.h"
+#include "worker/train_run.h"
+
+struct work {
+    struct promotion *p;
+    struct train_run *run;
+    uint64_t step; /* of the resulting model */
+    struct session *session;
+    struct settings *settings;
+    struct data_cfg trained; /* as the training had it */
+    const char *test_file;
+    struct source_cfg test;
+    struct publisher *publisher; /* at the leader */
+    bool fails_alone;            /* the other workers do not know of this one's failure */
+};
+
+/* Collective. */
+static enum status agree(const struct work *w, enum status mine, struct error *err)
+{
+    return mine == ST_PEER ? mine : team_agree(w->session->team, mine, err);
+}
+
+/* Collective. A request to stop takes effect here. */
+static enum status begin_phase(const struct work *w, const char *what, struct error *err)
+{
+    if (signals_stopping())
+        error_hint(err, error_set(err, ST_STOPPED, "stopped before %s", what),
+                   "run the same command again to resume");
+    TRY(agree(w, signals_stopping() ? ST_STOPPED : ST_OK, err));
+    if (leads(w->run)) log_line(LOG_INFO, "retrain", "%s", what);
+    report_state(w->run->spec->report, "running", w->run->state.step, what);
+    return ST_OK;
+}
+
+/* Closes the buffer. */
+static enum status write_file(const struct work *w, const char *name, struct buffer *b,
+                              struct error *err)
+{
+    char path[PATH_MAX], *text;
+    TRY(buffer_take(b, &text, err));
+    runs_path(path, w->settings->run_dir, name);
+    enum status st = file_write_atomic(path, text, strlen(text), err);
+    mem_free(text);
+    return st;
+}
+
+/* ---- whether anything is new ---- */
+
+/* After files were only deleted, renamed or compressed, a hot start has nothing to publish. With joins,
+ * what is new may be in a side table. */
+static bool repeats_served_run(const struct work *w)
+{
+    const struct run_series *runs = w->p->runs;
+    if (file_is_same(runs->current, runs->served)) return true;
+    const bool has_learnt = w->run->state.step && !w->session->repeats_rows;
+    return w->p->options->hot && !has_learnt && !w->settings->data.n_joins &&
+           runs_served_is_unchanged(runs);
+}
+
+/* Leader. */
+static enum status look_at_served(const struct work *w, struct error *err)
+{
+    struct served_version served;
+    TRY(runs_find_version(w->p->runs, &served, err));
+    w->p->version = served.number;
+    if (served.number && !w->p->options->force && repeats_served_run(w))
+        w->p->outcome = PROMOTION_UNCHANGED;
+    return ST_OK;
+}
+
+/* ---- the test ---- */
+
+/* The test rows are data.eval only for a while. Neither the checkpoint nor the compared version may
+ * depend on them. */
+static void attach_test(const struct work *w, bool continues_counters)
+{
+    w->settings->data.eval = w->test;
+    if (continues_counters) w->settings->data.eval_counters = EVAL_COUNTERS_CONTINUED;
+    w->session->spec.uses |= SESSION_EVAL;
+}
+
+static void detach_test(const struct work *w)
+{
+    dataset_close(w->session->eval);
+    w->session->eval = NULL;
+    w->settings->data.eval = w->trained.eval;
+    w->settings->data.eval_counters = w->trained.eval_counters;
+}
+
+/* Leader. */
+static enum status store_test(const struct work *w, struct error *err)
+{
+    struct buffer line = {0};
+    char *text = json_dumps(w->p->test, JSON_COMPACT | JSON_REAL_PRECISION(12));
+    if (!text) return mem_error(err, "test.json", 0);
+    buffer_printf(&line, "%s\n", text);
+    free(text);
+    TRY(write_file(w, "test.json", &line, err));
+    if (w->p->options->force || !held_out_note(w->session, w->session->eval))
+        return ST_OK;
+    error_set(err, ST_DATA, "%s: the new model has learnt some of these rows",
+              w->test_file);
+    return error_hint(err, ST_DATA, "keep them out of data.train until the next day");
+}
+
+static enum status measure_test(struct work *w, struct error *err)
+{
+    enum status st = session_open_eval(w->session, err);
+    if (st != ST_OK) return error_wrap(err, st, "--test");
+    TRY(held_out_check(w->session, err));
+    const struct measure_spec spec = {.data = w->session->eval,
+                                      .name = "eval",
+                                      .what = w->test_file,
+                                      .checkpoint = w->run->path,
+                                      .step = w->step,
+                                      .json = &w->p->test};
+    st = measure_rows(w->p->job, &spec, err);
+    w->fails_alone = st != ST_OK;
+    TRY(st);
+    return agree(w, leads(w->run) ? store_test(w, err) : ST_OK, err);
+}
+
+static enum status test(struct work *w, struct error *err)
+{
+    TRY(begin_phase(w, "testing the new model", err));
+    attach_test(w, !config_given(w->settings, "data.eval_counters"));
+    enum status st = measure_test(w, err);
+    detach_test(w);
+    return st;
+}
+
+/* ---- versions, at the leader ---- */
+
+/* Discards any version that was staged before. */
+static enum status stage(struct work *w, const char *place, bool counts_test,
+                         struct error *err)
+{
+    const struct publish_request request = {.session = w->session,
+                                            .client = w->run->spec->client,
+                                            .step = w->step,
+                                            .skew = &w->run->skew,
+                                            .is_staged = true};
+    publisher_close(w->publisher);
+    w->publisher = NULL;
+    TRY(publisher_open(place, w->settings->run_dir, MTPS_BUILD_ID, &w->publisher, err));
+    publisher_await_mirror(w->publisher, w->run->spec->mirror);
+    TRY(publisher_check(w->publisher, w->session, err));
+    if (counts_test) attach_test(w, true);
+    enum status st = publisher_publish(w->publisher, &request, err);
+    if (st == ST_OK) st = publisher_wait(w->publisher, err);
+    detach_test(w);
+    return st;
+}
+
+/* Counters that had the test rows would know their outcomes, so only --force adds them at once. */
+static enum status stage_first(struct work *w, struct error *err)
+{
+    char path[PATH_MAX];
+    const struct retrain_options *o = w->p->options;
+    TRY(file_remove_tree(runs_path(path, w->settings->run_dir, RUNS_CANDIDATE), err));
+    TRY(run_measure_skew(w->run, w->session->calibration, err));
+    return stage(w, o->publish, o->counts_test && o->force, err);
+}
+
+/* The verdict stands even if there is no room for this copy. */
+static enum status keep_for_inspection(struct work *w, struct error *err)
+{
+    char path[PATH_MAX];
+    struct error why;
+    runs_path(path, w->settings->run_dir, RUNS_CANDIDATE);
+    enum status st = stage(w, path, false, &why);
+    if (st == ST_OK) st = publisher_commit(w->publisher, &why);
+    if (st == ST_PEER) return error_set(err, st, "%s", why.text);
+    if (st != ST_OK)
+        log_line(LOG_WARN, "retrain", "the refused version is not kept: %s", why.text);
+    return ST_OK;
+}
+
+static enum status publish(struct work *w, struct error *err)
+{
+    const struct retrain_options *o = w->p->options;
+    if (o->counts_test && !o->force && w->settings->data.n_counters)
+        TRY(stage(w, o->publish, true, err));
+    if (!lock_is_ours(w->run->spec->lock))
+        return error_set(err, ST_BUSY,
+                         "%s: another job has taken this run directory over",
+                         w->settings->run_dir);
+    TRY(runs_announce(w->p->runs, &publisher_staged(w->publisher)->version, err));
+    TRY(publisher_commit(w->publisher, err));
+    w->p->version = publisher_newest(w->publisher);
+    return runs_mark_served(w->p->runs, err);
+}
+
+/* ---- the comparison ---- */
+
+struct folders {
+    char candidate[PATH_MAX], served[PATH_MAX];
+};
+
+/* Collective over `team`. The versions are mapped, so that the workers of a host share them. */
+static enum status compare_in(const struct work *w, const struct folders *f,
+                              const struct team *team, struct error *err)
+{
+    struct settings *settings = NULL;
+    const char *file = w->test_file;
+    struct against_spec spec = {.candidate.what = file,
+                                .served = f->served,
+                                .open_flags = MTPS_MMAP,
+                                .team = team};
+    enum status st = from_bundle_open(f->candidate, spec.open_flags, w->p->run_args,
+                                      &spec.candidate.model, &settings, err);
+    st = team_agree(team, st, err);
+    if (st == ST_OK) {
+        settings->cluster.threads = threads_size(w->run->spec->threads);
+        settings->data.eval = scoring_files(settings, &file, 1, "--test");
+        spec.candidate.settings = settings;
+        spec.candidate.source = &settings->data.eval;
+        st = against_compare(&spec, &w->p->comparison, err);
+    }
+    settings_destroy(settings);
+    mtps_close(spec.candidate.model);
+    return st;
+}
+
+/* The folder of versions may be on the leader's own disk. It then compares alone. */
+static enum status compare(const struct work *w, struct error *err)
+{
+    struct folders f = {0};
+    if (leads(w->run)) {
+        const struct staged_version *staged = publisher_staged(w->publisher);
+        snprintf(f.candidate, sizeof f.candidate, "%s", staged->folder);
+        snprintf(f.served, sizeof f.served, "%s", staged->served);
+    }
+    TRY(crew_tell(w->run->spec->crew, &f, sizeof f, "the new version", err));
+    shared_file_refresh(f.candidate);
+    enum status seen = ST_OK;
+    if (!file_is_dir(f.candidate))
+        seen = error_set(err, ST_NOINPUT, "not all hosts share %.500s", f.served);
+    seen = agree(w, seen, err);
+    if (seen == ST_OK) return compare_in(w, &f, w->session->team, err);
+    if (seen != ST_NOINPUT) return seen;
+    if (!leads(w->run)) return ST_OK;
+    log_line(LOG_INFO, "retrain", "%s, so one worker compares the versions", err->text);
+    return compare_in(w, &f, NULL, err);
+}
+
+/* Leader. `compared` is the outcome of compare(). */
+static enum status store_verdict(struct work *w, enum status compared, struct error *err)
+{
+    struct buffer text = {0};
+    if (compared == ST_DATA || compared == ST_MISMATCH) TRY(keep_for_inspection(w, err));
+    TRY(compared);
+    against_describe(w->p->comparison, w->p->options->publish, &text);
+    TRY(write_file(w, "comparison.txt", &text, err));
+    if (!against_is_worse(w->p->comparison)) return ST_OK;
+    w->p->outcome = PROMOTION_WORSE;
+    return keep_for_inspection(w, err);
+}
+
+/* ---- the whole ---- */
+
+static enum status share_outcome(const struct work *w, enum status mine,
+                                 struct error *err)
+{
+    TRY(agree(w, mine, err));
+    return crew_tell(w->run->spec->crew, &w->p->outcome, sizeof w->p->outcome,
+                     "the verdict", err);
+}
+
+static enum status promote(struct work *w, struct error *err)
+{
+    const bool is_leader = leads(w->run);
+    TRY(share_outcome(w, is_leader ? look_at_served(w, err) : ST_OK, err));
+    if (w->p->outcome == PROMOTION_UNCHANGED) return ST_OK;
+    TRY(test(w, err));
+    TRY(begin_phase(w, "writing its version", err));
+    TRY(agree(w, is_leader ? stage_first(w, err) : ST_OK, err));
+    if (!w->p->options->force) {
+        TRY(begin_phase(w, "comparing that version with the served one", err));
+        enum status st = compare(w, err);
+        TRY(share_outcome(w, is_leader ? store_verdict(w, st, err) : st, err));
+        if (w->p->outcome == PROMOTION_WORSE) return ST_OK;
+    }
+    TRY(begin_phase(w, "publishing the version", err));
+    return agree(w, is_leader ? publish(w, err) : ST_OK, err);
+}
+
+static enum status run_promotion(void *promotion, struct train_run *r, uint64_t step,
+                                 struct error *err)
+{
+    struct promotion *p = promotion;
+    struct work w = {.p = p,
+                     .run = r,
+                     .step = step,
+                     .session = r->spec->session,
+                     .settings = p->job->settings,
+                     .trained = p->job->settings->data,
+                     .test_file = p->options->test};
+    w.test = scoring_files(w.settings, &w.test_file, 1, "--test");
+    p->status = promote(&w, &p->err);
+    publisher_close(w.publisher);
+    if (p->status != ST_PEER && !w.fails_alone) return ST_OK;
+    *err = p->err;
+    return p->status;
+}
+
+struct run_sequel promotion_sequel(struct promotion *p)
+{
+    return (struct run_sequel){run_promotion, p};
+}

@@ -1,0 +1,36 @@
+/* What `mtps retrain` does with a trained model while the servers still have it.
+ *
+ *   1. All workers measure it on the test rows, which gives RUN/test.json.
+ *   2. The leader stages its version in the served folder, where no server sees it yet.
+ *   3. All workers score the test rows with that version and with the served one. A version is compared,
+ *      and not the run, because the keys under `publish` change its scores.
+ *   4. The leader publishes the staged version by renaming it. */
+#ifndef MTPS_CLI_RETRAIN_PROMOTION_H
+#define MTPS_CLI_RETRAIN_PROMOTION_H
+
+#include "cli/job/job.h"
+#include "cli/retrain/runs.h"
+#include "worker/run.h"
+
+enum promotion_outcome { PROMOTION_PUBLISHED, PROMOTION_UNCHANGED, PROMOTION_WORSE };
+
+struct promotion {
+    /* These are borrowed. */
+    const struct retrain_options *options;
+    const struct common_args *run_args; /* that gave the job its settings */
+    struct job *job;
+    const struct run_series *runs; /* open at the leader */
+
+    /* A failure that all workers know of. It does not make the training a failed one. */
+    enum status status;
+    struct error err;
+
+    /* The results, at the leader. The caller releases the JSON, which may be NULL. */
+    enum promotion_outcome outcome;
+    uint64_t version; /* that is served in the end */
+    json_t *test, *comparison;
+};
+
+struct run_sequel promotion_sequel(struct promotion *p);
+
+#endif

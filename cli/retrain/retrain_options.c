@@ -1,0 +1,160 @@
+#include "cli/retrain/retrain_options.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/config/config.h"
+
+enum { MOST_OWN_SETS = 8 };
+
+/* ---- the command line ---- */
+
+struct args {
+    struct retrain_options o;
+};
+
+static enum status check_options(struct cli_parser *p)
+{
+    const struct retrain_options *o = &((struct args *)p->args)->o;
+    if (!o->common.config) return cli_refuse(p, "no configuration is given");
+    if (!*o->runs || !*o->test || !*o->publish)
+        return cli_refuse(p, "each of --runs, --test and --publish needs a value");
+    if (cli_given(p, "run-dir"))
+        return cli_refuse(p, "--run-dir: each day has a run directory of its own; "
+                             "name their folder with --runs");
+    if (!strcmp(o->test, "-"))
+        return cli_refuse(p,
+                          "--test: the rows are read several times, so it needs files");
+    return ST_OK;
+}
+
+static const struct cli_option options[] = {
+    {"test", 0, "FILE", AS_TEXT(o.test), .address = true,
+     .missing = "--test is missing: name the newest rows, which data.train lacks",
+     .help = "the newest rows, which data.train lacks: a file, a folder or a pattern"},
+    {"publish", 0, "DIR", AS_TEXT(o.publish), .address = true,
+     .missing = "--publish is missing: name the folder that 'mtps serve' reads",
+     .help = "the folder or address that 'mtps serve' reads"},
+    {"runs", 0, "DIR", AS_TEXT(o.runs),
+     .help = "the folder for the runs, which are numbered (default: runs/retrain)"},
+    {"keep", 0, "N", AS_WHOLE(o.keep, 1, INT64_MAX),
+     .help = "keep so many runs, and also the served one (default: 3)"},
+    {"hot", AS_FLAG(o.hot),
+     .help = "start from the served run, and skip the rows that it has learnt"},
+    {"count-test", AS_FLAG(o.counts_test),
+     .help = "after the comparison, add the test rows to the version's counters"},
+    {"force", AS_FLAG(o.force), .help = "publish without comparing"},
+    {"until", 0, "STEP", AS_WHOLE(o.until, 1, UINT64_MAX),
+     .help = "stop the training after this step, with a checkpoint and exit code 75"},
+    SERVERS_OPTION(o.servers),
+    {RETRAIN_LAUNCHED_OPTION, AS_FLAG(o.is_launched)},
+    {"restarted", AS_FLAG(o.is_restart)}, /* for mtps launch: see mirror_spec.yields */
+    {0}};
+
+static const struct cli_syntax command_line = {
+    .options = options,
+    .words = WORDS({CONFIG_WORD}),
+    .common = WITH_CONFIG,
+    .check = check_options,
+    .usage = "FILE --test FILE --publish DIR",
+    .about =
+        "Train a model, test it on the newest rows, and publish it unless it is worse than "
+        "the served one, in which case the exit code is 1. After a stop or a crash, the "
+        "same command goes on. --test takes the place of data.eval and data.holdout.\v"
+        "Examples:\n"
+        "  mtps retrain my.yaml --test new.csv --publish bundles/daily\n"
+        "  mtps retrain my.yaml --test new.csv --publish bundles/daily --hot"};
+
+/* ---- the settings ---- */
+
+/* The user's options, without the keys that --test and --publish replace. There is room for more. */
+static enum status begin_sets(struct retrain_config *c, struct common_args *out,
+                              struct error *err)
+{
+    const struct common_args *given = &c->options.common;
+    *out = *given;
+    ARENA_ARRAY(&c->arena, out->sets, given->n_sets + MOST_OWN_SETS);
+    TRY(arena_status(&c->arena, "command line", err));
+    memcpy(out->sets, given->sets, given->n_sets * sizeof *out->sets);
+    out->sets[out->n_sets++] = "data.eval=null";
+    out->sets[out->n_sets++] = "data.holdout=null";
+    out->sets[out->n_sets++] = "follow.publish=null";
+    return ST_OK;
+}
+
+/* A NULL text is a failed allocation, which the arena remembers. */
+static void add_text(struct arena *a, struct common_args *to, const char *key,
+                     const char *text)
+{
+    char *set = text ? arena_take(a, settings_assign_bytes(key, text), 1) : NULL;
+    if (!set) return;
+    settings_assign_text(key, text, set);
+    to->sets[to->n_sets++] = set;
+}
+
+/* The keys under hot_start may be meant for the later days, and are refused without a source. */
+static enum status load_written(struct retrain_config *c, struct error *err)
+{
+    struct common_args args;
+    struct error unused;
+    TRY(begin_sets(c, &args, err));
+    enum status st = settings_load(args.config, args.sets, args.n_sets, &c->written, err);
+    if (st != ST_USAGE) return st;
+    args.sets[args.n_sets++] = "hot_start.from=served";
+    c->lacks_source =
+        settings_load(args.config, args.sets, args.n_sets, &c->written, &unused) == ST_OK;
+    return c->lacks_source ? ST_OK : st;
+}
+
+enum status retrain_config_read(int argc, char **argv, struct retrain_config *out,
+                                struct error *err)
+{
+    *out = (struct retrain_config){
+        .options = {.runs = "runs/retrain", .keep = 3, .servers = SIZE_MAX}};
+    TRY(cli_parse(&command_line, argc, argv, &out->options, &out->options.common, err));
+    TRY(load_written(out, err));
+    cli_verbosity(&out->options.common, out->written);
+    if (!out->written->follow.enabled) return ST_OK;
+    error_set(err, ST_USAGE,
+              "follow.enabled: a job that follows a log has no end at which to test it");
+    return error_hint(
+        err, ST_USAGE,
+        "add --set follow.enabled=false, or use 'mtps train --publish DIR'");
+}
+
+void retrain_config_close(struct retrain_config *c)
+{
+    settings_destroy(c->written);
+    mem_free(c->options.common.sets);
+    arena_close(&c->arena);
+}
+
+/* A mode that stands beside a source of its own says how the first day loads that source. */
+static void start_from_served(struct retrain_config *c, const char *served,
+                              struct common_args *args)
+{
+    const struct settings *s = c->written;
+    bool has_own_source = !c->lacks_source && (s->hot_start.from || s->pretrain.given);
+    add_text(&c->arena, args, "hot_start.from", served);
+    if (has_own_source || !config_given(s, "hot_start.mode"))
+        args->sets[args->n_sets++] = "hot_start.mode=all";
+    if (!config_given(s, "hot_start.relearn"))
+        args->sets[args->n_sets++] = "hot_start.relearn=false";
+}
+
+enum status retrain_config_of_run(struct retrain_config *c, const char *run_dir,
+                                  const char *served, struct common_args *out,
+                                  struct error *err)
+{
+    struct arena *a = &c->arena;
+    TRY(begin_sets(c, out, err));
+    add_text(a, out, "run_dir", run_dir);
+    if (!config_given(c->written, "data.cache"))
+        add_text(a, out, "data.cache", arena_printf(a, "%s/cache", c->options.runs));
+    if (c->options.hot && served)
+        start_from_served(c, served, out);
+    else if (c->lacks_source)
+        out->sets[out->n_sets++] = "hot_start=null";
+    assert(out->n_sets <= c->options.common.n_sets + MOST_OWN_SETS);
+    return arena_status(a, "command line", err);
+}

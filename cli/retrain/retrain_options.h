@@ -1,0 +1,45 @@
+/* The command line of `mtps retrain`, and the settings that follow from it. */
+#ifndef MTPS_CLI_RETRAIN_RETRAIN_OPTIONS_H
+#define MTPS_CLI_RETRAIN_RETRAIN_OPTIONS_H
+
+#include "cli/cli.h"
+#include "common/base/mem.h"
+
+/* mpirun ends with 1 when it fails itself. So a caller that may start the job through mpirun passes this
+ * option, and a worse model then gives the second code. */
+#define RETRAIN_LAUNCHED_OPTION "launched"
+enum { RETRAIN_EXIT_WORSE = 1, RETRAIN_EXIT_WORSE_LAUNCHED = 79 };
+
+struct retrain_options {
+    struct common_args common;
+    const char *test, *publish, *runs;
+    uint64_t keep, until;
+    size_t servers; /* SIZE_MAX: as configured */
+    bool hot, counts_test, force, is_launched, is_restart;
+};
+
+static inline int retrain_exit_worse(const struct retrain_options *o)
+{
+    return o->is_launched ? RETRAIN_EXIT_WORSE_LAUNCHED : RETRAIN_EXIT_WORSE;
+}
+
+/* The user's configuration, before it is tied to a run. */
+struct retrain_config {
+    struct retrain_options options;
+    struct settings *written;
+    bool lacks_source; /* it has keys under hot_start, but nothing to start from */
+    struct arena arena;
+};
+
+/* Reads no data. Close *out also after a failure. */
+enum status retrain_config_read(int argc, char **argv, struct retrain_config *out,
+                                struct error *err) MUST_USE;
+void retrain_config_close(struct retrain_config *c);
+
+/* The options of the training in run_dir, which last as long as c. `served` is the directory of the
+ * served run, or NULL. */
+enum status retrain_config_of_run(struct retrain_config *c, const char *run_dir,
+                                  const char *served, struct common_args *out,
+                                  struct error *err) MUST_USE;
+
+#endif

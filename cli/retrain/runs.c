@@ -1,0 +1,301 @@
+#include "cli/retrain/runs.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/os/address.h"
+#include "common/base/os/file.h"
+#include "common/base/os/file_lock.h"
+#include "common/base/os/shared_file.h"
+#include "common/store/lock.h"
+#include "common/store/sha256.h"
+#include "data/prepared/cache/catalog.h"
+#include "data/raw/raw.h"
+#include "serve/versions/bucket_index.h"
+
+#define RUN_PREFIX "run-"
+#define STEP_PREFIX "step-"
+
+enum { LONGEST_FOLDER = 2000, LONGEST_NAME = 1000, NOTE_SIZE = 80 };
+
+/* ---- files and links ---- */
+
+const char *runs_path(char out[PATH_MAX], const char *dir, const char *name)
+{
+    snprintf(out, PATH_MAX, "%.*s/%.*s", PATH_MAX - LONGEST_NAME - 2, dir, LONGEST_NAME,
+             name);
+    return out;
+}
+
+static const char *path_of_run(char out[PATH_MAX], const struct run_series *r,
+                               uint64_t number)
+{
+    snprintf(out, PATH_MAX, "%s/" RUN_PREFIX "%" PRIu64, r->options->runs, number);
+    return out;
+}
+
+static enum status write_note(const char *dir, const char *name, const char *text,
+                              struct error *err)
+{
+    char path[PATH_MAX];
+    return file_write_atomic(runs_path(path, dir, name), text, strlen(text), err);
+}
+
+static bool note_begins_with(const char *dir, const char *name, const char *text)
+{
+    char path[PATH_MAX], *note;
+    size_t n;
+    if (file_read_all(runs_path(path, dir, name), &note, &n, 1 << 16, NULL) != ST_OK)
+        return false;
+    bool does = n >= strlen(text) && !memcmp(note, text, strlen(text));
+    mem_free(note);
+    return does;
+}
+
+static enum status link_to_current(const struct run_series *r, const char *name,
+                                   struct error *err)
+{
+    char path[PATH_MAX];
+    unlink(runs_path(path, r->options->runs, name));
+    if (symlink(strrchr(r->current, '/') + 1, path) != 0)
+        return file_error(ST_IO, err, "cannot create it", path);
+    return file_fsync(r->options->runs, err);
+}
+
+/* `out` is empty if there is no such link. */
+static void follow_link(const struct run_series *r, const char *name, char out[PATH_MAX])
+{
+    char path[PATH_MAX], target[LONGEST_NAME] = "";
+    *out = '\0';
+    if (readlink(runs_path(path, r->options->runs, name), target, sizeof target - 1) <= 0)
+        return;
+    if (*target == '/')
+        memcpy(out, target, sizeof target);
+    else
+        runs_path(out, r->options->runs, target);
+}
+
+static double changed_at(const char *path)
+{
+    struct stat file;
+    if (lstat(path, &file) != 0) return 0;
+    return (double)file.st_mtim.tv_sec + 1e-9 * (double)file.st_mtim.tv_nsec;
+}
+
+/* When a checkpoint of the run was last written; 0 if it has none. */
+static double checkpoints_changed_at(const char *run_dir)
+{
+    char folder[PATH_MAX], step[PATH_MAX], manifest[PATH_MAX];
+    const char **names;
+    size_t n;
+    double latest = 0;
+    if (file_list(runs_path(folder, run_dir, "checkpoints"), &names, &n, NULL) != ST_OK)
+        return changed_at(folder); /* one that cannot be listed may well have some */
+    for (size_t i = 0; i < n; i++) {
+        if (strncmp(names[i], STEP_PREFIX, strlen(STEP_PREFIX)) != 0) continue;
+        runs_path(manifest, runs_path(step, folder, names[i]), "MANIFEST.json");
+        const double time = changed_at(manifest);
+        if (time > latest) latest = time;
+    }
+    mem_free(names);
+    return latest;
+}
+
+/* ---- the served run ---- */
+
+enum status runs_find_version(const struct run_series *r, struct served_version *out,
+                              struct error *err)
+{
+    struct bucket_index index;
+    if (!address_is(r->options->publish)) {
+        served_read(r->options->publish, out);
+        return ST_OK;
+    }
+    enum status st = bucket_index_read(r->options->publish, &index, err);
+    *out = (struct served_version){0};
+    if (st == ST_OK && index.n_versions) out->number = index.versions[0].number;
+    bucket_index_close(&index);
+    return st;
+}
+
+static const char *name_version(char out[NOTE_SIZE], const struct served_version *v)
+{
+    snprintf(out, NOTE_SIZE, "%" PRIu64 " %s%s", v->number, v->id, *v->id ? "\n" : "");
+    return out;
+}
+
+enum status runs_announce(const struct run_series *r,
+                          const struct served_version *version, struct error *err)
+{
+    char note[NOTE_SIZE];
+    TRY(write_note(r->current, "version", name_version(note, version), err));
+    return link_to_current(r, "next", err);
+}
+
+enum status runs_mark_served(const struct run_series *r, struct error *err)
+{
+    char next[PATH_MAX], served[PATH_MAX];
+    const char *dir = r->options->runs;
+    if (shared_file_rename(runs_path(next, dir, "next"),
+                           runs_path(served, dir, "served")))
+        return file_error(ST_IO, err, "cannot create it", served);
+    return file_fsync(dir, err);
+}
+
+static enum status settle_announcement(const struct run_series *r, struct error *err)
+{
+    char run[PATH_MAX], path[PATH_MAX], note[NOTE_SIZE];
+    struct served_version newest;
+    follow_link(r, "next", run);
+    if (!*run) return ST_OK;
+    TRY(runs_find_version(r, &newest, err));
+    if (note_begins_with(run, "version", name_version(note, &newest)))
+        return runs_mark_served(r, err);
+    if (unlink(runs_path(path, r->options->runs, "next")) == 0) return ST_OK;
+    return file_error(ST_IO, err, "cannot remove it", path);
+}
+
+bool runs_served_is_unchanged(const struct run_series *r)
+{
+    char link[PATH_MAX];
+    runs_path(link, r->options->runs, "served");
+    return *r->served && note_begins_with(r->served, "settings", r->settings) &&
+           checkpoints_changed_at(r->served) <= changed_at(link);
+}
+
+/* ---- opening ---- */
+
+/* Two commands at a time would both continue from the same model. On a file system without locks they
+ * meet in one run directory, which has a lock of its own. */
+static enum status take_lock(struct run_series *r, struct error *err)
+{
+    char path[PATH_MAX];
+    const char *dir = r->options->runs;
+    TRY(file_mkdirs(dir, err));
+    r->lock = open(runs_path(path, dir, "lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    if (r->lock < 0) return file_error(ST_IO, err, "cannot create it", path);
+    if (file_lock(r->lock, FILE_LOCK_EXCLUSIVE) != FILE_LOCK_HELD) return ST_OK;
+    error_set(err, ST_BUSY, "%s: another retrain.sh or mtps retrain is running here",
+              dir);
+    return error_hint(err, ST_BUSY, "wait for it to finish");
+}
+
+/* A log that has grown is recognised without preparing it for the last run. Objects count as empty, and
+ * the training reports missing files. */
+static void measure_files(struct run_series *r, const struct source_cfg *source)
+{
+    const char **files = NULL;
+    size_t n = 0;
+    uint64_t sum = 0, bytes;
+    if (source->files.n && raw_expand(source, &files, &n, NULL) != ST_OK) n = 0;
+    for (size_t i = 0; i < n; i++)
+        if (file_size(files[i], &bytes, NULL) == ST_OK) sum += bytes;
+    mem_free(files);
+    snprintf(r->train_bytes, sizeof r->train_bytes, "%" PRIu64 " in %zu\n", sum, n);
+}
+
+enum status runs_open(struct run_series *r, const struct retrain_config *c,
+                      struct error *err)
+{
+    const struct retrain_options *o = r->options = &c->options;
+    char *config, hash[SHA256_HEX];
+    r->began = clock_seconds();
+    if (strlen(o->runs) > LONGEST_FOLDER)
+        return error_set(err, ST_USAGE, "--runs %.200s: the path is too long", o->runs);
+    TRY(take_lock(r, err));
+    if (!address_is(o->publish)) TRY(file_mkdirs(o->publish, err));
+    TRY(settle_announcement(r, err));
+    follow_link(r, "served", r->served);
+    TRY(settings_print(c->written, false, &config, err));
+    bytes_sha256(config, strlen(config), hash);
+    mem_free(config);
+    snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
+    measure_files(r, &c->written->data.train);
+    return ST_OK;
+}
+
+void runs_close(struct run_series *r)
+{
+    if (r->lock > 0) close(r->lock);
+    r->lock = 0;
+}
+
+/* ---- choosing a run ---- */
+
+/* Lowers *number to that of the newest run before it, or to 0. */
+static enum status step_back(const struct run_series *r, uint64_t *number,
+                             struct error *err)
+{
+    const char **names;
+    size_t n;
+    uint64_t newest = 0;
+    TRY(file_list(r->options->runs, &names, &n, err));
+    for (size_t i = 0; i < n; i++) {
+        if (strncmp(names[i], RUN_PREFIX, strlen(RUN_PREFIX)) != 0) continue;
+        const uint64_t found = bundle_version_of(names[i] + strlen(RUN_PREFIX));
+        if (found < *number && found > newest) newest = found;
+    }
+    mem_free(names);
+    *number = newest;
+    return ST_OK;
+}
+
+/* The run that is about to begin counts among those that are kept. */
+static enum status remove_old(const struct run_series *r, struct error *err)
+{
+    char run[PATH_MAX], candidate[PATH_MAX];
+    for (uint64_t number = r->number, n_newer = 1; number; n_newer++) {
+        path_of_run(run, r, number);
+        bool stays = n_newer < r->options->keep || file_is_same(run, r->served);
+        TRY(file_remove_tree(stays ? runs_path(candidate, run, RUNS_CANDIDATE) : run,
+                             err));
+        TRY(step_back(r, &number, err));
+    }
+    return ST_OK;
+}
+
+enum status runs_begin(struct run_series *r, struct error *err)
+{
+    TRY(remove_old(r, err));
+    TRY(file_mkdirs(path_of_run(r->current, r, ++r->number), err));
+    TRY(write_note(r->current, "train_bytes", r->train_bytes, err));
+    TRY(write_note(r->current, "settings", r->settings, err));
+    return link_to_current(r, RUNS_CURRENT, err);
+}
+
+/* Such a run has failed before its first checkpoint. It must not push a trained one out. */
+static bool is_abandoned(const struct run_series *r)
+{
+    return !checkpoints_changed_at(r->current) && !file_is_same(r->current, r->served) &&
+           !lock_is_held(r->current);
+}
+
+enum status runs_choose(struct run_series *r, bool *is_new, struct error *err)
+{
+    for (r->number = UINT64_MAX;;) {
+        TRY(step_back(r, &r->number, err));
+        path_of_run(r->current, r, r->number);
+        *is_new = !note_begins_with(r->current, "settings", r->settings) ||
+                  !note_begins_with(r->current, "train_bytes", r->train_bytes);
+        if (!*is_new) return link_to_current(r, RUNS_CURRENT, err);
+        if (!r->number || !is_abandoned(r)) return runs_begin(r, err);
+        TRY(file_remove_tree(r->current, err));
+    }
+}
+
+/* A cache elsewhere may serve other jobs, so it is left alone. */
+void runs_trim_cache(const struct run_series *r)
+{
+    struct error why;
+    char cache[PATH_MAX];
+    struct catalog_trim trim = {.older_than_s = clock_seconds() - r->began + 1};
+    runs_path(cache, r->options->runs, "cache");
+    if (file_is_dir(cache) && catalog_trim(cache, &trim, &why) != ST_OK)
+        log_line(LOG_WARN, "retrain", "old prepared data could not be removed: %s",
+                 why.text);
+}

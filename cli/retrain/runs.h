@@ -1,0 +1,67 @@
+/* The folder of `mtps retrain --runs`, which only the leader opens.
+ *
+ *   lock               keeps a second command out
+ *   run-N/             a run directory, which also has these files:
+ *     settings           a hash of the configuration, and the place of the versions
+ *     train_bytes        the size and the number of the training files
+ *     version            the number and the id of its version
+ *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
+ *   served -> run-N    the run whose version was published last
+ *   next -> run-N      exists only while that run's version is being published
+ *   cache/             prepared data, unless data.cache is set
+ *
+ * A version and the link `served` cannot appear in one step. So `next` is made first, and is renamed
+ * afterwards, which needs no free space. After a kill in between, the next start completes that. */
+#ifndef MTPS_CLI_RETRAIN_RUNS_H
+#define MTPS_CLI_RETRAIN_RUNS_H
+
+#include <limits.h>
+
+#include "cli/retrain/retrain_options.h"
+#include "serve/publish/served.h"
+
+#define RUNS_CURRENT "current"
+#define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
+
+/* Callers may read the first two members. */
+struct run_series {
+    char current[PATH_MAX]; /* the chosen run's directory */
+    char served[PATH_MAX];  /* likewise; empty if no run has been published */
+
+    const struct retrain_options *options;         /* borrowed */
+    uint64_t number;                               /* of the current run */
+    char settings[PATH_MAX + 80], train_bytes[48]; /* today's contents of those files */
+    double began;
+    int lock; /* 0: it is not open */
+};
+
+/* ST_BUSY if another command has the folder. *r is zeroed before, and is closed also after a failure. */
+enum status runs_open(struct run_series *r, const struct retrain_config *c,
+                      struct error *err) MUST_USE;
+void runs_close(struct run_series *r);
+
+/* Chooses the last run if it seems to have today's settings and files, and otherwise begins another. Only
+ * its training can tell for sure, and runs_begin() follows if that refuses to resume. */
+enum status runs_choose(struct run_series *r, bool *is_new, struct error *err) MUST_USE;
+/* Removes old runs, and begins the next one. */
+enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
+
+/* Whether the served run has today's settings, and no ids were erased from it since it was published. */
+bool runs_served_is_unchanged(const struct run_series *r);
+/* The newest version at --publish. Its number is 0 if there is none, and at an address it has no id. */
+enum status runs_find_version(const struct run_series *r, struct served_version *out,
+                              struct error *err) MUST_USE;
+
+/* These come before and after the current run's version is published. */
+enum status runs_announce(const struct run_series *r,
+                          const struct served_version *version,
+                          struct error *err) MUST_USE;
+enum status runs_mark_served(const struct run_series *r, struct error *err) MUST_USE;
+
+/* Removes the prepared data that this command has not used. Trouble is a warning. */
+void runs_trim_cache(const struct run_series *r);
+
+/* Gives `out`. The path fits if `dir` is one of the folders above. */
+const char *runs_path(char out[PATH_MAX], const char *dir, const char *name);
+
+#endif
