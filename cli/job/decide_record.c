@@ -118,7 +118,7 @@ static void record_length(const struct session *session, const struct ckpt *resu
     const uint64_t rows = session->is_idle ? 0 : dataset_expected_rows(session->train);
     struct decision steps = {"train.steps", DECIDED_COUNT(session_total_steps(session)),
                              .key = "train.max_steps"};
-    const char *why_rows = "so many rows remain for each epoch",
+    const char *why_rows = "these rows remain after all filters and splits",
                *why_steps = "they follow from the rows, the epochs and the batch";
     if (s->data.one_pass)
         why_rows = why_steps = "data.one_pass estimates them from a sample";

@@ -190,6 +190,9 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
         "%s: no row is left to %s after filtering and splitting (the files have %llu rows)",
         use_name(s, use), use == USE_TRAIN ? "train on" : "evaluate on",
         (unsigned long long)dataset_report(*out)->summary.rows);
+    if (use == USE_TRAIN && data->train.where.text)
+        return error_hint(err, ST_DATA, "check %s.where, which is: %.200s",
+                          use_name(s, use), data->train.where.text);
     if (use != USE_VALID) return ST_DATA;
     return error_hint(err, ST_DATA,
                       "give it more rows, or set data.valid=null, and also "
