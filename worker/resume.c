@@ -81,6 +81,16 @@ static enum status refuse_differences(const char *path, const char *diff, size_t
                      (int)(rest - diff), diff, n_diff - MAX_LISTED);
 }
 
+static bool calibrates_otherwise(const struct calibration_cfg *a,
+                                 const struct calibration_cfg *b)
+{
+    if (a->given != b->given || a->min_rows != b->min_rows || a->tasks.n != b->tasks.n)
+        return true;
+    for (size_t i = 0; i < a->tasks.n; i++)
+        if (strcmp(a->tasks.v[i], b->tasks.v[i]) != 0) return true;
+    return strcmp(a->by.text ? a->by.text : "", b->by.text ? b->by.text : "") != 0;
+}
+
 static enum status read_facts(const struct settings *then, const struct settings *now,
                               struct ckpt *ckpt, struct resume_facts *out,
                               struct error *err)
@@ -120,7 +130,7 @@ enum status resume_check_settings(const struct settings *now, const char *path,
     if (st == ST_OK && n_diff) {
         st = refuse_differences(path, diff, n_diff, err);
         char remedy[256] = "undo the change";
-        if (!strncmp(diff, "calibration", strlen("calibration")))
+        if (calibrates_otherwise(&then->calibration, &now->calibration))
             snprintf(remedy, sizeof remedy,
                      "undo the change and run `mtps calibrate %.150s -o NEW`",
                      now->run_dir);

@@ -26,8 +26,11 @@ void decide_close(struct run_start *start)
 enum status decide_origin(struct settings *s, struct run_start *start, struct error *err)
 {
     const char *resume = start->resume;
+    enum status st = ST_OK;
     if (!resume && s->hot_start.from)
-        TRY(hot_start_find(s, start->checks_hashes, &start->hot, err));
+        st = hot_start_find(s, start->checks_hashes, &start->hot, err);
+    if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without it */
+    TRY(st);
     if (start->run_resumes)
         TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));

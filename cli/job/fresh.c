@@ -6,11 +6,14 @@
 
 #include "build_id.h"
 #include "cli/config/train_check.h"
+#include "cli/job/decide.h"
 #include "cli/job/job_mirror.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/config/load/unsaved.h"
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
+#include "data/raw/raw.h"
 #include "worker/publish/publisher.h"
 
 static const char *id_path(const struct settings *s, char out[PATH_MAX])
@@ -43,10 +46,38 @@ enum status fresh_displaces(const struct settings *s, bool *out, struct error *e
     return *out ? ST_OK : earlier_run_has_state(s->run_dir, out, err);
 }
 
+/* Only a checkpoint that does not fit counts. The folder may be empty so far, or begin with a file that
+ * the job will skip. */
+static enum status plan_on_first_file(struct settings *s, struct run_start *start,
+                                      struct error *err)
+{
+    const char **files;
+    size_t n;
+    if (raw_expand(&s->data.train, &files, &n, err) != ST_OK) return ST_OK;
+    s->data.train.files = (struct list_cfg){files, 1, s->data.train.files.at};
+    struct job j = decide_alone(s, 1);
+    enum status st = n ? decide_steps(&j, start, err) : ST_NOINPUT;
+    if (st == ST_OK) st = decide_model(&j, start, err);
+    const bool does_not_fit = st == ST_MISMATCH && j.session && j.session->model;
+    session_close(j.session);
+    mem_free(files);
+    return does_not_fit || st == ST_STOPPED ? st : ST_OK;
+}
+
+static enum status check_hot_start(const struct settings *s, struct error *err)
+{
+    struct settings *copy;
+    struct run_start start = {.skips_test_files = true, .hot.precedes_move = true};
+    TRY(settings_copy(s, &copy, err));
+    enum status st = decide_origin(copy, &start, err);
+    if (st == ST_OK) st = plan_on_first_file(copy, &start, err);
+    decide_close(&start);
+    return st;
+}
+
 static enum status check_followed(const struct settings *s, const char *replay,
                                   struct error *err)
 {
-    struct hot_start hot = {.precedes_move = true};
     struct publisher *publisher = NULL;
     TRY(train_check_job(s, err));
     if (replay && !journal_exists(replay))
@@ -56,10 +87,7 @@ static enum status check_followed(const struct settings *s, const char *replay,
         TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &publisher,
                            err));
     publisher_close(publisher);
-    enum status st =
-        s->hot_start.from && !replay ? hot_start_find(s, false, &hot, err) : ST_OK;
-    hot_start_close(&hot);
-    return st;
+    return s->hot_start.from && !replay ? check_hot_start(s, err) : ST_OK;
 }
 
 enum status fresh_check_followed(struct job *j, const char *replay, struct error *err)
@@ -70,10 +98,25 @@ enum status fresh_check_followed(struct job *j, const char *replay, struct error
     return st;
 }
 
+static enum status check_source_stays(const struct settings *s, struct error *err)
+{
+    const char *from = s->hot_start.from, *mirror = s->checkpoint.mirror;
+    if (!from || !mirror) return ST_OK;
+    size_t n = strlen(mirror);
+    while (n && mirror[n - 1] == '/') n--;
+    if (strncmp(from, mirror, n) != 0 || from[n + strspn(from + n, "/")]) return ST_OK;
+    error_set(err, ST_NOINPUT,
+              "hot_start.from: %s is this job's mirror, which --fresh would empty", from);
+    return error_hint(
+        err, ST_NOINPUT,
+        "start from the run directory, or give this job another checkpoint.mirror");
+}
+
 enum status fresh_start(struct job *j, const char *id, struct error *err)
 {
     struct settings *s = j->settings;
     char path[PATH_MAX];
+    TRY(check_source_stays(s, err));
     /* The mirror comes first: an empty directory would fetch the old run from it again. */
     TRY(job_mirror_retire(s, j, err));
     if (s->pretrain.settings) TRY(job_mirror_retire(s->pretrain.settings, j, err));

@@ -11,8 +11,7 @@ bool fresh_is_due(const struct settings *s, const char *id);
 /* Whether there may be an old run, so that the command should be checked first (dry_run.h). */
 enum status fresh_displaces(const struct settings *s, bool *out,
                             struct error *err) MUST_USE;
-/* That check for a followed job. It reads no data: the folder may be empty so far, or begin with a file
- * that the job will skip. */
+/* That check for a followed job. It reads at most the first file of the log. */
 enum status fresh_check_followed(struct job *j, const char *replay,
                                  struct error *err) MUST_USE;
 enum status fresh_start(struct job *j, const char *id, struct error *err) MUST_USE;

@@ -147,10 +147,11 @@ static void write_page(const struct training_options *a, const char *run_dir)
 void place_leave(const struct training_options *a, const struct job *j, struct place *p,
                  enum status st, const struct error *err)
 {
+    if (!j->settings) return; /* they could not be loaded, so nothing has begun */
     publisher_close(p->publisher);
     mirror_close(p->mirror);
     if (st != ST_OK) report_end(p->report, st, err->text);
-    if (job_aborts(j, st) && !p->report && j->settings)
+    if (job_aborts(j, st) && !p->report)
         report_failed(j->settings->run_dir, st, err->text);
     if (st == ST_OK && p->report && !p->is_skipped) write_page(a, j->settings->run_dir);
     report_close(p->report);

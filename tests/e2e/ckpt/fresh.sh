@@ -74,6 +74,7 @@ refused 78 "its other rate" "${follow[@]}" "${faster[@]}"
 refused 78 "its folder without --follow" --run-dir job
 expect_exit 0 "it starts anew" train "${follow[@]}" --fresh
 same "  and learns the log again" "$first $first" "$(digest job) $(digest job.1)"
+expect_exit 0 "it hot-starts in place" train "${follow[@]}" --fresh --set hot_start.from=job
 same "all of a followed run moves" "LOCK config.yaml earlier.txt logs" "$(left_by_move job)"
 
 in_background "$MTPS" launch "${words[@]}" --fresh --set train.epochs=1000000 --set 'checkpoint.every=20 steps'

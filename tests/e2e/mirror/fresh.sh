@@ -20,7 +20,7 @@ same "  and the store keeps the old run" "$(digest a)" "$(digest "$(moved_to)")"
 expect_error 78 'another run' "the old disk cannot take the address back" train --run-dir a
 expect_exit 0 "the new run resumes on a third disk" train --run-dir c --seed 8 --resume require
 expect_exit 66 "a fresh start is refused" train --run-dir c --fresh --set hot_start.from=absent
-expect_error 64 'hot_start.from' "  and so is one from the mirror that it would move" train --run-dir c --fresh --set "hot_start.from=$at"
+expect_error 66 'would empty' "  and so is one from the mirror that it would move" train --run-dir c --fresh --set "hot_start.from=$at"
 same "  and both leave the run and its mirror" "$(digest c)" "$(digest $at)"
 expect_exit 0 "another one begins" train --run-dir c --fresh
 same "  gives the old folder its mirror's new address" "$(moved_to)" "$(json address <c.1/mirror.json)"

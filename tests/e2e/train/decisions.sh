@@ -104,6 +104,7 @@ refused 66 absent "--fresh with a missing pretraining" --fresh --set 'pretrain={
 refused 73 publish "--fresh with a file for the versions" --fresh --publish log.csv/versions
 misfit=(--fresh --set hot_start.from=held --set tables.default.dim=8)
 refused 78 dim "--fresh with tables that do not fit" "${misfit[@]}"
+refused 78 dim "  also in a followed job" "${misfit[@]}" --follow --set follow.stop_when_idle=0 --set follow.settle=0
 starter=(ranks 3 "$MTPS")
 refused 78 dim "  also on three ranks" "${misfit[@]}"
 starter=("$MTPS")
