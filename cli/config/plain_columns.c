@@ -86,6 +86,23 @@ static bool is_doubtful_id(const struct guess_column *c)
            rows_of_value * (p->tally.n + p->tally.n_more) > p->values;
 }
 
+/* A separator at which many cells could be split, or 0. Names and times have spaces too, so a space separates only items such as 17 and v17. */
+static char possible_separator(const struct guess_column *c)
+{
+    for (size_t i = 0; i < LIST_SEPARATORS && !c->time &&
+                       !(guess_hints(c->name) & (HINT_USER | HINT_ITEM));
+         i++) {
+        const struct list_profile *l = &c->profile->lists[i];
+        const char separator = list_separators[i];
+        if (10 * l->plain < 9 * l->pieces) continue; /* such as the interval (0,10] */
+        bool has_items = separator == ' ' ? guess_few(l->pieces - l->digits, l->pieces)
+                                          : separator == '|' || (separator != '#' &&
+                                                                 2 * l->spaced < l->rows);
+        if (has_items && 20 * l->rows > c->profile->present) return separator;
+    }
+    return 0;
+}
+
 /* Cells that hardly repeat teach nothing as ids, so they are split. */
 static struct plain_reading
 read_possible_list(struct guess *g, const struct guess_column *c, char separator)
@@ -112,8 +129,7 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
     if (c->kind == GUESS_LIST)
         return c->split ? read_list(g, c, *c->split)
                         : as_id("the slot holds several ids");
-    if (guess_possible_separator(c))
-        return read_possible_list(g, c, guess_possible_separator(c));
+    if (possible_separator(c)) return read_possible_list(g, c, possible_separator(c));
     struct plain_reading r =
         as_id(guess_is_number(p) ? "nothing shows that its numbers are amounts"
               : p->present       ? "the sampled values are texts"

@@ -174,10 +174,8 @@ enum status guess_tasks(struct guess *g, const struct guess_request *q,
 /* Whether the column has two values, or numbers and the name of an outcome. */
 bool guess_may_be_label(const struct guess_column *c);
 enum status guess_kinds(struct guess *g, struct error *err) MUST_USE;
-/* The same for one column, without messages. A slot may have several values in a row. */
-void guess_kind(struct guess *g, struct guess_column *c, bool is_slot);
-/* A separator at which many cells could be split, or 0. */
-char guess_possible_separator(const struct guess_column *c);
+/* The same for one column, without messages or failure. A slot may have several values in a row. */
+enum status guess_kind(struct guess *g, struct guess_column *c, bool slot);
 /* NULL unless the column's commas may mean something else than they are read as. */
 const char *guess_comma_warning(struct guess *g, const struct guess_column *c);
 /* The loss for a label with these values, apart from stray ones (guess_label.c). */

@@ -152,7 +152,8 @@ int guess_by_number(const void *a, const void *b)
 
 const char *guess_label_advice(const struct guess *g)
 {
-    return g->picked ? "; also name the labels with --label, or the draft becomes a feed" : "";
+    return g->picked ? "; also name the labels with --label, or the draft becomes a feed"
+                     : "";
 }
 
 enum status guess_leave_out(struct guess_column *c, const char *why)

@@ -111,20 +111,6 @@ static bool is_weighted(const struct list_profile *l)
     return 2 * l->weighted > l->pieces && 2 * l->clocks < l->pieces;
 }
 
-/* Names and times have spaces too, so a space separates only items such as 17 and v17. */
-char guess_possible_separator(const struct guess_column *c)
-{
-    for (size_t i = 0; i < LIST_SEPARATORS && !c->time && !(guess_hints(c->name) & (HINT_USER | HINT_ITEM)); i++) {
-        const struct list_profile *l = &c->profile->lists[i];
-        const char separator = list_separators[i];
-        if (10 * l->plain < 9 * l->pieces) continue; /* such as the interval (0,10] */
-        bool has_items = separator == ' ' ? all(l->digits, l->pieces)
-                                          : separator == '|' || (separator != '#' && 2 * l->spaced < l->rows);
-        if (has_items && 20 * l->rows > c->profile->present) return separator;
-    }
-    return 0;
-}
-
 /* Most cells may hold one number, as in 12 and 12|65. As numbers, the others would be bad rows. */
 static bool is_list_of_numbers(const struct guess_column *c, size_t separator)
 {
@@ -277,7 +263,7 @@ static enum status decide_typed(struct guess *g, struct guess_column *c)
     return ST_OK;
 }
 
-static enum status decide(struct guess *g, struct guess_column *c, bool slot)
+enum status guess_kind(struct guess *g, struct guess_column *c, bool slot)
 {
     const struct guess_profile *p = c->profile;
     unsigned hints = guess_hints(c->name);
@@ -317,11 +303,6 @@ static enum status decide(struct guess *g, struct guess_column *c, bool slot)
     c->unsure = c->kind == GUESS_ID && is_unsure(c, hints);
     if (c->unsure) c->log = guess_is_skewed(p);
     return ST_OK;
-}
-
-void guess_kind(struct guess *g, struct guess_column *c, bool is_slot)
-{
-    (void)decide(g, c, is_slot);
 }
 
 const char *guess_comma_warning(struct guess *g, const struct guess_column *c)

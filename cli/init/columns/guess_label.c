@@ -288,15 +288,20 @@ static bool holds_probabilities(const struct guess_profile *p)
 
 enum loss_kind guess_loss_of_column(const struct guess_profile *p)
 {
-    if (!guess_is_number(p) || (p->low >= 0 && p->high <= 1) || guess_two_values(p, (size_t[2]){0})) return LOSS_BCE;
+    if (!guess_is_number(p) || (p->low >= 0 && p->high <= 1) ||
+        guess_two_values(p, (size_t[2]){0}))
+        return LOSS_BCE;
     if (holds_probabilities(p) && (p->high > 2 || p->low < 0)) return LOSS_BCE;
     return guess_is_skewed(p) ? LOSS_LOG_MSE : LOSS_MSE;
 }
 
 const char *guess_log_mse_note(struct guess *g, const char *task)
 {
-    return guess_print(g, "task %s gets the loss log_mse, which ranks well, but whose predictions add up to far less than "
-                          "its labels; if totals matter, set tasks.%s.loss to weighted_logistic", task, task);
+    return guess_print(
+        g,
+        "task %s gets the loss log_mse, which ranks well, but whose predictions add up to far less than "
+        "its labels; if totals matter, set tasks.%s.loss to weighted_logistic",
+        task, task);
 }
 
 /* Two numbers other than 0 and 1 become a comparison. Stray numbers, which would change

@@ -34,5 +34,6 @@ enum status guess_label_values(struct guess *g, uint64_t most_rows,
     }
     texts[n - 1] = g->data.train.where.text;
     struct row_sample sample = {most_rows, g->names, g->n_columns, visit_row, .arg = &l};
-    return times_sample(g, &g->data, &sample, &(struct row_expressions){texts, l.y, .n = n}, err);
+    return times_sample(g, &g->data, &sample,
+                        &(struct row_expressions){texts, l.y, .n = n}, err);
 }

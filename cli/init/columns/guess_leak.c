@@ -461,7 +461,7 @@ enum status guess_leaks(struct log_reading *log, struct error *err)
     }
     if (g.n_tasks) TRY(look_again(log, &g, may_be_outcome, err));
     /* Without --label, an outcome that only its values revealed gets a task like the others. */
-    for (size_t k = 0; g.picked && k < g.n_tasks; k++) {
+    for (size_t k = 0; log->g->tasks->picked && k < g.n_tasks; k++) {
         struct guess_column *c = guess_find(&g, flags[k].label);
         if (c->why == guess_outcome) TRY(guess_pick_outcome(log->g, c, flags[k], err));
     }

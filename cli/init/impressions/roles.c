@@ -86,7 +86,8 @@ static enum status suggest_options(struct log_reading *l)
                  l->list.c->column->name);
     else if (l->g->when)
         log_line(LOG_INFO, "init",
-                 "no column is clearly an item; if one is, give --item and --user%s", guess_label_advice(l->g));
+                 "no column is clearly an item; if one is, give --item and --user%s",
+                 guess_label_advice(l->g));
     return ST_OK;
 }
 
@@ -183,8 +184,10 @@ void impressions_tell_roles(struct guess *g)
                  g->data.train.items.of);
     log_line(LOG_INFO, "init", "the rows are impressions, with %s, %s and %s%s",
              role_text(g, "user", m->user), role_text(g, "item", m->item),
-             role_text(g, "time", m->time), m->user && m->item && m->time ? "" : guess_label_advice(g));
-    if (m->is_user_unsure) log_line(LOG_INFO, "init", GUESS_UNSURE_IDS "%s", guess_label_advice(g));
+             role_text(g, "time", m->time),
+             m->user && m->item && m->time ? "" : guess_label_advice(g));
+    if (m->is_user_unsure)
+        log_line(LOG_INFO, "init", GUESS_UNSURE_IDS "%s", guess_label_advice(g));
     if (m->has_lists)
         tell_lists(g, m);
     else

@@ -67,7 +67,8 @@ static enum status read_sample(struct list_sample *s, const struct data_cfg *dat
                                 .columns = known->names,
                                 .n_columns = known->n,
                                 .visit = add_row,
-                                .arg = s, .takes_first_rows = true};
+                                .arg = s,
+                                .takes_first_rows = true};
     return row_sample_read(data, &sample, err);
 }
 

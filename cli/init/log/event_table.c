@@ -180,7 +180,9 @@ enum status event_table_read_head(struct event_table *t, uint64_t rows, struct e
 {
     rows = (uint64_t)fmin((double)rows, most_rows(t));
     return read_rows(
-        t, (struct row_sample){rows, .visit = add_row, .arg = t, .takes_first_rows = true}, err);
+        t,
+        (struct row_sample){rows, .visit = add_row, .arg = t, .takes_first_rows = true},
+        err);
 }
 
 struct user_sampler {

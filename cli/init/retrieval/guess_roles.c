@@ -206,9 +206,13 @@ static enum status describe_log(struct log_reading *l, struct error *err)
     TRY(log_measure(l, r, err));
     log_hold_out(l, r);
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_own; c++)
-        if (c != r->event.column && guess_hints(c->name) & HINT_OUTCOME && guess_two_values(c->profile, (size_t[2]){0}))
-            log_line(LOG_WARN, "init", "'%s' looks like a label, but the options ask for a feed, which does not predict it; "
-                     "for a ranking model, name it with --label", c->name);
+        if (c != r->event.column && guess_hints(c->name) & HINT_OUTCOME &&
+            guess_two_values(c->profile, (size_t[2]){0}))
+            log_line(
+                LOG_WARN, "init",
+                "'%s' looks like a label, but the options ask for a feed, which does not predict it; "
+                "for a ranking model, name it with --label",
+                c->name);
     return ST_OK;
 }
 

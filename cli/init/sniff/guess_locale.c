@@ -51,7 +51,8 @@ static enum number_form form_of(struct text t)
 void guess_locale_add(struct guess_profile *p, struct text t, bool plain, bool is_new)
 {
     double seconds;
-    if (is_new && !plain) commas_add(&p->commas, t, t.n <= 26 && form_of(t) != FORM_OTHER);
+    if (is_new && !plain)
+        commas_add(&p->commas, t, t.n <= 26 && form_of(t) != FORM_OTHER);
     if (t.n > 40 || values_missing(t)) return;
     p->forms[form_of(t)]++;
     if (plain) return;
@@ -80,7 +81,8 @@ static enum decimal_sign decimal_of(const struct guess *g)
     for (size_t i = 0; i < g->n_columns; i++) {
         const uint64_t *f = g->columns[i].profile->forms;
         uint64_t n = g->columns[i].profile->values;
-        if (f[FORM_OTHER] * 20 > n || commas_meaning(&g->columns[i]) == COMMAS_LIST) continue;
+        if (f[FORM_OTHER] * 20 > n || commas_meaning(&g->columns[i]) == COMMAS_LIST)
+            continue;
         commas += !guess_few(f[FORM_COMMA], n);
         points += !guess_few(f[FORM_POINT], n);
         unclear += f[FORM_COMMA_OPEN] > 0;

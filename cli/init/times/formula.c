@@ -143,11 +143,13 @@ static enum status visit(void *arg, const struct raw_row *row, struct error *err
     return r->wanted.visit ? r->wanted.visit(r->wanted.arg, &computed, err) : ST_OK;
 }
 
-enum status times_sample(const struct guess *g, const struct data_cfg *data, struct row_sample *h,
-                         struct row_expressions *more, struct error *err)
+enum status times_sample(const struct guess *g, const struct data_cfg *data,
+                         struct row_sample *h, struct row_expressions *more,
+                         struct error *err)
 {
     struct row_expressions none = {0};
-    struct formula_reader r = {.wanted = *h, .more = more ? more : &none, .values = &g->data.values};
+    struct formula_reader r = {
+        .wanted = *h, .more = more ? more : &none, .values = &g->data.values};
     enum status st = open_formulas(&r, g, err);
     h->columns = r.names;
     h->n_columns = r.n_names;

@@ -30,8 +30,9 @@ struct row_expressions {
 };
 /* Like row_sample_read(), but a column with a formula has the formula's values. Either `more` or
  * h->visit may be NULL. Afterwards, the columns and the visitor in *h are not valid. */
-enum status times_sample(const struct guess *g, const struct data_cfg *data, struct row_sample *h,
-                         struct row_expressions *more, struct error *err) MUST_USE;
+enum status times_sample(const struct guess *g, const struct data_cfg *data,
+                         struct row_sample *h, struct row_expressions *more,
+                         struct error *err) MUST_USE;
 
 /* The column's formula or its name, for use in an expression. */
 const char *times_expression(struct guess *g, const struct guess_column *c);

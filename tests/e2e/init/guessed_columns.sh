@@ -104,4 +104,17 @@ check "  and a feed warns of the labels that it ignores" grep -q "'like' looks l
 same "--label is obeyed" "click like" "$(tasks --label click like)"
 cut -d, -f1-4,7 plays.csv >log.csv
 same "such a click does not hide the watch time" watch_time "$(tasks)"
+awk 'BEGIN { srand(1); print "request_id,user_id,time,shown,clicked,scroll_end"
+    for (i = 0; i < 400; i++) { v = int(50 * rand())
+        print "r" i ",u" int(40 * rand()) "," 1710000000 + 60 * i ",i" v " i" v + 1 " i" v + 2 ",i" v + int(3 * rand()) "," (rand() < 0.3) } }' >log.csv
+same "an outcome of a whole list is no task of its items" clicked "$(tasks)"
+check "  and no feature" grep -q "no features: scroll_end" "$err"
+
+# ---- a log above 256 MiB, in daily files
+mkdir large && awk 'BEGIN { srand(1); for (pad = "x"; length(pad) < 8192; ) pad = pad pad
+    for (i = 0; i < 35000; i++) { f = "large/" int(i / 5000) ".csv"
+        if (i % 5000 == 0) print "time,city,agent,click" >f
+        print 1740787200 + int(17.28 * i) ",c" int(99 * rand()) "," pad "," (rand() < 0.3) >f } }'
+expect_exit 0 "a large log is drafted" "$MTPS" init --quick --data large --rows 1000
+same "  with a test by time, and the hour" 2 "$(grep -c '^[^#]*\(newest\|hour\)(' "$out")"
 finish
