@@ -6,6 +6,7 @@
 #include "cli/job/scoring.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "data/prepared/learnt/stand_in.h"
 #include "worker/calibrate/applied/session_calibration.h"
 #include "worker/ckpt/needed_rows.h"
 #include "worker/ckpt/saver.h"
@@ -75,7 +76,7 @@ static enum status read_settings(struct measuring *m, const char *path,
                               lists_of_ckpt(m->ckpt), &m->job.settings, err));
     take_rows(&now->data, m->is_on_eval, &m->job.settings->data);
     m->job.settings->follow.enabled = false;
-    return m->job.is_server ? ST_OK : carried_attach(m->job.settings, m->ckpt, err);
+    return m->job.is_server ? ST_OK : stand_in_attach(m->job.settings, m->ckpt, err);
 }
 
 static enum status prepare(struct measuring *m, const char *path,

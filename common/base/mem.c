@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "common/base/arena_cleanup.h"
 #include "common/base/containers/array.h"
 #include "common/base/os/memory_use.h"
 
@@ -133,6 +134,7 @@ enum status mem_error(struct error *err, const char *what, size_t bytes)
 struct arena_chunk {
     struct arena_chunk *next;
     size_t used, size; /* bytes of data[] */
+    void (*cleanup)(void *data); /* or NULL */
     _Alignas(ARENA_ALIGNMENT) unsigned char data[];
 };
 
@@ -148,6 +150,7 @@ void arena_close(struct arena *a)
 {
     while (a->head) {
         struct arena_chunk *next = a->head->next;
+        if (a->head->cleanup) a->head->cleanup(a->head->data);
         mem_free(a->head);
         a->head = next;
     }
@@ -198,6 +201,15 @@ void *arena_take(struct arena *a, size_t n, size_t size)
     c->used += need;
     memset(p, 0, need);
     return p;
+}
+
+void *arena_take_with_cleanup(struct arena *a, size_t size, void (*cleanup)(void *object))
+{
+    struct arena_chunk *c = mem_zeroed(1, sizeof *c + size);
+    if (!c) return arena_fail(a, 1, size);
+    *c = (struct arena_chunk){.next = a->head, .cleanup = cleanup};
+    a->head = c;
+    return c->data;
 }
 
 char *arena_strndup(struct arena *a, const char *s, size_t n)

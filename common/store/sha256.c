@@ -55,15 +55,11 @@ static enum status hash_fd(int fd, const char *path, EVP_MD_CTX *context, void *
     }
 }
 
-enum status file_sha256(const char *path, char hex[SHA256_HEX],
+static enum status hash_rest(int fd, const char *path, char hex[SHA256_HEX],
                         void (*progress)(void *, uint64_t bytes), void *arg,
                         struct error *err)
 {
     unsigned char out[SHA256_BYTES];
-    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0)
-        return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path,
-                         strerror(errno));
     void *buffer = mem_alloc(READ_BYTES);
     EVP_MD_CTX *context = EVP_MD_CTX_new();
     enum status st = ST_OK;
@@ -77,6 +73,24 @@ enum status file_sha256(const char *path, char hex[SHA256_HEX],
     if (st == ST_OK) to_hex(out, hex);
     EVP_MD_CTX_free(context);
     mem_free(buffer);
+    return st;
+}
+
+enum status file_sha256(const char *path, char hex[SHA256_HEX],
+                        void (*progress)(void *, uint64_t bytes), void *arg,
+                        struct error *err)
+{
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path,
+                         strerror(errno));
+    enum status st = hash_rest(fd, path, hex, progress, arg, err);
     close(fd);
     return st;
+}
+
+enum status open_file_sha256(int fd, const char *name, char hex[SHA256_HEX], struct error *err)
+{
+    if (lseek(fd, 0, SEEK_SET) < 0) return file_error(ST_IO, err, "cannot read it", name);
+    return hash_rest(fd, name, hex, NULL, NULL, err);
 }

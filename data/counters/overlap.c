@@ -35,11 +35,19 @@ void overlap_clear(struct overlap *o)
 
 /* ---- eras ---- */
 
-struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key)
+struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key,
+                                      const uint64_t *parts)
 {
     struct overlap_group g = {0};
-    for (size_t i = 0; i < o->snapshots.n; i++)
-        g.states[i + 1] = counter_snapshot_find(&o->snapshots.v[i], key);
+    for (size_t era = 1; era <= o->snapshots.n; era++) {
+        const struct group_table *t = &o->tables[o->snapshots.n - era];
+        const struct marked_state s =
+            group_table_get(t, group_table_find(t, key, parts), o->counter);
+        g.states[era] = s.state;
+        if (s.n_marks &&
+            counter_snapshot_has_columns(&o->snapshots.v[era - 1], o->columns))
+            g.marks[era] = s.marks;
+    }
     return g;
 }
 
@@ -94,7 +102,8 @@ struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era,
                                           uint64_t key)
 {
     assert(era > 0 && era <= o->snapshots.n);
-    return counter_kept_begin(o->cfg, &o->snapshots.v[era - 1], key, o->columns);
+    const struct overlap_group *g = &o->groups[key_set_find(&o->keys, key)];
+    return counter_kept_begin(o->cfg, key, g->states[era], g->marks[era]);
 }
 
 static enum status list_pending(struct overlap *o, size_t era, uint64_t key,
@@ -142,15 +151,16 @@ bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept 
 
 /* ---- rows ---- */
 
-static enum status find_group(struct overlap *o, uint64_t key, size_t *out,
-                              struct error *err)
+static enum status find_group(struct overlap *o, const struct counter_row *row,
+                              size_t *out, struct error *err)
 {
+    const uint64_t key = row->key;
     size_t n = o->keys.n;
     TRY(ARRAY_NEED(o->groups, o->max_groups, n + 1, "counters", err));
     *out = key_set_add(&o->keys, key);
     if (*out == SET_NONE) return no_memory(err);
     if (*out < n) return ST_OK;
-    o->groups[n] = overlap_group_of(o, key);
+    o->groups[n] = overlap_group_of(o, key, row->parts);
     o->groups[n].last_events =
         counter_state_last_events(o->cfg, o->groups[n].states[o->snapshots.n]);
     for (size_t e = 1; e <= o->snapshots.n; e++) TRY(list_pending(o, e, key, err));
@@ -177,6 +187,13 @@ static bool may_be_forgotten(const struct overlap *o, double time)
     return !o->are_new && isnan(t->origin) && time <= t->latest;
 }
 
+void overlap_note_later(struct overlap *o, double time)
+{
+    o->evidence.n_rows++;
+    o->evidence.seconds_ahead =
+        fmax(o->evidence.seconds_ahead, time - overlap_newest(o)->times.latest);
+}
+
 enum status overlap_note(struct overlap *o, const struct counter_row *row,
                          struct overlap_row *out, struct error *err)
 {
@@ -184,11 +201,9 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row,
     const struct counter_event *event = &row->event;
     assert(newest > 0);
     *out = (struct overlap_row){0};
-    TRY(find_group(o, row->key, &out->group, err));
-    o->evidence.n_rows++;
-    double ahead = event->time - overlap_newest(o)->times.latest;
-    o->evidence.n_old_rows += ahead <= 0;
-    o->evidence.seconds_ahead = fmax(o->evidence.seconds_ahead, ahead);
+    TRY(find_group(o, row, &out->group, err));
+    overlap_note_later(o, event->time);
+    o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
     if (isnan(event->known)) return ST_OK;
     struct overlap_group *g = &o->groups[out->group];
     for (size_t e = 1; e <= newest; e++)
@@ -221,20 +236,6 @@ void overlap_evidence_add(struct overlap_evidence *to,
     to->seconds_ahead = fmax(to->seconds_ahead, from->seconds_ahead);
 }
 
-static uint64_t count_latest_pending(const struct overlap *o)
-{
-    const struct counter_snapshot *s = overlap_newest(o);
-    uint64_t n = 0;
-    for (size_t i = 0; i < s->n; i++) {
-        const struct text state = counter_snapshot_state(s, i);
-        if (counter_state_latest(state) != s->times.latest) continue;
-        struct counter_unfolded events = counter_unfolded_begin(o->cfg, state);
-        for (struct counter_event e; counter_unfolded_next(&events, &e);)
-            n += e.time == s->times.latest;
-    }
-    return n;
-}
-
 static bool are_few_old(const struct overlap_evidence *all, double share)
 {
     return (double)all->n_old_rows <= share * (double)all->n_rows;
@@ -246,7 +247,7 @@ static bool continue_latest_time(const struct overlap *o,
                                  const struct overlap_evidence *all)
 {
     const struct counter_snapshot *s = overlap_newest(o);
-    uint64_t n_pending = count_latest_pending(o);
+    uint64_t n_pending = s->totals.n_latest;
     if (n_pending) return all->n_repeated < n_pending;
     return counter_snapshot_is_cut_at(s, s->times.latest) &&
            are_few_old(all, MOST_AT_CUT);

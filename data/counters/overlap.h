@@ -14,7 +14,7 @@
 #include "common/base/containers/sets.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/arithmetic/reader.h"
-#include "data/counters/snapshots.h"
+#include "data/counters/stored/group_table.h"
 
 enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 #define OVERLAP_NO_ERA SIZE_MAX
@@ -22,6 +22,7 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 struct overlap_group {
     struct text
         states[OVERLAP_ERAS]; /* with which the eras begin; empty: it lacks that era */
+    const uint64_t *marks[OVERLAP_ERAS]; /* of their pending events, or NULL */
     double last_events; /* counter_state_last_events() that no row has repeated yet */
     bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
 };
@@ -48,8 +49,11 @@ struct overlap_pending {
 struct overlap {
     const struct counter_cfg *cfg;
     struct counter_snapshots snapshots; /* at least one */
-    struct text columns;                /* of the rows' fingerprints */
-    bool are_new;                       /* the verdict; false while it is not known */
+    const struct group_table
+        *tables;         /* [snapshots.n] with the groups of the rows, the newest first */
+    size_t counter;      /* in those tables */
+    struct text columns; /* of the rows' fingerprints */
+    bool are_new;        /* the verdict; false while it is not known */
 
     struct key_set keys;
     struct overlap_group *groups; /* [keys.n] */
@@ -68,7 +72,8 @@ static inline const struct counter_snapshot *overlap_newest(const struct overlap
 
 /* ---- eras ---- */
 
-struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key);
+struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key,
+                                      const uint64_t *parts);
 /* The latest era that has folded nothing from this time on. INFINITY gives the last era. */
 size_t overlap_era_at(const struct overlap *o, const struct overlap_group *g,
                       double time);
@@ -102,6 +107,8 @@ struct overlap_row {
 enum status overlap_note(struct overlap *o, const struct counter_row *row,
                          struct overlap_row *out, struct error *err) MUST_USE;
 
+/* Does the same for a row after counter_snapshot_end(), which needs no state and is new to the prior. */
+void overlap_note_later(struct overlap *o, double time);
 /* These go through the pending events of a noted group that no row has repeated. Each comes once. */
 struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era,
                                           uint64_t key);

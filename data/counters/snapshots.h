@@ -9,8 +9,10 @@
  * *mark*, with the fingerprint of its row (data/counters/arithmetic/reader.h). One without a mark is
  * taken to be repeated by any equal event.
  *
- * The bytes of a *past* are a series of snapshots, with those of one counter in the order of their
- * age. Checkpoints store them. Their address is a multiple of 8. */
+ * The states lie in *blocks*, in the files of stored/state_files.h. In memory, a snapshot is only a
+ * summary and the list of its blocks. The bytes of a *past* are a series of these, with those of one
+ * counter in the order of their age. Their address is a multiple of 8.
+ * docs/internals/counter-states.md has the format. */
 #ifndef MTPS_DATA_COUNTERS_SNAPSHOTS_H
 #define MTPS_DATA_COUNTERS_SNAPSHOTS_H
 
@@ -34,27 +36,40 @@ struct snapshot_times {
     uint64_t origin_row, first_row;
 };
 
-struct counter_mark {
-    uint64_t event; /* counter_event_fingerprint() */
-    uint64_t row;
+/* The groups from the position `first` to `last` (stored/group_table.h), for one or more counters. */
+struct snapshot_block {
+    uint64_t file, offset, bytes, checksum;
+    uint32_t first, last;
 };
 
-struct counter_marks {
-    const struct counter_mark *v;
-    size_t n;
-    struct text columns; /* of the rows' fingerprints, each name with its zero */
+enum { SNAPSHOT_PERIOD_S = 600 };
+struct snapshot_period {
+    double begin;
+    uint64_t n_pending;
+};
+
+/* What is known of the states without reading them. Those of different groups add up. */
+struct snapshot_totals {
+    uint64_t n_groups, state_bytes, n_marks;
+    uint64_t n_pending; /* events that are no later than times.latest */
+    uint64_t n_latest;  /* those of them that have just that time */
+    double
+        unmarked; /* the time of the latest pending event without a mark, or -INFINITY */
+    double
+        reach; /* the latest time of a row or a folded event, even beyond times.latest */
 };
 
 struct counter_snapshot {
     uint64_t definition; /* counter_definition() */
     struct snapshot_times times;
-    size_t n;                   /* groups, and the prior if there is one */
-    const uint64_t *keys;       /* [n] ascending */
-    const uint64_t *ends;       /* [n] of the states */
-    struct text bytes;          /* all of it */
-    struct counter_marks marks; /* ascending */
-    double
-        unmarked; /* the time of the latest pending event without a mark, or -INFINITY */
+    struct snapshot_totals totals;
+    size_t slot;                         /* which of a group's states is this counter's */
+    bool is_by_key;                      /* as in struct group_table */
+    const struct snapshot_block *blocks; /* [n_blocks] ascending */
+    const struct snapshot_period *periods;
+    size_t n_blocks, n_periods;
+    struct text prior;   /* its state, if the counter learns one */
+    struct text columns; /* of the marks' fingerprints, each name with its zero */
 };
 
 /* That of a run without rows. */
@@ -66,8 +81,11 @@ struct counter_snapshots {
     size_t n;
 };
 
-/* Whether untrusted bytes are safe for the functions below, with the counters of `data`. */
-bool counter_past_is_valid(const struct data_cfg *data, struct text past);
+/* Whether untrusted bytes are safe for the functions below. Blocks are checked when they are read. */
+bool counter_past_is_valid(struct text past);
+/* Takes the first snapshot off the bytes. False if they do not begin with a whole one. */
+bool counter_past_next(struct text *rest, struct counter_snapshot *out);
+bool counter_past_uses_file(struct text past, uint64_t file);
 struct counter_snapshots counter_past_find(struct text past,
                                            const struct counter_cfg *cfg);
 /* Appends a snapshot to `past` as one of the counter that continues it (arithmetic/continued.h). */
@@ -80,12 +98,8 @@ struct text counter_past_columns(struct text past);
 /* Whether its marks have fingerprints of these columns. */
 bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text columns);
 
-/* The index of a group, or SIZE_MAX. */
-size_t counter_snapshot_place(const struct counter_snapshot *s, uint64_t key);
-struct text counter_snapshot_state(const struct counter_snapshot *s, size_t place);
-/* A group's state, which is empty if the snapshot has none. */
-struct text counter_snapshot_find(const struct counter_snapshot *s, uint64_t key);
-
+/* A row after this time repeats none of the snapshot's, and may see all that it has folded. */
+double counter_snapshot_end(const struct counter_snapshot *s);
 /* Whether rows from this time on leave out some of the snapshot's folded events, while they are too
  * early to be served by it. */
 bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time);
@@ -95,53 +109,18 @@ bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time);
 bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double time,
                                         uint64_t row);
 
-/* Equal events of one group have the same fingerprint. */
-uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e);
-
 /* Whether rows from this time on, with fingerprints of these columns, meet pending events that can
  * only be compared by their group, time and value. */
 bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text columns,
                                   double time);
 
-/* The *identity* of an event that a row with this fingerprint has given. With the fingerprint 0, it
- * is that of an equal event without a mark. */
-uint64_t counter_mark_identity(struct counter_mark mark);
-
-/* Goes through the pending events of one group. The members are private. */
-struct counter_kept {
-    struct counter_unfolded events;
-    uint64_t key, previous;
-    struct counter_marks marks;
-    size_t at;
-};
-/* The marks count only if their fingerprints are of these columns. */
-struct counter_kept counter_kept_begin(const struct counter_cfg *cfg,
-                                       const struct counter_snapshot *s, uint64_t key,
-                                       struct text columns);
-/* mark->row is 0 for an event without a mark. */
-bool counter_kept_next(struct counter_kept *k, struct counter_event *event,
-                       struct counter_mark *mark);
-
 /* ---- writing ---- */
 
-/* Sorts a buffer of the marks of a run's rows, and adds those of the snapshot that it went on from
- * which no row has repeated. `earlier` may be NULL. The result points into the buffer. */
-enum status counter_marks_unite(struct buffer *marks, struct text columns,
-                                const struct counter_snapshot *earlier,
-                                struct counter_marks *out, struct error *err) MUST_USE;
-
-/* Appends a group to a list of groups. Lists may be joined end to end. */
-void counter_groups_add(struct buffer *groups, uint64_t key, struct text state);
-/* Appends the snapshot of such a list to a past. It works out times.folded. Of the marks, which
- * ascend, it keeps those of pending events. */
-enum status counter_past_add(const struct counter_cfg *cfg, struct snapshot_times times,
-                             struct text groups, struct counter_marks marks,
-                             struct buffer *past, struct error *err) MUST_USE;
-
-/* Appends the snapshots of the counters of `data`, without the groups in which an `of` that is just
- * this column has one of the values. The other groups pass through counter_state_erase(). */
-enum status counter_past_erase(const struct data_cfg *data, struct text past,
-                               struct erased_parts erased, struct buffer *out,
+/* The buffer remembers a failure. */
+void counter_past_add(const struct counter_snapshot *s, struct buffer *past);
+/* `parts` has snapshots of different groups. This appends those of one counter as a single one. */
+enum status counter_past_unite(struct text parts, const struct counter_cfg *cfg,
+                               struct text prior, struct buffer *past,
                                struct error *err) MUST_USE;
 
 #endif

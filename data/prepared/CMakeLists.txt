@@ -13,7 +13,7 @@ mtps_library(prepared
     read/loader.c read/newest.c read/scan.c
     read/select.c read/store.c read/survey.c
     fit/carried.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
-    fit/extremes.c fit/repeats.c fit/summary.c
+    fit/carried_team.c fit/extremes.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
     follow/file_rows.c follow/intake.c follow/known_files.c identity/log_file.c
     follow/pass_file.c follow/pass_maker.c follow/watch.c
@@ -26,6 +26,7 @@ mtps_library(prepared
     follow/joins/ledger.c follow/joins/scan.c follow/joins/side_watch.c
     learnt/census.c learnt/changed.c learnt/copies.c learnt/fingerprint.c learnt/match.c learnt/overlap.c
     learnt/passes.c learnt/record.c learnt/sample.c
+    learnt/stand_in.c
     stream/ahead.c stream/deal.c stream/passes.c stream/shuffle.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)

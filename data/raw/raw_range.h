@@ -76,6 +76,7 @@ struct raw_assignment {
     /* Is told of bytes and rows that have been read, or NULL. Its failure ends the counting. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
+    size_t threads; /* of this member; 0: all cores that the process may use */
 };
 
 /* Like raw_open(), but leaves the counters to raw_count(). absent[n], which may be NULL, says

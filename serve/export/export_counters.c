@@ -16,6 +16,7 @@
 #include "data/counters/finished/finished_counts.h"
 #include "data/counters/finished/history.h"
 #include "data/prepared/learnt/changed.h"
+#include "data/prepared/learnt/stand_in.h"
 #include "data/raw/same_stream.h"
 #include "serve/export/export_impl.h"
 
@@ -349,6 +350,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     struct counted_rows rows;
     TRY(choose_rows(e, data, &rows, err));
     TRY(state_lists_open(e->counters.n, out, err));
+    state_lists_limit(out, data->join_memory / 4, state_files_temporary_folder(data));
     return count_rows(e, &rows, out, err);
 }
 
@@ -400,7 +402,7 @@ static void choose_stored(struct text snapshots, struct counted_rows *rows,
 }
 
 /* A snapshot cannot give up rows. It takes in further ones as a hot start does, which is not exact for
- * all late rows. So in that case the training files are better, as long as they are all there. */
+ * all late rows. So while the training files are all there, it only stands in for them. */
 static enum status states_of_run(struct export *e, struct state_lists *out,
                                  struct error *err)
 {
@@ -411,6 +413,7 @@ static enum status states_of_run(struct export *e, struct state_lists *out,
     char share[64];
     TRY(choose_rows(e, data, &rows, err));
     TRY(state_lists_open(e->counters.n, out, err));
+    state_lists_limit(out, data->join_memory / 4, state_files_temporary_folder(data));
     if (!rows.n) return ST_OK;
     TRY(carried_create(data, e->settings->arena, &c, err));
     TRY(carried_read(c, e->ckpt, err));
@@ -423,6 +426,8 @@ static enum status states_of_run(struct export *e, struct state_lists *out,
     bool has_further = newer.files.n || rows.n_sources > 1;
     bool prefers_files =
         source_is_command(&data->train) || (has_further && own.n && !own.n_lost);
+    if (prefers_files && !stand_in_may_lack_events(data))
+        TRY(carried_stand_in(c, own.newer, false, err));
     if (takes_all && !prefers_files) choose_stored(c->after.snapshots, &rows, &stored);
     TRY(count_rows(e, &rows, out, err));
     snprintf(share, sizeof share, "%zu of %zu", own.n_lost, own.n);

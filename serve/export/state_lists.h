@@ -1,15 +1,17 @@
 /* The states of counters on their way into a bundle. They arrive in any order, from a finished log,
- * a checkpoint or a running job, and are copied. A list takes the bytes of its states and 24 more
+ * a checkpoint or a running job, and are copied. A list takes the bytes of its states and 16 more
  * for each group. One thread at a time uses it. */
 #ifndef MTPS_SERVE_EXPORT_STATE_LISTS_H
 #define MTPS_SERVE_EXPORT_STATE_LISTS_H
 
 #include "serve/export/table_write.h"
+#include "data/counters/finished/spool.h"
 #include "serve/infer/counter_states.h"
 
 struct state_lists {
-    size_t n;                 /* counters, in the order of the model's row_shape */
-    struct state_list *v;     /* [n] */
+    size_t n;           /* counters, in the order of the model's row_shape */
+    struct spool spool; /* each counter has 2^bits bins, in the order of the bundle */
+    unsigned bits;
     struct state_size *sizes; /* [n] */
     double until;             /* as in struct loaded_counters */
 };
@@ -17,6 +19,8 @@ struct state_lists {
 /* Close the result also after a failure. A zeroed struct is closed already. */
 enum status state_lists_open(size_t n_counters, struct state_lists *out,
                              struct error *err) MUST_USE;
+/* Comes before any state. What exceeds this memory goes to a temporary file in `dir`, which is borrowed. */
+void state_lists_limit(struct state_lists *l, uint64_t memory, const char *dir);
 void state_lists_close(struct state_lists *l);
 
 /* A key may be added once. An empty state says that the group has none any more. */

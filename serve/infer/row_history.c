@@ -88,19 +88,6 @@ static struct valid_times span_of(const struct row_history *h,
                                 asked};
 }
 
-/* An expression gets a typed number, because printing its shortest text costs more than all the
- * rest. A whole one is an integer, as its text would be. */
-static enum status set_field(struct remembered_value *r, enum column_use use,
-                             const struct counter_value *value, struct error *err)
-{
-    double number = value->number;
-    bool is_typed = use == COLUMN_NUMBER && fabs(number) < 0x1p53;
-    TRY(counter_cell_set(&r->cell, value, is_typed ? COLUMN_FLOAT : use, &r->field, err));
-    if (is_typed && number == floor(number))
-        r->cell.typed.number = (struct value){.kind = VALUE_INT, .i = (int64_t)number};
-    return ST_OK;
-}
-
 /* A group's events are folded anew for each row that has another group or time than the last. */
 static uint64_t steps_to_fold(const struct counter_event *events, size_t n)
 {
@@ -135,7 +122,7 @@ static enum status compute(struct row_history *h, const struct loaded_counter *c
     r->prior_time = time;
     TRY(begin_walk(h, c, key, state, err));
     TRY(counter_walk_value(&r->walk, time, r->prior_value, &value, err));
-    TRY(set_field(r, c->use, &value, err));
+    TRY(counter_cell_set(&r->cell, &value, c->use, &r->field, err));
     if (c->is_steady) r->span = span_of(h, c, state, r->prior, time);
     h->has_early_row |= c->clock != SIZE_MAX && time <= h->model->counters.until;
     r->key = key;

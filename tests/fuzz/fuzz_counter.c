@@ -7,7 +7,9 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/arithmetic/rows.h"
-#include "data/counters/snapshots.h"
+#include "data/counters/stored/group_code.h"
+#include "data/counters/stored/group_table.h"
+#include "data/counters/stored/rewrite.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/counter_kinds.h"
 
@@ -77,35 +79,94 @@ static void use_bytes(const struct counter_cfg *cfg, struct text bytes)
         FUZZ_CHECK(counter_rows_run(&spec, bytes, NULL) == ST_OK);
 }
 
-static void use_marks(const struct counter_cfg *cfg, const struct counter_snapshot *s)
+/* One temporary file, which each use writes from its start. */
+static struct state_writer *empty_writer(void)
 {
-    struct buffer own = {0};
-    struct counter_marks marks;
-    FUZZ_CHECK(counter_marks_unite(&own, s->marks.columns, s, &marks, NULL) == ST_OK);
-    for (size_t i = 0; i < s->n; i++) {
-        struct counter_kept kept = counter_kept_begin(cfg, s, s->keys[i], marks.columns);
-        struct counter_mark mark;
-        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
-            FUZZ_CHECK(mark.event == counter_event_fingerprint(s->keys[i], &e));
+    static struct state_writer writer;
+    if (!writer.folder)
+        FUZZ_CHECK(state_writer_open(state_files_temporary_folder(&(struct data_cfg){0}),
+                                     false, &writer, NULL) == ST_OK);
+    writer.bytes = 0;
+    return &writer;
+}
+
+/* Returns whether the blocks, which the writer has, could be read. */
+static bool use_past(const struct data_cfg *data, struct text past,
+                     struct state_writer *writer)
+{
+    const struct counter_cfg *cfg = data->counters;
+    const uint64_t part = KEY;
+    struct state_file file = {.bytes = writer->bytes, .fd = writer->file.fd};
+    const struct state_files files = {&file, 1, 1};
+    const struct counter_snapshots found = counter_past_find(past, cfg);
+    const struct past_erasure erasure = {data, past, &files, {"user", &part, 1}};
+    struct buffer kept = {0};
+    struct group_table t = {0};
+    enum status st = ST_OK;
+    for (const struct counter_snapshot *s = found.v; st == ST_OK && s < found.v + found.n;
+         s++) {
+        use_prior(s->prior);
+        group_table_begin(&t, (struct counter_family){&cfg, 1}, s->is_by_key);
+        st = group_table_load(&t, &(struct group_loading){&files, s, ALL_POSITIONS, true},
+                              NULL);
+        for (size_t i = 0; i < t.hashes.n; i++)
+            use_state(cfg, group_table_get(&t, i, 0).state);
     }
-    buffer_close(&own);
+    if (st == ST_OK && t.hashes.n) st = counter_past_erase(&erasure, writer, &kept, NULL);
+    FUZZ_CHECK(counter_past_is_valid((struct text){kept.text, kept.n}));
+    group_table_close(&t);
+    buffer_close(&kept);
+    return st == ST_OK;
 }
 
 static void use_snapshots(struct counter_cfg cfg, struct text bytes)
 {
     const struct data_cfg data = {.counters = &cfg, .n_counters = 1};
-    const uint64_t part = KEY;
-    const struct erased_parts erased = {"user", &part, 1};
-    struct buffer kept = {0};
-    if (!counter_past_is_valid(&data, bytes)) return;
-    const struct counter_snapshots found = counter_past_find(bytes, &cfg);
-    for (const struct counter_snapshot *s = found.v; s < found.v + found.n; s++)
-        for (size_t i = 0; i < s->n; i++)
-            use_bytes(&cfg, counter_snapshot_find(s, s->keys[i]));
-    for (size_t k = 0; k < found.n; k++) use_marks(&cfg, &found.v[k]);
-    FUZZ_CHECK(counter_past_erase(&data, bytes, erased, &kept, NULL) == ST_OK);
-    FUZZ_CHECK(counter_past_is_valid(&data, (struct text){kept.text, kept.n}));
-    buffer_close(&kept);
+    const struct released_past released = {&data, {bytes, {0}}};
+    struct state_writer *writer = empty_writer();
+    struct buffer past = {0};
+    if (counter_past_is_valid(bytes)) use_past(&data, bytes, writer);
+    if (counter_past_of_released(&released, 0, writer, &past, NULL) == ST_OK)
+        FUZZ_CHECK(use_past(&data, (struct text){past.text, past.n}, writer));
+    buffer_close(&past);
+}
+
+/* The block gets its checksum. */
+static bool use_as_block(struct counter_cfg cfg, struct text bytes)
+{
+    const struct data_cfg data = {.counters = &cfg, .n_counters = 1};
+    struct state_writer *writer = empty_writer();
+    struct snapshot_block block = {.last = UINT32_MAX};
+    const struct counter_snapshot s = {.blocks = &block, .n_blocks = 1};
+    struct buffer past = {0};
+    FUZZ_CHECK(state_writer_add(writer, bytes, &block, NULL) == ST_OK);
+    counter_past_hand_on(&s, &cfg, &past);
+    bool is_read = use_past(&data, (struct text){past.text, past.n}, writer);
+    buffer_close(&past);
+    return is_read;
+}
+
+/* Any words come back from their code, and are then accepted just if they are a state. */
+static void use_as_words(struct counter_cfg cfg, struct text bytes)
+{
+    const uint64_t name[] = {KEY, KEY + 1};
+    const struct marked_state state = {.state = {bytes.s, bytes.n / 8 * 8}};
+    struct buffer block = {0}, room = {0};
+    struct group_decoder decoder;
+    struct marked_state back;
+    uint64_t read_name[2];
+    group_code_add(name, cfg.of.n, &state, 1, &block);
+    const struct text coded = {block.text, block.n};
+    group_decoder_begin(&decoder, coded);
+    FUZZ_CHECK(group_decoder_next(&decoder, read_name, cfg.of.n));
+    FUZZ_CHECK(
+        group_decoder_state(&decoder, (void *)buffer_extend(&room, 8 * coded.n), &back));
+    FUZZ_CHECK(back.state.n == state.state.n &&
+               !memcmp(back.state.s, bytes.s, back.state.n));
+    FUZZ_CHECK(use_as_block(cfg, coded) ==
+               counter_state_is_valid(&cfg, KEY, state.state));
+    buffer_close(&block);
+    buffer_close(&room);
 }
 
 /* The bytes also get a counter's definition, which a fuzzer could not guess. */
@@ -125,6 +186,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         const struct counter_cfg cfg = counter_of_kind(kind);
         use_bytes(&cfg, (struct text){aligned, n});
         use_as_snapshots(cfg, data, n);
+        use_as_block(cfg, (struct text){aligned, n});
+        use_as_words(cfg, (struct text){aligned, n});
     }
     free(aligned);
     return 0;

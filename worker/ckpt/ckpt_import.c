@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 #include "common/math/optim.h"
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "worker/state/arrays.h"
@@ -277,6 +278,7 @@ static enum status commit(struct importing *g, struct ckpt_save *save,
     struct ckpt_meta meta = {.lanes = 1, .batch_size = 1, .run_uuid = CKPT_IMPORT_UUID, .data_digest = ""};
     if (spec->base) meta = *ckpt_meta(spec->base);
     meta.base = meta.base_sha256 = NULL; /* all rows are written */
+    if (spec->base) TRY(ckpt_attach_from(save, spec->base, err));
     if (!spec->base) TRY(own_config(spec, &config, err));
     if (config) meta.config = config;
     meta.build = spec->build;

@@ -11,8 +11,10 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_recheck.h"
+#include "common/store/ckpt/manifest.h"
 #include "common/store/lock.h"
 #include "worker/ckpt/base_check.h"
 #include "worker/ckpt/dense.h"
@@ -74,7 +76,7 @@ static void describe_base(const struct ckpt *ckpt, struct saver_base *out)
     snprintf(out->sha256, sizeof out->sha256, "%s", ckpt_sha256(ckpt));
     for (const struct ckpt *c = ckpt; c; c = ckpt_base(c)) {
         uint64_t bytes = 0;
-        for (size_t i = 0; i + 2 < ckpt_n_files(c); i++) bytes += ckpt_file(c, i)->bytes;
+        for (size_t i = 0; manifest_role(ckpt_file(c, i)->name) == ROLE_SPARSE; i++) bytes += ckpt_file(c, i)->bytes;
         for (size_t i = 0; i < ckpt_n_files(c); i++) out->all_bytes += ckpt_file(c, i)->bytes;
         if (ckpt_base(c)) {
             out->increments++;
@@ -239,6 +241,7 @@ static enum status write_files(struct saving *g, struct error *err)
     enum status st = write_dense(g, &g->files[n], err);
     if (st == ST_OK)
         st = ckpt_state_write(ckpt_save_path(g->save), g->arrays.v, g->arrays.n, &g->files[n + 1], err);
+    if (st == ST_OK) st = ckpt_attach(g->save, g->arrays.attached, g->arrays.n_attached, err);
     pthread_mutex_lock(&g->lock);
     while (!g->servers_done) pthread_cond_wait(&g->told, &g->lock);
     pthread_mutex_unlock(&g->lock);
@@ -399,6 +402,7 @@ enum status saver_end(struct saving *g, char **path, struct error *err)
     enum status st = g->status;
     *path = g->path;
     for (size_t i = 0; i < g->n_sparse + 2; i++) bytes += g->files[i].bytes;
+    for (size_t i = 0; i < g->arrays.n_attached; i++) bytes += g->arrays.attached[i].bytes;
     if (g->path)
         log_line(LOG_PIPED, "ckpt", "committed step=%llu bytes=%llu secs=%.2f paused=%.3f %s%s%s",
                  (unsigned long long)g->state.step, (unsigned long long)bytes, now - g->begun,

@@ -8,11 +8,12 @@
 #include "common/config/config.h"
 #include "common/config/seen.h"
 #include "data/counters/overlap.h"
+#include "data/counters/stored/rewrite.h"
 #include "worker/counters/fates.h"
 #include "common/config/same_meaning.h"
 #include "common/store/ckpt/manifest.h"
 #include "data/feature/schema_plan.h"
-#include "data/prepared/fit/carried.h"
+#include "data/prepared/fit/carried_team.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/prepared/learnt/changed.h"
@@ -27,7 +28,7 @@ struct inheriting {
     struct ckpt *ckpt;
     struct counter_fates fates;
     struct carried *old; /* of the earlier run */
-    struct buffer after; /* snapshots that the checkpoint does not have as such */
+    struct buffer after; /* snapshots of a followed job */
     struct buffer past;  /* the result */
 };
 
@@ -58,6 +59,21 @@ static enum status list_group(void *groups, uint64_t key, struct text state,
     return b->failed ? mem_error(err, "the states of counters", b->n) : ST_OK;
 }
 
+static enum status write_groups(struct inheriting *g, const struct counter_cfg *cfg,
+                                struct snapshot_times times, struct text groups,
+                                struct error *err)
+{
+    struct state_writer writer;
+    struct buffer own = {0};
+    TRY(state_writer_open(state_files_temporary_folder(&g->now->data), false, &writer,
+                          err));
+    enum status st = counter_past_of_groups(cfg, times, groups, &writer, &own, err);
+    st = state_writer_close(&writer, st, &own, &g->old->files, err);
+    if (st == ST_OK) buffer_add(&g->after, own.text, own.n);
+    buffer_close(&own);
+    return g->after.failed ? mem_error(err, "the states of counters", g->after.n) : st;
+}
+
 /* The job may itself have had a hot start, and may not have passed the rows of that yet. */
 static enum status add_counts(struct inheriting *g, const struct followed_counts *counts,
                               size_t i, struct error *err)
@@ -75,8 +91,7 @@ static enum status add_counts(struct inheriting *g, const struct followed_counts
     struct buffer groups = {0};
     enum status st = followed_counts_visit(counts, i, false, list_group, &groups, err);
     if (st == ST_OK)
-        st = counter_past_add(cfg, times, (struct text){groups.text, groups.n},
-                              (struct counter_marks){0}, &g->after, err);
+        st = write_groups(g, cfg, times, (struct text){groups.text, groups.n}, err);
     buffer_close(&groups);
     return st;
 }
@@ -95,7 +110,7 @@ static enum status read_job(struct inheriting *g, struct error *err)
     return st;
 }
 
-/* ---- a finished run whose checkpoint has no states ---- */
+/* ---- a finished run of an earlier release, whose checkpoint may have no states ---- */
 
 /* If the checkpoint lists no files, only their times can tell. */
 static enum status warn_of_newer_files(struct ckpt *ckpt, const struct source_cfg *source,
@@ -134,7 +149,7 @@ static enum status select_intact_files(struct inheriting *g, struct error *err)
             LOG_WARN, "hot",
             "hot start: the counters lack the rows of %zu of the earlier run's %zu files, "
             "which have changed or are gone%s%s; "
-            "raise data.join_memory, so that checkpoints keep the states",
+            "restore them, because this checkpoint of an earlier release has no states",
             own.n_lost, own.n, own.other ? ", and do not count " : "",
             own.other ? own.other : "");
     train->files = own.intact;
@@ -158,7 +173,7 @@ static enum status count_old_files(struct inheriting *g, struct raw_columns *col
         if (is_wanted(g, &data->counters[i]) &&
             carried_is_computed(columns, &data->counters[i]))
             which[spec.n++] = i;
-    return carried_count(g->fates.then, &spec, &g->after, err);
+    return carried_count(g->old, g->fates.then, &spec, err);
 }
 
 static enum status read_old_files(struct inheriting *g, struct error *err)
@@ -169,7 +184,6 @@ static enum status read_old_files(struct inheriting *g, struct error *err)
     raw_columns_close(&columns);
     if (st == ST_OK) return ST_OK;
     if (st == ST_NOMEM || st == ST_STOPPED) return error_set(err, st, "%s", why.text);
-    buffer_clear(&g->after);
     log_line(LOG_WARN, "hot",
              "hot start: the checkpoint has no states of counters, and they cannot be "
              "counted from its training files: %s",
@@ -189,7 +203,8 @@ static enum status find_last_states(struct inheriting *g, struct text *out,
     *out = g->old->after.snapshots;
     if (!wants_any || g->old->after.stored.n || !data->train.files.n) return ST_OK;
     TRY(join_state_stored(g->ckpt).state.n ? read_job(g, err) : read_old_files(g, err));
-    *out = (struct text){g->after.text, g->after.n};
+    *out =
+        g->after.n ? (struct text){g->after.text, g->after.n} : g->old->after.snapshots;
     return ST_OK;
 }
 
@@ -254,8 +269,11 @@ static enum status inherit(struct inheriting *g, struct carried *into, struct er
     if (g->past.failed) return mem_error(err, "the states of counters", g->past.n);
     TRY(inherit_erasures(g, carried_latest(data, after), into, err));
     if (!counters_read_earlier_rows(&g->now->data)) return ST_OK;
-    return carried_set_states(into, &into->before, (struct text){g->past.text, g->past.n},
-                              err);
+    const struct text past = {g->past.text, g->past.n};
+    for (size_t i = 0; i < g->old->files.n; i++)
+        if (counter_past_uses_file(past, g->old->files.v[i].id))
+            TRY(state_files_add(&into->files, &g->old->files.v[i], err));
+    return carried_set_states(into, &into->before, past, err);
 }
 
 enum status inherit_counters(struct run_parts *state, struct ckpt *from,
@@ -282,13 +300,13 @@ static struct hot_note describe_snapshots(const struct hot_plan *p,
     const struct counter_snapshots after = counter_past_find(c->after.snapshots, cfg);
     if (!before.n) return note_restarted("the checkpoint has no states of it", true);
     const struct counter_snapshot *s = &before.v[before.n - 1];
-    struct hot_note note = note_loaded(arena_printf(p->arena, "%zu states", s->n));
+    const size_t n = s->totals.n_groups + (s->prior.n > 0);
+    struct hot_note note = note_loaded(arena_printf(p->arena, "%zu states", n));
     const struct snapshot_times *own = &after.v[0].times;
     if (!after.n) return note;
-    const char *why =
-        overlap_warning(s, own->first, own->first_row, after.v[0].marks.columns);
+    const char *why = overlap_warning(s, own->first, own->first_row, after.v[0].columns);
     note.warns = why != NULL;
-    if (why) note.reason = arena_printf(p->arena, "%zu states, but %s", s->n, why);
+    if (why) note.reason = arena_printf(p->arena, "%zu states, but %s", n, why);
     return note;
 }
 

@@ -2,22 +2,24 @@
 #include <math.h>
 
 #include "data/prepared/fit/carried.h"
+#include "data/counters/stored/rewrite.h"
 #include "worker/erase/erasure.h"
 #include "worker/counters/fates.h"
 #include "worker/state/part_functions.h"
 
-static void lend_arrays(const struct carried *c, struct state_arrays *out)
+static enum status lend_arrays(struct carried *c, struct state_arrays *out,
+                               struct error *err)
 {
     struct named_array arrays[CARRIED_ARRAYS];
     size_t n = carried_arrays(c, arrays);
     state_arrays_lend(out, arrays, n);
+    return carried_attachments(c, &out->arena, &out->attached, &out->n_attached, err);
 }
 
 enum status store_counters(const struct run_parts *state, struct state_arrays *out,
-                           UNUSED struct error *err)
+                           struct error *err)
 {
-    if (state->carried) lend_arrays(state->carried, out);
-    return ST_OK;
+    return state->carried ? lend_arrays(state->carried, out, err) : ST_OK;
 }
 
 /* A followed job may be changed while it still needs the snapshots of its hot start. */
@@ -80,10 +82,14 @@ static enum status erase_snapshots(const struct state_erasing *g, struct carried
                                    struct carried_states *states, struct error *err)
 {
     const struct erasure *e = g->ids;
-    const struct erased_parts erased = {e->column, e->hashes, e->n};
+    const struct past_erasure erasure = {
+        c->data, states->snapshots, &c->files, {e->column, e->hashes, e->n}};
+    struct state_writer writer;
     struct buffer kept = {0};
     if (!states->snapshots.n) return ST_OK;
-    enum status st = counter_past_erase(c->data, states->snapshots, erased, &kept, err);
+    TRY(state_writer_open(g->settings->run_dir, false, &writer, err));
+    enum status st = counter_past_erase(&erasure, &writer, &kept, err);
+    st = state_writer_close(&writer, st, &kept, &c->files, err);
     if (st == ST_OK)
         st = carried_set_states(c, states, (struct text){kept.text, kept.n}, err);
     buffer_close(&kept);
@@ -98,6 +104,5 @@ enum status erase_counters(struct state_erasing *e, struct error *err)
     TRY(erase_snapshots(e, c, &c->before, err));
     TRY(erase_snapshots(e, c, &c->after, err));
     TRY(list_erased_ids(e, c, err));
-    lend_arrays(c, &e->arrays);
-    return ST_OK;
+    return lend_arrays(c, &e->arrays, err);
 }

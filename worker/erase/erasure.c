@@ -231,6 +231,8 @@ static enum status rewrite(struct erasing *g, const char *run_dir, struct error 
     const struct ckpt_rewrite changes = {.config = ckpt_meta(g->ckpt)->config,
                                          .state = g->state.arrays.v,
                                          .n_state = g->state.arrays.n,
+                                         .attached = g->state.arrays.attached,
+                                         .n_attached = g->state.arrays.n_attached,
                                          .drops = is_erased_row,
                                          .arg = g,
                                          .replaces = true};

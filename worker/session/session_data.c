@@ -11,6 +11,8 @@
 #include "common/config/seen.h"
 #include "common/store/earlier_run.h"
 #include "data/feature/schema_plan.h"
+#include "data/prepared/cache/inputs.h"
+#include "data/prepared/fit/carried_team.h"
 #include "data/prepared/read/newest.h"
 #include "data/prepared/rows/layout.h"
 #include "data/prepared/fit/lists.h"
@@ -145,6 +147,35 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
         "or set data.holdout=null; it sees only the rows that data.train.where keeps");
 }
 
+/* Whether counting the source's rows is the same as counting those of data.train, if it has the same files. */
+static bool is_read_like_training(const struct settings *s,
+                                  const struct source_cfg *source)
+{
+    const struct source_cfg *train = &s->data.train;
+    struct source_hash form = {0}, training_form = {0};
+    if (source == train) return true;
+    if (raw_range_is_converted(source) || raw_range_is_converted(train)) return false;
+    inputs_hash_form(&form, source);
+    inputs_hash_form(&training_form, train);
+    return !memcmp(&form, &training_form, sizeof form);
+}
+
+/* The first data set that counts the training files also gives the counters' states after them. */
+static enum status open_rows(const struct session *s, const struct dataset_spec *spec,
+                             struct bad_rows *bad, struct dataset **out,
+                             struct error *err)
+{
+    struct carried *c = s->spec.carried;
+    /* A training always finds its own limits, even if its file is that of an earlier run. */
+    const bool begins_training = c && !s->train && !s->valid && !s->eval;
+    if (c && is_read_like_training(s->spec.settings, spec->source))
+        c->past.keeper = &c->keeper;
+    enum status st = newest_resolve(spec, begins_training, err);
+    if (st == ST_OK) st = dataset_open(spec, bad, out, err);
+    if (c) c->past.keeper = NULL;
+    return st;
+}
+
 static enum status open_source(struct session *s, enum use use, struct dataset **out,
                                struct error *err)
 {
@@ -172,10 +203,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
                        ? error_set(err, ST_STOPPED, "stopped before the first step")
                        : ST_OK,
                    err));
-    /* A training always finds its own limits, even if its file is that of an earlier run. */
-    const bool begins_training = s->spec.carried && !s->train && !s->valid && !s->eval;
-    TRY(newest_resolve(&spec, begins_training, err));
-    TRY(dataset_open(&spec, &bad, out, err));
+    TRY(open_rows(s, &spec, &bad, out, err));
     /* One pass reports bad rows when it comes to them. */
     if (leads(s) && !spec.one_pass) warn_bad_rows(&bad);
     if (leads(s) && spec.one_pass) log_sample(s, use, *out);
@@ -319,20 +347,25 @@ static enum status on_counting(void *session, UNUSED double bytes, UNUSED uint64
 }
 
 /* The files may be gone when a later run starts from this one, so its checkpoints have the states. */
-static enum status count_states(struct session *s, struct error *err)
+static enum status expect_states(struct session *s, struct finished_counts_states *spec,
+                                 struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
-    struct carried *c = s->spec.carried;
-    if (!c || !counters_read_earlier_rows(data)) return ST_OK;
+    if (!s->spec.carried || !(s->spec.uses & SESSION_TRAIN) ||
+        !counters_read_earlier_rows(data))
+        return ST_OK;
     size_t *which = arena_take(s->schema->arena, data->n_counters, sizeof *which);
-    struct finished_counts_states spec = {
-        .data = data, .which = which, .team = s->team, .progress = on_counting, .arg = s};
+    *spec = (struct finished_counts_states){.data = data,
+                                            .which = which,
+                                            .team = s->team,
+                                            .threads = s->spec.threads,
+                                            .progress = on_counting,
+                                            .arg = s};
     TRY(team_agree(s->team, which ? ST_OK : mem_error(err, "counters", data->n_counters),
                    err));
-    for (size_t i = 0; i < data->n_counters; i++)
-        if (session_keeps_states(s, &data->counters[i])) which[spec.n++] = i;
-    return carried_finish(c, s->spec.settings, &spec,
-                          data->one_pass ? NULL : dataset_digest(s->train), err);
+    for (size_t i = 0; which && i < data->n_counters; i++)
+        if (session_keeps_states(s, &data->counters[i])) which[spec->n++] = i;
+    return carried_expect(s->spec.carried, s->spec.settings, spec, err);
 }
 
 static bool has_valid_files(const struct session *s)
@@ -411,13 +444,16 @@ enum status session_open_data(struct session *s, struct error *err)
     unsigned uses = s->spec.uses;
     raw_command_stop_when(signals_stopping);
     object_stop_when(signals_stopping);
-    if (s->spec.carried) TRY(carried_share(s->spec.carried, s->team, err));
+    if (s->spec.carried)
+        TRY(carried_share(s->spec.carried, s->spec.settings, s->team, err));
     if (session_follows(s)) {
         enum status st =
             schema_build(s->spec.settings, s->spec.columns, false, &s->schema, err);
         return team_agree(s->team, st, err);
     }
     TRY(build_schema(s, err));
+    struct finished_counts_states states = {0};
+    TRY(expect_states(s, &states, err));
     /* One pass starts at once, so data.eval is only checked now and is opened later. */
     if (data->one_pass && uses & SESSION_TRAIN)
         TRY(team_agree(s->team, check_eval(s, err), err));
@@ -432,7 +468,9 @@ enum status session_open_data(struct session *s, struct error *err)
     TRY(team_agree(s->team, warn_of_fixed_limit(s, err), err));
     join_digests(s, dataset_digest(s->train), s->valid ? dataset_digest(s->valid) : "",
                  s->data_digest);
-    return count_states(s, err);
+    if (!states.data) return ST_OK;
+    return carried_finish(s->spec.carried, s->spec.settings, &states,
+                          dataset_digest(s->train), err);
 }
 
 /* ---- names of the data ---- */

@@ -16,6 +16,9 @@ struct state_arrays {
     size_t n, capacity;
     struct arena arena; /* owns the copies */
     bool failed;
+    const struct ckpt_attachment
+        *attached; /* [n_attached] the files to which the arrays refer */
+    size_t n_attached;
 };
 void state_arrays_close(struct state_arrays *list);
 enum status state_arrays_status(const struct state_arrays *list,

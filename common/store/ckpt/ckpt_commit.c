@@ -14,13 +14,6 @@
 
 #include "common/base/os/shared_file.h"
 
-struct ckpt_save {
-    char *dir;
-    char *temp;
-    char name[40]; /* "step-000000012000" */
-    uint64_t step;
-    bool replaces;
-};
 
 /* ---- begin ---- */
 
@@ -95,6 +88,7 @@ void ckpt_save_replaces(struct ckpt_save *s)
 
 static void save_free(struct ckpt_save *s)
 {
+    mem_free(s->attached);
     mem_free(s->dir);
     mem_free(s->temp);
     mem_free(s);
@@ -241,10 +235,11 @@ static const struct ckpt_file_info *find_file(const struct ckpt_file_info *files
     return NULL;
 }
 
-/* Sparse files by number, then dense and state. */
-static enum status place_files(struct manifest *m, const struct ckpt_file_info *files,
+/* Sparse files by number, then dense, state and the attached ones. */
+static enum status place_files(const struct ckpt_save *s, struct manifest *m, const struct ckpt_file_info *files,
                                struct error *err)
 {
+    const size_t n_written = m->n_sparse + 2;
     for (size_t i = 0; i < m->n_files; i++) {
         struct manifest_file *f = &m->files[i];
         char name[64];
@@ -253,11 +248,12 @@ static enum status place_files(struct manifest *m, const struct ckpt_file_info *
         else
             snprintf(name, sizeof name, "%s",
                      i == m->n_sparse ? "dense.h5" : "train_state.h5");
-        const struct ckpt_file_info *info = find_file(files, m->n_files, name);
+        const struct ckpt_file_info *info =
+            i < n_written ? find_file(files, n_written, name) : &s->attached[i - n_written];
         if (!info)
             return error_set(err, ST_INTERNAL, "checkpoint: %s was not written", name);
         f->info = *info;
-        f->role = manifest_role(name);
+        f->role = manifest_role(info->name);
         f->rows = arena_take(m->arena, m->n_tables, sizeof *f->rows);
         f->removed = arena_take(m->arena, m->n_tables, sizeof *f->removed);
         if (!f->rows || !f->removed) return mem_error(err, name, m->n_tables);
@@ -265,17 +261,18 @@ static enum status place_files(struct manifest *m, const struct ckpt_file_info *
     return ST_OK;
 }
 
-static enum status fill_manifest(const char *temp, struct manifest *m,
+static enum status fill_manifest(const struct ckpt_save *s, struct manifest *m,
                                  const struct ckpt_table *tables,
                                  const struct ckpt_file_info *files, struct error *err)
 {
+    const char *temp = s->temp;
     m->tables = arena_take(m->arena, m->n_tables, sizeof *m->tables);
     m->table_rows = arena_take(m->arena, m->n_tables, sizeof *m->table_rows);
     m->files = arena_take(m->arena, m->n_files, sizeof *m->files);
     if (!m->tables || !m->table_rows || !m->files)
         return mem_error(err, "manifest", m->n_files);
     if (m->n_tables) memcpy(m->tables, tables, m->n_tables * sizeof *tables);
-    TRY(place_files(m, files, err));
+    TRY(place_files(s, m, files, err));
     for (size_t i = 0; i < m->n_files; i++) {
         TRY(manifest_check_file(temp, &m->files[i], false, err));
         if (i < m->n_sparse) TRY(count_rows(temp, m, &m->files[i], err));
@@ -407,9 +404,9 @@ enum status ckpt_commit(struct ckpt_save *s, const struct ckpt_meta *meta,
     char *result = mem_strdup(final);
     if (!result) return mem_error(err, final, strlen(final));
     struct manifest m = {
-        .meta = *meta, .n_tables = n_tables, .n_files = n_files, .n_sparse = n_files - 2};
+        .meta = *meta, .n_tables = n_tables, .n_files = n_files + s->n_attached, .n_sparse = n_files - 2};
     enum status st = arena_create(&m.arena, err);
-    if (st == ST_OK) st = fill_manifest(s->temp, &m, tables, files, err);
+    if (st == ST_OK) st = fill_manifest(s, &m, tables, files, err);
     if (st == ST_OK) st = publish(s, final, &m, still_ours, arg, err);
     manifest_close(&m);
     if (st != ST_OK) {

@@ -76,11 +76,13 @@ enum status ckpt_digest(struct ckpt *c, struct digest *d, struct error *err)
 uint64_t ckpt_full_bytes(const struct ckpt *c)
 {
     uint64_t bytes = 0;
+    size_t n_sparse = 0;
+    while (manifest_role(ckpt_file(c, n_sparse)->name) == ROLE_SPARSE) n_sparse++;
     for (size_t t = 0; t < ckpt_n_tables(c); t++) {
         const struct ckpt_table *table = ckpt_table(c, t);
         uint64_t rows = ckpt_table_rows(c, t) *
                         (3 * sizeof(uint64_t) + ckpt_row_floats(table) * sizeof(float));
-        bytes += rows + ckpt_padding_bytes(table, 1, ckpt_n_files(c) - 2, rows);
+        bytes += rows + ckpt_padding_bytes(table, 1, n_sparse, rows);
     }
     for (size_t i = 0; i < ckpt_n_files(c); i++)
         if (manifest_role(ckpt_file(c, i)->name) != ROLE_SPARSE)

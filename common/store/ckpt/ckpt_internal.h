@@ -113,4 +113,14 @@ void ckpt_file_give(struct ckpt *c, size_t file);
 struct manifest *ckpt_manifest(struct ckpt *c);
 struct ckpt *ckpt_below(struct ckpt *c); /* its base, or NULL */
 
+struct ckpt_save {
+    char *dir;
+    char *temp;
+    char name[40]; /* "step-000000012000" */
+    uint64_t step;
+    bool replaces;
+    struct ckpt_file_info *attached; /* by ckpt_attach() */
+    size_t n_attached, max_attached;
+};
+
 #endif

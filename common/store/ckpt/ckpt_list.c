@@ -13,6 +13,7 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/history.h"
 #include "common/store/mirror/fetch.h"
 
@@ -75,6 +76,7 @@ struct search {
     void (*warn)(void *, const char *);
     void *arg;
     bool to_load;
+    bool to_resume; /* a resume reads no state of a counter, so nothing else would find damage in time */
     const struct history *history; /* of a run that is named by the user; else NULL */
 };
 
@@ -110,6 +112,10 @@ static enum status first_valid(const char *dir, const struct listing *l,
         enum status st =
             how->to_load ? ckpt_open_to_load(candidate, out, &why) : ckpt_open(candidate, true, out, &why);
         mem_free(candidate);
+        if (st == ST_OK && how->to_resume && (st = ckpt_check_attached(*out, &why)) != ST_OK) {
+            ckpt_close(*out);
+            *out = NULL;
+        }
         if (st == ST_OK) st = check_currency(how, out, &why);
         if (st == ST_OK) return ST_OK;
         if (how->warn) {
@@ -151,13 +157,13 @@ static enum status newest_path(const char *dir, const struct search *how, char *
 enum status ckpt_newest(const char *dir, void (*warn)(void *, const char *), void *arg,
                         char **path, struct error *err)
 {
-    return newest_path(dir, &(struct search){warn, arg, false, NULL}, path, err);
+    return newest_path(dir, &(struct search){warn, arg, false, false, NULL}, path, err);
 }
 
 enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
                                 char **path, struct error *err)
 {
-    return newest_path(dir, &(struct search){warn, arg, true, NULL}, path, err);
+    return newest_path(dir, &(struct search){warn, arg, true, true, NULL}, path, err);
 }
 
 /* The checkpoint that DIR/best.json names; *path NULL when there is no such file. */
@@ -304,20 +310,20 @@ static enum status resolve(const char *path, const struct search *how, char **ou
 enum status ckpt_resolve(const char *path, void (*warn)(void *, const char *), void *arg,
                          char **out, struct error *err)
 {
-    return resolve(path, &(struct search){warn, arg, false, NULL}, out, err);
+    return resolve(path, &(struct search){warn, arg, false, false, NULL}, out, err);
 }
 
 enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const char *), void *arg,
                                  char **out, struct error *err)
 {
-    return resolve(path, &(struct search){warn, arg, true, NULL}, out, err);
+    return resolve(path, &(struct search){warn, arg, true, false, NULL}, out, err);
 }
 
 enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char *), void *arg,
                                struct ckpt **out, struct error *err)
 {
     char *named;
-    TRY(find(path, &(struct search){warn, arg, false, NULL}, &named, out, err));
+    TRY(find(path, &(struct search){warn, arg, false, false, NULL}, &named, out, err));
     if (!named) return ST_OK;
     enum status st = ckpt_open(named, true, out, err);
     mem_free(named);

@@ -2,6 +2,7 @@
 #include "common/store/ckpt/ckpt_merge.h"
 
 #include "common/base/parallel.h"
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <stdio.h>
@@ -143,6 +144,9 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
     TRY(ckpt_copy_dense(m->ckpt, m->temp, &m->files[m->n_files], err));
     TRY(ckpt_state_write(m->temp, m->changes->state, m->changes->n_state,
                          &m->files[m->n_files + 1], err));
+    const struct ckpt_rewrite *c = m->changes;
+    TRY(c->attached ? ckpt_attach(save, c->attached, c->n_attached, err)
+                    : ckpt_attach_from(save, m->ckpt, err));
     return ckpt_commit(save, &meta, m->tables, m->n_tables, m->files, m->n_files + 2,
                        NULL, NULL, path, err);
 }

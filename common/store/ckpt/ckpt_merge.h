@@ -21,6 +21,9 @@ struct ckpt_rewrite {
     const char *config;
     const struct named_array *state;
     size_t n_state;
+    const struct ckpt_attachment
+        *attached; /* [n_attached] NULL: those of the checkpoint */
+    size_t n_attached;
     /* Whether a row is left out, or NULL. Several threads call it at the same time. */
     bool (*drops)(const void *arg, size_t table, uint64_t key);
     const void *arg;

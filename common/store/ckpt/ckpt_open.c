@@ -87,7 +87,12 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     uint64_t bytes = 0;
     for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
     bool all = hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES);
-    return parallel_for(0, c->m.n_files, all ? compare_hash : compare_hash_unless_sparse, c, err);
+    /* The files of counters come last, and have the same rule. Their blocks are verified when they are read. */
+    size_t n = c->m.n_sparse + 2;
+    bytes = 0;
+    for (size_t i = n; i < c->m.n_files; i++) bytes += c->m.files[i].info.bytes;
+    if (hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES)) n = c->m.n_files;
+    return parallel_for(0, n, all ? compare_hash : compare_hash_unless_sparse, c, err);
 }
 
 void ckpt_trust(struct ckpt *c)

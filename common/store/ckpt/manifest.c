@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/ckpt_shapes.h"
 #include "common/store/ckpt/indexed_file.h"
@@ -22,7 +23,7 @@ enum { MANIFEST_LIMIT = 64 << 20, MAX_FILES = 100000 };
 #define TAIL_AFTER "\"\n}\n"
 enum { TAIL_BYTES = sizeof TAIL_BEFORE - 1 + SHA256_HEX - 1 + sizeof TAIL_AFTER - 1 };
 
-static const char *const role_names[ROLE_COUNT] = {"sparse", "dense", "state"};
+static const char *const role_names[ROLE_COUNT] = {"sparse", "dense", "state", "counters"};
 
 void manifest_sparse_name(size_t index, size_t n_servers, char out[64])
 {
@@ -31,6 +32,8 @@ void manifest_sparse_name(size_t index, size_t n_servers, char out[64])
 
 enum file_role manifest_role(const char *name)
 {
+    uint64_t id;
+    if (ckpt_attachment_id(name, &id)) return ROLE_COUNTERS;
     if (!strcmp(name, "dense.h5")) return ROLE_DENSE;
     if (!strcmp(name, "train_state.h5")) return ROLE_STATE;
     return strncmp(name, "sparse-", 7) ? ROLE_COUNT : ROLE_SPARSE;
@@ -130,6 +133,13 @@ static json_t *print_tensors(const struct manifest *m, bool *ok)
     return list;
 }
 
+/* The lowest version that has what the checkpoint needs, so that older releases read all that they can. */
+static int version_of(const struct manifest *m)
+{
+    if (m->n_files > m->n_sparse + 2) return MANIFEST_COUNTERS;
+    return m->meta.shapes ? MANIFEST_RESHAPED : MANIFEST_INDEXED;
+}
+
 static json_t *print_all(const struct manifest *m, bool *ok)
 {
     const struct ckpt_meta *meta = &m->meta;
@@ -144,7 +154,7 @@ static json_t *print_all(const struct manifest *m, bool *ok)
                      "s:i, s:i, s:s, s:s, s:o, s:o, "
                      "s:o, s:o, s:s}",
                      "format", FORMAT_NAME, "version",
-                     meta->shapes ? MANIFEST_RESHAPED : MANIFEST_INDEXED, "step",
+                     version_of(m), "step",
                      number(meta->step), "updates", number(meta->updates), "epoch",
                      meta->epoch, "seed", seed, "lanes", number(meta->lanes),
                      "batch_size", number(meta->batch_size), "attempt",
@@ -355,12 +365,13 @@ static enum status read_file(const struct reader *r, const json_t *o,
     return f->role == ROLE_SPARSE ? read_file_rows(r, o, f) : ST_OK;
 }
 
-/* n sparse files in order, then one dense and one state file. */
+/* n sparse files in order, then one dense and one state file, and then those of counters. */
 static enum status check_files(const struct reader *r)
 {
     struct manifest *m = r->m;
     static const char *const last[2] = {"dense.h5", "train_state.h5"};
-    for (size_t i = 0; i < m->n_files; i++) {
+    while (m->n_sparse > 1 && m->files[m->n_sparse + 1].role == ROLE_COUNTERS) m->n_sparse--;
+    for (size_t i = 0; i < m->n_sparse + 2; i++) {
         char name[64];
         struct manifest_file *f = &m->files[i];
         if (i < m->n_sparse)
@@ -429,7 +440,7 @@ static enum status read_meta(const struct reader *r, const json_t *root)
     TRY(get_number(r, root, "updates", &meta->updates));
     TRY(get_number(r, root, "lanes", &meta->lanes));
     TRY(get_number(r, root, "batch_size", &meta->batch_size));
-    if (r->m->version == MANIFEST_RESHAPED) {
+    if (r->m->version == MANIFEST_RESHAPED || (r->m->version > MANIFEST_RESHAPED && json_object_get(root, "shapes"))) {
         enum status st = ckpt_shapes_read(json_object_get(root, "shapes"), r->m->arena, meta, r->err);
         TRY(st == ST_NOINPUT ? bad_field(r, "shapes") : st);
     }
@@ -470,9 +481,9 @@ static enum status read_version(const struct reader *r, const json_t *root)
     const json_t *base = json_object_get(root, "base");
     uint64_t version = 0, step;
     TRY(get_number(r, root, "version", &version));
-    if (version < MANIFEST_FULL || version > MANIFEST_RESHAPED) {
+    if (version < MANIFEST_FULL || version > MANIFEST_COUNTERS) {
         error_set(r->err, ST_NOINPUT, "%s: version is %" PRIu64 ", but this version of mtps reads only %d to %d",
-                  r->path, version, MANIFEST_FULL, MANIFEST_RESHAPED);
+                  r->path, version, MANIFEST_FULL, MANIFEST_COUNTERS);
         return error_hint(r->err, ST_NOINPUT, "use the version of mtps that wrote this checkpoint");
     }
     r->m->version = version;

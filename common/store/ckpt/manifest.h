@@ -16,10 +16,11 @@ enum {
     MANIFEST_INCREMENTAL = 2,
     MANIFEST_INDEXED = 3,     /* full or incremental; the sparse files have an index */
     MANIFEST_RESHAPED = 4,    /* the same with `shapes`, which a resume must not overlook */
+    MANIFEST_COUNTERS = 5,    /* either of these two, with files of counters' states */
     PARTITION_VERSION = 1
 };
 
-enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_COUNT };
+enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_COUNTERS, ROLE_COUNT };
 
 struct manifest_file {
     struct ckpt_file_info info;

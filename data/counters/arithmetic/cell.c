@@ -34,7 +34,12 @@ enum status counter_cell_set(struct counter_cell *cell, const struct counter_val
     *out = (struct raw_field){.v = &cell->text, .n = isfinite(value->number) ? 1 : 0};
     if (!out->n) return ST_OK;
     cell->typed.number = (struct value){.kind = VALUE_FLOAT, .f = value->number};
-    if (use == COLUMN_FLOAT) out->typed = &cell->typed;
+    /* An expression gets a whole number as an integer, as it would from the number's text. */
+    bool is_exact = use == COLUMN_NUMBER && fabs(value->number) < 0x1p53;
+    if (is_exact && value->number == (double)(int64_t)value->number)
+        cell->typed.number =
+            (struct value){.kind = VALUE_INT, .i = (int64_t)value->number};
+    if (use == COLUMN_FLOAT || is_exact) out->typed = &cell->typed;
     cell->text = out->typed ? (struct text){"", 0}
                             : value_id_text(&cell->typed.number, cell->digits);
     return ST_OK;

@@ -12,6 +12,16 @@
 typedef bool counter_skips(const void *arg, const char *column, uint64_t part,
                            double time);
 
+/* The states after the training files, which spare later rows the counting of those files. */
+struct counter_stand_in {
+    struct text snapshots;
+    bool
+        is_usable; /* they are of the files that data.train names; the rest follows from this */
+    const struct source_cfg
+        *newer;          /* the files that data.train has gained since, or NULL */
+    bool are_files_gone; /* data.train names files that no longer exist */
+};
+
 /* data_cfg.counter_past */
 struct counter_past {
     struct text snapshots;
@@ -20,6 +30,10 @@ struct counter_past {
     double until;        /* a later row is in no snapshot, and is not skipped */
     uint64_t hash;       /* of all this; 0 if it changes no value */
     struct text columns; /* of the fingerprints of rows (reader.h) in the last snapshot */
+    const struct state_files *files; /* that have the blocks of all these snapshots */
+    struct counter_stand_in stand_in;
+    struct counter_keeper
+        *keeper; /* wants the states of the files that are counted next; or NULL */
 };
 
 #endif

@@ -130,6 +130,12 @@ struct counter_row counter_record_row_of(struct counter_family family, size_t i,
     return row;
 }
 
+double counter_record_known(struct counter_family family, size_t i,
+                            const struct counter_record *r)
+{
+    return events_of(family, r)[i].known;
+}
+
 struct counter_row counter_record_row(const struct counter_cfg *cfg,
                                       const struct counter_record *r)
 {

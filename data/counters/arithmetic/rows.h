@@ -22,7 +22,7 @@ bool counters_share_groups(const struct counter_cfg *a, const struct counter_cfg
 /* The beginning of a record, which is aligned to 8 bytes. */
 struct counter_record {
     uint64_t size; /* of the whole record */
-    uint64_t key;  /* of the group in the family's first counter */
+    uint64_t key;  /* tells the family's groups apart */
     double time;
     uint64_t tag; /* the caller's name for the row */
 };
@@ -43,9 +43,12 @@ void counter_record_add(struct counter_family family, const struct counter_row *
 /* Adds the fingerprint of its row to the last record of a set, which begins at this byte. */
 void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint);
 
-/* The row of a record for counter i, but with the key of the first. It points into the record. */
+/* The row of a record for counter i, but with the record's key. It points into the record. */
 struct counter_row counter_record_row_of(struct counter_family family, size_t i,
                                          const struct counter_record *r);
+/* Just event.known of that row. */
+double counter_record_known(struct counter_family family, size_t i,
+                            const struct counter_record *r);
 /* The row of a record, for a family of one counter. It points into the record. */
 struct counter_row counter_record_row(const struct counter_cfg *cfg,
                                       const struct counter_record *r);

@@ -134,6 +134,17 @@ void counter_state_folded_part(const struct counter_cfg *cfg, struct text state,
     buffer_add(out, zeros, (STATE_ALIGNMENT - n % STATE_ALIGNMENT) % STATE_ALIGNMENT);
 }
 
+bool counter_state_is_settled(const struct counter_cfg *cfg, struct text state,
+                              struct counter_cut cut)
+{
+    const struct counter_layout l = counter_layout_of(cfg, state);
+    if (!state.n || !l.head->n_pending) return l.head->latest <= l.head->last;
+    if (l.head->latest >= cut.before) return false;
+    double bound = l.head->latest < cut.horizon ? l.head->latest : cut.horizon;
+    return l.pending->known > bound ||
+           (l.pending->known == bound && !counter_remembers_value(cfg));
+}
+
 enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg,
                               struct text state, struct counter_cut cut,
                               struct buffer *out, struct error *err)

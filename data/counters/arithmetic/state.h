@@ -141,6 +141,9 @@ struct counter_cut {
     double before;  /* the pending events of rows from this time on are left out */
     double horizon; /* the others are folded as in counter_state_add() */
 };
+/* Whether a cut leaves the state as it is. */
+bool counter_state_is_settled(const struct counter_cfg *cfg, struct text state,
+                              struct counter_cut cut);
 /* Appends the state that is left, which may be empty. `w` is only used for its memory. */
 enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg,
                               struct text state, struct counter_cut cut,

@@ -6,13 +6,15 @@
  * or without one of the values of `of` gets no counter and is not counted. A row of which a counter
  * cannot parse a value is a bad row. The counters go on from data.counter_past.
  *
+ * If that has a stand-in for the training files, rows that are all later than those go on from it. That gives
+ * the same bits as counting the files again.
+ *
  * Each member takes at most about data.join_memory (plan.h). What exceeds it goes to
  * temporary files in data.cache, or in $TMPDIR if that folder is not writable. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 #define MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 
-#include "data/counters/finished/scan.h"
-#include "data/counters/finished/values.h"
+#include "data/counters/finished/counting.h"
 
 struct finished_counts;
 struct finished_counts_spec {
@@ -23,7 +25,7 @@ struct finished_counts_spec {
     const enum column_use *uses; /* [n] borrowed; NULL: texts */
 };
 /* Computes the counters of the rows in this member's ranges. Collective; `cut` is as in
- * raw_count(). */
+ * raw_count(). A keeper in data.counter_past gets its result too, if it asks for the same counters. */
 enum status finished_counts_create(const struct finished_counts_spec *spec,
                                    const struct raw_assignment *assignment, bool *cut,
                                    struct finished_counts **out,
@@ -63,27 +65,20 @@ struct finished_counts_states {
     const struct source_cfg *const *sources; /* a file that several have counts once */
     size_t n_sources;
     const struct team *team; /* NULL: one process */
-    /* The latest events stay pending, up to about so many. 0: only those that must. */
-    uint64_t most_pending;
+    size_t threads;          /* as in struct raw_assignment */
     double *usual_end;    /* gets counter_timeline_usual_end() of this member; or NULL */
     bool past_is_own;     /* the snapshots stand in for files, and count for usual_end */
     const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg
         *where; /* selects the rows of the first source that count; or NULL */
-    /* Takes each group that has events, and each prior, at one member. `counter` is an index into
-     * data->counters. The state is valid during the call. */
-    enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,
-                        struct error *err);
-    /* Takes the marks of the events that may be pending, each at one member, with fingerprints of
-     * `columns`. NULL: none are made. */
-    enum status (*take_mark)(void *arg, size_t counter, struct counter_mark mark,
-                             struct error *err);
-    struct text columns;
+    /* One of these gets the states. The first takes each group that has events, and each prior, at one member. */
+    counter_state_taker *take;
+    struct counter_keeper *keeper;
     /* As in struct raw_assignment, but it is told of no bytes; or NULL. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
 };
-/* Works out the states after all rows of the sources, and times[spec->n] but for their `folded`.
+/* Works out the states after all rows of the sources, and times[spec->n] but for their `folded`, unless that is NULL.
  * Collective. */
 enum status finished_counts_final_states(const struct finished_counts_states *spec,
                                          struct snapshot_times *times,

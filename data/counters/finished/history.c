@@ -65,6 +65,16 @@ static enum status note_file(struct text_set *seen, const char *path, bool *is_n
     return ST_OK;
 }
 
+bool counter_files_are_distinct(const struct raw_ranges *all)
+{
+    struct text_set seen = {0};
+    bool is_new = true;
+    for (size_t i = 0; is_new && i < all->n_files; i++)
+        if (note_file(&seen, all->files[i], &is_new, NULL) != ST_OK) is_new = false;
+    text_set_close(&seen);
+    return is_new;
+}
+
 /* The list has the numbers of files and of ranges, the ranges of the new files, and the path of
  * every file with its zero. */
 static enum status pack_ranges(struct raw_ranges *r, struct text_set *seen,
@@ -132,8 +142,8 @@ static enum status take_list(struct source_scan *s, const struct raw_assignment 
     for (size_t i = 0; i < r->n; i++)
         if ((r->v[i].one_process ? 0 : i % team_size(team)) == team_self(team))
             own[n_own++] = i;
-    s->assignment =
-        (struct raw_assignment){team, r, own, n_own, tell_progress, (void *)counted};
+    s->assignment = (struct raw_assignment){
+        team, r, own, n_own, tell_progress, (void *)counted, counted->threads};
     return ST_OK;
 }
 

@@ -19,6 +19,9 @@ size_t counter_earlier_sources(const struct data_cfg *data,
 struct text counter_earlier_runs(const struct data_cfg *data,
                                  const struct source_cfg *source);
 
+/* Whether no file is listed twice, under whatever name. */
+bool counter_files_are_distinct(const struct raw_ranges *all);
+
 struct counter_history {
     const struct source_cfg *const *sources; /* [n] */
     size_t n;

@@ -72,14 +72,18 @@ static enum status find_range(const struct counter_lines *l,
                               struct error *err)
 {
     const struct range_rows key = {.file = row->file, .begin = row->range->begin};
-    const struct range_rows *found =
-        l->n_ranges ? bsearch(&key, l->ranges, l->n_ranges, sizeof key, compare_ranges)
-                    : NULL;
+    const struct range_rows *found = NULL;
+    for (size_t t = 0; !found && t < l->n_threads; t++) {
+        if (l[t].n_ranges)
+            found = bsearch(&key, l[t].ranges, l[t].n_ranges, sizeof key, compare_ranges);
+        if (found) c->thread = t;
+    }
     if (!found) {
         error_set(err, ST_NOINPUT,
                   "%s: the file appeared after the counters were computed", row->file);
         return error_hint(err, ST_NOINPUT, "run the command again");
     }
+    c->page = NULL;
     c->file = row->file;
     c->begin = key.begin;
     c->from = c->at = found->from;
@@ -118,6 +122,7 @@ enum status counter_lines_find(const struct counter_lines *l,
 {
     if (cursor->file != row->file || cursor->begin != row->range->begin)
         TRY(find_range(l, cursor, row, err));
+    l += cursor->thread;
     uint64_t low = cursor->from, high = cursor->to;
     *out = (struct counted_line){.row = UINT64_MAX};
     for (uint64_t i = cursor->at < high ? cursor->at : low; low < high;
@@ -126,7 +131,7 @@ enum status counter_lines_find(const struct counter_lines *l,
         TRY(line_at(l, cursor, i, &stored, err));
         cursor->at = i + 1;
         if (stored.line == row->line) {
-            *out = (struct counted_line){i, fault_of(l, stored)};
+            *out = (struct counted_line){counter_lines_number(l, i), fault_of(l, stored)};
             break;
         }
         if (stored.line < row->line)

@@ -6,9 +6,13 @@
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_range.h"
 
-/* Set the spool up, and zero the rest. */
+/* The threads of a member take turns with blocks of so many numbers. */
+enum { COUNTER_BLOCK_ROWS = 2048 };
+
+/* The rows of one thread. Set the first three members, and zero the rest. */
 struct counter_lines {
     struct spool spool;
+    size_t thread, n_threads;
     uint64_t n_rows;
     struct raw_names files;
     struct range_rows *ranges;
@@ -18,6 +22,12 @@ struct counter_lines {
 };
 void counter_lines_close(struct counter_lines *l);
 
+/* The member's number for row i of this thread. */
+static inline uint64_t counter_lines_number(const struct counter_lines *l, uint64_t i)
+{
+    return (i / COUNTER_BLOCK_ROWS * l->n_threads + l->thread) * COUNTER_BLOCK_ROWS +
+           i % COUNTER_BLOCK_ROWS;
+}
 enum status counter_lines_begin_range(struct counter_lines *l, const char *file,
                                       const struct raw_range *range,
                                       struct error *err) MUST_USE;
@@ -29,6 +39,7 @@ void counter_lines_finish(struct counter_lines *l);
 
 /* One reader's position, zeroed at first. Looking rows up in file order is fastest. */
 struct counter_lines_cursor {
+    size_t thread; /* that has read the range */
     const char *file;
     uint64_t begin; /* of the range */
     uint64_t at, from, to;
@@ -41,7 +52,7 @@ struct counted_line {
     uint64_t row;      /* UINT64_MAX: the row was not read for counting */
     const char *fault; /* why it is bad, or NULL */
 };
-/* Finds the row at row->file, row->range and row->line. Thread-safe. */
+/* Finds the row at row->file, row->range and row->line in l[l->n_threads]. Thread-safe. */
 enum status counter_lines_find(const struct counter_lines *l,
                                struct counter_lines_cursor *cursor,
                                const struct raw_row *row, struct counted_line *out,

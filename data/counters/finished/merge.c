@@ -8,7 +8,6 @@
 #include "common/base/containers/array.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/finished/pieces.h"
-#include "data/counters/overlap.h"
 
 /* A group that has rows in the bin. */
 struct merged_group {
@@ -20,9 +19,9 @@ struct counter_merge {
     const struct counter_merge_spec *spec;
     const struct counter_cfg *cfg;
     size_t n_eras;
-    bool *has_rows; /* for each group of the newest snapshot */
+    const struct counter_rows_spec *rows; /* NULL in a survey */
+    const struct planned_family *family;
 
-    /* Of the current bin. */
     struct overlap overlap;
     struct merged_group *groups; /* [overlap.keys.n] */
     size_t max_groups;
@@ -32,7 +31,6 @@ struct counter_merge {
     size_t era;                          /* that is being run */
 
     struct buffer room, record, state;
-    struct counter_walk walk;
 };
 
 static enum status no_memory(struct error *err)
@@ -40,40 +38,33 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "the earlier states of counters", sizeof(struct merged_group));
 }
 
-static const struct counter_snapshot *newest(const struct counter_merge *m)
-{
-    return overlap_newest(&m->overlap);
-}
-
 static bool gives_states(const struct counter_merge *m)
 {
-    return m->spec->rows->take_state != NULL;
+    return m->rows->take_state != NULL;
 }
 
-enum status counter_merge_create(const struct counter_merge_spec *spec, bool are_new,
-                                 struct counter_merge **out, struct error *err)
+static struct counter_merge begin_merge(const struct counter_merge_spec *spec,
+                                        const struct counter_rows_spec *rows)
 {
-    assert(spec->rows->family.n == 1 && spec->snapshots.n > 0);
     const struct counter_plan *plan = spec->records->plan;
-    struct counter_merge *m = *out = mem_zeroed(1, sizeof *m);
-    if (!m) return no_memory(err);
-    m->spec = spec;
-    m->cfg = spec->rows->family.counters[0];
-    m->n_eras = spec->snapshots.n + 1;
-    m->overlap = (struct overlap){.cfg = m->cfg,
-                                  .snapshots = spec->snapshots,
-                                  .columns = spec->records->columns,
-                                  .are_new = are_new};
-    m->eras = (struct spool){.memory = counter_memory(plan, MEMORY_OF_PIECES) / 2,
-                             .dir = plan->dir};
-    m->has_rows = mem_zeroed(newest(m)->n + 1, sizeof *m->has_rows);
-    return m->has_rows ? ST_OK : no_memory(err);
+    const struct planned_family *f = &plan->families[spec->family];
+    const size_t i = f->first + spec->counter;
+    return (struct counter_merge){.spec = spec,
+                                  .rows = rows,
+                                  .family = f,
+                                  .cfg = plan->counters[i],
+                                  .n_eras = plan->snapshots[i].n + 1,
+                                  .overlap = {.cfg = plan->counters[i],
+                                              .snapshots = plan->snapshots[i],
+                                              .tables = spec->tables,
+                                              .counter = spec->counter,
+                                              .columns = spec->records->columns,
+                                              .are_new = spec->are_new},
+                                  .eras = {.memory = spec->memory / 2, .dir = plan->dir}};
 }
 
-void counter_merge_destroy(struct counter_merge *m)
+static void close_merge(struct counter_merge *m)
 {
-    if (!m) return;
-    mem_free(m->has_rows);
     overlap_close(&m->overlap);
     mem_free(m->groups);
     buffer_close(&m->parts);
@@ -81,8 +72,6 @@ void counter_merge_destroy(struct counter_merge *m)
     buffer_close(&m->room);
     buffer_close(&m->record);
     buffer_close(&m->state);
-    counter_walk_close(&m->walk);
-    mem_free(m);
 }
 
 /* The era from which group i of the bin gets its state. */
@@ -105,16 +94,20 @@ static bool is_ignored(const struct counter_merge *m, const struct counter_recor
            r->time < m->spec->records->spans[m->spec->family].first;
 }
 
-static enum status visit_bin(struct counter_merge *m, size_t bin, record_visitor *visit,
+static enum status visit_bin(struct counter_merge *m, record_visitor *visit,
                              struct error *err)
 {
-    const struct spool *spool = &m->spec->records->spool;
+    const struct spool *spool = m->spec->spool;
+    const size_t bin = m->spec->bin;
+    const uint64_t seed = counter_key_begin(m->cfg->name);
     for (size_t chunk = 0; chunk < spool_n_chunks(spool, bin); chunk++) {
         struct text set;
         TRY(spool_read_chunk(spool, bin, chunk, &m->room, &set, err));
         for (size_t at = 0; at < set.n;) {
             const struct counter_record *r = (const void *)(set.s + at);
-            const struct counter_row row = counter_record_row(m->cfg, r);
+            struct counter_row row =
+                counter_record_row_of(m->family->family, m->spec->counter, r);
+            row.key = group_hash(seed, row.parts, m->cfg->of.n);
             if (!is_ignored(m, r)) TRY(visit(m, &row, r->tag, err));
             at += r->size;
         }
@@ -128,10 +121,7 @@ static enum status add_group(struct counter_merge *m, const struct counter_row *
     TRY(ARRAY_NEED(m->groups, m->max_groups, i + 1, "counters", err));
     m->groups[i] = (struct merged_group){.withheld = INFINITY};
     buffer_add(&m->parts, row->parts, m->cfg->of.n * sizeof *row->parts);
-    if (m->parts.failed) return no_memory(err);
-    size_t place = counter_snapshot_place(newest(m), row->key);
-    if (place != SIZE_MAX) m->has_rows[place] = true;
-    return ST_OK;
+    return m->parts.failed ? no_memory(err) : ST_OK;
 }
 
 static enum status note_row(struct counter_merge *m, const struct counter_row *row,
@@ -150,11 +140,27 @@ static enum status note_row(struct counter_merge *m, const struct counter_row *r
     return ST_OK;
 }
 
-static enum status survey_bin(struct counter_merge *m, size_t bin, struct error *err)
+static enum status survey_row(struct counter_merge *m, const struct counter_row *row,
+                              uint64_t tag, struct error *err)
 {
-    overlap_clear(&m->overlap);
-    buffer_clear(&m->parts);
-    return visit_bin(m, bin, note_row, err);
+    const struct counter_event *e = &row->event;
+    if (e->time <= m->family->end) return note_row(m, row, tag, err);
+    overlap_note_later(&m->overlap, e->time);
+    if (m->unseen && !isnan(e->known))
+        counter_first_events_add(m->unseen, e->time, e->number);
+    return ST_OK;
+}
+
+enum status counter_merge_survey(const struct counter_merge_spec *spec,
+                                 struct overlap_evidence *evidence,
+                                 struct counter_first_events *unseen, struct error *err)
+{
+    struct counter_merge m = begin_merge(spec, NULL);
+    m.unseen = unseen;
+    enum status st = visit_bin(&m, survey_row, err);
+    overlap_evidence_add(evidence, &m.overlap.evidence);
+    close_merge(&m);
+    return st;
 }
 
 /* ---- dividing it ---- */
@@ -164,7 +170,7 @@ static enum status add_to_era(void *merge, size_t era, const struct counter_row 
 {
     struct counter_merge *m = merge;
     buffer_clear(&m->record);
-    counter_record_add(m->spec->rows->family, row, tag, &m->record);
+    counter_record_add(m->rows->family, row, tag, &m->record);
     if (m->record.failed) return no_memory(err);
     return spool_add(&m->eras, era, m->record.text, m->record.n, err);
 }
@@ -173,6 +179,7 @@ static enum status divide_row(struct counter_merge *m, const struct counter_row 
                               uint64_t tag, struct error *err)
 {
     if (tag == COUNTER_WITHHELD) return ST_OK;
+    if (gives_states(m)) tag = COUNTER_NO_TAG;
     const struct overlap *o = &m->overlap;
     size_t i = key_set_find(&o->keys, row->key);
     struct overlap_eras eras = overlap_eras_of(o, &o->groups[i], row, tag);
@@ -202,13 +209,13 @@ static enum status add_unrepeated(struct counter_merge *m, size_t i, size_t era,
     return ST_OK;
 }
 
-static enum status divide_bin(struct counter_merge *m, size_t bin, struct error *err)
+static enum status divide_bin(struct counter_merge *m, struct error *err)
 {
     for (size_t i = 0; i < m->overlap.keys.n; i++)
         for (size_t e = 1; e < m->n_eras; e++)
             if (!gives_states(m) || e == final_era(m, i))
                 TRY(add_unrepeated(m, i, e, err));
-    return visit_bin(m, bin, divide_row, err);
+    return visit_bin(m, divide_row, err);
 }
 
 /* ---- running it ---- */
@@ -231,7 +238,7 @@ static enum status take_values(void *arg, const struct counter_record *row,
                                const struct counter_value *values, struct error *err)
 {
     const struct counter_merge *m = arg;
-    const struct counter_rows_spec *rows = m->spec->rows;
+    const struct counter_rows_spec *rows = m->rows;
     if (m->state.failed) return no_memory(err);
     return rows->take_values(rows->arg, row, values, err);
 }
@@ -240,14 +247,14 @@ static enum status take_state(void *arg, const struct counter_group *group,
                               struct text state, struct error *err)
 {
     const struct counter_merge *m = arg;
-    const struct counter_rows_spec *rows = m->spec->rows;
+    const struct counter_rows_spec *rows = m->rows;
     if (m->state.failed) return no_memory(err);
-    return state.n ? rows->take_state(rows->arg, group, state, err) : ST_OK;
+    return rows->take_state(rows->arg, group, state, err);
 }
 
 static enum status run_eras(struct counter_merge *m, struct error *err)
 {
-    struct counter_rows_spec rows = *m->spec->rows;
+    struct counter_rows_spec rows = *m->rows;
     rows.find_state = find_state;
     rows.take_values = rows.take_values ? take_values : NULL;
     rows.take_state = rows.take_state ? take_state : NULL;
@@ -258,82 +265,27 @@ static enum status run_eras(struct counter_merge *m, struct error *err)
     return ST_OK;
 }
 
-enum status counter_merge_run(struct counter_merge *m, size_t bin, struct error *err)
+static enum status run_merge(struct counter_merge *m, struct error *err)
 {
-    TRY(survey_bin(m, bin, err));
-    TRY(divide_bin(m, bin, err));
-    spool_drop(&m->spec->records->spool, bin);
+    TRY(visit_bin(m, note_row, err));
+    TRY(divide_bin(m, err));
     TRY(run_eras(m, err));
+    const uint64_t *parts = (const void *)m->parts.text;
     for (size_t i = 0; gives_states(m) && i < m->overlap.keys.n; i++) {
         const struct overlap_group *g = &m->overlap.groups[i];
-        const struct counter_group group = {.key = m->overlap.keys.keys[i]};
+        const struct counter_group group = {0, m->overlap.keys.keys[i],
+                                            parts + i * m->cfg->of.n};
         if (!m->groups[i].has_events)
             TRY(take_state(m, &group, folded_part(m, g->states[final_era(m, i)]), err));
     }
     return ST_OK;
 }
 
-enum status counter_merge_finish(struct counter_merge *m, struct error *err)
+enum status counter_merge_run(const struct counter_merge_spec *spec,
+                              const struct counter_rows_spec *rows, struct error *err)
 {
-    const struct counter_merge_spec *spec = m->spec;
-    const struct counter_cut cut = {spec->before, spec->rows->horizon};
-    for (size_t i = 0; gives_states(m) && i < newest(m)->n; i++) {
-        const struct counter_group group = {.key = newest(m)->keys[i]};
-        bool is_prior =
-            counter_learns_prior(m->cfg) && group.key == counter_prior_key(m->cfg);
-        bool is_own =
-            counter_owner(group.key, team_size(spec->team)) == team_self(spec->team);
-        if (m->has_rows[i] || is_prior || !is_own) continue;
-        const struct overlap_group g = overlap_group_of(&m->overlap, group.key);
-        size_t era = overlap_era_at(&m->overlap, &g, spec->before);
-        buffer_clear(&m->state);
-        TRY(counter_state_cut(&m->walk, m->cfg, g.states[era], cut, &m->state, err));
-        TRY(take_state(m, &group, (struct text){m->state.text, m->state.n}, err));
-    }
-    return ST_OK;
-}
-
-/* ---- before the bins are run ---- */
-
-static enum status survey_bins(struct counter_merge *m, struct error *err)
-{
-    for (size_t bin = 0; bin < COUNTER_BINS; bin++)
-        TRY(survey_bin(m, m->spec->family * COUNTER_BINS + bin, err));
-    return ST_OK;
-}
-
-enum status counter_merge_new_events(const struct counter_merge_spec *spec, bool are_new,
-                                     struct counter_first_events *out, struct error *err)
-{
-    struct counter_merge *m;
-    enum status st = counter_merge_create(spec, are_new, &m, err);
-    if (st == ST_OK) {
-        m->unseen = out;
-        st = survey_bins(m, err);
-    }
-    counter_merge_destroy(m);
-    return st;
-}
-
-static void add_evidence(void *merge, void *all)
-{
-    overlap_evidence_add(all, &((const struct counter_merge *)merge)->overlap.evidence);
-}
-
-enum status counter_merge_are_new(const struct counter_merge_spec *spec, bool *out,
-                                  struct error *err)
-{
-    const struct counter_snapshot *s = &spec->snapshots.v[spec->snapshots.n - 1];
-    *out = false;
-    double first = spec->records->spans[spec->family].first;
-    if (!overlap_needs_verdict(s, first)) return ST_OK;
-    struct counter_merge *m;
-    struct overlap_evidence all = {0};
-    enum status st = counter_merge_create(spec, false, &m, err);
-    if (st == ST_OK) st = survey_bins(m, err);
-    st = team_agree(spec->team, st, err);
-    if (st == ST_OK) st = team_fold(spec->team, &all, sizeof all, add_evidence, m, err);
-    if (st == ST_OK) *out = overlap_are_new(&m->overlap, &all, first);
-    counter_merge_destroy(m);
+    struct counter_merge m = begin_merge(spec, rows);
+    enum status st = run_merge(&m, err);
+    close_merge(&m);
     return st;
 }

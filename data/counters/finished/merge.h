@@ -1,41 +1,31 @@
-/* Counts the bins of one counter era by era (data/counters/overlap.h), in bounded memory. An era's
- * events are those of the rows, and the pending ones that no row repeats. */
+/* Counts the groups that have old rows era by era (data/counters/overlap.h), for one counter. An era's events
+ * are those of the rows, and the pending ones that no row repeats. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 #define MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 
-#include "common/base/team.h"
 #include "data/counters/finished/scan.h"
+#include "data/counters/overlap.h"
 
 struct counter_merge_spec {
-    /* Of a family of one counter. It takes either values or states. */
-    const struct counter_rows_spec *rows;
-    struct counter_snapshots snapshots; /* at least one */
-    struct counter_records *records;
-    size_t family;
-    const struct team *team;
+    const struct counter_records *records;
+    size_t family, counter;           /* in the plan, and in that family */
+    const struct group_table *tables; /* as in struct overlap */
+    const struct spool *spool;        /* whose bin has the records */
+    size_t bin;
+    bool are_new;  /* the verdict */
     double before; /* the states get no event of a row from this time on */
+    uint64_t memory;
 };
 
-/* Collective, and comes before any member sends values. Gives the verdict of overlap_are_new()
- * on the rows of all members. */
-enum status counter_merge_are_new(const struct counter_merge_spec *spec, bool *out,
-                                  struct error *err) MUST_USE;
-
-/* Adds the events of this member's groups that the newest snapshot has not counted. */
-enum status counter_merge_new_events(const struct counter_merge_spec *spec, bool are_new,
-                                     struct counter_first_events *out,
-                                     struct error *err) MUST_USE;
-
-struct counter_merge;
-/* The spec is borrowed. Destroy the result also after a failure. */
-enum status counter_merge_create(const struct counter_merge_spec *spec, bool are_new,
-                                 struct counter_merge **out, struct error *err) MUST_USE;
-void counter_merge_destroy(struct counter_merge *m);
-
-/* Takes the place of counter_pieces_run() for a bin of the records. */
-enum status counter_merge_run(struct counter_merge *m, size_t bin,
+/* Adds to the evidence, and to `unseen` the events that the newest snapshot has not counted, unless that is
+ * NULL. Here the records may also be of groups without old rows. */
+enum status counter_merge_survey(const struct counter_merge_spec *spec,
+                                 struct overlap_evidence *evidence,
+                                 struct counter_first_events *unseen,
+                                 struct error *err) MUST_USE;
+/* `rows` is for that counter alone, and takes either values or states. A state may be empty. */
+enum status counter_merge_run(const struct counter_merge_spec *spec,
+                              const struct counter_rows_spec *rows,
                               struct error *err) MUST_USE;
-/* Follows the last bin, and gives the states of this member's groups that have no rows. */
-enum status counter_merge_finish(struct counter_merge *m, struct error *err) MUST_USE;
 
 #endif

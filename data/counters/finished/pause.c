@@ -33,16 +33,19 @@ void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows
         if (!isnan(rows[i].event.known)) p->renewed |= UINT64_C(1) << i % 64;
 }
 
-static void add_member(void *own, void *all)
+void counter_pause_merge(struct counter_pause *to, const struct counter_pause *from)
 {
-    const struct counter_pause *from = own;
-    struct counter_pause *to = all;
     for (size_t i = 0; i < 2; i++) {
         keep_highest(to->ends, from->ends[i]);
         keep_highest(to->starts, from->starts[i]);
         keep_highest(to->lasts, from->lasts[i]);
     }
     to->renewed |= from->renewed;
+}
+
+static void add_member(void *own, void *all)
+{
+    counter_pause_merge(all, own);
 }
 
 /* A single time that lies beyond the other side's is left out. */
@@ -100,8 +103,7 @@ enum status counter_pause_warn(struct counter_pause *pauses,
         const struct planned_family *f = &plan->families[k];
         struct counter_pause all = counter_pause_empty();
         TRY(team_fold(team, &all, sizeof all, add_member, &pauses[k], err));
-        if (f->snapshots.n)
-            keep_highest(all.ends, f->snapshots.v[f->snapshots.n - 1].times.latest);
+        keep_highest(all.ends, counter_plan_newest(plan, f->first)->times.latest);
         for (size_t i = 0; i < f->family.n; i++) {
             double max_age = counter_max_age(f->family.counters[i]);
             double age = age_at_end(&all, f->family.counters[i], i);

@@ -21,6 +21,7 @@ void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
 void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows,
                          size_t n);
 
+void counter_pause_merge(struct counter_pause *to, const struct counter_pause *from);
 /* Collective. pauses[plan->n_families] have this member's rows. The leader logs at most one line,
  * which begins with `what`. */
 enum status counter_pause_warn(struct counter_pause *pauses,

@@ -9,8 +9,7 @@
 #include "data/counters/arithmetic/rows.h"
 #include "data/counters/finished/spool.h"
 
-/* The set is a bin of the spool, and is dropped. A state that spec->find_state gives has no pending
- * events. `memory` is for the pieces and their sorting. */
+/* The set is a bin of the spool, and is dropped. `memory` is for the pieces and their sorting. */
 enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool,
                                size_t bin, uint64_t memory, struct error *err) MUST_USE;
 

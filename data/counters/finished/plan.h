@@ -10,8 +10,11 @@ struct planned_family {
     struct counter_family family;
     size_t first; /* its counters are the plan's from this one on */
     size_t n_lists;
-    /* The states that a hot start has brought. A counter with such states is alone in its family. */
-    struct counter_snapshots snapshots;
+    /* Either all its counters go on from snapshots, or none does. */
+    bool has_snapshots, is_by_key;
+    double end; /* the latest counter_snapshot_end() of those; an *old* row is no later */
+    size_t
+        alone; /* the index of the family that has just its first counter; the others follow */
 };
 
 /* The plan's counters are those that were asked for, in the order of their families. */
@@ -22,8 +25,12 @@ struct counter_plan {
     const struct counter_cfg **counters; /* [n] */
     size_t *which;                       /* [n] the index of each in data->counters */
     size_t *asked;                       /* [n] and among those that were asked for */
-    struct planned_family *families;
-    size_t n_families;
+    struct counter_snapshots *snapshots; /* [n] */
+    /* [n] The same by age, the newest first. One that a counter lacks is empty. */
+    struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
+    /* Groups with old rows are worked on counter by counter, so families of one counter follow the real ones. */
+    struct planned_family *families; /* [n_with_alone] */
+    size_t n_families, n_with_alone;
     const char *dir;     /* for temporary files */
     struct text columns; /* of the rows' fingerprints; at first those of the past */
 };
@@ -34,10 +41,16 @@ enum status counter_plan_open(const struct data_cfg *data, const size_t *which, 
                               struct error *err) MUST_USE;
 void counter_plan_close(struct counter_plan *plan);
 
+static inline const struct counter_snapshot *
+counter_plan_newest(const struct counter_plan *plan, size_t i)
+{
+    return &plan->by_age[0][i];
+}
+
 /* The shares of data.join_memory, in 16ths. */
 enum counter_memory {
     MEMORY_OF_RECORDS = 4, /* of the rows whose groups this member has */
-    MEMORY_OF_PIECES = 4,  /* the records that are being worked on */
+    MEMORY_OF_PIECES = 4,  /* the records and states that are being worked on */
     MEMORY_OF_VALUES = 4,  /* of the rows that this member has read */
     MEMORY_OF_ITEMS = 2,   /* the ids that their lists share */
     MEMORY_OF_LINES = 1,   /* the numbers of their lines */

@@ -1,15 +1,24 @@
-/* Reads rows and sends their records. In a message, each record follows the number of its bin. */
+/* The threads read rows until their buffers are full, and then the first thread sends the records. In a message,
+ * the records of a bin follow a struct sent_bin. */
 #include "data/counters/finished/scan.h"
 
 #include <math.h>
+#include <pthread.h>
 #include <string.h>
 
+#include "common/base/parallel.h"
+#include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 #include "data/counters/finished/record_exchange.h"
 #include "data/raw/raw_reader.h"
 
-enum { PROGRESS_ROWS = 4096 };
+/* What a thread reads before its records are sent. */
+enum { TURN_BYTES = 2 << 20, LEAST_TURN_BYTES = 4096, TURN_ROWS = 1 << 16 };
+
+struct sent_bin {
+    uint64_t bin, bytes;
+};
 
 struct scan {
     const struct counter_scan_spec *spec;
@@ -18,19 +27,40 @@ struct scan {
     struct data_cfg data; /* without counters, which the raw reader would compute */
     struct arena arena;
     struct counter_reader *reader;
-    struct counter_reading *reading;
-    struct counter_row *rows; /* [plan->n] of the current row */
-    const char **columns;     /* [n_columns] those of the reader, then those of `where` */
+    const char **columns; /* [n_columns] those of the reader, then those of `where` */
     size_t n_columns;
-    struct expr *where; /* or NULL */
-    struct text *where_inputs;
-    struct expr_scratch *scratch;
+    struct expr *where;      /* or NULL */
     bool *repeated, *cut;    /* [n_files] */
     struct bad_rows ignored; /* the main pass reports them */
-    struct raw *raw, *range_reader;
+    struct raw *raw;
     struct record_exchange exchange;
-    uint64_t checked_file, n_rows;
+    struct scanner *scanners;
+    size_t n_scanners, turn_bytes;
+    size_t n_bins;          /* of one family at all members */
+    _Atomic size_t n_taken; /* of the member's ranges */
+    pthread_mutex_t lock;   /* for `cut`, and for looking at the columns of a file */
+};
+
+/* One thread. */
+struct scanner {
+    struct scan *scan;
+    struct counter_lines *lines; /* or NULL */
+    struct counter_reading *reading;
+    struct counter_row *rows; /* [plan->n] of the current row */
+    struct text *where_inputs;
+    struct expr_scratch *scratch;
+    struct bad_rows ignored;
+    struct raw *range_reader;
+    const struct raw_range *range; /* that is being read, or NULL */
+    uint64_t checked_file;
     double range_done;
+    struct counter_records seen; /* what it knows of its rows; the spool stays empty */
+    struct counter_timeline timeline;
+
+    /* Of the current turn. */
+    struct buffer *bins; /* [n_families][n_bins] */
+    size_t n_bytes, n_rows;
+    double file_bytes;
 };
 
 enum status counter_records_open(const struct counter_plan *plan,
@@ -96,23 +126,25 @@ void counter_records_close(struct counter_records *r)
     r->first_rows = NULL;
     r->first = NULL;
     r->spans = NULL;
+    r->pauses = NULL;
     spool_close(&r->spool);
 }
 
 /* ---- one row ---- */
 
 /* ST_DATA means a bad row. */
-static enum status read_row(struct scan *s, const struct raw_row *row, struct error *err)
+static enum status read_row(struct scanner *t, const struct raw_row *row,
+                            struct error *err)
 {
-    counter_reading_begin(s->reading, row->fields, row->happened);
+    const struct scan *s = t->scan;
+    counter_reading_begin(t->reading, row->fields, row->happened);
     for (size_t k = 0; k < s->plan->n_families; k++) {
         const struct planned_family *f = &s->plan->families[k];
-        struct counter_row
-            query; /* a record has the key of the family's first counter alone */
-        TRY(counter_read_query(s->reading, f->first, &query, err));
+        struct counter_row query;
+        TRY(counter_read_query(t->reading, f->first, &query, err));
         for (size_t i = f->first; i < f->first + f->family.n; i++) {
-            s->rows[i] = query;
-            TRY(counter_read_event(s->reading, i, &s->rows[i], err));
+            t->rows[i] = query;
+            TRY(counter_read_event(t->reading, i, &t->rows[i], err));
         }
     }
     return ST_OK;
@@ -120,82 +152,100 @@ static enum status read_row(struct scan *s, const struct raw_row *row, struct er
 
 /* Removes the events that must not count, and notes the others for the priors. Returns how many the
  * family has left. */
-static size_t choose_events(struct scan *s, const struct planned_family *f, uint64_t tag,
-                            bool is_repeated)
+static size_t choose_events(struct scanner *t, const struct planned_family *f,
+                            uint64_t tag, bool is_repeated)
 {
-    const struct counter_row *row = &s->rows[f->first];
+    const struct scan *s = t->scan;
+    const struct counter_row *row = &t->rows[f->first];
     bool is_skipped = counter_past_skips(s->data.counter_past, f->family.counters[0],
                                          row->parts, row->event.time);
     bool counts = !is_repeated && tag != COUNTER_WITHHELD;
     size_t n_events = 0;
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
-        struct counter_event *e = &s->rows[i].event;
+        struct counter_event *e = &t->rows[i].event;
         if (isnan(e->known)) continue;
         if (counts && counter_learns_prior(s->plan->counters[i]))
-            counter_first_events_add(&s->records->first[i], e->time, e->number);
+            counter_first_events_add(&t->seen.first[i], e->time, e->number);
         if (is_repeated || is_skipped) e->known = NAN;
         n_events += !isnan(e->known);
     }
     return n_events;
 }
 
-static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
-                                struct error *err)
+static enum status add_record(struct scanner *t, size_t family, uint64_t tag,
+                              bool has_events, struct error *err)
 {
-    struct counter_records *records = s->records;
-    size_t n_members = team_size(s->exchange.team);
+    const struct planned_family *f = &t->scan->plan->families[family];
+    struct counter_row *rows = &t->rows[f->first];
+    const size_t n_bins = t->scan->n_bins;
+    rows->key = f->is_by_key ? group_hash(0, &rows->key, 1)
+                             : group_hash(0, rows->parts, f->family.counters[0]->of.n);
+    struct buffer *out =
+        &t->bins[family * n_bins + positions_part_of(ALL_POSITIONS, rows->key, n_bins)];
+    const size_t at = out->n;
+    counter_record_add(f->family, rows, tag, out);
+    if (has_events && rows->fingerprint)
+        counter_record_add_fingerprint(out, at, rows->fingerprint);
+    t->n_bytes += out->n - at;
+    return out->failed ? mem_error(err, "counters", out->n) : ST_OK;
+}
+
+static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated,
+                               struct error *err)
+{
+    const struct scan *s = t->scan;
+    struct counter_records *seen = &t->seen;
     for (size_t k = 0; k < s->plan->n_families; k++) {
         const struct planned_family *f = &s->plan->families[k];
-        const struct counter_row *rows = &s->rows[f->first];
+        const struct counter_row *rows = &t->rows[f->first];
         double time = rows->event.time;
-        if (!rows->key || (tag == COUNTER_WITHHELD && !f->snapshots.n)) continue;
+        if (!rows->key || (tag == COUNTER_WITHHELD && time > f->end)) continue;
         if (s->spec->before && time >= *s->spec->before) continue;
         if (tag != COUNTER_WITHHELD)
-            widen(&records->spans[k], &records->first_rows[k],
+            widen(&seen->spans[k], &seen->first_rows[k],
                   (struct extent){{time, time}, rows->fingerprint});
-        counter_pause_add(&records->pauses[k], time, s->spec->lines != NULL);
-        if (s->spec->lines) counter_pause_renew(&records->pauses[k], rows, f->family.n);
-        size_t n_events = choose_events(s, f, tag, is_repeated);
-        if (!n_events && (tag == COUNTER_NO_TAG || tag == COUNTER_WITHHELD)) continue;
-        if (records->timeline) counter_timeline_add(records->timeline, time, n_events);
-        uint64_t bin = k * COUNTER_BINS + (rows->key >> 24) % COUNTER_BINS;
-        struct buffer *out =
-            record_exchange_to(&s->exchange, counter_owner(rows->key, n_members));
-        buffer_add(out, &bin, sizeof bin);
-        size_t at = out->n;
-        counter_record_add(f->family, rows, tag, out);
-        if (n_events && rows->fingerprint)
-            counter_record_add_fingerprint(out, at, rows->fingerprint);
-        TRY(record_exchange_sent(&s->exchange, err));
+        counter_pause_add(&seen->pauses[k], time, t->lines != NULL);
+        if (t->lines) counter_pause_renew(&seen->pauses[k], rows, f->family.n);
+        size_t n_events = choose_events(t, f, tag, is_repeated);
+        /* The verdict on old rows weighs all rows, whether or not they get values. */
+        if (!n_events &&
+            (tag == COUNTER_WITHHELD || (tag == COUNTER_NO_TAG && !f->has_snapshots)))
+            continue;
+        if (n_events && s->records->timeline)
+            counter_timeline_add(&t->timeline, time, n_events);
+        TRY(add_record(t, k, tag, n_events > 0, err));
     }
     return ST_OK;
 }
 
 /* A row on which the condition fails is a bad row of the source, and so is not selected. */
-static bool is_selected(struct scan *s, const struct raw_row *row)
+static bool is_selected(struct scanner *t, const struct raw_row *row)
 {
+    const struct scan *s = t->scan;
     size_t n = expr_n_columns(s->where);
     const struct raw_field *fields = row->fields + s->n_columns - n;
     struct value v;
     bool yes;
     for (size_t i = 0; i < n; i++)
-        s->where_inputs[i] = fields[i].n ? fields[i].v[0] : (struct text){NULL, 0};
-    return expr_eval(s->where, s->where_inputs, s->scratch, &v, NULL) == ST_OK &&
+        t->where_inputs[i] = fields[i].n ? fields[i].v[0] : (struct text){NULL, 0};
+    return expr_eval(s->where, t->where_inputs, t->scratch, &v, NULL) == ST_OK &&
            values_condition(s->spec->where->values, &v, &yes, NULL) == ST_OK && yes;
 }
 
-static enum status add_row(struct scan *s, const struct raw_row *row, bool is_repeated,
+static enum status add_row(struct scanner *t, const struct raw_row *row, bool is_repeated,
                            struct error *err)
 {
-    struct counter_lines *lines = s->spec->lines;
-    uint64_t tag =
-        lines ? counter_tag(team_self(s->exchange.team), lines->n_rows) : COUNTER_NO_TAG;
+    const struct scan *s = t->scan;
+    struct counter_lines *lines = t->lines;
+    uint64_t tag = lines ? counter_tag(team_self(s->exchange.team),
+                                       counter_lines_number(lines, lines->n_rows))
+                         : COUNTER_NO_TAG;
     struct error why;
-    if (s->where && !is_selected(s, row)) tag = COUNTER_WITHHELD;
-    enum status st = read_row(s, row, &why);
+    if (s->where && !is_selected(t, row)) tag = COUNTER_WITHHELD;
+    enum status st = read_row(t, row, &why);
     if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
     if (lines) TRY(counter_lines_add(lines, row->line, st == ST_OK ? NULL : &why, err));
-    return st == ST_OK ? send_records(s, tag, is_repeated, err) : ST_OK;
+    return st == ST_OK ? add_records(t, tag, is_repeated, err) : ST_OK;
 }
 
 static enum status take_records(void *arg, UNUSED size_t from, struct text bytes,
@@ -203,10 +253,9 @@ static enum status take_records(void *arg, UNUSED size_t from, struct text bytes
 {
     struct counter_records *records = arg;
     for (size_t at = 0; at < bytes.n;) {
-        const uint64_t *bin = (const void *)(bytes.s + at);
-        const struct counter_record *r = (const void *)(bin + 1);
-        TRY(spool_add(&records->spool, *bin, r, r->size, err));
-        at += sizeof *bin + r->size;
+        const struct sent_bin *sent = (const void *)(bytes.s + at);
+        TRY(spool_add(&records->spool, sent->bin, sent + 1, sent->bytes, err));
+        at += sizeof *sent + sent->bytes;
     }
     return ST_OK;
 }
@@ -238,38 +287,169 @@ static enum status check_later_file(const struct scan *s, const char *file,
     return st;
 }
 
-static enum status tell_progress(struct scan *s, const struct raw_range *range,
-                                 double done, uint64_t rows, struct error *err)
+static void note_progress(struct scanner *t, double done)
 {
-    const struct raw_assignment *a = s->spec->assignment;
-    double bytes = (done - s->range_done) * (double)range->bytes;
-    s->range_done = done;
-    return a->progress ? a->progress(a->arg, bytes, rows, err) : ST_OK;
+    t->file_bytes += (done - t->range_done) * (double)t->range->bytes;
+    t->range_done = done;
 }
 
-static enum status scan_range(struct scan *s, const struct raw_range *range,
-                              struct error *err)
+/* Leaves t->range NULL if all are taken. */
+static enum status begin_range(struct scanner *t, struct error *err)
 {
-    const char *path = s->spec->assignment->all->files[range->file];
-    struct counter_lines *lines = s->spec->lines;
+    const struct raw_assignment *a = t->scan->spec->assignment;
+    const size_t i = t->scan->n_taken++;
+    if (i >= a->n_own) return ST_OK;
+    t->range = &a->all->v[a->own[i]];
+    t->range_done = 0;
+    const char *path = a->all->files[t->range->file];
+    if (t->lines) TRY(counter_lines_begin_range(t->lines, path, t->range, err));
+    return raw_take_range(t->range_reader, path, t->range, err);
+}
+
+static enum status end_range(struct scanner *t, struct error *err)
+{
     struct raw_range_end end;
-    s->range_done = 0;
-    if (lines) TRY(counter_lines_begin_range(lines, path, range, err));
-    TRY(raw_take_range(s->range_reader, path, range, err));
-    for (const struct raw_row *row;;) {
-        TRY(raw_next(s->range_reader, &row, err));
-        if (!row) break;
-        if (lines && range->file != s->checked_file)
-            TRY(check_later_file(s, row->file, err));
-        s->checked_file = range->file;
-        TRY(add_row(s, row, s->repeated[range->file], err));
-        if (++s->n_rows % PROGRESS_ROWS == 0)
-            TRY(tell_progress(s, range, raw_range_done(s->range_reader), PROGRESS_ROWS,
-                              err));
+    TRY(raw_range_finish(t->range_reader, &end, err));
+    pthread_mutex_lock(&t->scan->lock);
+    t->scan->cut[t->range->file] |= end.cut;
+    pthread_mutex_unlock(&t->scan->lock);
+    note_progress(t, 1);
+    t->range = NULL;
+    return ST_OK;
+}
+
+static enum status scan_row(struct scanner *t, struct error *err)
+{
+    struct scan *s = t->scan;
+    const struct raw_row *row;
+    TRY(raw_next(t->range_reader, &row, err));
+    if (!row) return end_range(t, err);
+    if (t->lines && t->range->file != t->checked_file) {
+        pthread_mutex_lock(&s->lock);
+        enum status st = check_later_file(s, row->file, err);
+        pthread_mutex_unlock(&s->lock);
+        TRY(st);
+        t->checked_file = t->range->file;
     }
-    TRY(raw_range_finish(s->range_reader, &end, err));
-    s->cut[range->file] |= end.cut;
-    return tell_progress(s, range, 1, 0, err);
+    t->n_rows++;
+    return add_row(t, row, s->repeated[t->range->file], err);
+}
+
+/* ---- turns ---- */
+
+static enum status take_turn(void *scan, UNUSED size_t thread, size_t i,
+                             struct error *err)
+{
+    const struct scan *s = scan;
+    struct scanner *t = &s->scanners[i];
+    t->n_bytes = t->n_rows = 0;
+    t->file_bytes = 0;
+    while (t->n_bytes < s->turn_bytes && t->n_rows < TURN_ROWS) {
+        if (!t->range) TRY(begin_range(t, err));
+        if (!t->range) return ST_OK;
+        TRY(scan_row(t, err));
+    }
+    if (t->range) note_progress(t, raw_range_done(t->range_reader));
+    return ST_OK;
+}
+
+static enum status send_bin(struct scan *s, size_t i, const struct buffer *records,
+                            struct error *err)
+{
+    const size_t member = i % s->n_bins / COUNTER_BINS;
+    const struct sent_bin sent = {i / s->n_bins * COUNTER_BINS + i % COUNTER_BINS,
+                                  records->n};
+    if (member == team_self(s->exchange.team))
+        return spool_add(&s->records->spool, sent.bin, records->text, records->n, err);
+    struct buffer *out = record_exchange_to(&s->exchange, member);
+    buffer_add(out, &sent, sizeof sent);
+    buffer_add(out, records->text, records->n);
+    return record_exchange_sent(&s->exchange, err);
+}
+
+static enum status send_turn(struct scan *s, struct scanner *t, struct error *err)
+{
+    const struct raw_assignment *a = s->spec->assignment;
+    const size_t n = s->plan->n_families * s->n_bins;
+    for (size_t i = 0; i < n; i++) {
+        if (!t->bins[i].n) continue;
+        TRY(send_bin(s, i, &t->bins[i], err));
+        buffer_clear(&t->bins[i]);
+        /* In a log that is sorted by group, each bin in turn may take most rows. */
+        if (t->bins[i].capacity > 8 * s->turn_bytes / n) buffer_close(&t->bins[i]);
+    }
+    return a->progress ? a->progress(a->arg, t->file_bytes, t->n_rows, err) : ST_OK;
+}
+
+static enum status take_turns(struct scan *s, struct error *err)
+{
+    for (bool goes_on = true; goes_on;) {
+        TRY(parallel_for(s->n_scanners, s->n_scanners, take_turn, s, err));
+        goes_on = s->n_taken < s->spec->assignment->n_own;
+        for (struct scanner *t = s->scanners; t < s->scanners + s->n_scanners; t++) {
+            TRY(send_turn(s, t, err));
+            goes_on |= t->range != NULL;
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- threads ---- */
+
+size_t counter_scan_threads(const struct raw_assignment *assignment)
+{
+    return assignment->n_own ? parallel_threads(assignment->threads, assignment->n_own)
+                             : 1;
+}
+
+static enum status open_scanner(struct scan *s, struct error *err)
+{
+    const size_t i = s->n_scanners++;
+    struct scanner *t = &s->scanners[i];
+    t->scan = s;
+    t->lines = s->spec->lines ? &s->spec->lines[i] : NULL;
+    t->ignored.max = INFINITY;
+    ARENA_ARRAY(&s->arena, t->rows, s->plan->n);
+    ARENA_ARRAY(&s->arena, t->where_inputs, s->n_columns);
+    ARENA_ARRAY(&s->arena, t->bins, s->plan->n_families * s->n_bins);
+    TRY(arena_status(&s->arena, "counters", err));
+    TRY(counter_records_open(s->plan, &t->seen, err));
+    TRY(counter_reading_create(s->reader, &t->reading, err));
+    if (s->where) TRY(expr_scratch_create(&t->scratch, err));
+    return raw_share(s->raw, &t->ignored, &t->range_reader, err);
+}
+
+static void close_scanner(struct scanner *t)
+{
+    for (size_t i = 0; t->bins && i < t->scan->plan->n_families * t->scan->n_bins; i++)
+        buffer_close(&t->bins[i]);
+    raw_close(t->range_reader);
+    expr_scratch_destroy(t->scratch);
+    counter_reading_destroy(t->reading);
+    counter_records_close(&t->seen);
+    counter_timeline_close(&t->timeline);
+}
+
+static enum status add_seen(struct counter_records *to, struct scanner *t,
+                            struct error *err)
+{
+    struct buffer state = {0};
+    enum status st = ST_OK;
+    if (t->lines) counter_lines_finish(t->lines);
+    if (to->timeline) counter_timeline_merge(to->timeline, &t->timeline);
+    for (size_t f = 0; f < to->plan->n_families; f++) {
+        widen(&to->spans[f], &to->first_rows[f],
+              (struct extent){t->seen.spans[f], t->seen.first_rows[f]});
+        counter_pause_merge(&to->pauses[f], &t->seen.pauses[f]);
+    }
+    for (size_t i = 0; st == ST_OK && i < to->plan->n; i++) {
+        buffer_clear(&state);
+        st = counter_first_events_save(&t->seen.first[i], &state, err);
+        if (st == ST_OK)
+            counter_first_events_merge(&to->first[i], (struct text){state.text, state.n});
+    }
+    buffer_close(&state);
+    return st;
 }
 
 /* ---- the scan ---- */
@@ -287,7 +467,7 @@ static enum status parse_counters(struct scan *s, struct error *err)
     if (st == ST_OK && s->spec->where)
         st = expr_parse(s->spec->where, known.names, known.n, &s->where, err);
     raw_columns_close(&known);
-    return st == ST_OK ? counter_reading_create(s->reader, &s->reading, err) : st;
+    return st;
 }
 
 static enum status list_columns(struct scan *s, struct error *err)
@@ -295,12 +475,11 @@ static enum status list_columns(struct scan *s, struct error *err)
     const char *const *own = counter_reader_columns(s->reader, &s->n_columns);
     size_t n_where = s->where ? expr_n_columns(s->where) : 0;
     ARENA_ARRAY(&s->arena, s->columns, s->n_columns + n_where);
-    ARENA_ARRAY(&s->arena, s->where_inputs, n_where);
     TRY(arena_status(&s->arena, "counters", err));
     for (size_t i = 0; i < s->n_columns; i++) s->columns[i] = own[i];
     for (size_t i = 0; i < n_where; i++)
         s->columns[s->n_columns++] = expr_column(s->where, i);
-    return s->where ? expr_scratch_create(&s->scratch, err) : ST_OK;
+    return ST_OK;
 }
 
 static enum status find_repeated_files(struct scan *s, struct error *err)
@@ -320,7 +499,11 @@ static enum status find_repeated_files(struct scan *s, struct error *err)
 static enum status scan_own_ranges(struct scan *s, struct error *err)
 {
     const struct raw_assignment *a = s->spec->assignment;
-    ARENA_ARRAY(&s->arena, s->rows, s->plan->n);
+    const size_t n_threads = counter_scan_threads(a);
+    s->turn_bytes = smaller(counter_memory(s->plan, MEMORY_OF_PIECES) / 4 / n_threads +
+                                LEAST_TURN_BYTES,
+                            TURN_BYTES);
+    ARENA_ARRAY(&s->arena, s->scanners, n_threads);
     ARENA_ARRAY(&s->arena, s->repeated, a->all->n_files + 1);
     ARENA_ARRAY(&s->arena, s->cut, a->all->n_files + 1);
     TRY(arena_status(&s->arena, "counters", err));
@@ -331,8 +514,10 @@ static enum status scan_own_ranges(struct scan *s, struct error *err)
     TRY(list_columns(s, err));
     TRY(raw_open(&s->data, s->spec->source, s->columns, NULL, s->n_columns, &s->ignored,
                  &s->raw, err));
-    TRY(raw_share(s->raw, &s->ignored, &s->range_reader, err));
-    for (size_t i = 0; i < a->n_own; i++) TRY(scan_range(s, &a->all->v[a->own[i]], err));
+    while (s->n_scanners < n_threads) TRY(open_scanner(s, err));
+    TRY(take_turns(s, err));
+    for (size_t i = 0; i < n_threads; i++)
+        TRY(add_seen(s->records, &s->scanners[i], err));
     return ST_OK;
 }
 
@@ -354,16 +539,16 @@ enum status counter_scan(const struct counter_scan_spec *spec,
         .records = records,
         .data = *records->plan->data,
         .ignored.max = INFINITY,
+        .n_bins = team_size(team) * COUNTER_BINS,
+        .lock = PTHREAD_MUTEX_INITIALIZER,
         .exchange = {team, counter_round_bytes(records->plan), take_records, records}};
     s.data.n_counters = 0;
     enum status st = record_exchange_end(&s.exchange, scan_own_ranges(&s, err), err);
     memset(cut, 0, cut_bytes);
     if (st == ST_OK) st = team_fold(team, cut, cut_bytes, add_cut_files, &s, err);
-    raw_close(s.range_reader);
+    for (size_t i = 0; i < s.n_scanners; i++) close_scanner(&s.scanners[i]);
     raw_close(s.raw);
-    expr_scratch_destroy(s.scratch);
     expr_destroy(s.where);
-    counter_reading_destroy(s.reading);
     counter_reader_destroy(s.reader);
     arena_close(&s.arena);
     return st;

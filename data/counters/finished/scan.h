@@ -1,4 +1,4 @@
-/* The first step of counting a finished log. Each member of a team reads its ranges. A row gives a
+/* The first step of counting a finished log. The threads of each member of a team read its ranges. A row gives a
  * record to each family of counters, which goes to the member that owns the row's group. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SCAN_H
 #define MTPS_DATA_COUNTERS_FINISHED_SCAN_H
@@ -9,20 +9,23 @@
 #include "data/counters/finished/pause.h"
 #include "data/counters/finished/plan.h"
 #include "data/counters/finished/timeline.h"
+#include "data/counters/stored/group_table.h"
 
 /* A family's groups are divided among so many bins of each member. */
 enum { COUNTER_BINS = 64 };
 
-/* The upper half of a group's key chooses its member, and the middle of it the bin. */
-static inline size_t counter_owner(uint64_t key, size_t n_members)
+/* The bins of all members, in their order, divide the positions of groups evenly. */
+static inline struct positions counter_bin_range(const struct team *team, size_t bin)
 {
-    return (key >> 32) * n_members >> 32;
+    return positions_part(ALL_POSITIONS, team_self(team) * COUNTER_BINS + bin,
+                          team_size(team) * COUNTER_BINS);
 }
 
 /* The tag of a row that `where` holds back, although a snapshot may have counted it. */
 #define COUNTER_WITHHELD (COUNTER_NO_TAG - 1)
 
-/* What the scans of one or more sources have brought to this member. */
+/* What the scans of one or more sources have brought to this member. The key of a record is the hash of
+ * its group. */
 struct counter_records {
     const struct counter_plan *plan;
     struct spool spool; /* family f has the bins from f * COUNTER_BINS on */
@@ -48,12 +51,13 @@ enum status counter_records_finish(struct counter_records *r, const struct team 
 struct counter_scan_spec {
     const struct source_cfg *source;
     const struct raw_assignment *assignment;
-    /* Numbers the rows, which then get values. NULL: they only give events. */
+    /* [counter_scan_threads()] Number the rows, which then get values. NULL: they only give events. */
     struct counter_lines *lines;
     bool events_optional; /* as in struct counter_reader_spec */
     const double *before; /* without `lines`: only rows before this time count; or NULL */
     const struct text_cfg *where; /* the same for the rows that it selects */
 };
+size_t counter_scan_threads(const struct raw_assignment *assignment);
 /* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
 enum status counter_scan(const struct counter_scan_spec *spec,
                          struct counter_records *records, bool *cut,

@@ -29,7 +29,7 @@ void spool_drop(struct spool *s, size_t bin)
 {
     if (bin >= s->n_bins) return;
     struct spool_bin *b = &s->bins[bin];
-    s->used -= b->tail.capacity;
+    __atomic_fetch_sub(&s->used, b->tail.capacity, __ATOMIC_RELAXED);
     buffer_close(&b->tail);
     mem_free(b->extents);
     *b = (struct spool_bin){0};

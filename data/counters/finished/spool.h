@@ -2,7 +2,7 @@
  * move to one temporary file. A bin is then a series of *chunks*, each of which has the bytes of
  * whole calls of spool_add().
  *
- * Any number of threads may read a spool to which nobody adds. */
+ * Any number of threads may read a spool to which nobody adds, and drop bins that no other reads. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
 #define MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
 

@@ -6,10 +6,9 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
-#include "data/counters/arithmetic/prior.h"
 
 enum {
-    PERIOD_S = 600,
+    PERIOD_S = SNAPSHOT_PERIOD_S,
     FAR_AHEAD_S = 86400,
     LEAST_PENDING = 1 << 16, /* so many events cost a run no time worth saving */
     FEW_ONE_IN = 100 /* events; more than that are a log that goes on after a pause */
@@ -48,17 +47,11 @@ void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_ev
     add_period(t, (struct timeline_period){.begin = time, .n_read = n_events});
 }
 
-static void add_pending(struct counter_timeline *t, const struct planned_family *f)
+void counter_timeline_merge(struct counter_timeline *to,
+                            const struct counter_timeline *from)
 {
-    const struct counter_cfg *cfg = f->family.counters[0];
-    const struct counter_snapshot *s = &f->snapshots.v[f->snapshots.n - 1];
-    for (size_t i = 0; i < s->n; i++) {
-        if (counter_learns_prior(cfg) && s->keys[i] == counter_prior_key(cfg)) continue;
-        struct counter_unfolded events =
-            counter_unfolded_begin(cfg, counter_snapshot_state(s, i));
-        for (struct counter_event e; counter_unfolded_next(&events, &e);)
-            add_period(t, (struct timeline_period){.begin = e.time, .n_earlier = 1});
-    }
+    to->failed |= from->failed;
+    for (size_t i = 0; i < from->keys.n; i++) add_period(to, from->periods[i]);
 }
 
 static int latest_first(const void *a, const void *b)
@@ -70,8 +63,12 @@ static int latest_first(const void *a, const void *b)
 void counter_timeline_add_pending(struct counter_timeline *t,
                                   const struct counter_plan *plan)
 {
-    for (size_t f = 0; f < plan->n_families; f++)
-        if (plan->families[f].snapshots.n) add_pending(t, &plan->families[f]);
+    for (size_t i = 0; i < plan->n; i++) {
+        const struct counter_snapshot *s = counter_plan_newest(plan, i);
+        for (size_t k = 0; k < s->n_periods; k++)
+            add_period(t, (struct timeline_period){.begin = s->periods[k].begin,
+                                                   .n_earlier = s->periods[k].n_pending});
+    }
 }
 
 static uint64_t events_in(const struct timeline_period *p)

@@ -18,6 +18,8 @@ struct counter_timeline {
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
+void counter_timeline_merge(struct counter_timeline *to,
+                            const struct counter_timeline *from);
 /* Adds the pending events of the plan's snapshots. */
 void counter_timeline_add_pending(struct counter_timeline *t,
                                   const struct counter_plan *plan);

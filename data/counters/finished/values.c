@@ -12,7 +12,8 @@
 #include "data/counters/finished/spool.h"
 
 enum {
-    MOST_BINS = 1024, /* that are filled at the same time */
+    MOST_BINS = 1024,  /* that are filled at the same time */
+    SENT_BYTES = 4096, /* that are given to the exchange at once */
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
@@ -40,10 +41,9 @@ union value_cell {
 };
 enum { LIST_CELLS = 3 };
 
-/* The ids of one list counter, between this member and another. */
+/* The ids of one list counter, that another member has sent. */
 struct shared_ids {
-    uint64_t sent;     /* items_end of the last list that went to that member */
-    struct buffer ids; /* that came from it: packed, or their hashes */
+    struct buffer ids; /* packed, or their hashes */
     size_t n_referred; /* bytes to which stored lists refer */
 };
 
@@ -113,29 +113,39 @@ void counter_values_destroy(struct counter_values *v)
 /* ---- sending ---- */
 
 /* The bytes at the end of a list that the member has not been sent. */
-static size_t new_bytes(const struct shared_ids *shared, const struct counter_value *list)
+static size_t new_bytes(uint64_t sent, const struct counter_value *list)
 {
-    uint64_t since = list->items_end - shared->sent;
+    uint64_t since = list->items_end - sent;
     return since < list->items.n ? since : list->items.n;
 }
 
-enum status counter_values_send(struct counter_values *v, struct record_exchange *x,
-                                size_t family, uint64_t tag,
+void counter_outbox_close(struct counter_outbox *box)
+{
+    spool_close(&box->spool);
+    mem_free(box->sent);
+    buffer_close(&box->record);
+}
+
+enum status counter_values_post(const struct counter_values *v,
+                                struct counter_outbox *box, size_t family, uint64_t tag,
                                 const struct counter_value *values, struct error *err)
 {
     const struct planned_family *f = &v->spec.plan->families[family];
     size_t member = tag >> COUNTER_TAG_ROW_BITS;
     size_t fixed = fixed_bytes(f);
     size_t size = fixed;
-    for (size_t i = 0; i < f->family.n; i++) {
+    if (!box->sent)
+        box->sent = mem_zeroed(v->spec.plan->n * v->n_members, sizeof *box->sent);
+    if (!box->sent) return mem_error(err, "the values of counters", v->n_members);
+    for (size_t i = 0; f->n_lists && i < f->family.n; i++) {
+        uint64_t *sent = box->sent + (f->first + i) * v->n_members;
         if (f->family.counters[i]->kind != COUNTER_LIST) continue;
         /* A new group begins, so none of its ids has been sent to any member yet. */
-        if (!values[i].is_continued)
-            for (size_t m = 0; m < v->n_members; m++)
-                shared_with(v, f->first + i, m)->sent = 0;
-        size += padded(new_bytes(shared_with(v, f->first + i, member), &values[i]));
+        if (!values[i].is_continued) memset(sent, 0, v->n_members * sizeof *sent);
+        size += padded(new_bytes(sent[member], &values[i]));
     }
-    char *bytes = buffer_extend(record_exchange_to(x, member), size);
+    box->record.n = 0;
+    char *bytes = buffer_extend(&box->record, size);
     if (!bytes) return mem_error(err, "the values of counters", size);
     struct value_record *r = (void *)bytes;
     union value_cell *cell = (void *)(r + 1);
@@ -149,16 +159,47 @@ enum status counter_values_send(struct counter_values *v, struct record_exchange
             cell++->number = value->number;
             continue;
         }
-        struct shared_ids *shared = shared_with(v, f->first + i, member);
-        size_t n = new_bytes(shared, value);
+        uint64_t *sent = box->sent + (f->first + i) * v->n_members + member;
+        size_t n = new_bytes(*sent, value);
         *cell++ = (union value_cell){.n_items = (uint32_t)value->n_items};
         cell++->bytes = value->items.n;
         cell++->place = n;
         memcpy(ids, value->items.s + value->items.n - n, n);
         ids += padded(n);
-        shared->sent = value->items_end;
+        *sent = value->items_end;
     }
-    return record_exchange_sent(x, err);
+    return spool_add(&box->spool, member, bytes, size, err);
+}
+
+static const struct value_record *record_at(struct text records, size_t at)
+{
+    return (const void *)(records.s + at);
+}
+
+static enum status send_records(struct record_exchange *x, size_t member,
+                                struct text records, struct error *err)
+{
+    for (size_t first = 0, end = 0; first < records.n; first = end) {
+        while (end < records.n && end - first < SENT_BYTES)
+            end += record_at(records, end)->size;
+        buffer_add(record_exchange_to(x, member), records.s + first, end - first);
+        TRY(record_exchange_sent(x, err));
+    }
+    return ST_OK;
+}
+
+enum status counter_values_send(struct counter_values *v, struct counter_outbox *box,
+                                struct record_exchange *x, struct error *err)
+{
+    for (size_t m = 0; m < v->n_members; m++)
+        for (size_t chunk = 0; chunk < spool_n_chunks(&box->spool, m); chunk++) {
+            struct text records;
+            TRY(spool_read_chunk(&box->spool, m, chunk, &box->record, &records, err));
+            TRY(m == team_self(x->team) ? counter_values_take(v, m, records, err)
+                                        : send_records(x, m, records, err));
+        }
+    spool_close(&box->spool);
+    return ST_OK;
 }
 
 /* ---- receiving ---- */
@@ -237,11 +278,6 @@ static enum status keep_lists(struct counter_values *v, size_t from,
     return ST_OK;
 }
 
-static const struct value_record *record_at(struct text records, size_t at)
-{
-    return (const void *)(records.s + at);
-}
-
 enum status counter_values_take(void *arg, size_t from, struct text bytes,
                                 struct error *err)
 {
@@ -299,7 +335,7 @@ void counter_block_close(struct counter_block *b)
 static enum status read_block(const struct counter_values *v, size_t index,
                               struct counter_block *b, struct error *err)
 {
-    size_t n_families = v->spec.plan->n_families, n = COUNTER_BLOCK_ROWS * n_families;
+    size_t n_families = v->spec.n_families, n = COUNTER_BLOCK_ROWS * n_families;
     struct text records;
     b->index = SIZE_MAX;
     if (!b->records) b->records = mem_array(n, sizeof(const struct value_record *));
@@ -368,12 +404,12 @@ ALWAYS_INLINE void fetch_ahead(const struct counter_values *v,
 {
     const struct counter_plan *plan = v->spec.plan;
     if (row + RECORDS_AHEAD >= COUNTER_BLOCK_ROWS) return;
-    for (size_t k = 0; k < plan->n_families; k++) {
+    for (size_t k = 0; k < v->spec.n_families; k++) {
         const struct planned_family *f = &plan->families[k];
         const struct value_record *far =
-            b->records[(row + RECORDS_AHEAD) * plan->n_families + k];
+            b->records[(row + RECORDS_AHEAD) * v->spec.n_families + k];
         const struct value_record *near =
-            b->records[(row + LISTS_AHEAD) * plan->n_families + k];
+            b->records[(row + LISTS_AHEAD) * v->spec.n_families + k];
         if (far) fetch((struct text){(const char *)far, fixed_bytes(f)});
         if (!near || !f->n_lists) continue;
         const union value_cell *cell = (const void *)(near + 1);
@@ -396,13 +432,10 @@ enum status counter_values_get(const struct counter_values *v, uint64_t row,
         TRY(read_block(v, row / COUNTER_BLOCK_ROWS, b, err));
     fetch_ahead(v, b, row % COUNTER_BLOCK_ROWS);
     const struct value_record **records =
-        b->records + row % COUNTER_BLOCK_ROWS * plan->n_families;
-    for (size_t k = 0; k < plan->n_families; k++) {
-        const struct planned_family *f = &plan->families[k];
-        if (records[k]) TRY(set_fields(v, f, records[k], cells, fields, err));
-        if (!records[k])
-            for (size_t i = 0; i < f->family.n; i++)
-                fields[plan->asked[f->first + i]] = (struct raw_field){0};
-    }
+        b->records + row % COUNTER_BLOCK_ROWS * v->spec.n_families;
+    memset(fields, 0, plan->n * sizeof *fields);
+    for (size_t k = 0; k < v->spec.n_families; k++)
+        if (records[k])
+            TRY(set_fields(v, &plan->families[k], records[k], cells, fields, err));
     return ST_OK;
 }

@@ -8,14 +8,14 @@
 #define MTPS_DATA_COUNTERS_FINISHED_VALUES_H
 
 #include "data/counters/finished/plan.h"
+#include "data/counters/finished/lines.h"
 #include "data/counters/finished/record_exchange.h"
-
-enum { COUNTER_BLOCK_ROWS = 2048 };
 
 struct counter_values_spec {
     const struct counter_plan *plan;
     const struct team *team;
-    uint64_t n_rows; /* that this member has read */
+    uint64_t n_rows;   /* above the numbers of the rows that this member has read */
+    size_t n_families; /* of the plan, that may have values */
     /* [plan->n] in the order of asking, or NULL for texts. A list of COLUMN_KEYS is only hashes. */
     const enum column_use *uses;
 };
@@ -27,12 +27,22 @@ enum status counter_values_create(const struct counter_values_spec *spec,
                                   struct error *err) MUST_USE;
 void counter_values_destroy(struct counter_values *v);
 
-/* Sends the values of one family to the member in the row's tag. The exchange gives what it
- * receives to counter_values_take(), with `v` as its argument. */
-enum status counter_values_send(struct counter_values *v, struct record_exchange *x,
-                                size_t family, uint64_t tag,
+/* The values that one thread has worked out. Set the spool up, and zero the rest. */
+struct counter_outbox {
+    struct spool spool; /* a bin for each member */
+    uint64_t *sent; /* [plan->n][members] items_end of the last list for that member */
+    struct buffer record;
+};
+void counter_outbox_close(struct counter_outbox *box);
+/* Adds the values of one family, for the member in the row's tag. Threads may share `v`. */
+enum status counter_values_post(const struct counter_values *v,
+                                struct counter_outbox *box, size_t family, uint64_t tag,
                                 const struct counter_value *values,
                                 struct error *err) MUST_USE;
+/* Empties a box that has whole groups. The exchange gives what it receives to counter_values_take(), with `v`
+ * as its argument. */
+enum status counter_values_send(struct counter_values *v, struct counter_outbox *box,
+                                struct record_exchange *x, struct error *err) MUST_USE;
 team_take counter_values_take;
 /* Makes the values readable once the exchange has ended. */
 enum status counter_values_finish(struct counter_values *v, struct error *err) MUST_USE;

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "common/base/log.h"
+#include "common/base/containers/key_sort.h"
 #include "data/counters/followed/parts.h"
 
 /* So many older rows are usual in any delivery. */
@@ -15,11 +16,6 @@ static const double LATE_SHARE = 0.01;
 static const struct counter_record *record_at(struct text set, size_t at)
 {
     return (const void *)(set.s + at);
-}
-
-static bool is_prior(const struct counter_cfg *cfg, uint64_t key)
-{
-    return counter_learns_prior(cfg) && key == counter_prior_key(cfg);
 }
 
 bool followed_is_beyond_past(const struct followed_counts *c,
@@ -59,22 +55,76 @@ static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, dou
     return row;
 }
 
-static enum status put_states(struct counting x, const struct counter_snapshot *s,
-                              double horizon, struct error *err)
+void loaded_past_close(struct loaded_past *p)
+{
+    for (size_t i = 0; i < COUNTER_MOST_SNAPSHOTS; i++) group_table_close(&p->tables[i]);
+    p->cfg = NULL;
+}
+
+/* The snapshots may be fewer than at the first call, and are then the oldest ones. */
+static enum status load_past(struct loaded_past *p, const struct state_files *files,
+                             struct overlap *o, struct error *err)
+{
+    o->tables = p->tables + COUNTER_MOST_SNAPSHOTS - o->snapshots.n;
+    p->cfg = o->cfg;
+    for (size_t i = 0; i < o->snapshots.n; i++) {
+        const struct group_loading all = {files, &o->snapshots.v[i], ALL_POSITIONS, true};
+        struct group_table *t = &p->tables[COUNTER_MOST_SNAPSHOTS - 1 - i];
+        if (t->hashes.n && all.snapshots->n_blocks) continue;
+        group_table_begin(t, (struct counter_family){&p->cfg, 1},
+                          all.snapshots->is_by_key);
+        enum status st = group_table_load(t, &all, err);
+        if (st != ST_OK) loaded_past_close(p);
+        TRY(st);
+    }
+    return ST_OK;
+}
+
+static uint64_t key_of(const struct sorted_group *group)
+{
+    return group->hash;
+}
+
+KEY_SORT_DEFINE(sort_by_key, struct sorted_group, key_of)
+
+/* The order of the groups decides which are forgotten first, so a replay needs that of their keys. The prior
+ * has the index SIZE_MAX. */
+static struct sorted_group *list_by_key(const struct overlap *o, size_t *n)
+{
+    const struct group_table *t = o->tables;
+    const uint64_t seed = counter_key_begin(o->cfg->name);
+    struct sorted_group *v = mem_array(2 * (t->hashes.n + 1), sizeof *v);
+    *n = 0;
+    if (!v) return NULL;
+    for (size_t i = 0; i < t->hashes.n; i++)
+        if (group_table_get(t, i, 0).state.n)
+            v[(*n)++] = (struct sorted_group){group_table_key(t, i, seed), i};
+    if (overlap_newest(o)->prior.n)
+        v[(*n)++] = (struct sorted_group){counter_prior_key(o->cfg), SIZE_MAX};
+    sort_by_key(v, v + *n, *n);
+    return v;
+}
+
+static enum status put_states(struct counting x, const struct overlap *o, double horizon,
+                              struct error *err)
 {
     const struct counter_cut cut = {INFINITY, horizon};
     struct counter_walk walk = {0};
     struct buffer folded = {0};
-    enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < s->n; i++) {
-        struct text state = counter_snapshot_state(s, i);
-        if (!is_prior(x.cfg, s->keys[i])) {
+    size_t n;
+    struct sorted_group *groups = list_by_key(o, &n);
+    enum status st = groups ? ST_OK : mem_error(err, "counters", o->tables->hashes.n);
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        struct text state = overlap_newest(o)->prior;
+        if (groups[i].index != SIZE_MAX) {
+            state = group_table_get(o->tables, groups[i].index, 0).state;
             buffer_clear(&folded);
             st = counter_state_cut(&walk, x.cfg, state, cut, &folded, err);
             state = (struct text){folded.text, folded.n};
         }
-        if (st == ST_OK) st = counting_put(x, s->keys[i], ROLE_OWN, state, err);
+        if (st == ST_OK) st = counting_put(x, groups[i].hash, ROLE_OWN, state, err);
     }
+    mem_free(groups);
     counter_walk_close(&walk);
     buffer_close(&folded);
     return st;
@@ -201,9 +251,9 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     /* Release 0.5.0 left out the snapshots whose rows it read again. */
     if (times->era < found->n) found->n = times->era;
     if (!found->n) found->v[found->n++] = counter_snapshot_empty();
+    TRY(load_past(&c->pasts[d->x.counter], d->past->files, &d->overlap, err));
     TRY(find_verdict(d, set, err));
-    if (is_first)
-        TRY(put_states(d->x, overlap_newest(&d->overlap), earliest_time(set), err));
+    if (is_first) TRY(put_states(d->x, &d->overlap, earliest_time(set), err));
     if (is_first && d->x.layer == &c->committed) warn_if_inexact(&d->overlap, set);
     recall_prior(d->x, d->out);
     for (size_t at = 0; at < set.n; at += record_at(set, at)->size)
@@ -216,6 +266,7 @@ enum status followed_divide(struct followed_counts *c, struct counting x, struct
 {
     warn_of_overlap(c, x, set);
     if (followed_is_beyond_past(c, &x.layer->times[x.counter])) {
+        if (x.layer == &c->committed) loaded_past_close(&c->pasts[x.counter]);
         out->sets[ROLE_OWN] = set;
         recall_prior(x, out);
         if (counter_learns_prior(x.cfg))

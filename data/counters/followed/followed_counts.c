@@ -29,6 +29,7 @@ static enum status set_up(struct followed_counts *c, struct error *err)
     if (n >= GROUP_DROPPED / OWNERS_PER_COUNTER)
         return error_set(err, ST_USAGE,
                          "data.counters has too many entries for --follow");
+    ARENA_ARRAY(&c->arena, c->pasts, c->data->n_counters);
     ARENA_ARRAY(&c->arena, c->definitions, n + 1);
     ARENA_ARRAY(&c->arena, c->loaded_definitions, n + 1);
     ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
@@ -64,6 +65,8 @@ enum status followed_counts_create(const struct data_cfg *data,
 void followed_counts_destroy(struct followed_counts *c)
 {
     if (!c) return;
+    for (size_t i = 0; c->pasts && i < c->data->n_counters; i++)
+        loaded_past_close(&c->pasts[i]);
     group_log_close(&c->committed.groups);
     group_log_close(&c->ended.groups);
     group_log_close(&c->current.groups);

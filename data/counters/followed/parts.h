@@ -17,6 +17,7 @@
 #include "data/counters/followed/followed_counts.h"
 #include "data/counters/followed/group_log.h"
 #include "data/counters/overlap.h"
+#include "data/counters/stored/group_table.h"
 
 /* What time it is for one counter, by its own `time`. Checkpoints store it. */
 struct counter_times {
@@ -43,6 +44,13 @@ struct counted_value {
     uint32_t n_items, item_bytes;
 };
 
+/* The groups of a counter's snapshots, while it has not passed their rows. */
+struct loaded_past {
+    const struct counter_cfg *cfg;                     /* NULL: they are not loaded */
+    struct group_table tables[COUNTER_MOST_SNAPSHOTS]; /* the oldest last */
+};
+void loaded_past_close(struct loaded_past *p);
+
 struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
@@ -50,6 +58,7 @@ struct followed_counts {
     /* [data->n_counters] Those under which the groups are loaded. One that differs is reset after
      * the counter's first delivery. */
     uint64_t *loaded_definitions;
+    struct loaded_past *pasts; /* [data->n_counters] */
     struct followed_layer committed, ended, current;
     size_t ended_bytes;  /* of the changes that `ended` has */
     bool is_accepting;   /* followed_counts_commit_accepted() is at work */

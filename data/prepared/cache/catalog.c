@@ -266,12 +266,13 @@ static bool must_go(const struct catalog_trim *trim, time_t used)
 }
 
 /* The hashes of raw files are tiny, and spare the remaining data sets a new parse. Text
- * that a command has produced may be open in a running job. */
+ * that a command has produced may be open in a running job, and so may the states of counters. */
 static bool is_still_useful(const struct cached_file *f, bool busy)
 {
     const char *suffix = strrchr(f->name, '.');
     if (!suffix) return false;
-    return !strcmp(suffix, ".contents") || (busy && !strcmp(suffix, ".rows"));
+    return !strcmp(suffix, ".contents") ||
+           (busy && (!strcmp(suffix, ".rows") || !strcmp(suffix, ".states")));
 }
 
 /* Files that no data set uses go first, and then the data sets. */

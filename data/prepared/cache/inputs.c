@@ -199,6 +199,17 @@ static void pack_files(const struct dataset_spec *spec, const char *const *paths
     }
 }
 
+/* The sources that come before this one. Of training files that are gone, only the newer ones are read. */
+static size_t list_earlier(const struct data_cfg *data, const struct source_cfg *source,
+                           const struct source_cfg *out[COUNTER_MOST_EARLIER])
+{
+    const struct counter_past *past = data->counter_past;
+    size_t n = counter_earlier_sources(data, source, out);
+    if (!n || out[0] != &data->train || !past || !past->stand_in.are_files_gone) return n;
+    out[0] = past->stand_in.newer ? past->stand_in.newer : out[--n];
+    return n;
+}
+
 static enum status pack_side_files(const struct dataset_spec *spec, struct buffer *out,
                                    size_t *n_all, struct error *err)
 {
@@ -213,7 +224,7 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         *n_all += n;
     }
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
-    for (size_t i = counter_earlier_sources(data, spec->source, earlier); i--;) {
+    for (size_t i = list_earlier(data, spec->source, earlier); i--;) {
         const char **files;
         size_t n;
         enum status st = raw_expand(earlier[i], &files, &n, err);
@@ -241,7 +252,7 @@ static enum status hash_meaning(const struct dataset_spec *spec, struct source_h
     /* A counter depends on the rows of all files, and on those that come before them. */
     if (!counters_read_earlier_rows(data)) return ST_OK;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
-    for (size_t i = counter_earlier_sources(data, spec->source, earlier); i--;) {
+    for (size_t i = list_earlier(data, spec->source, earlier); i--;) {
         inputs_hash_form(h, earlier[i]);
         TRY(add_files(spec, earlier[i], h, &parquet, err));
     }
@@ -299,7 +310,12 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
 static void hash_earlier_runs(const struct dataset_spec *spec, struct source_hash *h)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
-    if (!data->counter_past || !data->counter_past->hash) return;
+    const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
+    if (!data->counter_past) return;
+    const struct text stand_in = data->counter_past->stand_in.snapshots;
+    if (stand_in.n && counter_earlier_sources(data, spec->source, earlier))
+        source_hash_add(h, stand_in.s, stand_in.n);
+    if (!data->counter_past->hash) return;
     const uint64_t past[] = {data->counter_past->hash,
                              counter_earlier_runs(data, spec->source).n};
     source_hash_add(h, past, sizeof past);

@@ -405,8 +405,8 @@ static enum status count(struct preparation *p, const struct team *team,
     TRY(team_agree(team, arena_status(&p->arena, "input files", err), err));
     for (size_t i = 0; i < in->n_files; i++) all.files[i] = in->files[i].path;
     choose_own(p, team_size(team), ALL_RANGES);
-    const struct raw_assignment assignment = {team,     &all,           p->own,
-                                              p->n_own, count_progress, p};
+    const struct raw_assignment assignment = {
+        team, &all, p->own, p->n_own, count_progress, p, p->spec->threads};
     TRY(team_agree(team, open_parsers(p, err), err));
     TRY(parsers_count(p->parsers, &assignment, p->cut, err));
     /* One worker's stale copy of a file would spoil the counters of all. */

@@ -8,21 +8,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/arena_cleanup.h"
 #include "common/base/hash.h"
-#include "common/base/log.h"
 #include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "data/counters/arithmetic/key.h"
-#include "data/prepared/fit/mark_columns.h"
-#include "data/prepared/rows/packed.h"
+#include "data/counters/stored/rewrite.h"
 
 #define BEFORE_ARRAY "counters_before"
 #define AFTER_ARRAY "counters_after"
 
-static const uint64_t STATES_MARK = 0x3274736170; /* "past2" */
-
-/* At 32 bytes each with their marks, and the ids of lists. */
-enum { MOST_PENDING_EVENTS = 1 << 21 };
+static const uint64_t STATES_MARK = 0x3374736170;   /* "past3" */
+static const uint64_t RELEASED_MARK = 0x3274736170; /* "past2", up to release 0.7.0 */
 
 /* ---- the past ---- */
 
@@ -70,9 +67,12 @@ static void renew_past(struct carried *c)
     const struct text snapshots = c->before.snapshots;
     const struct erased_ids *e = &c->erased;
     struct counter_past *p = &c->past;
-    *p = (struct counter_past){snapshots, e->n ? is_skipped : NULL,
-                               c,         -(double)INFINITY,
-                               0,         counter_past_columns(snapshots)};
+    *p = (struct counter_past){.snapshots = snapshots,
+                               .skips = e->n ? is_skipped : NULL,
+                               .arg = c,
+                               .until = -(double)INFINITY,
+                               .columns = counter_past_columns(snapshots),
+                               .files = &c->files};
     if (!counters_read_earlier_rows(c->data)) return;
     p->until = fmax(p->until, carried_latest(c->data, snapshots));
     if (snapshots.n) p->hash = hash_bytes(snapshots.s, snapshots.n, 0) | 1;
@@ -84,10 +84,17 @@ static void renew_past(struct carried *c)
     }
 }
 
+static void close_files(void *carried)
+{
+    struct carried *c = carried;
+    state_files_close(&c->files);
+    counter_keeper_clear(&c->keeper);
+}
+
 enum status carried_create(struct data_cfg *data, struct arena *arena,
                            struct carried **out, struct error *err)
 {
-    struct carried *c = arena_take(arena, 1, sizeof *c);
+    struct carried *c = arena_take_with_cleanup(arena, sizeof *c, close_files);
     if (!c) return mem_error(err, "the states of counters", sizeof *c);
     *c = (struct carried){.data = data, .arena = arena};
     renew_past(c);
@@ -135,21 +142,118 @@ void carried_follow(struct carried *c)
     renew_past(c);
 }
 
+enum status carried_stand_in(struct carried *c, struct list_cfg newer_files,
+                             bool are_files_gone, struct error *err)
+{
+    const struct source_cfg *train = &c->data->train;
+    struct source_cfg *newer = arena_take(c->arena, 1, sizeof *newer);
+    if (!newer) return mem_error(err, "the states of counters", sizeof *newer);
+    *newer = *train;
+    newer->files = newer_files;
+    /* A command may give other rows each time. */
+    if (c->after.snapshots.n && !source_is_command(train))
+        c->past.stand_in = (struct counter_stand_in){
+            c->after.snapshots, true, newer_files.n ? newer : NULL, are_files_gone};
+    return ST_OK;
+}
+
+bool carried_is_computed(const struct raw_columns *columns, const struct counter_cfg *cfg)
+{
+    for (size_t i = 0; i < columns->n; i++)
+        if (!strcmp(columns->names[i], cfg->name))
+            return columns->owner[i] == COLUMN_OF_COUNTER;
+    return false;
+}
+
+/* ---- files ---- */
+
+enum status carried_open_writer(const struct carried *c, struct state_writer *out,
+                                struct error *err)
+{
+    return state_writer_open(state_files_temporary_folder(c->data), false, out, err);
+}
+
+static bool needs_file(const struct carried *c, const struct state_file *f)
+{
+    return counter_past_uses_file(c->before.snapshots, f->id) ||
+           counter_past_uses_file(c->after.snapshots, f->id);
+}
+
+void carried_trim_files(struct carried *c)
+{
+    for (size_t i = c->files.n; i--;)
+        if (!needs_file(c, &c->files.v[i])) state_files_remove(&c->files, i);
+}
+
+uint64_t carried_bytes(const struct carried *c)
+{
+    uint64_t bytes = c->before.stored.n + c->after.stored.n;
+    for (size_t i = 0; i < c->files.n; i++)
+        if (needs_file(c, &c->files.v[i])) bytes += c->files.v[i].bytes;
+    return bytes;
+}
+
 /* ---- checkpoints ---- */
+
+static enum status open_files(struct carried *c, struct ckpt *ckpt, struct error *err)
+{
+    for (size_t i = 0; i < ckpt_n_files(ckpt); i++) {
+        const struct ckpt_file_info *info = ckpt_file(ckpt, i);
+        struct state_file file = {.bytes = info->bytes, .fd = -1};
+        if (!ckpt_attachment_id(info->name, &file.id)) continue;
+        memcpy(file.sha256, info->sha256, sizeof file.sha256);
+        snprintf(file.path, sizeof file.path, "%s/%s", ckpt_path(ckpt), info->name);
+        TRY(state_files_add(&c->files, &file, err));
+    }
+    return ST_OK;
+}
+
+/* The bytes after the mark. Their s is NULL if there is no such array with this mark. */
+static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t mark)
+{
+    const struct named_array *a = ckpt_find_state(ckpt, name);
+    if (!a || a->type != DTYPE_U8 || a->rows < sizeof mark ||
+        memcmp(a->data, &mark, sizeof mark) != 0)
+        return (struct text){0};
+    return (struct text){(const char *)a->data + sizeof mark, a->rows - sizeof mark};
+}
+
+/* ST_DATA if they are malformed. A followed job may have changed its counters, so the checkpoint's own say what the
+ * states are. */
+static enum status convert_released(struct carried *c, struct ckpt *ckpt,
+                                    struct carried_states *out, struct error *err)
+{
+    struct settings *then;
+    struct state_writer writer;
+    struct buffer past = {0};
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
+    const struct released_past released = {
+        &then->data,
+        {marked_array(ckpt, BEFORE_ARRAY, RELEASED_MARK),
+         marked_array(ckpt, AFTER_ARRAY, RELEASED_MARK)}};
+    enum status st = carried_open_writer(c, &writer, err);
+    if (st == ST_OK) {
+        st = counter_past_of_released(&released, out == &c->after, &writer, &past, err);
+        st = state_writer_close(&writer, st, &past, &c->files, err);
+    }
+    if (st == ST_OK)
+        st = carried_set_states(c, out, (struct text){past.text, past.n}, err);
+    buffer_close(&past);
+    settings_destroy(then);
+    return st;
+}
 
 static enum status read_states(struct carried *c, struct ckpt *ckpt, const char *name,
                                struct carried_states *out, struct error *err)
 {
-    const struct named_array *a = ckpt_find_state(ckpt, name);
-    if (!a) return ST_OK;
-    bool has_mark = a->type == DTYPE_U8 && a->rows >= sizeof STATES_MARK &&
-                    !memcmp(a->data, &STATES_MARK, sizeof STATES_MARK);
-    if (has_mark) {
-        const struct text snapshots = {(const char *)a->data + sizeof STATES_MARK,
-                                       a->rows - sizeof STATES_MARK};
-        if (counter_past_is_valid(c->data, snapshots))
-            return carried_set_states(c, out, snapshots, err);
-    }
+    if (!ckpt_find_state(ckpt, name)) return ST_OK;
+    const struct text snapshots = marked_array(ckpt, name, STATES_MARK);
+    if (snapshots.s && counter_past_is_valid(snapshots))
+        return carried_set_states(c, out, snapshots, err);
+    enum status st = marked_array(ckpt, name, RELEASED_MARK).s
+                         ? convert_released(c, ckpt, out, err)
+                         : ST_DATA;
+    if (st != ST_DATA) return st;
     return error_set(err, ST_NOINPUT, "%s: the array '%s' is damaged", ckpt_path(ckpt),
                      name);
 }
@@ -157,18 +261,9 @@ static enum status read_states(struct carried *c, struct ckpt *ckpt, const char 
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err)
 {
     TRY(ckpt_read_state(ckpt, err));
+    TRY(open_files(c, ckpt, err));
     TRY(read_states(c, ckpt, BEFORE_ARRAY, &c->before, err));
     TRY(read_states(c, ckpt, AFTER_ARRAY, &c->after, err));
-    return carried_set_erased(c, ckpt_erased_ids(ckpt), err);
-}
-
-enum status carried_attach(struct settings *s, struct ckpt *ckpt, struct error *err)
-{
-    struct carried *c = NULL;
-    if (!counters_read_earlier_rows(&s->data)) return ST_OK;
-    TRY(ckpt_read_state(ckpt, err));
-    TRY(carried_create(&s->data, s->arena, &c, err));
-    TRY(read_states(c, ckpt, BEFORE_ARRAY, &c->before, err));
     return carried_set_erased(c, ckpt_erased_ids(ckpt), err);
 }
 
@@ -185,320 +280,21 @@ size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_AR
     return n + ckpt_erased_arrays(c->erased, out + n);
 }
 
-/* ---- several workers ---- */
-
-static enum status take_shared(struct carried *c, const struct buffer *packed,
-                               struct error *err)
-{
-    struct unpacker u = unpacker_of(packed);
-    const struct text snapshots = unpack_text(&u);
-    struct erased_ids erased = {.n = unpack_u64(&u)};
-    erased.fingerprints = unpack(&u, erased.n, sizeof *erased.fingerprints);
-    erased.until = unpack(&u, erased.n, sizeof *erased.until);
-    assert(erased.fingerprints && erased.until);
-    if (snapshots.n) TRY(carried_set_states(c, &c->before, snapshots, err));
-    return carried_set_erased(c, erased, err);
-}
-
-enum status carried_share(struct carried *c, const struct team *team, struct error *err)
-{
-    const struct erased_ids *e = &c->erased;
-    struct buffer packed = {0};
-    if (team_size(team) == 1) return ST_OK;
-    pack_text(&packed, c->before.snapshots.s, c->before.snapshots.n);
-    pack_u64(&packed, e->n);
-    pack(&packed, e->fingerprints, e->n * sizeof *e->fingerprints);
-    pack(&packed, e->until, e->n * sizeof *e->until);
-    enum status st = team_tell(team, &packed, err);
-    if (st == ST_OK)
-        st =
-            team_agree(team, team_self(team) ? take_shared(c, &packed, err) : ST_OK, err);
-    buffer_close(&packed);
-    return st;
-}
-
-/* ---- counting the training files ---- */
-
-bool carried_is_computed(const struct raw_columns *columns, const struct counter_cfg *cfg)
-{
-    for (size_t i = 0; i < columns->n; i++)
-        if (!strcmp(columns->names[i], cfg->name))
-            return columns->owner[i] == COLUMN_OF_COUNTER;
-    return false;
-}
-
-struct counting_files {
-    const struct finished_counts_states *spec;
-    struct buffer *groups;        /* [data->n_counters] of this member */
-    struct buffer *marks;         /* the same */
-    struct snapshot_times *times; /* [spec->n] */
-    struct text columns;          /* of the marks */
-    struct buffer gathered, gathered_marks;
-    uint64_t most_bytes; /* that the leader gathers */
-    uint64_t own_bytes;  /* of this member's groups, whether they are kept or not */
-    uint64_t all_bytes;
-};
-
-static enum status list_group(void *arg, size_t counter, uint64_t key, struct text state,
-                              struct error *err)
-{
-    struct counting_files *g = arg;
-    g->own_bytes += sizeof key + state.n;
-    if (g->own_bytes > g->most_bytes) return ST_OK;
-    counter_groups_add(&g->groups[counter], key, state);
-    return packed_status(&g->groups[counter], "the states of counters", err);
-}
-
-static enum status list_mark(void *arg, size_t counter, struct counter_mark mark,
-                             struct error *err)
-{
-    struct counting_files *g = arg;
-    g->own_bytes += sizeof mark;
-    if (g->own_bytes > g->most_bytes) return ST_OK;
-    buffer_add(&g->marks[counter], &mark, sizeof mark);
-    return packed_status(&g->marks[counter], "the states of counters", err);
-}
-
-static void add_own_bytes(void *counting, void *sum)
-{
-    *(uint64_t *)sum += ((const struct counting_files *)counting)->own_bytes;
-}
-
-static enum status tell_progress(void *arg, double bytes, uint64_t rows,
-                                 struct error *err)
-{
-    const struct finished_counts_states *spec = ((struct counting_files *)arg)->spec;
-    return spec->progress ? spec->progress(spec->arg, bytes, rows, err) : ST_OK;
-}
-
-static enum status gather_groups(void *gathered, UNUSED size_t from, struct text groups,
-                                 struct error *err)
-{
-    if (groups.n) buffer_add(gathered, groups.s, groups.n);
-    return packed_status(gathered, "the states of counters", err);
-}
-
-static size_t count_kept(const struct counter_cfg *cfg, const struct counter_snapshot *s,
-                         double until)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < s->n; i++) {
-        struct counter_kept kept =
-            counter_kept_begin(cfg, s, s->keys[i], (struct text){0});
-        struct counter_mark mark;
-        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
-            n += e.time <= until;
-    }
-    return n;
-}
-
-/* Rows are read again in bulk. A few repeats among many late rows may be rows that look alike. */
-static void warn_of_few_repeats(const struct counter_cfg *cfg,
-                                const struct counter_snapshot *before,
-                                const struct counter_snapshot *after, size_t n_repeated)
-{
-    if (!n_repeated || n_repeated == before->marks.n) return;
-    double until = before->times.latest;
-    if (count_kept(cfg, after, until) <= count_kept(cfg, before, until) + n_repeated)
-        return;
-    log_line(
-        LOG_WARN, "hot",
-        "hot start: counter/%s skips %zu rows as repeats, because the earlier run had rows "
-        "with the same time, ids and labels; if they are new rows, log more precise times",
-        cfg->name, n_repeated);
-}
-
-static enum status add_snapshot(struct counting_files *g, size_t i, struct buffer *out,
+enum status carried_attachments(struct carried *c, struct arena *arena,
+                                const struct ckpt_attachment **out, size_t *n,
                                 struct error *err)
 {
-    const struct counter_past *past = g->spec->data->counter_past;
-    const struct counter_cfg *cfg = &g->spec->data->counters[g->spec->which[i]];
-    const struct counter_snapshots earlier =
-        counter_past_find(past ? past->snapshots : (struct text){0}, cfg);
-    const struct text groups = {g->gathered.text, g->gathered.n};
-    struct counter_marks marks;
-    const struct counter_snapshot *last = earlier.n ? &earlier.v[earlier.n - 1] : NULL;
-    size_t n_own = g->gathered_marks.n / sizeof *marks.v, begin = out->n;
-    TRY(counter_marks_unite(&g->gathered_marks, g->columns, last, &marks, err));
-    TRY(counter_past_add(cfg, g->times[i], groups, marks, out, err));
-    if (!last || !counter_snapshot_has_columns(last, g->columns)) return ST_OK;
-    const struct counter_snapshots made =
-        counter_past_find((struct text){out->text + begin, out->n - begin}, cfg);
-    warn_of_few_repeats(cfg, last, made.v, n_own + last->marks.n - marks.n);
-    return ST_OK;
-}
-
-static enum status move_to_leader(const struct team *team, struct buffer *own,
-                                  struct buffer *all, struct error *err)
-{
-    buffer_clear(all);
-    TRY(team_gather(team, own, gather_groups, all, err));
-    buffer_close(own);
-    return ST_OK;
-}
-
-static enum status count_files(struct counting_files *g, struct buffer *out,
-                               struct error *err)
-{
-    const struct finished_counts_states *asked = g->spec;
-    const struct source_cfg *train = &asked->data->train;
-    const struct finished_counts_states spec = {.data = asked->data,
-                                                .which = asked->which,
-                                                .n = asked->n,
-                                                .sources = &train,
-                                                .n_sources = 1,
-                                                .team = asked->team,
-                                                .most_pending = MOST_PENDING_EVENTS,
-                                                .take = list_group,
-                                                .take_mark = list_mark,
-                                                .columns = g->columns,
-                                                .progress = tell_progress,
-                                                .arg = g};
-    TRY(finished_counts_final_states(&spec, g->times, err));
-    TRY(team_fold(spec.team, &g->all_bytes, sizeof g->all_bytes, add_own_bytes, g, err));
-    if (g->all_bytes > g->most_bytes) return ST_OK;
-    for (size_t i = 0; i < spec.n; i++) {
-        TRY(move_to_leader(spec.team, &g->groups[spec.which[i]], &g->gathered, err));
-        TRY(move_to_leader(spec.team, &g->marks[spec.which[i]], &g->gathered_marks, err));
-        enum status st = team_self(spec.team) ? ST_OK : add_snapshot(g, i, out, err);
-        TRY(team_agree(spec.team, st, err));
+    struct ckpt_attachment *v = arena_take(arena, c->files.n + 1, sizeof *v);
+    if (!v) return mem_error(err, "the states of counters", c->files.n * sizeof *v);
+    *out = v;
+    *n = 0;
+    for (size_t i = 0; i < c->files.n; i++) {
+        struct state_file *f = &c->files.v[i];
+        if (!needs_file(c, f)) continue;
+        if (!*f->sha256)
+            TRY(open_file_sha256(f->fd, "the states of counters", f->sha256, err));
+        v[*n] = (struct ckpt_attachment){.id = f->id, .bytes = f->bytes, .fd = f->fd};
+        memcpy(v[(*n)++].sha256, f->sha256, SHA256_HEX);
     }
     return ST_OK;
-}
-
-/* Sets *bytes to the size of the states, and appends nothing if that exceeds `most_bytes`. */
-static enum status count_up_to(const struct finished_counts_states *spec,
-                               const struct buffer *columns, uint64_t most_bytes,
-                               struct buffer *out, uint64_t *bytes, struct error *err)
-{
-    size_t n = spec->data->n_counters;
-    struct counting_files g = {.spec = spec,
-                               .most_bytes = most_bytes,
-                               .columns = {columns->text, columns->n},
-                               .marks = mem_zeroed(n + 1, sizeof *g.marks),
-                               .groups = mem_zeroed(n + 1, sizeof *g.groups),
-                               .times = mem_zeroed(n + 1, sizeof *g.times)};
-    enum status st =
-        g.groups && g.marks && g.times ? ST_OK : mem_error(err, "counters", n);
-    st = team_agree(spec->team, st, err);
-    if (st == ST_OK) st = count_files(&g, out, err);
-    for (size_t i = 0; g.groups && i < n; i++) buffer_close(&g.groups[i]);
-    for (size_t i = 0; g.marks && i < n; i++) buffer_close(&g.marks[i]);
-    mem_free(g.groups);
-    mem_free(g.marks);
-    buffer_close(&g.gathered_marks);
-    mem_free(g.times);
-    buffer_close(&g.gathered);
-    *bytes = g.all_bytes;
-    return st;
-}
-
-enum status carried_count(const struct settings *s,
-                          const struct finished_counts_states *spec, struct buffer *out,
-                          struct error *err)
-{
-    uint64_t bytes;
-    struct buffer columns = {0};
-    enum status st = mark_columns_find(s, spec, &columns, err);
-    if (st == ST_OK) st = count_up_to(spec, &columns, UINT64_MAX, out, &bytes, err);
-    buffer_close(&columns);
-    return st;
-}
-
-/* ---- the cache ---- */
-
-static void name_in_cache(const struct carried *c,
-                          const struct finished_counts_states *spec,
-                          const struct buffer *columns, const char *digest,
-                          char out[PATH_MAX])
-{
-    uint64_t h = hash_pair(c->past.hash, hash_pair(STATES_MARK, MOST_PENDING_EVENTS));
-    if (columns->n) h = hash_bytes(columns->text, columns->n, h);
-    for (size_t i = 0; i < spec->n; i++)
-        h = hash_pair(h, counter_definition(&c->data->counters[spec->which[i]]));
-    snprintf(out, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".states", c->data->cache,
-             hash_bytes(digest, strlen(digest), 0), h);
-}
-
-/* A file of the cache is the snapshots and their checksum. One that is of no use is ignored. */
-static void recall(struct carried *c, const char *path)
-{
-    char *bytes;
-    size_t n;
-    uint64_t sum;
-    if (file_read_all(path, &bytes, &n, SIZE_MAX / 2, NULL) != ST_OK) return;
-    const struct text snapshots = {bytes, n >= sizeof sum ? n - sizeof sum : 0};
-    sum = hash_bytes(snapshots.s, snapshots.n, STATES_MARK);
-    bool is_sound = n >= sizeof sum && !memcmp(&sum, bytes + snapshots.n, sizeof sum) &&
-                    counter_past_is_valid(c->data, snapshots);
-    if (is_sound && carried_set_states(c, &c->after, snapshots, NULL) != ST_OK)
-        log_line(LOG_DEBUG, "prepare", "%s does not fit into memory", path);
-    mem_free(bytes);
-}
-
-static void remember(const char *path, struct buffer *snapshots)
-{
-    struct error why;
-    uint64_t sum = hash_bytes(snapshots->text, snapshots->n, STATES_MARK);
-    buffer_add(snapshots, &sum, sizeof sum);
-    if (!snapshots->failed &&
-        file_write_atomic(path, snapshots->text, snapshots->n, &why) != ST_OK)
-        log_line(LOG_DEBUG, "prepare", "cannot cache the states of counters: %s",
-                 why.text);
-}
-
-static void add_own_answer(void *carried, void *is_known)
-{
-    *(bool *)is_known |= ((const struct carried *)carried)->after.stored.n > 0;
-}
-
-static void log_left_out(uint64_t bytes)
-{
-    log_line(LOG_INFO, "prepare",
-             "the states of the counters take %.1f MiB, which is more than "
-             "data.join_memory, so checkpoints leave them out; a hot start from "
-             "this run will count them from its training files",
-             (double)bytes / (1 << 20));
-}
-
-static enum status finish_with(struct carried *c,
-                               const struct finished_counts_states *spec,
-                               const struct buffer *columns, const char *digest,
-                               struct error *err)
-{
-    bool leads = !team_self(spec->team), is_known = false;
-    char path[PATH_MAX] = "";
-    if (leads && digest && spec->n) name_in_cache(c, spec, columns, digest, path);
-    if (*path) recall(c, path);
-    TRY(team_fold(spec->team, &is_known, sizeof is_known, add_own_answer, c, err));
-    if (is_known) return ST_OK;
-    struct buffer snapshots = {0};
-    uint64_t bytes;
-    enum status st =
-        count_up_to(spec, columns, c->data->join_memory, &snapshots, &bytes, err);
-    if (st == ST_OK && bytes > c->data->join_memory) {
-        if (leads) log_left_out(bytes);
-        return ST_OK;
-    }
-    const struct text all = {snapshots.text, snapshots.n};
-    if (st == ST_OK)
-        st = team_agree(spec->team,
-                        leads ? carried_set_states(c, &c->after, all, err) : ST_OK, err);
-    if (st == ST_OK && *path) remember(path, &snapshots);
-    buffer_close(&snapshots);
-    return st;
-}
-
-enum status carried_finish(struct carried *c, const struct settings *s,
-                           const struct finished_counts_states *spec, const char *digest,
-                           struct error *err)
-{
-    bool is_known = false;
-    TRY(team_fold(spec->team, &is_known, sizeof is_known, add_own_answer, c, err));
-    if (is_known) return ST_OK;
-    struct buffer columns = {0};
-    enum status st = mark_columns_find(s, spec, &columns, err);
-    if (st == ST_OK) st = finish_with(c, spec, &columns, digest, err);
-    buffer_close(&columns);
-    return st;
 }

@@ -69,8 +69,8 @@ static enum status count(struct counting *c, struct error *err)
         inputs_join_ranges(in, c->cut);
         TRY(team_agree(team, choose_ranges(c, err), err));
         const struct raw_ranges all = {c->files, in->n_files, in->ranges, in->n_ranges};
-        const struct raw_assignment own = {team,     &all,          c->own,
-                                           c->n_own, tell_progress, c};
+        const struct raw_assignment own = {
+            team, &all, c->own, c->n_own, tell_progress, c, in->spec->threads};
         TRY(parsers_count(c->d->counted, &own, c->cut, err));
     } while (memchr(c->cut, true, in->n_files));
     return ST_OK;

@@ -58,11 +58,26 @@ bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *
     return true;
 }
 
+/* A run keeps the columns that the first training of data.holdout needs, so that both have the same segments. It
+ * does without if one of them could make a row bad. */
+static enum status add_holdout(struct choice *c, const struct data_cfg *d,
+                               struct error *err)
+{
+    const size_t before = c->n;
+    if (add_filter(c, &d->holdout, NULL) == ST_NOMEM)
+        return mem_error(err, "kept columns", 0);
+    for (size_t i = before; i < c->n; i++)
+        if (c->v[i].strict) c->n = before;
+    return ST_OK;
+}
+
 static enum status add_filters(struct choice *c, const struct data_cfg *d,
                                const struct source_cfg *source, struct error *err)
 {
     const struct source_cfg *all[] = {&d->train, &d->eval, &d->valid.source};
     TRY(add_filter(c, &source->where, err));
+    if (source == &d->train && !c->is_followed && !d->one_pass)
+        TRY(add_holdout(c, d, err));
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         /* newest() finds its limit in the training rows, also for other files. */
         const char *where = all[i]->where.text;

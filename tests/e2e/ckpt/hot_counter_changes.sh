@@ -77,21 +77,24 @@ expect_exit 0 "a later change" train job log --follow "${declared[@]}" --set 'da
 check "is not excused" grep -q 'counter/clicks is restarted.*{counter/clicks: counter/clicks}' "$err"
 same "so the counter begins anew" "$(counted log/d.csv | field 2)" "$(served job | field 2)"
 
-# ---- states that are counted again from the files
+# ---- states that are larger than the memory for counting
 no_join=(--set data.joins=null --set 'data.counters.2.of=ts > 0')
 mkdir days
 rows 0 300 >days/a.csv
 rows 300 603 >days/b.csv
 expect_exit 0 "a run with little memory" train small days --set hot_start=null \
     --set data.join_memory=20KiB "${no_join[@]}" --set data.cache=small-cache
-check "leaves the states out" grep -q 'leave them out' "$err"
+# Release 0.7.0 made runs/stateless with the same command, and left the states out. So they are counted from the files.
+tar -xmf "$TOP/tests/e2e/ckpt/released/stateless.tar.zst"
 rows 2000 2100 >days/c.csv
-expect_exit 0 "a file is added to its folder" hot added small next "${no_join[@]}"
+expect_exit 0 "a file is added to its folder" hot added stateless next "${no_join[@]}"
 same "and is not counted" "$(counted old/a.csv next/b.csv)" "$(served added)"
 mv days/c.csv days/a.csv
-expect_exit 0 "a file is replaced" hot replaced small next "${no_join[@]}"
+expect_exit 0 "a file is replaced" hot replaced stateless next "${no_join[@]}"
 check "which is said" grep -q 'lack the rows of 1 of .*a.csv' "$err"
 same "and the other one counts" "$(counted days/b.csv next/b.csv)" "$(served replaced)"
+expect_exit 0 "a checkpoint of this release needs neither" hot stored small next "${no_join[@]}"
+same "and has all their rows" "$(counted old/a.csv next/b.csv)" "$(served stored)"
 
 # ---- a rollback in a running job whose model has no table
 cp -r old live

@@ -45,10 +45,11 @@ same "to the same bits" "$(digest d3)" "$(digest paused)"
 expect_exit 0 "it is published" hot d3 d2 today3.csv --publish versions --set publish.with_counters=true
 "$MTPS" predict --bundle versions -i ask.csv --keep "$counters" -o all.version.kept.csv -q
 
-# ---- states that are too large for a checkpoint
-expect_exit 0 "a run with little memory" hot small d1 day2.csv --set data.join_memory=20KiB --set data.cache=small-cache
-check "leaves the states out" grep -q 'checkpoints leave them out' "$err"
-expect_exit 0 "the next day counts them from the files" hot recounted small day3.csv
+# ---- states that are larger than the memory for counting
+cp day2.csv today2.csv
+expect_exit 0 "a run with little memory" hot small d1 today2.csv --set data.join_memory=20KiB --set data.cache=small-cache
+rm -r today2.csv small-cache
+expect_exit 0 "the next day needs only its checkpoint" hot recounted small day3.csv
 check "and warns of no counter" no_warning counter/
 values recounted day3.csv
 served recounted

@@ -18,6 +18,7 @@
 #   drafts for a log of impressions and for a blended feed, the latter also as a followed job.
 # released/7.tar.zst, by 0.7.0: paused runs with the automatic batch and with a changed one; a hot start that adds
 #   a task with its own embeddings and a standardised regression; a short file; a draft with newest().
+# released/stateless.tar.zst, by 0.7.0: a checkpoint without the states of its counters, for hot_counter_changes.sh.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/ckpt/released_lib.sh

@@ -85,8 +85,8 @@ sed -i '2s/1$/0/' train.csv
 same "a changed training file is not hidden by the cache" 19 "$(first)"
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
 rm train.csv
-expect_error 66 "eval_counters.*train.csv" "a missing one is named" "$MTPS" predict --ckpt runs/c
-expect_error 66 "eval_counters.*train.csv" "by a bundle, too" "$MTPS" predict --bundle bundle -i eval.csv
+same "the checkpoint's states stand in for a missing one" 20 "$(first)"
+expect_error 66 "eval_counters.*train.csv" "a bundle without states names it" "$MTPS" predict --bundle bundle -i eval.csv
 rows 0 200 >train.csv
 cut_list() { # KEYS of the feature
     "$MTPS" data head -c c.yaml --set 'data.counters=[{name: x, of: user, last: 9, value: item}]' --set "features=[{name: item}, {$1}]"

@@ -42,6 +42,7 @@ demand() { # BUNDLE: of both items, for requests without a user or a time
 exported() { "$MTPS" export "$1" -o "$(mktemp -d)" --json | json path; }
 newest() { printf '%s\n' "$@" | sort -V | tail -1; }
 state_of() { newest "$1"/checkpoints/step-*/train_state.h5; }
+all_of() { cat "$(newest "$1"/checkpoints/step-*)"/*; }
 has_bot() { # FILE...
     python3 - "$@" <<'PYTHON'
 import ctypes, pathlib, struct, sys
@@ -64,10 +65,10 @@ expect_exit 0 "a finished run" "$MTPS" train -c m.yaml --run-dir finished
 for run in followed finished; do
     bundle=$(exported "$run")
     same "$run: the bot and the guests count once" "400.0 2.0" "$(demand "$bundle")"
-    same "  the states have the bot's hash" "True True" "$(has_bot "$(state_of "$run")" "$bundle/model.mtps")"
+    same "  the states have the bot's hash" "True True" "$(has_bot <(all_of "$run") "$bundle/model.mtps")"
     expect_exit 0 "  the bot is forgotten" "$MTPS" forget "$run" --id user=bot
     bundle=$(exported "$run")
-    same "  its hash is gone" "False False" "$(has_bot "$(state_of "$run")" "$bundle/model.mtps")"
+    same "  its hash is gone" "False False" "$(has_bot <(all_of "$run") "$bundle/model.mtps")"
     same "  and so is its weight" "400.0 1.0" "$(demand "$bundle")"
     expect_exit 0 "  a hot start reads its rows again" "$MTPS" train -c m.yaml --run-dir "hot_$run" --set "hot_start.from=$run"
     same "  and does not count them" "400.0 1.0" "$(demand "$(exported "hot_$run")")"

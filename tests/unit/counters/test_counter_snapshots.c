@@ -8,13 +8,15 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <unistd.h>
 
 #include "common/base/rng.h"
 #include "data/counters/finished/finished_counts.h"
+#include "data/counters/stored/rewrite.h"
 #include "tests/lib/counter_kinds.h"
 #include "tests/unit/raw/raw_sample.h"
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
+#define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, tear_down)
 
 enum { ROWS = 360, DAY = ROWS / 3, EPOCH = 1650844800, ALL_PENDING = 1 << 20 };
 
@@ -23,6 +25,7 @@ static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e", "f",
                                                    "g", "h", "i", "j", "k", "l"};
 static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11};
 static struct counter_past past;
+static struct state_files files;
 static struct text_cfg where; /* for add_snapshots() */
 static struct text columns;   /* the same; empty: no marks */
 
@@ -45,9 +48,15 @@ static void set_up(struct raw_sample *s)
     s->data.n_counters = N_COUNTER_KINDS;
     s->data.cache = s->dir.path;
     s->data.counter_past = &past;
-    past = (struct counter_past){0};
+    past = (struct counter_past){.files = &files};
     where.text = NULL;
     columns = (struct text){"row", sizeof "row"};
+}
+
+static int tear_down(void **state)
+{
+    state_files_close(&files);
+    return raw_sample_teardown(state);
 }
 
 static void write_rows(struct raw_sample *s, size_t first, size_t end)
@@ -63,17 +72,14 @@ static void write_rows(struct raw_sample *s, size_t first, size_t end)
     buffer_close(&text);
 }
 
-static enum status list_group(void *groups, size_t counter, uint64_t key,
-                              struct text state, UNUSED struct error *err)
+static enum status list_without_parts(void *groups, size_t counter, uint64_t key,
+                                      struct text state, UNUSED struct error *err)
 {
-    counter_groups_add((struct buffer *)groups + counter, key, state);
-    return ST_OK;
-}
-
-static enum status list_mark(void *lists, size_t counter, struct counter_mark mark,
-                             UNUSED struct error *err)
-{
-    buffer_add((struct buffer *)lists + N_COUNTER_KINDS + counter, &mark, sizeof mark);
+    struct buffer *list = (struct buffer *)groups + counter;
+    counter_groups_add(list, key, state);
+    state.s = list->text + list->n - state.n;
+    uint64_t *parts = (uint64_t *)counter_state_parts(&counters[counter], state);
+    if (parts) memset(parts, 0, counters[counter].of.n * sizeof *parts);
     return ST_OK;
 }
 
@@ -81,37 +87,23 @@ static enum status list_mark(void *lists, size_t counter, struct counter_mark ma
 static void add_snapshots(struct raw_sample *s, size_t first, size_t end,
                           uint64_t most_pending, struct buffer *out)
 {
-    struct buffer groups[2 * N_COUNTER_KINDS] = {0}; /* and then the marks */
-    struct snapshot_times times[N_COUNTER_KINDS];
+    struct counter_keeper keeper = {
+        .columns = columns, .most_pending = most_pending, .folder = s->dir.path};
     const struct source_cfg *source = s->source;
     const struct finished_counts_states spec = {.data = &s->data,
                                                 .which = which,
                                                 .n = N_COUNTER_KINDS,
                                                 .sources = &source,
                                                 .n_sources = 1,
-                                                .most_pending = most_pending,
+                                                .threads = 3,
                                                 .where = where.text ? &where : NULL,
-                                                .take = list_group,
-                                                .take_mark = list_mark,
-                                                .columns = columns,
-                                                .arg = groups};
+                                                .keeper = &keeper};
     write_rows(s, first, end);
-    assert_int_equal(finished_counts_final_states(&spec, times, &s->err), ST_OK);
-    for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
-        const struct text listed = {groups[i].text, groups[i].n};
-        const struct counter_snapshots earlier =
-            counter_past_find(past.snapshots, &counters[i]);
-        struct counter_marks marks;
-        assert_int_equal(counter_marks_unite(&groups[N_COUNTER_KINDS + i], columns,
-                                             earlier.n ? &earlier.v[earlier.n - 1] : NULL,
-                                             &marks, NULL),
-                         ST_OK);
-        assert_int_equal(
-            counter_past_add(&counters[i], times[i], listed, marks, out, NULL), ST_OK);
-        buffer_close(&groups[N_COUNTER_KINDS + i]);
-        buffer_close(&groups[i]);
-    }
-    assert_true(counter_past_is_valid(&s->data, (struct text){out->text, out->n}));
+    assert_int_equal(finished_counts_final_states(&spec, NULL, &s->err), ST_OK);
+    assert_int_equal(state_files_add(&files, keeper.files.v, NULL), ST_OK);
+    buffer_add(out, keeper.snapshots.text, keeper.snapshots.n);
+    counter_keeper_clear(&keeper);
+    assert_true(counter_past_is_valid((struct text){out->text, out->n}));
 }
 
 static void go_on_from(const struct buffer *snapshots)
@@ -216,17 +208,115 @@ static void test_other_rows_of_the_first_time_are_noticed(void **state)
     for (size_t i = 0; i < 4; i++) buffer_close(&made[i]);
 }
 
+static struct counter_snapshot load(const struct buffer *snapshots,
+                                    const struct counter_cfg *const *cfg,
+                                    struct group_table *out)
+{
+    const struct counter_snapshot s =
+        counter_past_find((struct text){snapshots->text, snapshots->n}, *cfg).v[0];
+    group_table_begin(out, (struct counter_family){cfg, 1}, s.is_by_key);
+    assert_int_equal(
+        group_table_load(out, &(struct group_loading){&files, &s, ALL_POSITIONS, true},
+                         NULL),
+        ST_OK);
+    return s;
+}
+
 static void expect_same_states(const struct buffer *a, const struct buffer *b)
 {
     for (const struct counter_cfg *c = counters; c < counters + N_COUNTER_KINDS; c++) {
-        const struct counter_snapshot x =
-            counter_past_find((struct text){a->text, a->n}, c).v[0];
-        const struct counter_snapshot y =
-            counter_past_find((struct text){b->text, b->n}, c).v[0];
-        assert_int_equal(x.bytes.n, y.bytes.n);
-        assert_memory_equal(x.keys, y.keys,
-                            x.bytes.n - (size_t)((const char *)x.keys - x.bytes.s));
+        struct group_table x = {0}, y = {0};
+        const struct text prior = load(a, &c, &x).prior, other = load(b, &c, &y).prior;
+        assert_int_equal(prior.n, other.n);
+        assert_memory_equal(prior.s, other.s, prior.n);
+        assert_true(x.n_words > 0 && x.n_words == y.n_words);
+        assert_memory_equal(x.words, y.words, x.n_words * sizeof *x.words);
+        group_table_close(&x);
+        group_table_close(&y);
     }
+}
+
+static void test_the_pass_for_values_gives_the_same_states(void **state)
+{
+    struct raw_sample *s = *state;
+    for (size_t i = 0; i < 4; i++) {
+        const size_t first_row = i / 2 ? DAY - 9 : DAY;
+        struct buffer first = {0}, own_pass = {0};
+        set_up(s);
+        s->data.join_memory = i % 2 ? 1 : 1 << 30;
+        add_snapshots(s, 0, DAY, 300, &first);
+        go_on_from(&first);
+        add_snapshots(s, first_row, ROWS, 300, &own_pass);
+        struct counter_keeper keeper = {.which = which,
+                                        .n = N_COUNTER_KINDS,
+                                        .columns = columns,
+                                        .most_pending = 300,
+                                        .folder = s->dir.path};
+        past.keeper = &keeper;
+        raw_sample_read(s, "a,b,c,d,e,f,g,h,i,j,k,l");
+        assert_int_equal(keeper.files.n, 1);
+        assert_int_equal(state_files_add(&files, keeper.files.v, NULL), ST_OK);
+        expect_same_states(&own_pass, &keeper.snapshots);
+        counter_keeper_clear(&keeper);
+        buffer_close(&first);
+        buffer_close(&own_pass);
+    }
+}
+
+/* Release 0.3.0 did not store the parts of keys, and a state never has a single one. */
+static void test_groups_that_have_only_their_keys_go_on(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer groups[N_COUNTER_KINDS] = {0}, first = {0}, second = {0};
+    struct snapshot_times times[N_COUNTER_KINDS];
+    struct state_writer writer;
+    const struct source_cfg *source = s->source;
+    const struct finished_counts_states spec = {.data = &s->data,
+                                                .which = which,
+                                                .n = N_COUNTER_KINDS,
+                                                .sources = &source,
+                                                .n_sources = 1,
+                                                .take = list_without_parts,
+                                                .arg = groups};
+    size_t n_by_key = 0;
+    set_up(s);
+    write_rows(s, 0, DAY);
+    assert_int_equal(finished_counts_final_states(&spec, times, &s->err), ST_OK);
+    assert_int_equal(state_writer_open(s->dir.path, false, &writer, NULL), ST_OK);
+    for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
+        assert_int_equal(
+            counter_past_of_groups(&counters[i], times[i],
+                                   (struct text){groups[i].text, groups[i].n}, &writer,
+                                   &first, NULL),
+            ST_OK);
+        n_by_key += counter_past_find((struct text){first.text, first.n}, &counters[i])
+                        .v[0]
+                        .is_by_key;
+        buffer_close(&groups[i]);
+    }
+    assert_int_equal(state_writer_close(&writer, ST_OK, &first, &files, NULL), ST_OK);
+    assert_in_range(n_by_key, 1, N_COUNTER_KINDS - 1);
+    go_on_from(&first);
+    add_snapshots(s, DAY, DAY + 4, ALL_PENDING, &second);
+    go_on_from(&second);
+    expect_whole_log(s, DAY + 4, DAY + 4);
+    buffer_close(&first);
+    buffer_close(&second);
+}
+
+static void test_a_damaged_block_is_reported(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer first = {0};
+    set_up(s);
+    add_snapshots(s, 0, DAY, ALL_PENDING, &first);
+    go_on_from(&first);
+    assert_int_equal(pwrite(files.v->fd, "damage", 6, 20), 6);
+    write_rows(s, DAY, ROWS);
+    raw_sample_read(s, "a,b,c,d,e,f,g,h,i");
+    assert_int_equal(s->status, ST_NOINPUT);
+    assert_non_null(strstr(s->err.text, "at byte 0 are damaged"));
+    buffer_close(&first);
 }
 
 /* The earlier run has counted a file of three days, of which `where` now selects the second. */
@@ -255,7 +345,7 @@ static void test_cut_snapshots_are_not_valid(void **state)
     set_up(s);
     add_snapshots(s, 0, 20, ALL_PENDING, &all);
     for (size_t n = 1; n <= all.n; n++)
-        n_valid += counter_past_is_valid(&s->data, (struct text){all.text, n});
+        n_valid += counter_past_is_valid((struct text){all.text, n});
     assert_int_equal(n_valid, N_COUNTER_KINDS);
     buffer_close(&all);
 }
@@ -268,6 +358,9 @@ int main(void)
         TEST(test_files_may_be_cut_among_rows_of_one_time),
         TEST(test_other_rows_of_the_first_time_are_noticed),
         TEST(test_rows_that_are_held_back_leave_the_states),
+        TEST(test_the_pass_for_values_gives_the_same_states),
+        TEST(test_groups_that_have_only_their_keys_go_on),
+        TEST(test_a_damaged_block_is_reported),
         TEST(test_cut_snapshots_are_not_valid)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

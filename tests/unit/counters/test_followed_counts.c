@@ -12,6 +12,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/counters/snapshots.h"
+#include "data/counters/stored/rewrite.h"
 
 enum { ROWS = 600, DELIVERY = 37, HOUR = 3600, GROUP_BYTES = 48 };
 
@@ -602,7 +603,7 @@ static enum status list_group(void *groups, uint64_t key, struct text state,
 }
 
 static void add_snapshot(struct counter_cfg cfg, const struct row *log, size_t n,
-                         struct buffer *past)
+                         struct state_writer *writer, struct buffer *past)
 {
     const struct snapshot_times times = {NAN, NAN, log[n - 1].time, NAN, 0, 0};
     struct followed_counts *c = create_as(cfg, 1 << 20);
@@ -611,9 +612,9 @@ static void add_snapshot(struct counter_cfg cfg, const struct row *log, size_t n
     deliver(c, log, n, true, values);
     assert_int_equal(followed_counts_visit(c, 0, false, list_group, &groups, NULL),
                      ST_OK);
-    assert_int_equal(counter_past_add(&counter, times, text_of(&groups),
-                                      (struct counter_marks){0}, past, NULL),
-                     ST_OK);
+    assert_int_equal(
+        counter_past_of_groups(&counter, times, text_of(&groups), writer, past, NULL),
+        ST_OK);
     buffer_close(&groups);
     followed_counts_destroy(c);
 }
@@ -628,10 +629,18 @@ static void test_rows_that_come_again_get_the_values_of_their_time(UNUSED void *
     make_log(log);
     for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
         struct buffer both = {0};
-        add_snapshot(kinds[k], log, 249, &both);
-        add_snapshot(kinds[k], log, 499, &both);
-        const struct counter_past past = {
-            .snapshots = text_of(&both), .until = log[498].time, .hash = 1};
+        struct state_files files = {0};
+        struct state_writer writer;
+        assert_int_equal(
+            state_writer_open(state_files_temporary_folder(&data), false, &writer, NULL),
+            ST_OK);
+        add_snapshot(kinds[k], log, 249, &writer, &both);
+        add_snapshot(kinds[k], log, 499, &writer, &both);
+        assert_int_equal(state_writer_close(&writer, ST_OK, &both, &files, NULL), ST_OK);
+        const struct counter_past past = {.files = &files,
+                                          .snapshots = text_of(&both),
+                                          .until = log[498].time,
+                                          .hash = 1};
         data.counter_past = &past;
         struct followed_counts *c =
             deliver_log(create_as(kinds[k], 1 << 20), log, DELIVERY, values);
@@ -642,6 +651,7 @@ static void test_rows_that_come_again_get_the_values_of_their_time(UNUSED void *
                          4); /* those of the earlier eras are gone */
         followed_counts_destroy(c);
         buffer_close(&both);
+        state_files_close(&files);
     }
 }
 

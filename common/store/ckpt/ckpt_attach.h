@@ -1,0 +1,33 @@
+/* The files of counters' states in a checkpoint. They are complete before a save begins, and all checkpoints of
+ * a run have the same ones.
+ *
+ * A large file is therefore linked if it can be. But a checkpoint never shares a file with the one before it, so
+ * one of the newest two survives any damage to a single file. */
+#ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
+#define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
+
+#include "common/store/ckpt/ckpt.h"
+
+enum { CKPT_LINKED_BYTES = 16 << 20 }; /* a smaller file is always copied */
+
+struct ckpt_attachment {
+    uint64_t id, bytes;
+    char sha256[SHA256_HEX];
+    int fd; /* is open for reading */
+};
+
+/* Whether this is the name of such a file, and its id. */
+bool ckpt_attachment_id(const char *name, uint64_t *id);
+/* Puts files into the save's folder. Its commit lists them. */
+enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, size_t n,
+                        struct error *err) MUST_USE;
+/* The same for all those of another checkpoint, which are verified. */
+enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c,
+                             struct error *err) MUST_USE;
+/* Compares their hashes, on several threads. */
+enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
+/* Copies the bytes of an open file to a new one. */
+enum status ckpt_copy_file(int from, uint64_t bytes, int to, const char *to_path,
+                           struct error *err) MUST_USE;
+
+#endif

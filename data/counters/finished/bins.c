@@ -1,0 +1,449 @@
+#include "data/counters/finished/bins.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "data/counters/arithmetic/layout.h"
+#include "data/counters/finished/pieces.h"
+
+enum {
+    /* Of a range's records and stored states. Larger ones are slower, since they leave the cache. */
+    LEAST_RANGE_BYTES = 16 << 10,
+    MOST_RANGE_BYTES = 8 << 20,
+    MOST_RANGES = 1 << 12
+};
+enum { LATER_GROUPS, OLD_GROUPS }; /* bins */
+
+struct record_range {
+    struct spool *spool;
+    size_t bin;
+    struct positions positions;
+};
+
+enum status bin_worker_open(struct bins_job *job, struct bin_worker *out,
+                            struct error *err)
+{
+    const struct counter_plan *plan = job->plan;
+    *out = (struct bin_worker){
+        .job = job, .outbox.spool = {.memory = job->memory / 4, .dir = plan->dir}};
+    ARENA_ARRAY(&out->arena, out->counters, plan->n);
+    ARENA_ARRAY(&out->arena, out->drafts, plan->n_families);
+    ARENA_ARRAY(&out->arena, out->states, plan->n);
+    TRY(arena_status(&out->arena, "counters", err));
+    for (size_t i = 0; i < plan->n; i++) {
+        out->counters[i].seed = counter_key_begin(plan->counters[i]->name);
+        out->counters[i].keeps_marks =
+            counter_snapshot_has_columns(counter_plan_newest(plan, i), plan->columns);
+    }
+    return ST_OK;
+}
+
+void bin_worker_close(struct bin_worker *w)
+{
+    for (size_t i = 0; w->counters && i < w->job->plan->n; i++) {
+        counter_first_events_close(&w->counters[i].unseen);
+        buffer_close(&w->counters[i].marks);
+        buffer_close(&w->counters[i].found_marks);
+        buffer_close(&w->counters[i].state);
+    }
+    for (size_t f = 0; w->drafts && f < w->job->plan->n_families; f++)
+        snapshot_draft_close(&w->drafts[f]);
+    for (size_t age = 0; age < COUNTER_MOST_SNAPSHOTS; age++)
+        group_table_close(&w->stored[age]);
+    group_table_close(&w->made);
+    key_set_close(&w->old_groups);
+    counter_outbox_close(&w->outbox);
+    counter_walk_close(&w->walk);
+    buffer_close(&w->room);
+    arena_close(&w->arena);
+}
+
+static bool gives_states(const struct bin_worker *w)
+{
+    return w->job->writer || w->job->take;
+}
+
+typedef enum status record_visitor(struct bin_worker *w, const struct counter_record *r,
+                                   void *arg, struct error *err);
+
+static enum status visit_records(struct bin_worker *w, struct record_range range,
+                                 record_visitor *visit, void *arg, struct error *err)
+{
+    for (size_t chunk = 0; chunk < spool_n_chunks(range.spool, range.bin); chunk++) {
+        struct text set;
+        TRY(spool_read_chunk(range.spool, range.bin, chunk, &w->room, &set, err));
+        for (size_t at = 0; at < set.n;) {
+            const struct counter_record *r = (const void *)(set.s + at);
+            TRY(visit(w, r, arg, err));
+            at += r->size;
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- the groups of a range, and their stored states ---- */
+
+static void clear_groups(struct bin_worker *w)
+{
+    const struct planned_family *f = w->f;
+    for (size_t age = 0; age < COUNTER_MOST_SNAPSHOTS; age++)
+        group_table_begin(&w->stored[age], f->family, f->is_by_key);
+    group_table_begin(&w->made, f->family, f->is_by_key);
+    key_set_clear(&w->old_groups);
+    for (size_t i = 0; i < f->family.n; i++)
+        buffer_clear(&w->counters[f->first + i].marks);
+    w->group = 0;
+}
+
+static uint64_t key_of_record(const struct bin_worker *w, size_t counter,
+                              const struct counter_record *r)
+{
+    return group_hash(w->counters[w->f->first + counter].seed, counter_record_parts(r),
+                      w->f->family.counters[0]->of.n);
+}
+
+static enum status add_group(const struct bin_worker *w, struct group_table *t,
+                             const struct counter_record *r, struct error *err)
+{
+    const uint64_t key = t->is_by_key ? key_of_record(w, 0, r) : 0;
+    size_t group;
+    return group_table_add(t, t->is_by_key ? &key : counter_record_parts(r), &group, err);
+}
+
+static enum status note_if_old(struct bin_worker *w, const struct counter_record *r,
+                               UNUSED void *arg, struct error *err)
+{
+    if (r->time > w->f->end) return ST_OK;
+    if (key_set_add(&w->old_groups, r->key) == SET_NONE)
+        return mem_error(err, "counters", w->old_groups.n);
+    for (size_t age = 0; age < COUNTER_MOST_SNAPSHOTS; age++)
+        TRY(add_group(w, &w->stored[age], r, err));
+    return ST_OK;
+}
+
+static void note_marks(struct bin_worker *w, const struct counter_record *r)
+{
+    for (size_t i = 0; i < w->f->family.n; i++) {
+        if (!(counter_record_known(w->f->family, i, r) >= w->job->cut.horizon)) continue;
+        const struct counter_row row = counter_record_row_of(w->f->family, i, r);
+        const struct counter_mark mark = {
+            counter_event_fingerprint(key_of_record(w, i, r), &row.event),
+            row.fingerprint};
+        if (mark.row) buffer_add(&w->counters[w->f->first + i].marks, &mark, sizeof mark);
+    }
+}
+
+static enum status note_record(struct bin_worker *w, const struct counter_record *r,
+                               void *arg, struct error *err)
+{
+    TRY(add_group(w, w->stored, r, err));
+    if (gives_states(w) && w->made.hashes.n < w->stored->hashes.n)
+        TRY(add_group(w, &w->made, r, err));
+    if (w->job->writer) note_marks(w, r);
+    return note_if_old(w, r, arg, err);
+}
+
+static enum status load_states(struct bin_worker *w, struct positions range,
+                               bool of_all_groups, struct error *err)
+{
+    const struct counter_plan *plan = w->job->plan;
+    for (size_t age = 0; w->f->has_snapshots && age < COUNTER_MOST_SNAPSHOTS; age++) {
+        const struct group_loading from = {
+            .files = plan->data->counter_past->files,
+            .snapshots = plan->by_age[age] + w->f->first,
+            .range = range,
+            .adds_groups = of_all_groups && (!age || w->job->cut.before <= w->f->end)};
+        TRY(group_table_load(&w->stored[age], &from, err));
+    }
+    return ST_OK;
+}
+
+/* ---- the rows ---- */
+
+/* The counters of a group ask in turn. */
+static size_t index_of(struct bin_worker *w, const struct counter_group *group)
+{
+    const struct group_table *t = w->stored;
+    bool is_same = !t->is_by_key;
+    for (size_t k = 0; k < t->n_name; k++)
+        is_same &= group_table_name(t, w->group)[k] == group->parts[k];
+    if (!is_same) w->group = group_table_find(t, group->key, group->parts);
+    return w->group;
+}
+
+static struct text find_state(void *worker, const struct counter_group *group)
+{
+    struct bin_worker *w = worker;
+    return group_table_get(w->stored, index_of(w, group), group->counter).state;
+}
+
+static enum status take_values(void *worker, const struct counter_record *row,
+                               const struct counter_value *values, struct error *err)
+{
+    struct bin_worker *w = worker;
+    const size_t family = w->alone == SIZE_MAX ? w->family : w->f->alone + w->alone;
+    return counter_values_post(w->job->values, &w->outbox, family, row->tag, values, err);
+}
+
+static enum status take_state(void *worker, const struct counter_group *group,
+                              struct text state, struct error *err)
+{
+    struct bin_worker *w = worker;
+    const size_t counter = w->alone == SIZE_MAX ? group->counter : w->alone;
+    return group_table_put(&w->made, index_of(w, group), counter,
+                           (struct marked_state){.state = state}, err);
+}
+
+/* No row is old, so each group simply goes on from its newest states. */
+static enum status run_later(struct bin_worker *w, struct spool *spool, size_t bin,
+                             struct error *err)
+{
+    const struct counter_rows_spec rows = {
+        .family = w->f->family,
+        .priors = w->job->priors + w->f->first,
+        .find_state = w->f->has_snapshots ? find_state : NULL,
+        .take_values = w->job->values ? take_values : NULL,
+        .take_state = gives_states(w) ? take_state : NULL,
+        .horizon = w->job->cut.horizon,
+        .arg = w};
+    w->alone = SIZE_MAX;
+    return counter_pieces_run(&rows, spool, bin, w->job->memory, err);
+}
+
+static struct counter_merge_spec merge_of(const struct bin_worker *w, size_t counter,
+                                          const struct spool *spool, size_t bin)
+{
+    return (struct counter_merge_spec){.records = w->job->records,
+                                       .family = w->family,
+                                       .counter = counter,
+                                       .tables = w->stored,
+                                       .spool = spool,
+                                       .bin = bin,
+                                       .are_new = w->job->are_new[w->f->first + counter],
+                                       .before = w->job->cut.before,
+                                       .memory = w->job->memory};
+}
+
+static enum status run_old(struct bin_worker *w, const struct spool *spool,
+                           struct error *err)
+{
+    for (w->alone = 0; w->alone < w->f->family.n; w->alone++) {
+        const struct counter_merge_spec merge = merge_of(w, w->alone, spool, OLD_GROUPS);
+        struct counter_rows_spec rows = {.family = {w->f->family.counters + w->alone, 1},
+                                         .priors =
+                                             w->job->priors + w->f->first + w->alone,
+                                         .take_values = take_values,
+                                         .horizon = w->job->cut.horizon,
+                                         .arg = w};
+        if (w->job->values) TRY(counter_merge_run(&merge, &rows, err));
+        rows.take_values = NULL;
+        rows.take_state = take_state;
+        if (gives_states(w)) TRY(counter_merge_run(&merge, &rows, err));
+    }
+    return ST_OK;
+}
+
+static enum status sort_out(struct bin_worker *w, const struct counter_record *r,
+                            void *spool, struct error *err)
+{
+    const bool is_old = key_set_find(&w->old_groups, r->key) != SET_NONE;
+    return spool_add(spool, is_old ? OLD_GROUPS : LATER_GROUPS, r, r->size, err);
+}
+
+static enum status run_rows(struct bin_worker *w, struct record_range range,
+                            struct error *err)
+{
+    if (!w->old_groups.n) return run_later(w, range.spool, range.bin, err);
+    struct spool sorted = {.memory = w->job->memory / 4, .dir = w->job->plan->dir};
+    enum status st = visit_records(w, range, sort_out, &sorted, err);
+    spool_drop(range.spool, range.bin);
+    if (st == ST_OK) st = run_later(w, &sorted, LATER_GROUPS, err);
+    if (st == ST_OK) st = run_old(w, &sorted, err);
+    spool_close(&sorted);
+    return st;
+}
+
+/* ---- the new states ---- */
+
+/* The state of a group to which no row has given an event. */
+static enum status carry_over(struct bin_worker *w, size_t group, size_t counter,
+                              struct marked_state *out, struct error *err)
+{
+    const struct counter_cfg *cfg = w->f->family.counters[counter];
+    const struct counter_cut cut = w->job->cut;
+    struct buffer *room = &w->counters[w->f->first + counter].state;
+    *out = group_table_get(w->stored, group, counter);
+    if (cut.before <= w->f->end && counter_state_folded(out->state) >= cut.before) {
+        const struct group_table *older = &w->stored[1];
+        *out = group_table_get(
+            older, key_set_find(&older->hashes, w->stored->hashes.keys[group]), counter);
+        if (counter_state_folded(out->state) >= cut.before)
+            *out = (struct marked_state){0};
+    }
+    if (counter_state_is_settled(cfg, out->state, cut)) return ST_OK;
+    buffer_clear(room);
+    TRY(counter_state_cut(&w->walk, cfg, out->state, cut, room, err));
+    out->state = (struct text){room->text, room->n};
+    if (!out->n_marks) return ST_OK;
+    /* The events that are folded now were the first pending ones. */
+    const size_t n_left = counter_layout_of(cfg, out->state).head->n_pending;
+    out->marks += out->n_marks - n_left;
+    out->n_marks = n_left;
+    return ST_OK;
+}
+
+static enum status give_states(struct bin_worker *w, struct error *err)
+{
+    const struct bins_job *job = w->job;
+    for (size_t i = 0; i < w->f->family.n; i++)
+        for (size_t group = 0; group < w->stored->hashes.n; group++) {
+            struct marked_state s = group_table_get(&w->made, group, i);
+            if (!group_table_has(&w->made, group, i))
+                TRY(carry_over(w, group, i, &s, err));
+            const uint64_t key =
+                group_table_key(w->stored, group, w->counters[w->f->first + i].seed);
+            if (s.state.n)
+                TRY(job->take(job->arg, job->plan->which[w->f->first + i], key, s.state,
+                              err));
+        }
+    return ST_OK;
+}
+
+static enum status unite_marks(struct bin_worker *w, size_t counter, struct error *err)
+{
+    struct bin_counter *c = &w->counters[w->f->first + counter];
+    buffer_clear(&w->room);
+    for (size_t group = 0; c->keeps_marks && group < w->made.hashes.n; group++)
+        counter_marks_list(w->f->family.counters[counter],
+                           group_table_key(w->stored, group, c->seed),
+                           group_table_get(w->stored, group, counter), &w->room);
+    return counter_marks_unite(&c->marks, &w->room, &c->n_repeated, err);
+}
+
+static enum status write_group(struct bin_worker *w, size_t group, struct error *err)
+{
+    for (size_t i = 0; i < w->f->family.n; i++) {
+        struct bin_counter *c = &w->counters[w->f->first + i];
+        if (!group_table_has(&w->made, group, i)) {
+            TRY(carry_over(w, group, i, &w->states[i], err));
+            if (!c->keeps_marks) w->states[i].n_marks = 0;
+            continue;
+        }
+        w->states[i] = counter_marks_find(
+            (struct text){c->marks.text, c->marks.n}, w->f->family.counters[i],
+            group_table_key(w->stored, group, c->seed),
+            group_table_get(&w->made, group, i).state, &c->found_marks);
+        if (c->found_marks.failed)
+            return mem_error(err, "the states of counters", c->found_marks.n);
+    }
+    return snapshot_draft_add(&w->drafts[w->family], w->stored, group, w->states, err);
+}
+
+static enum status write_states(struct bin_worker *w, struct error *err)
+{
+    for (size_t i = 0; i < w->f->family.n; i++) TRY(unite_marks(w, i, err));
+    TRY(group_table_sort(w->stored, err));
+    for (size_t i = 0; i < w->stored->hashes.n; i++)
+        TRY(write_group(w, w->stored->sorted[i].index, err));
+    return snapshot_draft_end_range(&w->drafts[w->family], err);
+}
+
+/* ---- ranges ---- */
+
+typedef enum status range_work(struct bin_worker *w, struct record_range range,
+                               struct error *err);
+
+static enum status count_range(struct bin_worker *w, struct record_range range,
+                               struct error *err)
+{
+    clear_groups(w);
+    if (w->f->has_snapshots || gives_states(w))
+        TRY(visit_records(w, range, note_record, NULL, err));
+    TRY(load_states(w, range.positions, gives_states(w), err));
+    TRY(run_rows(w, range, err));
+    if (!w->job->take) return w->job->writer ? write_states(w, err) : ST_OK;
+    pthread_mutex_lock(&w->job->lock);
+    enum status st = give_states(w, err);
+    pthread_mutex_unlock(&w->job->lock);
+    return st;
+}
+
+static enum status survey_range(struct bin_worker *w, struct record_range range,
+                                struct error *err)
+{
+    clear_groups(w);
+    TRY(visit_records(w, range, note_if_old, NULL, err));
+    TRY(load_states(w, range.positions, false, err));
+    for (size_t i = 0; i < w->f->family.n; i++) {
+        struct bin_counter *c = &w->counters[w->f->first + i];
+        const struct counter_merge_spec merge = merge_of(w, i, range.spool, range.bin);
+        const bool learns = counter_learns_prior(w->f->family.counters[i]);
+        if (w->job->is_surveyed[w->f->first + i])
+            TRY(counter_merge_survey(&merge, &c->evidence, learns ? &c->unseen : NULL,
+                                     err));
+    }
+    return ST_OK;
+}
+
+struct division {
+    struct spool spool;
+    struct positions whole;
+    size_t n;
+};
+
+static enum status divide_record(UNUSED struct bin_worker *w,
+                                 const struct counter_record *r, void *division,
+                                 struct error *err)
+{
+    struct division *d = division;
+    return spool_add(&d->spool, positions_part_of(d->whole, r->key, d->n), r, r->size,
+                     err);
+}
+
+static size_t count_ranges(const struct bin_worker *w, size_t bin)
+{
+    const struct bins_job *job = w->job;
+    uint64_t stored = 0;
+    for (size_t i = 0; i < w->f->family.n; i++)
+        stored += counter_plan_newest(job->plan, w->f->first + i)->totals.state_bytes;
+    const uint64_t bytes = spool_bytes(&job->records->spool, bin) +
+                           stored / COUNTER_BINS / team_size(job->team);
+    return smaller(
+        bytes / smaller(job->memory / 8 + LEAST_RANGE_BYTES, MOST_RANGE_BYTES) + 1,
+        MOST_RANGES);
+}
+
+static enum status work_on_bin(struct bin_worker *w, size_t bin, range_work *work,
+                               struct error *err)
+{
+    const struct bins_job *job = w->job;
+    const struct record_range whole = {&job->records->spool, bin,
+                                       counter_bin_range(job->team, bin % COUNTER_BINS)};
+    w->family = bin / COUNTER_BINS;
+    w->f = &job->plan->families[w->family];
+    struct division d = {{.memory = job->memory / 4, .dir = job->plan->dir},
+                         whole.positions,
+                         count_ranges(w, bin)};
+    if (d.n == 1) return work(w, whole, err);
+    enum status st = visit_records(w, whole, divide_record, &d, err);
+    for (size_t i = 0; st == ST_OK && i < d.n; i++)
+        st = work(w, (struct record_range){&d.spool, i, positions_part(d.whole, i, d.n)},
+                  err);
+    spool_close(&d.spool);
+    return st;
+}
+
+enum status bin_survey(struct bin_worker *w, size_t bin, struct error *err)
+{
+    const struct planned_family *f = &w->job->plan->families[bin / COUNTER_BINS];
+    if (!memchr(w->job->is_surveyed + f->first, true, f->family.n)) return ST_OK;
+    return work_on_bin(w, bin, survey_range, err);
+}
+
+enum status bin_count(struct bin_worker *w, size_t bin, struct error *err)
+{
+    enum status st = work_on_bin(w, bin, count_range, err);
+    spool_drop(&w->job->records->spool, bin);
+    return st;
+}

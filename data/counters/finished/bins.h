@@ -1,0 +1,77 @@
+/* One thread's work on a bin of records. It reads the stored states of just the bin's positions, and walks
+ * through each group once, which gives both the rows' values and the new states. A bin that is too large
+ * for the thread's memory is first divided into narrower *ranges* of positions. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_BINS_H
+#define MTPS_DATA_COUNTERS_FINISHED_BINS_H
+
+#include <pthread.h>
+
+#include "data/counters/finished/merge.h"
+#include "data/counters/finished/values.h"
+#include "data/counters/stored/draft.h"
+
+/* Takes a group or a prior. `counter` is an index into data->counters. The state is valid during the call. */
+typedef enum status counter_state_taker(void *arg, size_t counter, uint64_t key,
+                                        struct text state, struct error *err);
+
+/* What the threads of a member share. */
+struct bins_job {
+    const struct counter_plan *plan;
+    struct counter_records *records;
+    const struct team *team;
+    uint64_t memory;     /* of each thread */
+    struct text *priors; /* [plan->n] */
+    bool *are_new;       /* [plan->n] the verdicts */
+    bool *is_surveyed;   /* [plan->n] by bin_survey() */
+    struct counter_cut cut;
+
+    /* Where the results go. Each may be NULL, and one of the last two is. */
+    struct counter_values *values;
+    struct state_writer *writer;
+    counter_state_taker *take; /* is called under the lock */
+    void *arg;
+    pthread_mutex_t lock;
+};
+
+/* What one thread has of one counter. */
+struct bin_counter {
+    uint64_t seed;
+    struct overlap_evidence evidence;   /* of surveys */
+    struct counter_first_events unseen; /* the same, if it learns its prior */
+    uint64_t n_repeated;                /* marks of the newest snapshot */
+    bool keeps_marks;                   /* of that snapshot */
+    struct buffer marks, found_marks, state;
+};
+
+struct bin_worker {
+    struct bins_job *job;
+    struct arena arena;
+    struct bin_counter *counters; /* [plan->n] */
+    struct snapshot_draft
+        *drafts; /* [plan->n_families] the caller opens them if there is a writer */
+    struct counter_outbox outbox;
+
+    /* The rest is of the current range. */
+    size_t family;
+    const struct planned_family *f;
+    struct group_table stored[COUNTER_MOST_SNAPSHOTS]; /* the newest first */
+    struct group_table
+        made; /* the new states of the groups with rows, which come first in stored[0] too */
+    struct key_set old_groups;
+    size_t group;                /* that was found last */
+    size_t alone;                /* the counter that is being merged, or SIZE_MAX */
+    struct marked_state *states; /* [plan->n] of one group */
+    struct counter_walk walk;
+    struct buffer room;
+};
+/* Close the worker even if this fails. */
+enum status bin_worker_open(struct bins_job *job, struct bin_worker *out,
+                            struct error *err) MUST_USE;
+void bin_worker_close(struct bin_worker *w);
+
+/* Adds to the evidence and the unseen events of the surveyed counters. */
+enum status bin_survey(struct bin_worker *w, size_t bin, struct error *err) MUST_USE;
+/* Gives the results of a bin, and drops it. */
+enum status bin_count(struct bin_worker *w, size_t bin, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,175 @@
+#include "data/counters/stored/group_code.h"
+
+#include <string.h>
+
+#include "common/base/smaller.h"
+
+/* The first code of each kind. */
+enum {
+    CODE_LITERAL = 0, /* the word follows, and goes into this register */
+    CODE_REGISTER = 64,
+    CODE_NAME = 128,  /* a word of the group's name */
+    CODE_WHOLE = 136, /* a double from 0 on */
+    CODE_HIGH = 224,  /* an integer from 1 on, times 2^32 */
+    CODE_NEVER = 255  /* -INFINITY */
+};
+enum {
+    WORD = sizeof(uint64_t),
+    MOST_NUMBER_BYTES = 10,
+    REGISTER_BITS = 6,
+    MOST_NAMES = CODE_WHOLE - CODE_NAME
+};
+static const uint64_t NEVER = 0xfff0000000000000;
+
+static uint64_t word_of_whole(unsigned n)
+{
+    const double x = n;
+    uint64_t word;
+    memcpy(&word, &x, WORD);
+    return word;
+}
+
+/* ---- writing ---- */
+
+struct encoder {
+    const uint64_t *name;
+    size_t n_name;
+    uint64_t filled; /* bit r: this group has put a word into register r */
+    uint64_t *registers;
+};
+
+static unsigned char *put_number(unsigned char *to, uint64_t n)
+{
+    for (; n >= 0x80; n >>= 7) *to++ = (unsigned char)(n | 0x80);
+    *to++ = (unsigned char)n;
+    return to;
+}
+
+/* The code of a word that needs no register, or 0. */
+static inline uint64_t fixed_code(const struct encoder *e, uint64_t word)
+{
+    double x;
+    if ((uint32_t)word) {
+        for (size_t k = 0; k < e->n_name; k++)
+            if (word == e->name[k]) return CODE_NAME + k;
+        return 0;
+    }
+    if (word == NEVER) return CODE_NEVER;
+    if ((word >> 32) - 1 < CODE_NEVER - CODE_HIGH) return CODE_HIGH + (word >> 32) - 1;
+    if (word >= word_of_whole(CODE_HIGH - CODE_WHOLE)) return 0;
+    memcpy(&x, &word, WORD);
+    return word_of_whole((unsigned)x) == word ? CODE_WHOLE + (unsigned)x : 0;
+}
+
+static inline unsigned char *put_words(struct encoder *e, unsigned char *to,
+                                       const void *words, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        uint64_t word;
+        memcpy(&word, (const char *)words + i * WORD, WORD);
+        const uint64_t fixed = fixed_code(e, word);
+        const uint64_t r = word * UINT64_C(0x9e3779b97f4a7c15) >> (64 - REGISTER_BITS);
+        if (fixed || (e->filled >> r & 1 && e->registers[r] == word)) {
+            *to++ = (unsigned char)(fixed ? fixed : CODE_REGISTER + r);
+            continue;
+        }
+        e->filled |= UINT64_C(1) << r;
+        e->registers[r] = word;
+        *to++ = (unsigned char)(CODE_LITERAL + r);
+        memcpy(to, &word, WORD);
+        to += WORD;
+    }
+    return to;
+}
+
+void group_code_add(const uint64_t *name, size_t n_name,
+                    const struct marked_state *states, size_t n, struct buffer *block)
+{
+    uint64_t registers[1 << REGISTER_BITS];
+    struct encoder e = {name, smaller(n_name, MOST_NAMES), 0, registers};
+    size_t most = n_name * WORD + (2 * n + 1) * MOST_NUMBER_BYTES;
+    for (size_t i = 0; i < n; i++)
+        most += (states[i].state.n / WORD + states[i].n_marks) * (WORD + 1);
+    unsigned char *head = (unsigned char *)buffer_extend(block, most);
+    if (!head) return;
+    memcpy(head, name, n_name * WORD);
+    head += n_name * WORD;
+    unsigned char *body = head + MOST_NUMBER_BYTES, *to = body;
+    for (const struct marked_state *s = states; s < states + n; s++) {
+        to = put_number(put_number(to, s->state.n / WORD), s->n_marks);
+        to = put_words(&e, to, s->state.s, s->state.n / WORD);
+        to = put_words(&e, to, s->marks, s->n_marks);
+    }
+    const size_t bytes = (size_t)(to - body);
+    head = put_number(head, bytes);
+    memmove(head, body, bytes);
+    block->n = (size_t)((char *)head - block->text) + bytes;
+}
+
+/* ---- reading ---- */
+
+void group_decoder_begin(struct group_decoder *d, struct text block)
+{
+    *d = (struct group_decoder){.block = block};
+    for (unsigned c = CODE_WHOLE; c < CODE_HIGH; c++)
+        d->words[c] = word_of_whole(c - CODE_WHOLE);
+    for (uint64_t c = CODE_HIGH; c < CODE_NEVER; c++)
+        d->words[c] = (c - CODE_HIGH + 1) << 32;
+    d->words[CODE_NEVER] = NEVER;
+}
+
+static struct text skipped(struct text bytes, size_t n)
+{
+    return (struct text){bytes.s + n, bytes.n - n};
+}
+
+/* Every number counts things that follow it, so it is no larger than the bytes that are left. */
+static inline bool take_number(struct text *bytes, uint64_t *out)
+{
+    *out = 0;
+    for (unsigned shift = 0; bytes->n && shift < 64; shift += 7) {
+        const uint64_t byte = (unsigned char)*bytes->s;
+        *bytes = skipped(*bytes, 1);
+        *out |= (byte & 0x7f) << shift;
+        if (byte < 0x80) return *out <= bytes->n;
+    }
+    return false;
+}
+
+bool group_decoder_next(struct group_decoder *d, uint64_t *name, size_t n_name)
+{
+    uint64_t bytes;
+    if (d->block.n < n_name * WORD) return false;
+    for (size_t k = 0; k < n_name; k++) {
+        memcpy(&name[k], d->block.s + k * WORD, WORD);
+        if (k < MOST_NAMES) d->words[CODE_NAME + k] = name[k];
+    }
+    d->block = skipped(d->block, n_name * WORD);
+    if (!take_number(&d->block, &bytes)) return false;
+    d->group = (struct text){d->block.s, bytes};
+    d->block = skipped(d->block, bytes);
+    return true;
+}
+
+bool group_decoder_state(struct group_decoder *d, uint64_t *to, struct marked_state *out)
+{
+    struct text rest = d->group;
+    uint64_t n_words, n_marks;
+    if (!take_number(&rest, &n_words) || !take_number(&rest, &n_marks)) return false;
+    for (size_t i = 0; i < n_words + n_marks; i++) {
+        if (!rest.n) return false;
+        unsigned code = (unsigned char)*rest.s;
+        rest = skipped(rest, 1);
+        if (code < CODE_REGISTER) {
+            if (rest.n < WORD) return false;
+            code += CODE_REGISTER;
+            memcpy(&d->words[code], rest.s, WORD);
+            rest = skipped(rest, WORD);
+        }
+        memcpy(&to[i], &d->words[code], WORD);
+    }
+    d->group = rest;
+    *out =
+        (struct marked_state){{(const char *)to, n_words * WORD}, to + n_words, n_marks};
+    return true;
+}

@@ -1,0 +1,126 @@
+/* Some groups of a family of counters in memory, each with a state for every counter.
+ *
+ * A group's *name* is the parts of its key, and its *hash* follows from the name alone. So all counters with
+ * the same `of` agree on it, in any run. The upper half of the hash is the group's *position*. Blocks,
+ * workers and threads each have a range of positions. */
+#ifndef MTPS_DATA_COUNTERS_STORED_GROUP_TABLE_H
+#define MTPS_DATA_COUNTERS_STORED_GROUP_TABLE_H
+
+#include "common/base/containers/sets.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/rows.h"
+#include "data/counters/stored/marks.h"
+#include "data/counters/stored/state_files.h"
+
+/* The key of a group if `seed` is counter_key_begin() of its counter, and its hash if that is 0. */
+static inline uint64_t group_hash(uint64_t seed, const uint64_t *name, size_t n)
+{
+    for (size_t k = 0; k < n; k++) seed = counter_key_add_part(seed, name[k]);
+    return seed;
+}
+
+static inline uint32_t group_position(uint64_t hash)
+{
+    return (uint32_t)(hash >> 32);
+}
+
+struct positions {
+    uint64_t first, end;
+};
+#define ALL_POSITIONS ((struct positions){0, UINT64_C(1) << 32})
+
+/* A range has n parts of equal width. These give part i, and the part that has a group. */
+static inline struct positions positions_part(struct positions p, size_t i, size_t n)
+{
+    const uint64_t width = p.end - p.first;
+    return (struct positions){p.first + (width * i + n - 1) / n,
+                              p.first + (width * (i + 1) + n - 1) / n};
+}
+static inline size_t positions_part_of(struct positions p, uint64_t hash, size_t n)
+{
+    return (group_position(hash) - p.first) * n / (p.end - p.first);
+}
+
+struct group_cell {
+    uint64_t at; /* 1 + the index of the state's first word; 0: no state has been put */
+    uint32_t n_words, n_marks;
+};
+
+struct sorted_group {
+    uint64_t hash;
+    size_t index;
+};
+
+/* A zeroed struct is ready for group_table_begin(). Groups are numbered in the order of adding. */
+struct group_table {
+    struct counter_family family;
+    /* Release 0.3.0 did not store the parts of keys. A counter with such groups is alone in its family,
+     * and a group's name is its key. */
+    bool is_by_key;
+    size_t n_name;
+    struct key_set hashes;
+    uint64_t *names;          /* [hashes.n][n_name] */
+    struct group_cell *cells; /* [hashes.n][family.n] */
+    uint64_t *words;
+    struct sorted_group *sorted; /* [hashes.n] after group_table_sort() */
+    size_t n_words, max_words, max_names, max_cells, max_sorted;
+};
+/* Empties the table, and keeps its memory. */
+void group_table_begin(struct group_table *t, struct counter_family family,
+                       bool is_by_key);
+void group_table_close(struct group_table *t);
+
+static inline const uint64_t *group_table_name(const struct group_table *t, size_t group)
+{
+    return t->names + group * t->n_name;
+}
+/* `seed` is counter_key_begin() of a counter. */
+static inline uint64_t group_table_key(const struct group_table *t, size_t group,
+                                       uint64_t seed)
+{
+    return t->is_by_key ? t->names[group]
+                        : group_hash(seed, group_table_name(t, group), t->n_name);
+}
+/* The index of a group, or SET_NONE. */
+static inline size_t group_table_find(const struct group_table *t, uint64_t key,
+                                      const uint64_t *parts)
+{
+    return key_set_find(&t->hashes,
+                        group_hash(0, t->is_by_key ? &key : parts, t->n_name));
+}
+/* Whether a state has been put, even an empty one. */
+static inline bool group_table_has(const struct group_table *t, size_t group,
+                                   size_t counter)
+{
+    return group < t->hashes.n && t->cells[group * t->family.n + counter].at;
+}
+/* The state is empty if there is none, and valid until the table changes. */
+static inline struct marked_state group_table_get(const struct group_table *t,
+                                                  size_t group, size_t counter)
+{
+    if (!group_table_has(t, group, counter)) return (struct marked_state){0};
+    const struct group_cell c = t->cells[group * t->family.n + counter];
+    const uint64_t *words = t->words + c.at - 1;
+    return (struct marked_state){
+        {(const char *)words, c.n_words * sizeof *words}, words + c.n_words, c.n_marks};
+}
+
+/* Gives the index of a group, which is added if it is new. */
+enum status group_table_add(struct group_table *t, const uint64_t *name, size_t *group,
+                            struct error *err) MUST_USE;
+enum status group_table_put(struct group_table *t, size_t group, size_t counter,
+                            struct marked_state state, struct error *err) MUST_USE;
+/* Lists the groups in t->sorted, in the order of their hashes. */
+enum status group_table_sort(struct group_table *t, struct error *err) MUST_USE;
+
+struct group_loading {
+    const struct state_files *files;
+    const struct counter_snapshot *snapshots; /* [family.n] one may be empty */
+    struct positions range;
+    bool adds_groups; /* else only the groups that the table has get their states */
+};
+/* Reads only the blocks of the range, and checks each state. ST_NOINPUT names a damaged file. */
+enum status group_table_load(struct group_table *t, const struct group_loading *from,
+                             struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,352 @@
+#include "data/prepared/fit/carried_team.h"
+
+#include <assert.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/base/os/unique.h"
+#include "common/config/config.h"
+#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/fit/mark_columns.h"
+#include "data/prepared/rows/packed.h"
+
+#define WHAT "the states of counters"
+
+enum { MOST_PENDING_EVENTS = 1 << 21, CACHED_VERSION = 3 };
+
+static void add_answer(void *own, void *any)
+{
+    *(bool *)any |= *(const bool *)own;
+}
+
+/* Gives every member the leader's answer. */
+static enum status tell_answer(const struct team *team, bool *answer, struct error *err)
+{
+    bool own = *answer && !team_self(team);
+    *answer = false;
+    return team_fold(team, answer, sizeof *answer, add_answer, &own, err);
+}
+
+/* A job that prepares nothing need not have a cache that all members share. */
+static bool can_use_cache(const struct carried *c)
+{
+    const char *cache = c->data->cache;
+    return !c->data->one_pass && file_mkdirs(cache, NULL) == ST_OK &&
+           !access(cache, W_OK);
+}
+
+/* ---- sharing ---- */
+
+static void pack_file(struct buffer *to, const struct state_file *f)
+{
+    pack_u64(to, f->id);
+    pack_u64(to, f->bytes);
+    pack_string(to, f->sha256);
+    pack_string(to, f->path);
+}
+
+/* Opens the files that fill the rest of the bytes. They lie in `folder` unless that is NULL. */
+static enum status unpack_files(struct unpacker *u, const char *folder,
+                                struct state_files *files, struct error *err)
+{
+    while (u->left && !u->bad) {
+        struct state_file f = {.id = unpack_u64(u), .fd = -1};
+        f.bytes = unpack_u64(u);
+        snprintf(f.sha256, sizeof f.sha256, "%s", unpack_string(u));
+        snprintf(f.path, sizeof f.path, "%s", unpack_string(u));
+        if (folder) state_file_name_in(&f, folder);
+        TRY(state_files_add(files, &f, err));
+    }
+    return ST_OK;
+}
+
+/* The leader keeps the copy open, since NFS would otherwise take it from the others when it loses its name. */
+static enum status give_name(struct state_file *f, const char *folder, struct error *err)
+{
+    struct atomic_file copy;
+    snprintf(f->path, sizeof f->path, "%s/%016llx%016x" STATE_FILE_SUFFIX, folder,
+             (unsigned long long)f->id, unique_number());
+    f->is_temporary = true;
+    TRY(file_mkdirs(folder, err));
+    TRY(atomic_file_open_unnamed(f->path, 0666, &copy, err));
+    TRY(atomic_file_close(&copy, ckpt_copy_file(f->fd, f->bytes, copy.fd, f->path, err),
+                          ATOMIC_SYNC_NONE, err));
+    const int fd = open(f->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return file_error(ST_IO, err, "cannot open it", f->path);
+    close(f->fd);
+    f->fd = fd;
+    return ST_OK;
+}
+
+static enum status pack_shared(struct carried *c, const struct settings *s,
+                               struct buffer *out, struct error *err)
+{
+    const struct erased_ids *e = &c->erased;
+    pack_text(out, c->before.snapshots.s, c->before.snapshots.n);
+    pack_text(out, c->after.snapshots.s, c->after.snapshots.n);
+    pack_u64(out, e->n);
+    pack(out, e->fingerprints, e->n * sizeof *e->fingerprints);
+    pack(out, e->until, e->n * sizeof *e->until);
+    /* In a followed job, only the leader counts. */
+    for (size_t i = 0; !c->is_followed && i < c->files.n; i++) {
+        struct state_file *f = &c->files.v[i];
+        if (!*f->path)
+            TRY(give_name(f, can_use_cache(c) ? c->data->cache : s->run_dir, err));
+        pack_file(out, f);
+    }
+    return ST_OK;
+}
+
+static enum status take_shared(struct carried *c, const struct buffer *packed,
+                               struct error *err)
+{
+    struct unpacker u = unpacker_of(packed);
+    const struct text before = unpack_text(&u), after = unpack_text(&u);
+    struct erased_ids erased = {.n = unpack_u64(&u)};
+    erased.fingerprints = unpack(&u, erased.n, sizeof *erased.fingerprints);
+    erased.until = unpack(&u, erased.n, sizeof *erased.until);
+    assert(erased.fingerprints && erased.until);
+    if (before.n) TRY(carried_set_states(c, &c->before, before, err));
+    if (after.n) TRY(carried_set_states(c, &c->after, after, err));
+    TRY(unpack_files(&u, NULL, &c->files, err));
+    return carried_set_erased(c, erased, err);
+}
+
+static enum status tell_states(struct carried *c, const struct settings *s,
+                               const struct team *team, struct error *err)
+{
+    struct buffer packed = {0};
+    enum status st =
+        team_agree(team, team_self(team) ? ST_OK : pack_shared(c, s, &packed, err), err);
+    if (st == ST_OK) st = team_tell(team, &packed, err);
+    if (st == ST_OK)
+        st =
+            team_agree(team, team_self(team) ? take_shared(c, &packed, err) : ST_OK, err);
+    buffer_close(&packed);
+    for (size_t i = 0; i < c->files.n; i++) {
+        if (c->files.v[i].is_temporary) unlink(c->files.v[i].path);
+        c->files.v[i].is_temporary = false;
+    }
+    return st;
+}
+
+/* Appends the id and the hash of each file that is this member's to verify. */
+static enum status hash_own_files(const struct state_files *files,
+                                  const struct team *team, struct buffer *out,
+                                  struct error *err)
+{
+    for (size_t i = 0; i < files->n; i++) {
+        const struct state_file *f = &files->v[i];
+        char hash[SHA256_HEX];
+        size_t rank = 0;
+        for (size_t k = 0; k < files->n; k++)
+            rank += !files->v[k].is_shared && files->v[k].id < f->id;
+        if (f->is_shared || rank % team_size(team) != team_self(team)) continue;
+        TRY(open_file_sha256(f->fd, f->path, hash, err));
+        if (*f->sha256 && strcmp(hash, f->sha256) != 0) {
+            error_set(err, ST_NOINPUT,
+                      "%s: changed after it was written (SHA-256 does not match)",
+                      f->path);
+            return error_hint(err, ST_NOINPUT,
+                              "restore the file, or use another checkpoint");
+        }
+        pack_u64(out, f->id);
+        pack_string(out, hash);
+    }
+    return ST_OK;
+}
+
+static enum status verify_files(struct carried *c, const struct team *team,
+                                struct error *err)
+{
+    struct buffer hashes = {0};
+    enum status st = team_agree(
+        team, hash_own_files(&c->files, c->is_followed ? NULL : team, &hashes, err), err);
+    if (st == ST_OK) st = team_concatenate(team, &hashes, err);
+    for (struct unpacker u = unpacker_of(&hashes); st == ST_OK && u.left;) {
+        struct state_file *f = state_files_find(&c->files, unpack_u64(&u));
+        const char *hash = unpack_string(&u);
+        if (!f) continue;
+        snprintf(f->sha256, sizeof f->sha256, "%s", hash);
+        f->is_shared = true;
+    }
+    buffer_close(&hashes);
+    return st;
+}
+
+enum status carried_share(struct carried *c, const struct settings *s,
+                          const struct team *team, struct error *err)
+{
+    c->past.stand_in = (struct counter_stand_in){0};
+    if (team_size(team) > 1) TRY(tell_states(c, s, team, err));
+    return counters_read_earlier_rows(c->data) ? verify_files(c, team, err) : ST_OK;
+}
+
+/* ---- counting the training files ---- */
+
+static enum status set_keeper_up(struct carried *c, const struct settings *s,
+                                 const struct finished_counts_states *spec,
+                                 struct error *err)
+{
+    struct buffer columns = {0};
+    enum status st = mark_columns_find(s, spec, &columns, err);
+    const struct text copy = {
+        arena_strndup(c->arena, columns.n ? columns.text : "", columns.n), columns.n};
+    buffer_close(&columns);
+    TRY(st);
+    counter_keeper_clear(&c->keeper);
+    c->keeper = (struct counter_keeper){.which = spec->which,
+                                        .n = spec->n,
+                                        .columns = copy,
+                                        .most_pending = MOST_PENDING_EVENTS,
+                                        .folder = state_files_temporary_folder(c->data)};
+    return team_agree(spec->team, arena_status(c->arena, WHAT, err), err);
+}
+
+enum status carried_expect(struct carried *c, const struct settings *s,
+                           const struct finished_counts_states *spec, struct error *err)
+{
+    const bool leads = !team_self(spec->team);
+    bool is_known = c->after.stored.n > 0;
+    c->keeper.n = 0;
+    TRY(tell_answer(spec->team, &is_known, err));
+    if (is_known) return ST_OK;
+    if (!spec->n)
+        return team_agree(spec->team,
+                          carried_set_states(c, &c->after, (struct text){0}, err), err);
+    TRY(set_keeper_up(c, s, spec, err));
+    bool has_cache = leads && can_use_cache(c);
+    TRY(tell_answer(spec->team, &has_cache, err));
+    c->keeper.is_named = has_cache || team_size(spec->team) > 1;
+    if (!c->keeper.is_named) return ST_OK;
+    c->keeper.folder = has_cache ? c->data->cache : s->run_dir;
+    return team_agree(spec->team, leads ? file_mkdirs(c->keeper.folder, err) : ST_OK,
+                      err);
+}
+
+static bool is_cached(const struct carried *c)
+{
+    return c->keeper.is_named && c->keeper.folder == c->data->cache;
+}
+
+static enum status count_files(struct carried *c,
+                               const struct finished_counts_states *asked,
+                               struct error *err)
+{
+    const struct source_cfg *train = &c->data->train;
+    struct finished_counts_states spec = *asked;
+    spec.sources = &train;
+    spec.n_sources = 1;
+    spec.keeper = &c->keeper;
+    return finished_counts_final_states(&spec, NULL, err);
+}
+
+static enum status take_result(struct carried *c, struct error *err)
+{
+    struct counter_keeper *k = &c->keeper;
+    for (size_t i = 0; i < k->files.n; i++) {
+        k->files.v[i].is_temporary = k->is_named && !is_cached(c);
+        if (k->files.v[i].is_temporary && state_files_find(&c->files, k->files.v[i].id))
+            unlink(k->files.v[i].path);
+        TRY(state_files_add(&c->files, &k->files.v[i], err));
+    }
+    TRY(carried_set_states(c, &c->after, (struct text){k->snapshots.text, k->snapshots.n},
+                           err));
+    counter_keeper_clear(k);
+    return ST_OK;
+}
+
+enum status carried_count(struct carried *c, const struct settings *s,
+                          const struct finished_counts_states *spec, struct error *err)
+{
+    TRY(set_keeper_up(c, s, spec, err));
+    TRY(count_files(c, spec, err));
+    return take_result(c, err);
+}
+
+/* ---- the cache ---- */
+
+static void name_in_cache(const struct carried *c, const char *digest, char out[PATH_MAX])
+{
+    const struct counter_keeper *k = &c->keeper;
+    uint64_t h = hash_pair(c->past.hash, hash_pair(CACHED_VERSION, k->most_pending));
+    h = hash_bytes(k->columns.s, k->columns.n, h);
+    for (size_t i = 0; i < k->n; i++)
+        h = hash_pair(h, counter_definition(&c->data->counters[k->which[i]]));
+    cache_path(c->data->cache,
+               (struct source_hash){hash_bytes(digest, strlen(digest), 0), h},
+               STATE_FILE_SUFFIX, out);
+}
+
+static void remember(const struct carried *c, const char *path)
+{
+    struct buffer packed = {0};
+    pack_text(&packed, c->after.snapshots.s, c->after.snapshots.n);
+    for (size_t i = 0; i < c->files.n; i++)
+        if (counter_past_uses_file(c->after.snapshots, c->files.v[i].id))
+            pack_file(&packed, &c->files.v[i]);
+    cache_file_write(path, &packed);
+    buffer_close(&packed);
+}
+
+static enum status read_cached(struct carried *c, const char *path, struct error *err)
+{
+    struct buffer packed = {0};
+    const bool is_whole = cache_file_read(path, &packed);
+    struct unpacker u = {packed.text, packed.n, !is_whole};
+    const struct text snapshots = unpack_text(&u);
+    enum status st = !u.bad && counter_past_is_valid(snapshots)
+                         ? unpack_files(&u, c->data->cache, &c->files, err)
+                         : error_set(err, ST_NOINPUT, "%s is missing or damaged", path);
+    if (st == ST_OK) st = carried_set_states(c, &c->after, snapshots, err);
+    buffer_close(&packed);
+    return st;
+}
+
+/* Leaves no `after` if the cache has none, or one of its files is missing or damaged. */
+static enum status recall(struct carried *c, const struct settings *s,
+                          const struct team *team, const char *path, struct error *err)
+{
+    struct error why;
+    enum status st =
+        team_agree(team, team_self(team) ? ST_OK : read_cached(c, path, &why), &why);
+    if (st == ST_OK) st = carried_share(c, s, team, &why);
+    if (st == ST_OK) return ST_OK;
+    if (st != ST_NOINPUT) return error_set(err, st, "%s", why.text);
+    log_line(LOG_DEBUG, "prepare", "the cache lacks " WHAT ": %s", why.text);
+    c->after = (struct carried_states){0};
+    carried_trim_files(c);
+    return ST_OK;
+}
+
+static enum status find_after(struct carried *c, const struct settings *s,
+                              const struct finished_counts_states *spec,
+                              const char *digest, struct error *err)
+{
+    const struct team *team = spec->team;
+    bool has_result = c->keeper.snapshots.n > 0;
+    char path[PATH_MAX] = "";
+    if (is_cached(c)) name_in_cache(c, digest, path);
+    TRY(tell_answer(team, &has_result, err));
+    if (!has_result && *path) TRY(recall(c, s, team, path, err));
+    if (c->after.stored.n) return ST_OK;
+    if (!has_result) TRY(count_files(c, spec, err));
+    TRY(team_agree(team, team_self(team) ? ST_OK : take_result(c, err), err));
+    TRY(carried_share(c, s, team, err));
+    if (*path && !team_self(team)) remember(c, path);
+    return ST_OK;
+}
+
+enum status carried_finish(struct carried *c, const struct settings *s,
+                           const struct finished_counts_states *spec, const char *digest,
+                           struct error *err)
+{
+    if (c->keeper.n) TRY(find_after(c, s, spec, digest, err));
+    c->keeper.n = 0;
+    return team_agree(spec->team, carried_stand_in(c, (struct list_cfg){0}, false, err),
+                      err);
+}

@@ -1,0 +1,53 @@
+#include "data/prepared/learnt/stand_in.h"
+
+#include "common/config/config.h"
+#include "data/counters/finished/history.h"
+#include "data/prepared/learnt/changed.h"
+
+bool stand_in_may_lack_events(const struct data_cfg *data)
+{
+    for (size_t j = 0; j < data->n_joins; j++)
+        if (data->joins[j].events.given) return true;
+    return false;
+}
+
+static enum status names_own_files(const struct data_cfg *data, struct ckpt *ckpt,
+                                   bool *out, struct error *err)
+{
+    struct settings *then;
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
+    *out = counter_lists_same_files(&data->train, &then->data.train);
+    settings_destroy(then);
+    return ST_OK;
+}
+
+static bool are_gone(const struct source_cfg *source)
+{
+    const char **files;
+    size_t n;
+    enum status st = raw_expand(source, &files, &n, NULL);
+    if (st == ST_OK) mem_free((void *)files);
+    return st == ST_NOINPUT;
+}
+
+enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error *err)
+{
+    struct data_cfg *data = &s->data;
+    struct carried *c = NULL;
+    struct own_files own;
+    bool is_own = false;
+    if (!counters_read_earlier_rows(data)) return ST_OK;
+    TRY(carried_create(data, s->arena, &c, err));
+    TRY(carried_read(c, ckpt, err));
+    if (!c->after.snapshots.n || data->eval_counters != EVAL_COUNTERS_CONTINUED)
+        return ST_OK;
+    TRY(names_own_files(data, ckpt, &is_own, err));
+    if (!is_own) return ST_OK;
+    /* Ranks may see different files. The leader's view decides, so all need the snapshots. */
+    c->past.stand_in.snapshots = c->after.snapshots;
+    /* Whoever counts the files reports those that cannot be read. */
+    enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
+    return carried_stand_in(c, own.newer, own.n_lost && are_gone(&data->train), err);
+}

@@ -1,0 +1,14 @@
+/* Gives a command that scores with a checkpoint the states of its counters. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_STAND_IN_H
+#define MTPS_DATA_PREPARED_LEARNT_STAND_IN_H
+
+#include "data/prepared/fit/carried.h"
+
+/* Attaches what the checkpoint carries to the settings, whose arena owns it. If data.train still names the run's
+ * files, the states after those stand in for them. */
+enum status stand_in_attach(struct settings *s, struct ckpt *ckpt,
+                            struct error *err) MUST_USE;
+/* Whether counting the same files again can give more, because an event log may have grown. */
+bool stand_in_may_lack_events(const struct data_cfg *data);
+
+#endif
