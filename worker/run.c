@@ -87,7 +87,8 @@ static void locate_in_pass(struct train_run *r)
     r->total_steps = trainer_end_step(r->trainer);
     r->pass_is_over = r->state.step == r->total_steps && r->total_steps < session_step_limit(r->spec->session);
     trainer_position(r->trainer, &r->state.position);
-    if (r->pass_is_over || r->state.epoch > 1) r->state.epoch = 1;
+    /* The epoch is an estimate, and a later hot start takes 1 to mean that all rows are learnt. */
+    r->state.epoch = r->pass_is_over ? 1 : fmin(r->state.epoch, 0.99);
     r->expected_end = expected_end(r);
 }
 

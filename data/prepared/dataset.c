@@ -104,6 +104,20 @@ static enum status fill(struct dataset *d, struct error *err)
     return dataset_select(d, err);
 }
 
+enum status dataset_sample_again(struct dataset *d, struct error *err)
+{
+    cursor_close(d->kept);
+    cursor_close(d->skipped);
+    d->kept = d->skipped = NULL;
+    parse_report_close(&d->report);
+    arena_close(&d->sampled);
+    d->n_segments = 0;
+    d->sample_bytes = 0;
+    TRY(team_agree(d->spec.team, make_arrays(d, err), err));
+    TRY(dataset_sample(d, err));
+    return dataset_select(d, err);
+}
+
 enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad,
                          struct dataset **out, struct error *err)
 {
@@ -142,6 +156,9 @@ void dataset_close(struct dataset *d)
     mem_free(d->before);
     mem_free(d->overrides.excluded);
     mem_free(d->overrides.starts);
+    mem_free(d->overrides.times);
+    mem_free(d->overrides.ranges);
+    for (const struct label_mask *m = d->masks; m->rows; m++) mem_free(m->rows);
     mem_free(d);
 }
 

@@ -31,6 +31,7 @@ struct dataset {
     size_t n_blocks;
     uint64_t *before;               /* [n_blocks + 1] selected rows in earlier blocks */
     struct row_overrides overrides; /* owned */
+    struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; one without rows ends them */
     /* Of a pass of a followed log: its bytes, unless they are lent. */
     struct buffer sample;
     struct text
@@ -62,6 +63,9 @@ void dataset_set_digest(struct dataset *d, struct source_hash hash);
 enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* cache/ */
 enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* pass/ */
 enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* read/ */
+
+/* Collective. Replaces the sample of one pass, after its overrides have changed. */
+enum status dataset_sample_again(struct dataset *d, struct error *err) MUST_USE;
 
 /* What the weights of its negative rows are multiplied by (data/feature/negatives.h). */
 float dataset_negative_weight(const struct dataset *d);

@@ -42,6 +42,12 @@ static bool is_training(const struct session *s)
 static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct error *err)
 {
     TRY(learnt_read(into, ckpt, LEARNT_ARRAY, err));
+    const struct named_array *a = ckpt_find_state(ckpt, LEARNT_PERIODS_ARRAY);
+    if (a && a->type == DTYPE_U8) {
+        enum status st =
+            learnt_unpack_periods(into, &(struct unpacker){a->data, a->rows, false}, err);
+        if (st != ST_OK) return error_wrap(err, st, "%s", ckpt_path(ckpt));
+    }
     if (ckpt_meta(ckpt)->step) return ST_OK;
     /* The run's own rows count from its first step on. */
     if (into->n_samples > into->n_earlier_samples && !into->passes)
@@ -291,14 +297,16 @@ enum status held_out_learn_pass(struct session *s, const struct pass_record *pas
 struct start {
     struct learnt_plan plan;
     bool has_sample;
+    bool is_undecided; /* so far, train.max_steps was 0 */
 };
 
 static void tell_start(void *record, void *start)
 {
     const struct learnt *l = record;
-    if (l)
-        *(struct start *)start =
-            (struct start){l->plan, l->n_samples > l->n_earlier_samples};
+    if (!l) return;
+    const bool has_sample = l->n_samples > l->n_earlier_samples;
+    *(struct start *)start = (struct start){
+        l->plan, has_sample, l->before.tasks.n && !l->after.tasks.n && !has_sample};
 }
 
 static enum status begin_passes(struct session *s, struct error *err)
@@ -326,15 +334,14 @@ static void take_plan(struct session *s, struct learnt_plan plan)
 }
 
 /* Collective. A run whose data has an end chooses its rows, and records them once. */
-static enum status begin_own_rows(struct session *s, bool is_hot, struct error *err)
+static enum status begin_own_rows(struct session *s, bool resumes, struct error *err)
 {
     struct start start = {0};
     if (session_follows(s)) return begin_passes(s, err);
     TRY(keep_split(s, err));
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
-    TRY(is_hot ? new_rows_select(s, &start.plan, err)
-               : new_rows_restore(s, start.plan, err));
+    TRY(new_rows_select(s, resumes && !start.is_undecided, &start.plan, err));
     take_plan(s, start.plan);
     if (s->is_idle) return ST_OK;
     if (!start.has_sample) TRY(learnt_add_sample(s->learnt, s->train, err));
@@ -348,7 +355,7 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
     TRY(team_agree(s->team, begin(s, from, err), err));
-    TRY(begin_own_rows(s, false, err));
+    TRY(begin_own_rows(s, true, err));
     return held_out_check(s, err);
 }
 
@@ -361,20 +368,19 @@ static enum status hand_on(struct session *s, struct ckpt *from, struct error *e
         for (size_t i = 0; i < l->n_samples; i++) l->samples[i].head.is_partial = true;
     }
     if (!s->continues_job) TRY(learnt_hand_on_samples(l, err));
-    TRY(learnt_hand_on_files(l, err));
-    return new_rows_plan(s->spec.settings, from, &l->plan, err);
+    TRY(new_rows_plan(s, from, err));
+    return learnt_hand_on_files(l, err);
 }
 
 enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
-    bool is_hot = s->spec.settings->hot_start.from != NULL;
     bool inherits = loads_weights(s->spec.settings) || s->continues_job;
     enum status st = begin(s, inherits ? from : NULL, err);
     if (st == ST_OK && leads(s)) st = hand_on(s, from, err);
     TRY(team_agree(s->team, st, err));
-    TRY(begin_own_rows(s, is_hot, err));
+    TRY(begin_own_rows(s, false, err));
     return held_out_check(s, err);
 }
 
@@ -386,6 +392,10 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     learnt_pack(state->session->learnt, &bytes);
     enum status st = packed_status(&bytes, "the record of learnt files", err);
     state_arrays_take(out, LEARNT_ARRAY, &bytes);
+    struct buffer periods = {0};
+    learnt_pack_periods(state->session->learnt, &periods);
+    if (st == ST_OK) st = packed_status(&periods, "the record of learnt periods", err);
+    state_arrays_take(out, LEARNT_PERIODS_ARRAY, &periods);
     double times[2];
     const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
     if (learnt_times(state->session->learnt, times)) state_arrays_copy(out, &range, 1);

@@ -1,15 +1,22 @@
-/* The record stores the decision, so a resume selects the same rows without the earlier checkpoint. */
+/* The record keeps the plan and the periods of earlier runs, so a resume needs no earlier checkpoint. */
 #include "worker/learnt/new_rows.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/log.h"
 #include "common/config/auto_epochs.h"
-#include "common/config/config.h"
+#include "common/config/decisions.h"
+#include "common/config/print/diff.h"
+#include "common/config/seen.h"
+#include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
+#include "data/prepared/learnt/verdict.h"
 #include "worker/state/train_state.h"
+
+/* ---- what the checkpoint has learnt ---- */
 
 static bool loads_everything(const struct hot_start_cfg *h)
 {
@@ -17,79 +24,167 @@ static bool loads_everything(const struct hot_start_cfg *h)
     return h->mode == HOT_ALL && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
-/* An event log may give an old row the label that it was waiting for. */
-static bool needs_all_rows(const struct settings *s)
+static bool are_same(const struct text_cfg *a, const struct text_cfg *b)
 {
-    for (size_t i = 0; i < s->data.n_joins; i++)
-        if (s->data.joins[i].events.given) return true;
-    return s->follow.enabled;
+    return a->text && b->text ? !strcmp(a->text, b->text) : a->text == b->text;
 }
 
-static const struct task_cfg *task_named(const struct settings *s, const char *name,
-                                         size_t n)
+/* A task with another label is another task. */
+static const struct task_cfg *find_task(const struct settings *s,
+                                        const struct task_cfg *like)
 {
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
-        if (strlen(t->name) == n && !strncmp(t->name, name, n)) return t;
+        if (!strcmp(t->name, like->name) && are_same(&t->label, &like->label)) return t;
     return NULL;
 }
 
-/* A task with another label has not learnt the old rows either. */
-static uint64_t find_new_tasks(const struct settings *then, const struct settings *now)
+/* Whether the same file gives task k the labels that the old task has learnt from it. */
+static bool follows_from_file(const struct schema *s, size_t k,
+                              const struct task_cfg *old)
 {
-    uint64_t bits = 0;
+    const struct task_plan *p = &s->plan->tasks[k];
+    const struct schema_expr *all[] = {&p->label, &p->present, &p->weight, &p->duration};
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        if (census_origins(s, all[i]->inputs, all[i]->n)) return false;
+    return old && old->weight > 0 &&
+           are_same(&old->present, &s->settings->tasks[k].present);
+}
+
+static bool has_finished(const struct learnt *l, const struct settings *then,
+                         const struct train_state *progress)
+{
+    if (l->plan.new_tasks && then->hot_start.new_task.only_new >= progress->step)
+        return false; /* the old tasks were frozen all the time */
+    return progress->step && (then->follow.enabled || progress->epoch >= 1);
+}
+
+static void hand_on(struct session *s, const struct settings *then, bool is_finished,
+                    bool keeps_model)
+{
+    const struct settings *now = s->spec.settings;
+    struct learnt *l = s->learnt;
+    const bool needs_files =
+        is_finished && keeps_model && !l->after.tasks.n && !l->plan.skips;
+    learnt_hand_on_periods(l, is_finished, keeps_model);
+    l->plan = (struct learnt_plan){.skips = keeps_model && !now->follow.enabled};
     for (size_t k = 0; k < now->n_tasks; k++) {
-        const struct task_cfg *t = &now->tasks[k],
-                              *old = task_named(then, t->name, strlen(t->name));
-        if (!old || strcmp(old->label.text, t->label.text) != 0)
-            bits |= learnt_task_bit(k);
+        const struct task_cfg *old = find_task(then, &now->tasks[k]);
+        if (!old) l->plan.new_tasks |= learnt_task_bit(k);
+        if (needs_files && k < 63 && follows_from_file(s->schema, k, old))
+            l->tasks_of_files |= learnt_task_bit(k);
     }
-    return bits;
 }
 
-/* Counts the entries of settings_diff_model() that leave the old tasks as they are. */
-static size_t count_harmless(const char *changes, const struct settings *then,
-                             const struct settings *now)
+enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err)
 {
-    size_t count = then->data.one_pass != now->data.one_pass;
-    for (const char *key = changes; key && *key; key = strstr(key, "; ")) {
-        key += strspn(key, "; ");
-        if (strncmp(key, "tasks.", strlen("tasks.")) != 0) continue;
-        const char *name = key + strlen("tasks.");
-        const size_t n = strcspn(name, ".:");
-        count += !task_named(then, name, n) != !task_named(now, name, n);
-    }
-    return count;
-}
-
-enum status new_rows_plan(const struct settings *s, struct ckpt *from,
-                          struct learnt_plan *plan, struct error *err)
-{
-    const bool was_idle = plan->is_idle;
+    const struct settings *now = s->spec.settings;
     struct train_state progress;
     struct settings *then;
-    char *changes = NULL;
-    size_t n_changes = 0;
-    *plan = (struct learnt_plan){0};
-    if (!from || !s->hot_start.from || s->hot_start.relearn) return ST_OK;
-    if (!loads_everything(&s->hot_start) || needs_all_rows(s)) return ST_OK;
+    bool keeps_model;
+    if (!from || !now->hot_start.from || !loads_everything(&now->hot_start)) {
+        learnt_hand_on_periods(s->learnt, false, false);
+        s->learnt->plan = (struct learnt_plan){0};
+        return slots_set_tasks(&s->learnt->before, now, err);
+    }
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
-    enum status st = settings_diff_model(then, s, &changes, &n_changes, err);
-    /* The record also has the rows that a run has not reached, unless early stopping has kept its start. */
-    bool has_had_all = progress.step ? then->follow.enabled || progress.epoch >= 1
-                                     : progress.has_best || was_idle;
-    plan->skips = has_had_all && n_changes == count_harmless(changes, then, s);
-    plan->new_tasks = find_new_tasks(then, s);
-    mem_free(changes);
+    enum status st = settings_keep_model(then, now, &keeps_model, err);
+    hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model);
     settings_destroy(then);
-    return st;
+    return st == ST_OK ? slots_set_tasks(&s->learnt->before, now, err) : st;
 }
 
-static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_t n_rows)
+/* ---- comparing the rows with that ---- */
+
+/* Every worker has the same, except for `files`. */
+struct choice {
+    struct session *session;
+    struct learnt_plan *plan;
+    struct learnt_slots before;
+    uint64_t tasks_of_files;
+    struct learnt *files; /* the checkpoint's own record, for those tasks */
+    struct buffer message;
+    uint64_t *listed;
+    bool may_mask;
+    struct tally tally;
+    struct learnt_verdict verdict, partial; /* for all tasks, and for some */
+};
+
+static enum status share_record(struct choice *c, struct error *err)
+{
+    const struct session *s = c->session;
+    if (s->learnt) pack_u64(&c->message, s->learnt->tasks_of_files);
+    if (s->learnt) slots_pack(&s->learnt->before, &c->message);
+    TRY(team_tell(s->team, &c->message, err));
+    struct unpacker u = unpacker_of(&c->message);
+    c->tasks_of_files = unpack_u64(&u);
+    enum status st = slots_unpack(&u, &c->before, err);
+    if (st == ST_OK && c->before.tasks.n)
+        st = slots_set_tasks(&c->before, s->spec.settings, err);
+    return team_agree(s->team, st, err);
+}
+
+static enum status judge(const struct choice *c, uint64_t tasks,
+                         struct learnt_verdict *out, struct error *err)
+{
+    const struct session *s = c->session;
+    learnt_verdict_close(out);
+    enum status st =
+        learnt_verdict_make(s->train, &c->tally, c->plan->is_unsplit, tasks, out, err);
+    return team_agree(s->team, st, err);
+}
+
+/* A task with the weight 0 learns nothing. */
+static enum status compare(struct choice *c, const struct learnt *files,
+                           struct tally spec, struct error *err)
+{
+    const struct settings *s = c->session->spec.settings;
+    mem_free(c->listed);
+    TRY(overlap_list_by_files(files, c->session->train, &c->listed, err));
+    buffer_close(&c->tally.entries);
+    c->tally = spec;
+    c->tally.record = &c->before;
+    c->tally.listed = c->listed;
+    for (size_t k = 0; k < s->n_tasks && k < 63; k++)
+        if (s->tasks[k].weight == 0) c->tally.ignored_tasks |= learnt_task_bit(k);
+    TRY(tally_take(c->session->train, &c->tally, err));
+    return judge(c, UINT64_MAX, &c->verdict, err);
+}
+
+static void swap_periods(struct learnt_slots *a, struct learnt_slots *b)
+{
+    const struct learnt_slots was = *a;
+    *a = *b;
+    *b = was;
+}
+
+/* One pass, a followed job and releases up to 0.7.0 store no sums. They are taken now, from those files of
+ * that run which are unchanged. */
+static enum status recover_sums(struct choice *c, struct error *err)
+{
+    struct session *s = c->session;
+    buffer_clear(&c->message);
+    enum status st = learnt_create(&c->files, err);
+    if (st == ST_OK && s->learnt) st = learnt_read_own_files(c->files, s->hot, err);
+    if (st == ST_OK && s->learnt)
+        st = learnt_match_whole(c->files, s->train, &c->message, err);
+    TRY(team_agree(s->team, st, err));
+    TRY(team_tell(s->team, &c->message, err));
+    const struct tally spec = {.whole_files = (const bool *)c->message.text,
+                               .ignored_tasks = ~c->tasks_of_files};
+    TRY(compare(c, c->files, spec, err));
+    swap_periods(&c->before, &c->verdict.after);
+    return ST_OK;
+}
+
+/* ---- telling ---- */
+
+static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_t n_rows,
+                            bool is_all)
 {
     const char *where = s->data.train.where.text;
     if (s->split_by) return; /* the run's own training has all rows, and warns */
-    if (n_learnt == n_rows)
+    if (is_all)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64
                  " training rows is new to the checkpoint, so the model may overfit; "
@@ -101,20 +196,77 @@ static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_
         log_line(
             LOG_WARN, "hot",
             "hot start: about %" PRIu64 " of the %" PRIu64 " training rows are learnt "
-            "a second time, which may overfit; list only the new files in data.train, "
+            "a second time, which may overfit; list only the new files in data.train, %s"
             "or set hot_start.relearn: true if that is intended",
-            n_learnt, n_rows);
+            n_learnt, n_rows,
+            seen_clock(&s->data) ? "" : "set data.time if the files are rewritten, ");
 }
 
-static void tell_choice(const struct session *s, const struct learnt_plan *plan,
-                        const struct learnt_overlap *o)
+/* Collective. The samples also know rows that the periods do not, but may only warn of them. */
+static enum status look_for_repeats(const struct choice *c, bool may_skip,
+                                    struct error *err)
+{
+    struct session *s = c->session;
+    const struct learnt earlier = learnt_earlier(s->learnt);
+    struct learnt_overlap o;
+    TRY(overlap_find(&earlier, s->train, false, &o, err));
+    if (team_self(s->team)) return ST_OK;
+    if (!s->spec.settings->data.one_pass || s->repeats_rows) {
+        const uint64_t n = c->verdict.n_rows;
+        warn_of_repeats(s->spec.settings, o.learnt + o.doubtful, n,
+                        may_skip ? s->repeats_rows : o.learnt == n);
+    } else if (o.is_uncertain && may_skip && !s->spec.settings->hot_start.has_relearn) {
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: data.one_pass trains again on files that the checkpoint has read, "
+            "which may overfit; hot_start.relearn: false skips their learnt rows");
+    }
+    return ST_OK;
+}
+
+static const char *why_skipped(const struct choice *c, bool may_skip)
+{
+    if ((c->plan->skips || c->plan->is_idle) && c->verdict.n_skipped)
+        return "every task has learnt exactly these rows and labels";
+    if (c->session->spec.settings->hot_start.relearn) return "hot_start.relearn is true";
+    if (!may_skip) return "the model is changed, or is not loaded whole";
+    if (!c->verdict.skipped) return "one pass would have to read its files twice";
+    return c->verdict.n_skipped ? "no row is new, so all are learnt again"
+                                : "no period is known to be learnt with today's labels";
+}
+
+static void record_decisions(const struct choice *c, bool may_skip)
+{
+    static const char KEY[] = "hot_start.relearn";
+    const struct settings *s = c->session->spec.settings;
+    const struct learnt_plan *plan = c->plan;
+    const struct learnt_verdict *v = &c->verdict;
+    const uint64_t n_skipped = plan->skips || plan->is_idle ? v->n_skipped : 0;
+    decisions_put(s,
+                  (struct decision){"rows.skipped", DECIDED_COUNT(n_skipped), .key = KEY},
+                  "%s", why_skipped(c, may_skip));
+    if (!may_skip || !v->skipped) return;
+    decisions_put(
+        s, (struct decision){"rows.new", DECIDED_COUNT(v->n_rows - v->n_skipped)},
+        "%" PRIu64 " rows are new, and %" PRIu64 " are in periods that have changed",
+        v->n_rows - v->n_skipped - v->n_again, v->n_again);
+    decisions_put(
+        s, (struct decision){"rows.idle", DECIDED_FLAG(plan->is_idle), .key = KEY}, "%s",
+        plan->is_idle ? "no row or label is new" : "the run has rows to train on");
+    const struct decision unsplit = {"rows.validation_learnt", DECIDED_FLAG(true),
+                                     .key = "train.continued_epochs"};
+    if (plan->is_unsplit && !plan->is_idle)
+        decisions_put(s, unsplit, "a single epoch needs no early stopping");
+}
+
+static void log_choice(const struct learnt_plan *plan, const struct learnt_verdict *v)
 {
     if (plan->is_idle) {
         log_line(LOG_INFO, "hot",
                  "hot start: none of the %" PRIu64
                  " training rows is new to the checkpoint, "
                  "so with hot_start.relearn: false the model stays as it is",
-                 o->rows);
+                 v->n_rows);
         return;
     }
     if (plan->is_unsplit)
@@ -122,55 +274,153 @@ static void tell_choice(const struct session *s, const struct learnt_plan *plan,
             LOG_INFO, "hot",
             "hot start: with train.continued_epochs: 1, the rows of data.valid are learnt too, "
             "so there is no validation");
-    if (o->is_left_out)
+    if (!plan->skips) return;
+    if (v->n_skipped)
         log_line(LOG_INFO, "hot",
                  "hot start: %" PRIu64 " of the %" PRIu64 " training rows are skipped as "
                  "already learnt; hot_start.relearn: true trains on them too",
-                 o->learnt, o->rows);
-    warn_of_repeats(s->spec.settings,
-                    o->doubtful + o->labelled + (o->is_left_out ? 0 : o->learnt),
-                    dataset_rows(s->train));
+                 v->n_skipped, v->n_rows);
+    if (v->n_again)
+        log_line(LOG_INFO, "hot",
+                 "hot start: %" PRIu64 " rows are learnt again, "
+                 "because rows or labels of their periods have changed",
+                 v->n_again);
 }
 
-static enum status apply(struct session *s, struct learnt_plan plan,
-                         struct learnt_overlap *o, struct error *err)
+/* ---- choosing ---- */
+
+static enum status find_repeats(struct choice *c, struct error *err)
 {
-    const struct learnt earlier = learnt_earlier(s->learnt);
-    if (plan.is_unsplit) {
+    TRY(judge(c, ~c->plan->new_tasks, &c->partial, err));
+    c->session->repeats_rows =
+        c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
+    /* If added tasks are the only news, the plan of the hot start decides about the old ones. */
+    c->may_mask = !c->session->spec.settings->data.one_pass &&
+                  (!c->session->repeats_rows || c->partial.has_news);
+    return ST_OK;
+}
+
+/* A new day may lie wholly among the validation rows, so these are settled first. */
+static enum status decide(struct choice *c, struct error *err)
+{
+    const struct settings *s = c->session->spec.settings;
+    const struct learnt_verdict *v = &c->verdict;
+    struct learnt_plan *plan = c->plan;
+    const bool is_unchanged = plan->skips && !plan->new_tasks;
+    const bool may_unsplit =
+        is_unchanged && !s->data.one_pass && auto_epochs_continue_unsplit(s);
+    plan->is_unsplit = may_unsplit && (v->has_news || v->n_skipped < v->n_rows);
+    if (plan->is_unsplit) TRY(judge(c, UINT64_MAX, &c->verdict, err));
+    const bool has_new = v->n_skipped < v->n_rows;
+    TRY(find_repeats(c, err));
+    plan->continues = is_unchanged && has_new;
+    plan->is_idle = is_unchanged && !has_new && s->hot_start.has_relearn;
+    plan->is_unsplit = may_unsplit && (has_new || plan->is_idle);
+    TRY(judge(c, c->may_mask ? 0 : UINT64_MAX, &c->partial, err));
+    plan->skips = plan->skips && has_new && c->partial.n_skipped;
+    return ST_OK;
+}
+
+/* In a funnel, the label of a step depends on those of the others. */
+static uint64_t tasks_tied_to(const struct settings *s, size_t task)
+{
+    uint64_t steps = 0;
+    for (size_t i = 0; i < s->model.steps.n; i++)
+        steps |= learnt_task_bit(s->model.steps.v[i]);
+    return steps & learnt_task_bit(task) ? steps : learnt_task_bit(task);
+}
+
+/* A task would overfit if it learnt a period again for the sake of another task (tests/bench/studies.md).
+ * Tasks that skip the same rows share a mask. */
+static enum status mask_learnt_labels(struct choice *c, struct error *err)
+{
+    const struct settings *s = c->session->spec.settings;
+    struct dataset *d = c->session->train;
+    uint64_t hashes[MOST_MASKED_TASKS] = {0};
+    for (size_t k = 0; k < s->n_tasks && k < MOST_MASKED_TASKS; k++) {
+        TRY(judge(c, tasks_tied_to(s, k), &c->partial, err));
+        if (c->partial.n_skipped <= c->verdict.n_skipped) continue;
+        size_t i = 0;
+        while (d->masks[i].rows && hashes[i] != c->partial.hash) i++;
+        if (!d->masks[i].rows)
+            TRY(tally_mark(d, &c->tally, c->partial.skipped, &d->masks[i].rows, err));
+        hashes[i] = c->partial.hash;
+        d->masks[i].tasks |= learnt_task_bit(k);
+        const struct decision masked = {
+            "rows.masked.*", DECIDED_COUNT(c->partial.n_skipped - c->verdict.n_skipped),
+            .key = "hot_start.relearn", .of = s->tasks[k].name};
+        decisions_put(s, masked,
+                      "only the labels of other tasks have changed in these rows");
+    }
+    return ST_OK;
+}
+
+static enum status apply(struct choice *c, struct error *err)
+{
+    struct session *s = c->session;
+    if (c->plan->is_unsplit) {
         dataset_close(s->valid);
         s->valid = NULL;
         TRY(learnt_drop_split(s->train, err));
     }
-    return plan.skips ? overlap_skip(&earlier, s->train, plan, o, err) : ST_OK;
+    if (!c->plan->skips) return ST_OK;
+    if (!c->before.tasks.n) { /* the run was begun by an earlier release */
+        const struct learnt earlier = learnt_earlier(s->learnt);
+        return overlap_skip_as_released(&earlier, s->train, c->plan->new_tasks, err);
+    }
+    if (c->verdict.n_skipped)
+        TRY(tally_skip(s->train, &c->tally, c->verdict.skipped, err));
+    return c->may_mask ? mask_learnt_labels(c, err) : ST_OK;
 }
 
-enum status new_rows_restore(struct session *s, struct learnt_plan plan,
-                             struct error *err)
+static enum status restore(struct choice *c, struct error *err)
 {
-    struct learnt_overlap unused;
-    return apply(s, plan, &unused, err);
+    const struct learnt earlier = learnt_earlier(c->session->learnt);
+    if (c->plan->skips && c->before.tasks.n) {
+        TRY(compare(c, &earlier, (struct tally){0}, err));
+        TRY(find_repeats(c, err));
+    }
+    return apply(c, err);
 }
 
-enum status new_rows_select(struct session *s, struct learnt_plan *plan,
+/* One pass reads its files a second time only if it is told to skip rows. */
+static enum status choose(struct choice *c, struct error *err)
+{
+    struct session *s = c->session;
+    const struct hot_start_cfg *hot = &s->spec.settings->hot_start;
+    const struct learnt earlier = learnt_earlier(s->learnt);
+    const bool may_skip = c->plan->skips && !hot->relearn;
+    const bool reads = !s->spec.settings->data.one_pass || (may_skip && hot->has_relearn);
+    c->plan->skips = may_skip && reads;
+    if (reads) {
+        if (c->tasks_of_files) TRY(recover_sums(c, err));
+        TRY(compare(c, &earlier, (struct tally){0}, err));
+        TRY(decide(c, err));
+        TRY(apply(c, err));
+    }
+    if (s->learnt) swap_periods(&s->learnt->before, &c->before);
+    if (s->learnt) swap_periods(&s->learnt->after, &c->verdict.after);
+    if (!hot->from) return ST_OK;
+    record_decisions(c, may_skip);
+    if (!team_self(s->team)) log_choice(c->plan, &c->verdict);
+    if (hot->relearn || c->plan->skips || c->plan->is_idle) return ST_OK;
+    return look_for_repeats(c, may_skip, err);
+}
+
+enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
                             struct error *err)
 {
-    const struct settings *settings = s->spec.settings;
-    const struct hot_start_cfg *hot = &settings->hot_start;
-    const struct learnt earlier = learnt_earlier(s->learnt);
-    struct learnt_overlap o;
-    if (settings->data.one_pass || hot->relearn) return ST_OK;
-    TRY(overlap_skip(&earlier, s->train, *plan, &o, err));
-    const bool is_unchanged = plan->skips && !plan->new_tasks;
-    plan->continues = is_unchanged && o.learnt < o.rows;
-    plan->is_idle =
-        is_unchanged && o.learnt == o.rows && hot->has_relearn && !hot->relearn;
-    plan->skips = o.is_left_out;
-    s->repeats_rows = o.learnt + o.labelled == o.rows;
-    plan->is_unsplit =
-        (plan->continues || plan->is_idle) && auto_epochs_continue_unsplit(settings);
-    if (plan->is_unsplit) TRY(apply(s, *plan, &o, err));
-    if (!team_self(s->team)) tell_choice(s, plan, &o);
-    return ST_OK;
+    struct choice c = {.session = s, .plan = plan};
+    enum status st = share_record(&c, err);
+    if (st == ST_OK) st = resumes ? restore(&c, err) : choose(&c, err);
+    slots_close(&c.before);
+    learnt_destroy(c.files);
+    buffer_close(&c.message);
+    mem_free(c.listed);
+    buffer_close(&c.tally.entries);
+    learnt_verdict_close(&c.verdict);
+    learnt_verdict_close(&c.partial);
+    return st;
 }
 
 /* The start of a run reports a record that cannot be read. */

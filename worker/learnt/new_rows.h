@@ -1,21 +1,20 @@
-/* A hot start that only continues a model trains on the rows that are new to it. Otherwise a daily run
- * on a growing folder would learn the first day again and again, and overfit. */
+/* A hot start that only continues a model trains on the periods that have new rows or labels
+ * (data/prepared/learnt/slots.h). Otherwise a daily run on a growing folder would learn the first day
+ * again and again, and overfit. */
 #ifndef MTPS_WORKER_LEARNT_NEW_ROWS_H
 #define MTPS_WORKER_LEARNT_NEW_ROWS_H
 
 #include "data/prepared/learnt/record.h"
 #include "worker/session/session.h"
 
-/* Replaces the checkpoint's plan with what a hot start with these settings may do. */
-enum status new_rows_plan(const struct settings *s, struct ckpt *from,
-                          struct learnt_plan *plan, struct error *err) MUST_USE;
-/* Collective. Makes s->train select what the plan says, and reduces the plan to what the rows allow.
- * A warning says if most of the remaining rows are learnt. */
-enum status new_rows_select(struct session *s, struct learnt_plan *plan,
+/* Leader. Reduces the periods of the checkpoint's record to those that hold for the session's model,
+ * and replaces its plan with what the session may do. `from` is NULL without a hot start. */
+enum status new_rows_plan(struct session *s, struct ckpt *from,
+                          struct error *err) MUST_USE;
+/* Collective. Makes s->train select the rows to learn, records their periods, and reduces the plan to
+ * what the rows allow. A resume selects the same rows again. */
+enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
                             struct error *err) MUST_USE;
-/* Collective. Selects the same rows again, for a resume. */
-enum status new_rows_restore(struct session *s, struct learnt_plan plan,
-                             struct error *err) MUST_USE;
 /* Whether the checkpoint's run continues a model, so that train.continued_epochs applies. */
 bool new_rows_continue(struct ckpt *ckpt);
 

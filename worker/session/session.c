@@ -156,7 +156,7 @@ uint64_t session_total_steps(const struct session *s)
 uint64_t session_step_limit(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;
-    if (!settings->data.one_pass || settings->train.epochs < 1) return session_total_steps(s);
+    if (!settings->data.one_pass || settings->train.epochs < 1 || s->is_idle) return session_total_steps(s);
     return settings->train.has_max_steps ? settings->train.max_steps : UINT64_MAX / 2;
 }
 

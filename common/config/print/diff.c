@@ -1,3 +1,5 @@
+#include "common/config/print/diff.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -205,4 +207,39 @@ enum status settings_diff_model(const struct settings *checkpoint, const struct 
                                 char **out, size_t *n_diff, struct error *err)
 {
     return settings_diff(checkpoint, now, compared_for_model, out, n_diff, err);
+}
+
+static bool is_of_task_in(const char *key, const struct settings *s)
+{
+    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
+        const size_t n = strlen(t->name);
+        if (strncmp(key, "tasks.", 6) != 0 || strncmp(key + 6, t->name, n) != 0) continue;
+        if (!key[6 + n] || key[6 + n] == '.') return true;
+    }
+    return false;
+}
+
+static void ignore_harmless(struct flat *f, const struct settings *a, const struct settings *b)
+{
+    for (struct flat_line *l = f->lines; l < f->lines + f->n; l++)
+        if (is_of_task_in(l->key, a) != is_of_task_in(l->key, b) || !strcmp(l->key, "data.one_pass"))
+            l->effect.shapes = 0;
+}
+
+enum status settings_keep_model(const struct settings *checkpoint, const struct settings *now,
+                                bool *out, struct error *err)
+{
+    struct arena a = {0};
+    struct buffer text = {0};
+    struct diff_side old = {0}, new = {0};
+    enum status st = make_side(&a, checkpoint, &old, err);
+    if (st == ST_OK) st = make_side(&a, now, &new, err);
+    ignore_harmless(&old.lines, checkpoint, now);
+    ignore_harmless(&new.lines, checkpoint, now);
+    *out = st == ST_OK && !compare(&old, &new, false, compared_for_model, &text) &&
+           !compare(&new, &old, true, compared_for_model, &text) &&
+           !compare_order(&old, &new, compared_for_model, &text);
+    arena_close(&a);
+    buffer_close(&text);
+    return st;
 }

@@ -16,7 +16,7 @@ static const struct {
                                  "erasure"}},
     [STATE_OF_LAYOUT] = {.others = {"lanes_batch_size", "columns", "data_rows",
                                     "fit/join/*"}},
-    [STATE_OF_LEARNT] = {.served = {"learnt_times"}, .others = {"learnt"}},
+    [STATE_OF_LEARNT] = {.served = {"learnt_times"}, .others = {"learnt", "learnt_periods"}},
     [STATE_OF_CALIBRATION] = {.served = {"calibration/*"},
                               .others = {"calibration_files"}},
     [STATE_OF_STATISTICS] = {.served = {"fit/feature/*", "fit/task/*"},

@@ -93,8 +93,8 @@ static bool is_ours(const char *name)
     if (!strncmp(name, old, strlen(old)))
         return strspn(name + strlen(old), hex) == 16 && !name[strlen(old) + 16];
     static const char *const suffixes[] = {
-        SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents",   ".rows",  ".known",
-        ".lists",       ".h5",      ".sample",  ".statistics", ".states"};
+        SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents",   ".rows",   ".known",
+        ".lists",       ".h5",      ".sample",  ".statistics", ".states", ".sums"};
     const char *suffix = name + strspn(name, "0123456789abcdef-");
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
         if (!strcmp(suffix, suffixes[i])) return strspn(name, hex) == CACHE_NAME_HEX;

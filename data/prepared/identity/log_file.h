@@ -66,4 +66,7 @@ void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
 struct file_entry log_file_entry(const struct log_file *f, uint64_t first_row);
 struct log_file log_file_of_entry(const struct file_entry *e);
 
+/* The hash of a larger file covers only so many of its bytes. */
+enum { LOG_FILE_HASHED_BYTES = 256 << 10 };
+
 #endif

@@ -51,6 +51,7 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     g->role = roles[use];
     struct row_overrides overrides = c->d->overrides;
     if (!c->into->skips_learnt) overrides.excluded = NULL;
+    if (!c->into->skips_learnt) overrides.ranges = NULL;
     TRY(filter_open(&c->d->inputs.layout, source, use, &g->filter, err));
     filter_override(&g->filter, overrides);
     return ST_OK;

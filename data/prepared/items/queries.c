@@ -267,7 +267,7 @@ static enum status sight_rows(struct finder *f, struct error *err)
     struct cursor *cursor;
     TRY(filter_open(f->layout, d->spec.one_pass ? NULL : d->spec.source, d->spec.use,
                     &f->filter, err));
-    filter_override(&f->filter, d->overrides);
+    if (!d->spec.one_pass) filter_override(&f->filter, d->overrides);
     TRY(cursor_open(d, &cursor, err));
     enum status st = cursor_walk_all(cursor, 0, dataset_rows_all(d), sight_slice, f, err);
     cursor_close(cursor);

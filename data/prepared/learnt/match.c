@@ -24,7 +24,8 @@ struct matching {
                            struct error *err);
     struct buffer *spans;
     uint64_t best_rank; /* among the current file's entries */
-    bool is_uncertain;
+    bool is_uncertain, is_strict;
+    bool *is_whole; /* by file */
 };
 
 static enum status make_index(struct matching *m, struct error *err)
@@ -125,6 +126,14 @@ static enum status find_span(struct matching *m, size_t file, const struct learn
     return ST_OK;
 }
 
+static bool is_reliable(const struct matching *m, const struct learnt_file *e,
+                        const struct input_file *f)
+{
+    const int64_t written = m->record->written_ns;
+    const bool is_hashed = e->hash && e->bytes <= LOG_FILE_HASHED_BYTES;
+    return !e->is_void && (!written || is_hashed || f->guard.modified_ns <= written);
+}
+
 static enum status match_file(struct matching *m, size_t file, struct error *err)
 {
     const struct inputs *in = &m->data->inputs;
@@ -139,6 +148,7 @@ static enum status match_file(struct matching *m, size_t file, struct error *err
     for (size_t i = 0; i < n_heads; i++)
         for (uint32_t link = first_link(m, heads[i]); link; link = m->next[link]) {
             const struct learnt_file *e = &m->record->files[link - 1];
+            if (m->is_strict && !is_reliable(m, e, &in->files[file])) continue;
             if (m->record->splits[e->split].command == m->split.command)
                 TRY(m->compare(m, file, e, err));
         }
@@ -160,14 +170,44 @@ static enum status match_files(struct matching *m, struct error *err)
     return st;
 }
 
-enum status learnt_match(const struct learnt *l, const struct dataset *d,
+enum status learnt_match(const struct learnt *l, const struct dataset *d, bool is_strict,
                          struct buffer *out, bool *is_uncertain, struct error *err)
 {
-    struct matching m = {.record = l, .data = d, .compare = find_span, .spans = out};
+    struct matching m = {.record = l,
+                         .data = d,
+                         .compare = find_span,
+                         .spans = out,
+                         .is_strict = is_strict};
     enum status st = match_files(&m, err);
     *is_uncertain |= m.is_uncertain;
     mem_free(m.places);
     return st == ST_OK ? packed_status(out, "learnt files", err) : st;
+}
+
+static enum status find_whole(struct matching *m, size_t file,
+                              const struct learnt_file *e, struct error *err)
+{
+    const struct input_file *input = &m->data->inputs.files[file];
+    const struct learnt_split *then = &m->record->splits[e->split];
+    if (m->is_whole[file] || !e->is_whole || e->bytes != input->guard.bytes) return ST_OK;
+    if (m->has_other_sides[e->split] || strcmp(then->where, m->split.where) != 0)
+        return ST_OK;
+    if (!learnt_validate_alike(then, &m->split)) return ST_OK;
+    return learnt_file_continues(e, input->path, e->bytes, &m->is_whole[file], err);
+}
+
+enum status learnt_match_whole(const struct learnt *l, const struct dataset *d,
+                               struct buffer *out, struct error *err)
+{
+    struct matching m = {
+        .record = l, .data = d, .compare = find_whole, .is_strict = true};
+    const size_t bytes = d->inputs.n_files * sizeof *m.is_whole;
+    m.is_whole = pack_space(out, bytes);
+    if (!m.is_whole) return mem_error(err, "learnt files", bytes);
+    memset(m.is_whole, 0, bytes);
+    enum status st = match_files(&m, err);
+    mem_free(m.places);
+    return st;
 }
 
 /* ---- the validation split ---- */

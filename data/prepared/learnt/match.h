@@ -17,10 +17,15 @@ struct learnt_span {
 };
 
 /* Leader. Appends the spans to `out`, in the order of the files. A sample of one pass has no
- * spans, and *is_uncertain is set if it has a learnt file. */
-enum status learnt_match(const struct learnt *l, const struct dataset *d,
+ * spans, and *is_uncertain is set if it has a learnt file. `is_strict` leaves out void entries. */
+enum status learnt_match(const struct learnt *l, const struct dataset *d, bool is_strict,
                          struct buffer *out, bool *is_uncertain,
                          struct error *err) MUST_USE;
+
+/* Leader. Gives a bool for each file of the data set: whether a training has had just that file, with
+ * today's `where` and validation split. */
+enum status learnt_match_whole(const struct learnt *l, const struct dataset *d,
+                               struct buffer *out, struct error *err) MUST_USE;
 
 /* Collective, and only the leader needs the record. data.valid.fraction splits rows by their numbers,
  * which move when a file before them comes, goes or grows. This gives each learnt file its old split.

@@ -24,6 +24,7 @@ struct search {
     struct dataset *data;
     uint64_t least_rows; /* that must remain; 0: none are left out */
     uint64_t new_tasks;
+    bool by_files;
     uint64_t **bits;       /* of overlap_list() */
     struct dataset *wider; /* the same with more kept columns, if the splits need them */
     struct buffer message; /* from the leader */
@@ -50,8 +51,10 @@ static enum status pack_spans(const struct learnt *l, struct search *s, struct e
 {
     struct learnt splits = *l;
     splits.n_files = splits.n_earlier = 0;
+    if (s->by_files)
+        splits = (struct learnt){.splits = l->splits, .n_splits = l->n_splits};
     struct buffer spans = {0};
-    enum status st = learnt_match(l, s->data, &spans, &s->is_uncertain, err);
+    enum status st = learnt_match(l, s->data, s->by_files, &spans, &s->is_uncertain, err);
     pack_u64(&s->message, s->is_uncertain);
     pack_u64(&s->message, spans.n / sizeof *s->spans);
     pack(&s->message, spans.text, spans.n);
@@ -273,14 +276,18 @@ static enum status mark_share(struct search *s, struct error *err)
     const struct dataset *d = s->wider ? s->wider : s->data;
     const struct team *team = d->spec.team;
     const struct range own =
-        partition_part(dataset_rows(d), team_self(team), team_size(team));
+        partition_part(s->by_files ? dataset_rows_all(d) : dataset_rows(d),
+                       team_self(team), team_size(team));
     TRY(open_filters(s, &d->inputs.layout, err));
     for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
         if (s->copies[k].are_found)
             TRY(fingerprinter_create(d, s->splits->samples[k].head.kind,
                                      &s->fingerprinters[k], err));
     TRY(cursor_open(d, &s->cursor, err));
-    enum status st = cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
+    enum status st =
+        s->by_files
+            ? cursor_walk_all(s->cursor, own.first, own.end, mark_slice, s, err)
+            : cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
     cursor_close(s->cursor);
     flush_marks(s, 0, 0);
     return st;
@@ -314,20 +321,15 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
 
 /* ---- the result ---- */
 
-/* Takes the marks off the files that have a new label, and returns their number. */
-static uint64_t keep_labelled_files(struct marks *v, size_t n)
+/* Takes the marks off the files that have a new label. */
+static void keep_labelled_files(struct marks *v, size_t n)
 {
-    uint64_t n_kept = 0;
     for (size_t first = 0, end = 0; first < n; first = end) {
         bool is_needed = false;
         for (; end < n && v[end].file == v[first].file; end++)
             is_needed |= v[end].has_new_label;
-        for (size_t i = first; is_needed && i < end; i++) {
-            n_kept += (uint64_t)__builtin_popcountll(v[i].learnt);
-            v[i].learnt = 0;
-        }
+        for (size_t i = first; is_needed && i < end; i++) v[i].learnt = 0;
     }
-    return n_kept;
 }
 
 static size_t bytes_of_bits(const struct dataset *d)
@@ -353,8 +355,8 @@ static enum status conclude(struct search *s, struct learnt_overlap *out,
     struct marks *v = (void *)s->marks.text;
     const size_t n = s->marks.n / sizeof *v;
     bool leaves_out = s->least_rows > 0;
+    keep_labelled_files(v, n);
     *out = (struct learnt_overlap){.rows = dataset_rows(s->data),
-                                   .labelled = keep_labelled_files(v, n),
                                    .is_uncertain = s->is_uncertain};
     for (size_t i = 0; i < n; i++) {
         out->learnt += (uint64_t)__builtin_popcountll(v[i].learnt);
@@ -402,13 +404,21 @@ enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_
     return find(l, s, out, err);
 }
 
-enum status overlap_skip(const struct learnt *l, struct dataset *d,
-                         struct learnt_plan plan, struct learnt_overlap *out,
-                         struct error *err)
+enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d,
+                                     uint64_t new_tasks, struct error *err)
 {
-    const struct search s = {
-        .data = d, .least_rows = plan.skips != 0, .new_tasks = plan.new_tasks};
-    return find(l, s, out, err);
+    struct learnt_overlap unused;
+    const struct search s = {.data = d, .least_rows = 1, .new_tasks = new_tasks};
+    return find(l, s, &unused, err);
+}
+
+enum status overlap_list_by_files(const struct learnt *l, struct dataset *d,
+                                  uint64_t **bits, struct error *err)
+{
+    struct learnt_overlap unused;
+    *bits = NULL;
+    return find(l, (struct search){.data = d, .bits = bits, .by_files = true}, &unused,
+                err);
 }
 
 enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **bits,

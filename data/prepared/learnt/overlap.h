@@ -11,7 +11,6 @@ enum { OVERLAP_LEAST_ROWS = 100 };
 struct learnt_overlap {
     uint64_t rows;     /* that the data set had selected */
     uint64_t learnt;   /* of those */
-    uint64_t labelled; /* further learnt rows, which a new task needs */
     uint64_t doubtful; /* further training rows, most of which are learnt */
     bool is_left_out;  /* the data set no longer selects the learnt ones */
     bool is_uncertain; /* the model may have learnt others too */
@@ -23,15 +22,18 @@ struct learnt_overlap {
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out,
                          struct learnt_overlap *out, struct error *err) MUST_USE;
 
-/* The same for training rows, of which one must remain. All rows stay in a file whose learnt rows have
- * a label of the plan's new tasks: the labelled ones alone could be a biased part for the old tasks. */
-enum status overlap_skip(const struct learnt *l, struct dataset *d,
-                         struct learnt_plan plan, struct learnt_overlap *out,
-                         struct error *err) MUST_USE;
-
 /* The same without leaving rows out. *bits (mem_free) gets one for each accepted row, which is set if
  * the row is learnt or was left out before. It is NULL if there is no such row. */
 enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **bits,
                          struct learnt_overlap *out, struct error *err) MUST_USE;
+
+/* The same for all accepted rows, selected or not, and only by the files of finished runs. */
+enum status overlap_list_by_files(const struct learnt *l, struct dataset *d,
+                                  uint64_t **bits, struct error *err) MUST_USE;
+
+/* Resumes a hot start of release 0.7.0. That left out the learnt training rows, except in files with a
+ * label of its new tasks. */
+enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d,
+                                     uint64_t new_tasks, struct error *err) MUST_USE;
 
 #endif

@@ -3,10 +3,12 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdio.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/os/address.h"
 #include "common/base/parallel.h"
+#include "common/store/ckpt/manifest.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/census.h"
@@ -32,6 +34,8 @@ void learnt_destroy(struct learnt *l)
     mem_free(l->files);
     for (size_t i = 0; i < l->n_samples; i++) learnt_sample_close(&l->samples[i]);
     mem_free(l->passes);
+    slots_close(&l->before);
+    slots_close(&l->after);
     arena_close(&l->texts);
     mem_free(l);
 }
@@ -219,7 +223,54 @@ enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
     return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
 }
 
+enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err)
+{
+    char manifest[PATH_MAX];
+    struct source_guard state;
+    snprintf(manifest, sizeof manifest, "%s/" MANIFEST_NAME, ckpt_path(ckpt));
+    TRY(source_guard_take(manifest, &state, err));
+    TRY(learnt_read(l, ckpt, LEARNT_ARRAY, err));
+    l->written_ns = state.modified_ns | 1; /* 0 would mean any time */
+    for (size_t i = 0; i < l->n_files; i++) l->files[i].is_void = i < l->n_earlier;
+    return ST_OK;
+}
+
+void learnt_pack_periods(const struct learnt *l, struct buffer *out)
+{
+    pack_u64(out, FORMAT);
+    slots_pack(&l->before, out);
+    slots_pack(&l->after, out);
+}
+
+enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
+{
+    const bool is_known = unpack_u64(u) == FORMAT;
+    TRY(slots_unpack(u, &l->before, err));
+    TRY(slots_unpack(u, &l->after, err));
+    if (is_known && !u->bad) return ST_OK;
+    return error_set(err, ST_NOINPUT,
+                     "the array '" LEARNT_PERIODS_ARRAY
+                     "' is damaged, or from a later release");
+}
+
 /* ---- growing ---- */
+
+void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model)
+{
+    for (size_t i = 0; i < l->n_files; i++) {
+        struct learnt_file *f = &l->files[i];
+        const bool holds =
+            i < l->n_earlier ? l->before.tasks.n && !f->is_void : is_finished;
+        f->is_void = !holds || !keeps_model;
+    }
+    if (is_finished && l->after.tasks.n) {
+        slots_close(&l->before);
+        l->before = l->after;
+        l->after = (struct learnt_slots){0};
+    }
+    slots_close(&l->after);
+    if (!keeps_model) slots_close(&l->before);
+}
 
 static void forget_oldest(struct learnt *l)
 {

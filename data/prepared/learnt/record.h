@@ -3,7 +3,8 @@
  * file that comes again, however large. A file is known by its bytes
  * (data/prepared/identity/log_file.h), and its name is not stored. Not thread-safe.
  *
- * Metrics and hot starts ask it through overlap.h, and the guard through passes.h. Counters and
+ * Only its periods (slots.h) know the labels, so they alone decide what a hot start skips.
+ * Metrics ask it through overlap.h, and the guard through passes.h. Counters and
  * catalogues must count each row exactly once, and counters also count rows that no model learns. A
  * sample cannot tell them that, so they compare rows with their own latest events. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_RECORD_H
@@ -11,10 +12,13 @@
 
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/records.h"
+#include "data/prepared/learnt/slots.h"
 #include "data/prepared/learnt/sample.h"
 
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of learnt_pack(). */
 #define LEARNT_ARRAY "learnt"
+/* The same for learnt_pack_periods(). */
+#define LEARNT_PERIODS_ARRAY "learnt_periods"
 /* The array with the two numbers of learnt_times(), which bundles have too. */
 #define LEARNT_TIMES_ARRAY "learnt_times"
 
@@ -35,7 +39,8 @@ struct learnt_split {
 struct learnt_file {
     /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t unused[3];
+    uint64_t is_void; /* its run was cut short, or the model has changed since */
+    uint64_t unused[2];
     uint64_t first_row, end_row; /* among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
      * such fraction, and stores the file's id here. */
@@ -46,9 +51,8 @@ struct learnt_file {
 
 /* What a hot start does with the rows of earlier runs. A resume must do the same. */
 struct learnt_plan {
-    uint64_t skips; /* it does not train on them, ... */
-    uint64_t
-        new_tasks; /* ... except in files with labels of these tasks; see learnt_task_bit() */
+    uint64_t skips;      /* its tasks skip those that they have learnt */
+    uint64_t new_tasks;  /* that the checkpoint lacks; see learnt_task_bit() */
     uint64_t continues;  /* an unchanged model gets only new rows */
     uint64_t is_idle;    /* there are none, and no step is taken */
     uint64_t is_unsplit; /* no training rows go to validation */
@@ -78,6 +82,13 @@ struct learnt {
     /* Earlier runs have one for each kind of fingerprint. The run's own come last. */
     struct learnt_sample samples[LEARNT_MOST_SAMPLES];
     size_t n_samples, n_earlier_samples;
+    /* What earlier runs have learnt, and what holds once this run has had all its rows. One without
+     * tasks was not taken. */
+    struct learnt_slots before, after;
+    /* These two are not stored. The first has the tasks whose periods must be recovered from the files
+     * of the run before, and the second is set by learnt_read_own_files(). */
+    uint64_t tasks_of_files;
+    int64_t written_ns;
     struct arena texts;
 };
 
@@ -92,6 +103,18 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u,
 /* The same with that array of a checkpoint. If there is none, the record is incomplete. */
 enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
                         struct error *err) MUST_USE;
+
+/* The same with only the files of the checkpoint's own run. A file that is too large to be hashed
+ * whole then matches only if it is older than the checkpoint. */
+enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt,
+                                  struct error *err) MUST_USE;
+
+void learnt_pack_periods(const struct learnt *l, struct buffer *out);
+/* ST_NOINPUT if the bytes are damaged. */
+enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u,
+                                  struct error *err) MUST_USE;
+/* Leaves in `before` what a hot start can rely on. This must precede learnt_hand_on_files(). */
+void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model);
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
 bool learnt_times(const struct learnt *l, double out[2]);

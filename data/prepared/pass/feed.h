@@ -8,6 +8,7 @@
 #include "common/base/step_shapes.h"
 #include "data/prepared/dataset.h"
 #include "data/prepared/pass/position.h"
+#include "data/prepared/rows/overrides.h"
 
 /* Consecutive rows of a pass. */
 struct pass_part {
@@ -78,7 +79,7 @@ size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);
  * the validation split and dropout, depend on it. */
 static inline uint64_t one_pass_row_number(uint64_t range, uint64_t row)
 {
-    return (range << 40) + row;
+    return (range << ROW_BITS_IN_RANGE) + row;
 }
 
 #endif

@@ -248,6 +248,7 @@ static enum status read_share(void *arg, size_t thread, size_t i, struct error *
     if (f->feed.store) to.store = store_writer_at(f->feed.store, thread, 0);
     enum status st = filter_open(&f->in->layout, f->spec.has_all ? NULL : spec->source,
                                  spec->use, &to.filter, err);
+    if (!f->spec.has_all) filter_override(&to.filter, f->spec.d->overrides);
     if (st == ST_OK && !to.store) st = page_writer_open(&f->in->layout, &to.writer, err);
     if (st == ST_OK) st = parse_rows(f, s, s->quota, &to, err);
     filter_close(&to.filter);

@@ -94,6 +94,7 @@ static enum status sample_into(struct sample_job *j, size_t i, struct range_samp
     const struct raw_range *range = &in->ranges[j->ranges[i]];
     struct report_summary summary;
     TRY(filter_open(&in->layout, in->spec->source, in->spec->use, &r->filter, err));
+    filter_override(&r->filter, j->d->overrides);
     TRY(page_writer_open(&in->layout, &r->writer, err));
     TRY(page_open(&in->layout, &r->page, err));
     TRY(segment_writer_open(NULL, &r->segment, err));
@@ -280,13 +281,14 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
         d->sample_bytes += v[i].head->raw_bytes;
     }
     if (team_self(d->spec.team)) return ST_OK;
+    if (d->overrides.ranges) return ST_OK; /* the first sample has done the rest */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
     return make_digest(d, err);
 }
 
 enum status dataset_sample(struct dataset *d, struct error *err)
 {
-    if (counters_read_earlier_rows(&d->spec.schema->settings->data))
+    if (!d->counted && counters_read_earlier_rows(&d->spec.schema->settings->data))
         TRY(one_pass_count(d, err));
     struct sample_job j = {.d = d, .parsers = d->counted};
     enum status st = run_rounds(&j, err);

@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "data/prepared/read/distinct.h"
 #include "data/prepared/read/gathering.h"
+#include "data/prepared/rows/overrides.h"
 
 /* A subset of a table's keys: a bit for each key, and a bit for each word of those. Its cost
  * depends on the members, not on the table. */
@@ -309,6 +310,16 @@ static void drop_extremes(const struct gathering *g, size_t task, struct batch_b
     }
 }
 
+static void mask_labels(const struct label_mask *m, size_t n, size_t tasks,
+                        struct batch_buffer *to)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (!(m->rows[to->row[i] / 64] >> to->row[i] % 64 & 1)) continue;
+        for (uint64_t left = m->tasks; left; left &= left - 1)
+            to->labels[i * tasks + (size_t)__builtin_ctzll(left)] = NAN;
+    }
+}
+
 static void build_rest(const struct gathering *g, struct batch_buffer *to)
 {
     const struct schema *s = g->record->schema;
@@ -320,6 +331,8 @@ static void build_rest(const struct gathering *g, struct batch_buffer *to)
     if (s->plan->row_weights)
         gather_words(g->own, n, w->weights, tasks, to->weights, tasks);
     for (size_t k = 0; g->rows->trains && k < tasks; k++) drop_extremes(g, k, to);
+    for (const struct label_mask *m = w->masks; m && m->rows; m++)
+        mask_labels(m, n, tasks, to);
     bool has_factor = w->factor < w->bounds; /* only if negatives were sampled */
     if (has_factor) weigh_negatives(g, to->weights);
     if (to->durations) gather_words(g->own, n, w->durations, tasks, to->durations, tasks);

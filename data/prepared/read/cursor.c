@@ -17,7 +17,7 @@ enum status cursor_open(const struct dataset *d, struct cursor **out, struct err
     const struct source_cfg *source = d->spec.one_pass ? NULL : d->spec.source;
     if (st == ST_OK)
         st = filter_open(&d->inputs.layout, source, d->spec.use, &c->filter, err);
-    filter_override(&c->filter, d->overrides);
+    if (!d->spec.one_pass) filter_override(&c->filter, d->overrides);
     if (st == ST_OK)
         *out = c;
     else

@@ -30,6 +30,7 @@ struct record {
     struct key_set *level_keys; /* [O] */
     /* [n_ids] of a list without times, whose record has only a struct list_reference; else NULL. */
     const struct counter_histories **histories;
+    const struct label_mask *masks; /* NULL, or those of the training data */
     struct arena arena;
 };
 

@@ -16,6 +16,7 @@ struct survey_thread {
 struct survey_job {
     const struct dataset *d;
     const struct survey *survey;
+    const char *kind;
     struct survey_thread *threads;
     pthread_mutex_t lock;
 };
@@ -44,7 +45,7 @@ static enum status survey_segment(void *arg, size_t thread, size_t i, struct err
     /* A result is cached if the survey has a key and the segment is a file of the
      * cache. */
     bool cached = s->key && !j->d->segments[i].memory.s;
-    if (cached) survey_result_path(t->cursor, i, *s->key, "summary", path);
+    if (cached) survey_result_path(t->cursor, i, *s->key, j->kind, path);
     if (!cached || j->d->spec.force || !cache_file_read(path, &t->result)) {
         buffer_clear(&t->result);
         TRY(s->compute(s->arg, t->cursor, i, &t->result, err));
@@ -62,8 +63,14 @@ static enum status survey_segment(void *arg, size_t thread, size_t i, struct err
 
 enum status survey_run(const struct dataset *d, const struct survey *s, struct error *err)
 {
+    return survey_run_as(d, s, "summary", err);
+}
+
+enum status survey_run_as(const struct dataset *d, const struct survey *s,
+                          const char *kind, struct error *err)
+{
     size_t n = parallel_threads(d->spec.threads, d->n_segments);
-    struct survey_job j = {d, s, mem_zeroed(n, sizeof *j.threads),
+    struct survey_job j = {d, s, kind, mem_zeroed(n, sizeof *j.threads),
                            PTHREAD_MUTEX_INITIALIZER};
     enum status st = j.threads ? parallel_for(n, d->n_segments, survey_segment, &j, err)
                                : mem_error(err, "statistics", n * sizeof *j.threads);

@@ -20,6 +20,9 @@ struct survey {
 /* Collective only in that the workers agree on the outcome. */
 enum status survey_run(const struct dataset *d, const struct survey *s,
                        struct error *err) MUST_USE;
+/* The same for results that are no statistics, whose files have another KIND than "summary". */
+enum status survey_run_as(const struct dataset *d, const struct survey *s,
+                          const char *kind, struct error *err) MUST_USE;
 
 /* The cache's file SEGMENT-KEY.KIND, for a result that depends on the key and the cursor's filter. */
 void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key,

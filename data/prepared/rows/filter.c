@@ -206,21 +206,39 @@ static bool is_excluded(const struct filter *f, uint64_t number)
     return f->overrides.excluded && f->overrides.excluded[number / 64] >> number % 64 & 1;
 }
 
+static bool is_excluded_in_pass(struct filter *f, size_t row, uint64_t number)
+{
+    const struct row_overrides *o = &f->overrides;
+    const double time = row_expr_time(&f->time, row);
+    if (!isfinite(time)) return o->ranges[number >> ROW_BITS_IN_RANGE];
+    size_t low = 0;
+    for (size_t high = o->n_times; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (o->times[middle].last < time)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < o->n_times && o->times[low].first <= time;
+}
+
 void filter_close(struct filter *f)
 {
+    row_expr_close(&f->time);
     row_expr_close(&f->where);
     row_expr_close(&f->valid);
     row_expr_close(&f->by);
 }
 
-static bool splits(const struct filter *f)
+bool filter_splits(const struct filter *f)
 {
     return f->valid.expr || f->fraction > 0;
 }
 
 bool filter_selects_all(const struct filter *f)
 {
-    return !f->where.expr && !splits(f) && !f->negatives && !f->overrides.excluded;
+    return !f->where.expr && !filter_splits(f) && !f->negatives &&
+           !f->overrides.excluded && !f->overrides.ranges;
 }
 
 bool filter_uses_numbers(const struct filter *f)
@@ -259,6 +277,9 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
 {
     *out = (struct page_slice){p, f->rows, p->n_rows, first_row, f->rows};
     if (filter_selects_all(f)) return ST_OK;
+    if (f->overrides.ranges && !f->time.page)
+        TRY(row_expr_open_time(p->layout, &f->time, err));
+    row_expr_begin(&f->time, p);
     row_expr_begin(&f->where, p);
     row_expr_begin(&f->valid, p);
     row_expr_begin(&f->by, p);
@@ -268,8 +289,9 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
         bool selected = true, valid = f->wants_valid;
         if (filter_drops(f, p, row, first_row + row)) continue;
         if (is_excluded(f, first_row + row)) continue;
+        if (f->overrides.ranges && is_excluded_in_pass(f, row, first_row + row)) continue;
         if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
-        if (selected && splits(f))
+        if (selected && filter_splits(f))
             TRY(is_validation_row(f, row, split_number + row, &valid, err));
         if (selected && valid == f->wants_valid) f->rows[out->n++] = row;
     }

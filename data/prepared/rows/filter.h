@@ -56,7 +56,8 @@ double row_expr_time(struct row_expr *e, size_t row);
 /* Selects the rows of one use of a source. */
 struct filter {
     struct row_expr where, valid, by;
-    double fraction; /* of the rows that go to validation by chance */
+    struct row_expr time; /* for overrides.times; it is opened with the first page */
+    double fraction;      /* of the rows that go to validation by chance */
     struct rng rng;
     bool wants_valid;
     const struct negatives_cfg *negatives; /* NULL: all negative rows are kept */
@@ -77,6 +78,7 @@ bool filter_drops(const struct filter *f, const struct page *p, size_t row,
 /* The arrays are borrowed. */
 void filter_override(struct filter *f, struct row_overrides o);
 void filter_close(struct filter *f);
+bool filter_splits(const struct filter *f);
 bool filter_selects_all(const struct filter *f);
 /* Whether the selection depends on the rows' numbers, and so on the files before them. */
 bool filter_uses_numbers(const struct filter *f);

@@ -6,6 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* In one pass, the higher bits of a row's number are its range. */
+enum { ROW_BITS_IN_RANGE = 40 };
+
+/* Rows that are trained on, but whose labels some tasks have learnt already. */
+struct label_mask {
+    uint64_t tasks, *rows; /* a bit for each task, and for each accepted row */
+};
+enum { MOST_MASKED_TASKS = 63 };
+
 struct row_overrides {
     uint64_t *excluded; /* NULL, or a bit for each accepted row that is never selected */
     /* From each `row` on, data.valid.fraction counts the rows on from `number`. */
@@ -13,6 +22,12 @@ struct row_overrides {
         uint64_t row, number;
     } * starts; /* [n_starts] by ascending rows */
     size_t n_starts;
+    /* data.one_pass excludes rows by their times instead, and those without a time by their range. */
+    struct excluded_times {
+        double first, last;
+    } * times; /* [n_times] ascending and disjoint */
+    size_t n_times;
+    bool *ranges;    /* NULL: it excludes none */
     bool is_unsplit; /* no row goes to validation */
     uint64_t hash;   /* of all this */
 };

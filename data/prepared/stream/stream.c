@@ -36,6 +36,7 @@ static enum status open_source(struct stream *s, const struct dataset *d,
     size_t window_steps =
         d->spec.schema->settings->data.shuffle_window / lane_rows / (n_own ? n_own : 1);
     TRY(record_open(d->spec.schema, fit, dataset_negative_weight(d), &s->record, err));
+    s->record.masks = d->masks;
     TRY(ahead_create(&s->record, &s->spec, window_steps ? window_steps : 1, &s->ahead,
                      err));
     if (d->spec.schema->settings->data.shuffle && !s->spec.position)

@@ -5,8 +5,7 @@ awk 'BEGIN { print "user,item,click"; for (i = 0; i < 40000; i++) print "u" i ",
 cat >first.yaml <<'Y'
 version: 2
 data: {train: log.csv}
-# Computed features leave the sample of learnt examples empty, whose bytes would count as rows here.
-features: [{name: user, expr: lower(user)}, {name: item, expr: lower(item)}]
+features: [{names: [user, item]}]
 tables: {default: {dim: 32}}
 tasks: {click: {label: click}}
 model: {type: share_bottom, bottom: {layers: [8], activation: tanh}, towers: {layers: [4], activation: tanh}}
@@ -31,11 +30,17 @@ same "  and on any layout" "$want" "$(cat ranks.csv)"
 plan=(hotstart plan -c first.yaml --set data.train=few.csv --from)
 if [ -r /proc/self/io ]; then
     bytes_read() { sed -n 's/^rchar: //p' /proc/$$/io; }
+    # The state, with its record of learnt examples, is read for its hash and for its arrays. A file
+    # that is younger than two seconds is hashed whenever it is opened.
+    is_settled() { [ $(($(date +%s) - $(stat -c %Z full/checkpoints/step-*/train_state.h5))) -gt 3 ]; }
+    until_true is_settled
+    state=$(stat -c %s full/checkpoints/step-*/train_state.h5)
+    check "the state takes less than 10 bytes for each example" test "$state" -lt 400000
     for command in "predict full few.csv" "eval full few.csv" "${plan[*]} full"; do
         before=$(bytes_read)
         # shellcheck disable=SC2086
         expect_exit 0 "$command" "$MTPS" $command
-        check "  reads less than a tenth of the rows" test $(($(bytes_read) - before)) -lt $((size / 10))
+        check "  reads less than a tenth of the rows" test $(($(bytes_read) - before - 2 * state)) -lt $((size / 10))
     done
 fi
 

@@ -60,8 +60,7 @@ awk 'BEGIN { print "a,b,click"; for (i = 0; i < 300000; i++) printf "%d,%d,%d\n"
 touch -d yesterday long.csv
 cat >order.yaml <<'YAML'
 data: {train: long.csv, shuffle: false, cache: ordered}
-# Computed features leave the sample of learnt rows empty, whose bytes would count as the cache's here.
-features: [{name: a, expr: lower(a)}, {name: b, expr: lower(b)}]
+features: [{names: [a, b]}]
 tasks: {click: {label: click}}
 model: {type: lr}
 train: {batch_size: 4096, lanes: 4}
@@ -71,5 +70,8 @@ expect_exit 0 "one process trains in order" "$MTPS" train -c order.yaml --run-di
 expect_exit 0 "so do three workers" counting "$MTPS" train -c order.yaml --run-dir runs/order-3
 same "  to the same model" "$(digest runs/order-1)" "$(digest runs/order-3)"
 # The leader has two of the four lanes.
-check "  and each reads less than 70 % of the cache" reads_less $(($(cat ordered/*.segment | wc -c) * 7 / 10)) 0 1 2
+most=$(($(cat ordered/*.segment | wc -c) * 7 / 10))
+check "  and each reads less than 70 % of the cache" reads_less $most 1
+# The last worker reads the sample of learnt rows from the cache, and the leader hashes it in its checkpoint.
+check "  apart from the sample of learnt rows" reads_less $((most + $(cat ordered/*.sample | wc -c))) 0 2
 finish

@@ -44,9 +44,11 @@ for time in null 'floor(time / 86400)' time; do
     hot=('hot_start={from: first, mode: all}' "data.time=$time")
     train "  a hot start on the new rows" alone "${hot[@]}" data.train=new.csv data.shuffle=false
     train "  one on the export" window "${hot[@]}" data.train=window.csv data.shuffle=false
-    says '3000 of the 4000 training rows are skipped'
-    same "  gives the same model" "$(digest alone)" "$(digest window)"
+    # The export cuts the only file, or the only day, in two. A sample cannot prove that the rest is learnt.
+    [ "$time" = time ] || says 'about 3000 of the 4000 training rows are learnt a second time'
 done
+says '3000 of the 4000 training rows are skipped'
+same "  gives the same model" "$(digest alone)" "$(digest window)"
 same "rows with times are known in any order" 3000 "$(learnt first sorted.csv)"
 same "  and after a hot start" 4000 "$(learnt alone sorted.csv)"
 awk -F, -v OFS=, 'NR > 1 { $2 = "u" NR % 200 } 1' first.csv >others.csv
@@ -88,7 +90,7 @@ same "  which bring no embedding back" 59 "$("$MTPS" ckpt dump after --table use
 train "hot_start.relearn" again "${hot[@]}" hot_start.relearn=true
 skips_none
 train "a new task" wider "${hot[@]}" tasks.like.label=like
-says '3000 of the 4000 training rows are learnt a second time'
+says '3000 rows are learnt again'
 train "new dense layers" dense "${hot[@]}" hot_start.mode=sparse
 skips_none
 train "a run that ends within its first epoch" short train.max_steps=2

@@ -46,9 +46,12 @@ train "one without times" untimed "${follow[@]}" data.time=null
 
 { head -n 1 log/1.csv && tail -qn +2 log/* | sort -t, -k2; } >copy.csv
 { cat copy.csv && day 4 500 4 | tail -n +2; } >export.csv
+day 4 500 4 >new.csv
 for run in once job; do
-    hot "a sorted export after the run '$run'" "after-$run" $run data.train=export.csv
-    has_trained "after-$run" 500
+    hot "a sorted export after the run '$run', which has no checksums" "after-$run" $run data.train=export.csv
+    says 'about 3000 of the 3500 training rows are learnt a second time'
+    hot "  its own files and a new one" "same-$run" $run 'data.train.files=[log, new.csv]'
+    has_trained "same-$run" 500
 done
 for run in thin untimed; do
     expect_exit 0 "the run '$run' on a sorted copy" "$MTPS" eval $run copy.csv

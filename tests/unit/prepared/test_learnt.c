@@ -1,4 +1,4 @@
-/* data/prepared/learnt: the record of a followed job stays small. */
+/* data/prepared/learnt: the record stays small. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -53,11 +53,48 @@ static void test_adjacent_passes_of_a_file_are_one_entry(UNUSED void **state)
     learnt_destroy(l);
 }
 
+/* Slot i is at minute i * step and has the sum i, so a joined slot's sum follows from its times. */
+static void check_compaction(uint64_t step, bool keeps_periods)
+{
+    enum { SLOTS = 50000 };
+    struct learnt_slots s = {0};
+    uint64_t next = 0;
+    for (uint64_t i = 0; i < SLOTS; i++) {
+        const uint64_t period = i / 1000;
+        const double time = (double)(60 * step * i);
+        pack(&s.timed, &(struct learnt_slot){time, time, (double)period, 0, 1},
+             sizeof(struct learnt_slot));
+        pack_u64(&s.timed, i);
+        pack_u64(&s.timed, 2 * i);
+    }
+    slots_compact(&s);
+    assert_int_equal(slots_count(&s, &s.timed), SLOTS_MOST);
+    for (size_t i = 0; i < SLOTS_MOST; i++) {
+        const struct learnt_slot *v = slots_at(&s, &s.timed, i);
+        const uint64_t last = (uint64_t)v->last / (60 * step), n = last + 1 - next;
+        assert_int_equal((uint64_t)v->first, 60 * step * next);
+        assert_int_equal(v->n_offered, n);
+        assert_int_equal(v->sums[0], n * (next + last) / 2);
+        assert_int_equal(v->sums[1], n * (next + last));
+        assert_true(!keeps_periods || next / 1000 == last / 1000);
+        next = last + 1;
+    }
+    assert_int_equal(next, SLOTS);
+    slots_close(&s);
+}
+
+static void test_joined_slots_keep_exact_sums(UNUSED void **state)
+{
+    check_compaction(1, true);
+    check_compaction(1440, false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_many_files_keep_the_newest),
         cmocka_unit_test(test_adjacent_passes_of_a_file_are_one_entry),
+        cmocka_unit_test(test_joined_slots_keep_exact_sums),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,549 @@
+/* Each segment, or each range of one pass, is added up in a table of its own. Checkpoints store the
+ * sums, so the way of computing them must not change. */
+#include "data/prepared/learnt/tally.h"
+
+#include <math.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "common/base/hash.h"
+#include "common/base/parallel.h"
+#include "common/config/seen.h"
+#include "data/prepared/learnt/census.h"
+#include "data/prepared/learnt/record.h"
+#include "data/prepared/pass/feed.h"
+#include "data/prepared/read/survey.h"
+
+#define WHAT "the checksums of the training rows"
+
+/* One day then has slots of five minutes, and a month has hours. */
+enum { MOST_NEW_CELLS = 1024 };
+
+static size_t entry_bytes(const struct tally *t)
+{
+    return sizeof(struct tally_entry) + slots_width(t->record) * sizeof(uint64_t);
+}
+
+size_t tally_count(const struct tally *t)
+{
+    return t->entries.n / entry_bytes(t);
+}
+
+struct tally_entry *tally_at(const struct tally *t, size_t i)
+{
+    return (void *)(t->entries.text + i * entry_bytes(t));
+}
+
+static bool is_gap(const struct tally *t, uint64_t place)
+{
+    return place % 2 == 0 && place < tally_place_of_file(t, 0);
+}
+
+double tally_cell(const struct tally *t, const struct tally_entry *e)
+{
+    return is_gap(t, e->place) ? slots_cell(e->first, t->level) : 0;
+}
+
+static size_t place_of(const struct tally *t, double time, size_t file)
+{
+    const struct learnt_slots *p = t->record;
+    if (!isfinite(time)) return tally_place_of_file(t, file);
+    size_t low = 0;
+    for (size_t high = slots_count(p, &p->timed); low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        const struct learnt_slot *s = slots_at(p, &p->timed, middle);
+        if (time > s->last)
+            low = middle + 1;
+        else if (time < s->first)
+            high = middle;
+        else
+            return 2 * middle + 1;
+    }
+    return 2 * low;
+}
+
+static bool is_listed(const struct tally *t, uint64_t row)
+{
+    return t->listed && t->listed[row / 64] >> row % 64 & 1;
+}
+
+/* ---- tables ---- */
+
+struct table {
+    struct tally t; /* its buffer remembers any failed allocation */
+    struct key_set keys, new_cells;
+};
+
+static struct table table_like(const struct tally *t, unsigned level)
+{
+    struct table out = {.t = *t};
+    out.t.entries = (struct buffer){0};
+    out.t.level = level;
+    return out;
+}
+
+static void table_close(struct table *t)
+{
+    buffer_close(&t->t.entries);
+    key_set_close(&t->keys);
+    key_set_close(&t->new_cells);
+}
+
+/* Adds all but the sums, and gives the index of the entry. SET_NONE if memory is short. */
+static uint32_t table_add(struct table *t, const struct tally_entry *e)
+{
+    const uint64_t cell = (uint64_t)llrint(tally_cell(&t->t, e));
+    const size_t n = t->keys.n;
+    const uint32_t i = key_set_add(&t->keys, hash_pair(8 * e->place + e->kind, cell));
+    struct buffer *entries = &t->t.entries;
+    entries->failed |= i == SET_NONE;
+    if (i == n) {
+        pack(entries, e, sizeof *e);
+        for (size_t k = 0; k < slots_width(t->t.record); k++) pack_u64(entries, 0);
+        if (is_gap(&t->t, e->place))
+            entries->failed |= key_set_add(&t->new_cells, hash_mix(cell)) == SET_NONE;
+    } else if (!entries->failed) {
+        struct tally_entry *to = tally_at(&t->t, i);
+        if (e->first < to->first) to->first = e->first;
+        if (e->last > to->last) to->last = e->last;
+        to->n_all += e->n_all;
+        to->n_rows += e->n_rows;
+    }
+    return entries->failed ? SET_NONE : i;
+}
+
+static void table_add_all(struct table *t, struct text entries)
+{
+    for (size_t at = 0; at + entry_bytes(&t->t) <= entries.n; at += entry_bytes(&t->t)) {
+        const struct tally_entry *e = (const void *)(entries.s + at);
+        const uint32_t i = table_add(t, e);
+        for (size_t k = 0; i != SET_NONE && k < slots_width(t->t.record); k++)
+            tally_at(&t->t, i)->sums[k] += e->sums[k];
+    }
+}
+
+static void table_coarsen(struct table *t, uint64_t least_level)
+{
+    while (!t->t.entries.failed &&
+           (t->t.level < least_level || t->new_cells.n > MOST_NEW_CELLS)) {
+        struct table finer = *t;
+        *t = table_like(&finer.t, finer.t.level + 1);
+        table_add_all(t, (struct text){finer.t.entries.text, finer.t.entries.n});
+        table_close(&finer);
+    }
+}
+
+static void table_pack(const struct table *t, struct buffer *out)
+{
+    pack_u64(out, t->t.level);
+    pack_text(out, t->t.entries.text, t->t.entries.n);
+    out->failed |= t->t.entries.failed;
+}
+
+static void table_merge(struct table *t, struct unpacker *packed)
+{
+    table_coarsen(t, unpack_u64(packed));
+    table_add_all(t, unpack_text(packed));
+    table_coarsen(t, 0);
+}
+
+/* ---- the rows of one segment or range ---- */
+
+struct reader {
+    const struct dataset *data;
+    size_t file;
+    uint64_t first_row;
+    struct table table;
+    struct census_taker identity;
+    struct filter filter, dropper;
+    struct row_expr time;
+    /* By the rows of a page. */
+    uint8_t kinds[PAGE_ROWS];
+    uint32_t entries[PAGE_ROWS];
+    uint64_t hashes[PAGE_ROWS];
+};
+
+/* Dropped negative rows count as learnt, since the kept ones stand for them. */
+static enum status reader_open(struct reader *r, const struct dataset *d,
+                               const struct tally *t, size_t range, struct error *err)
+{
+    *r = (struct reader){
+        .data = d, .file = d->inputs.ranges[range].file, .table = table_like(t, 0)};
+    TRY(census_open(d->spec.schema, false, &r->identity, err));
+    TRY(filter_open(&d->inputs.layout, d->spec.source, USE_TRAIN, &r->filter, err));
+    filter_override(&r->filter, d->overrides);
+    r->filter.negatives = NULL;
+    filter_drop_negatives(&r->dropper, d->spec.schema->settings);
+    return row_expr_open_time(&d->inputs.layout, &r->time, err);
+}
+
+static void reader_finish(struct reader *r, struct buffer *out)
+{
+    table_pack(&r->table, out);
+    table_close(&r->table);
+    census_close(&r->identity);
+    filter_close(&r->filter);
+    row_expr_close(&r->time);
+}
+
+static enum status find_kinds(struct reader *r, const struct page_slice *all,
+                              struct error *err)
+{
+    const struct tally *t = &r->table.t;
+    const bool by_list = t->whole_files && !t->whole_files[r->file];
+    const uint8_t of_listed = by_list ? TALLY_OFFERED | TALLY_SELECTED : TALLY_LISTED;
+    struct page_slice s;
+    for (size_t i = 0; i < all->n; i++)
+        r->kinds[i] = is_listed(t, all->first_row + i) ? of_listed : 0;
+    if (by_list) return ST_OK;
+    r->filter.overrides.is_unsplit = false;
+    TRY(filter_page(&r->filter, all->page, all->first_row, &s, err));
+    for (size_t i = 0; i < s.n; i++)
+        r->kinds[s.rows[i]] |= TALLY_OFFERED | TALLY_SELECTED;
+    if (s.n == all->n || !filter_splits(&r->filter)) return ST_OK;
+    r->filter.overrides.is_unsplit = true;
+    TRY(filter_page(&r->filter, all->page, all->first_row, &s, err));
+    for (size_t i = 0; i < s.n; i++) r->kinds[s.rows[i]] |= TALLY_OFFERED;
+    return ST_OK;
+}
+
+static uint64_t bits_at(const struct column *c, size_t row)
+{
+    return c->words[column_code(c, row)];
+}
+
+/* A label is hashed together with its row, so the sum changes if two rows swap their labels. */
+static void add_labels(struct reader *r, const struct page *p, size_t task)
+{
+    const struct layout *l = p->layout;
+    const struct task_plan *plan = &l->schema->plan->tasks[task];
+    const struct column *c = p->columns + task;
+    for (size_t i = 0; i < p->n_rows; i++) {
+        if (r->entries[i] == SET_NONE || isnan(column_number(c + l->labels, i))) continue;
+        uint64_t hash = hash_mix(r->hashes[i] + bits_at(c + l->labels, i));
+        if (plan->weight.expr) hash = hash_mix(hash + bits_at(c + l->weights, i));
+        if (plan->duration.expr) hash = hash_mix(hash + bits_at(c + l->durations, i));
+        tally_at(&r->table.t, r->entries[i])->sums[1 + task] += hash;
+    }
+}
+
+static void add_row(struct reader *r, const struct page_slice *all, size_t i)
+{
+    const struct tally *t = &r->table.t;
+    const uint64_t number = all->first_row + i;
+    const double time = row_expr_time(&r->time, i), at = isfinite(time) ? time : 0;
+    const struct tally_entry e = {place_of(t, time, r->file),
+                                  r->kinds[i],
+                                  at,
+                                  at,
+                                  1,
+                                  !filter_drops(&r->dropper, all->page, i, number)};
+    if (e.kind == TALLY_LISTED && is_gap(t, e.place)) return;
+    /* If all features are joined, only its position tells such a row from others. */
+    if (!r->identity.n_features && !isfinite(time)) r->hashes[i] = number - r->first_row;
+    r->hashes[i] = fingerprint_finish(r->hashes[i] + 1, time);
+    r->entries[i] = table_add(&r->table, &e);
+    if (r->entries[i] != SET_NONE) tally_at(t, r->entries[i])->sums[0] += r->hashes[i];
+}
+
+static enum status add_page(void *reader, const struct page_slice *all, struct error *err)
+{
+    struct reader *r = reader;
+    TRY(dataset_check_stop(&r->data->spec, err));
+    TRY(find_kinds(r, all, err));
+    memset(r->hashes, 0, sizeof r->hashes);
+    fingerprint_add_features(all, r->identity.features, r->identity.n_features,
+                             r->hashes);
+    row_expr_begin(&r->time, all->page);
+    for (size_t i = 0; i < all->n; i++) {
+        r->entries[i] = SET_NONE;
+        if (r->kinds[i]) add_row(r, all, i);
+    }
+    for (size_t k = 0; k + 1 < slots_width(r->table.t.record); k++)
+        if (!(r->table.t.ignored_tasks & learnt_task_bit(k))) add_labels(r, all->page, k);
+    table_coarsen(&r->table, 0);
+    return ST_OK;
+}
+
+/* ---- all rows ---- */
+
+struct reading {
+    const struct dataset *data;
+    const struct tally *spec;
+    struct table total;
+    struct parsers *parsers; /* of one pass */
+    pthread_mutex_t lock;    /* of its `total` and `n_pages` */
+    uint64_t n_pages;
+};
+
+static enum status read_segment(void *reading, struct cursor *c, size_t segment,
+                                struct buffer *out, struct error *err)
+{
+    const struct data_segment *s = &c->d->segments[segment];
+    struct reader r;
+    enum status st =
+        reader_open(&r, c->d, ((struct reading *)reading)->spec, segment, err);
+    r.first_row = s->first_row;
+    if (st == ST_OK)
+        st =
+            cursor_walk_all(c, s->first_row, s->first_row + s->n_rows, add_page, &r, err);
+    reader_finish(&r, out);
+    return st;
+}
+
+/* A cached result may be from a time when its file had another index. */
+static enum status take_segment(void *reading, size_t segment, struct unpacker *u,
+                                struct error *err)
+{
+    struct reading *r = reading;
+    struct table own = table_like(r->spec, (unsigned)unpack_u64(u));
+    const struct text entries = unpack_text(u);
+    pack(&own.t.entries, entries.s, entries.n);
+    for (size_t i = 0; i < tally_count(&own.t); i++)
+        if (tally_at(&own.t, i)->place >= tally_place_of_file(r->spec, 0))
+            tally_at(&own.t, i)->place =
+                tally_place_of_file(r->spec, r->data->inputs.ranges[segment].file);
+    table_coarsen(&r->total, own.t.level);
+    table_add_all(&r->total, (struct text){own.t.entries.text, own.t.entries.n});
+    table_coarsen(&r->total, 0);
+    enum status st = packed_status(&own.t.entries, WHAT, err);
+    table_close(&own);
+    return st;
+}
+
+/* Results that depend on an earlier run would never be used again, so they are not cached. */
+static enum status read_prepared(struct reading *r, struct error *err)
+{
+    const struct tally *t = r->spec;
+    const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
+    const bool is_cached = !t->record->timed.n && !t->listed && !t->whole_files;
+    struct source_hash key = {1, t->ignored_tasks}; /* the version of the results */
+    struct fingerprint_kind kinds[N_IDENTITIES];
+    census_kinds(r->data->spec.schema, kinds);
+    source_hash_add(&key, kinds, sizeof kinds);
+    source_hash_text(&key, time ? time->text : "");
+    const struct survey s = {is_cached ? &key : NULL, read_segment, take_segment, r};
+    return survey_run_as(r->data, &s, "sums", err);
+}
+
+static enum status parse_pages(struct reading *all, struct parser *parser,
+                               struct reader *r, struct error *err)
+{
+    const struct dataset_spec *spec = &all->data->spec;
+    uint32_t rows[PAGE_ROWS];
+    for (uint32_t i = 0; i < PAGE_ROWS; i++) rows[i] = i;
+    for (struct page_slice s = {NULL, rows, 0, r->first_row, rows};; s.first_row += s.n) {
+        TRY(parser_next(parser, PAGE_ROWS, &s.page, err));
+        if (!s.page) return ST_OK;
+        s.n = s.page->n_rows;
+        TRY(add_page(r, &s, err));
+        pthread_mutex_lock(&all->lock); /* other ranks see that this one is at work */
+        if (spec->progress) spec->progress(spec->arg, ++all->n_pages, 0, 0, "reading");
+        pthread_mutex_unlock(&all->lock);
+    }
+}
+
+static enum status parse_range(void *reading, UNUSED size_t thread, size_t range,
+                               struct error *err)
+{
+    struct reading *all = reading;
+    const struct dataset *d = all->data;
+    struct parser *parser = NULL;
+    struct buffer result = {0};
+    struct reader r;
+    if (one_pass_worker(d, range, range) != team_self(d->spec.team)) return ST_OK;
+    enum status st = reader_open(&r, d, all->spec, range, err);
+    r.first_row = one_pass_row_number(range, 0);
+    if (st == ST_OK) st = inputs_parse(&d->inputs, all->parsers, range, &parser, err);
+    if (st == ST_OK) st = parse_pages(all, parser, &r, err);
+    if (st == ST_OK && !parser_is_complete(parser))
+        st = error_set(
+            err, ST_DATA,
+            "%s has more bad rows than data.bad_rows allows; `mtps data stats` shows them",
+            d->inputs.files[r.file].path);
+    parser_close(parser);
+    reader_finish(&r, &result);
+    if (st == ST_OK) st = packed_status(&result, WHAT, err);
+    struct unpacker u = unpacker_of(&result);
+    pthread_mutex_lock(&all->lock);
+    table_merge(&all->total, &u);
+    pthread_mutex_unlock(&all->lock);
+    buffer_close(&result);
+    return st;
+}
+
+static enum status read_raw(struct reading *r, struct error *err)
+{
+    const struct dataset *d = r->data;
+    enum status st = ST_OK;
+    r->parsers = d->counted;
+    if (!d->counted)
+        st = parsers_open(&d->inputs.layout, d->spec.source, &d->limit, &r->parsers, err);
+    if (st == ST_OK)
+        st = parallel_for(one_pass_threads(d), d->inputs.n_ranges, parse_range, r, err);
+    if (!d->counted) parsers_close(r->parsers);
+    return team_agree(d->spec.team, st, err);
+}
+
+static enum status take_worker(void *table, size_t from, struct text bytes,
+                               UNUSED struct error *err)
+{
+    if (from) table_merge(table, &(struct unpacker){bytes.s, bytes.n, false});
+    return ST_OK;
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    const struct tally_entry *x = a, *y = b;
+    if (x->place != y->place) return x->place < y->place ? -1 : 1;
+    return (x->first > y->first) - (x->first < y->first);
+}
+
+static enum status share(struct table *own, const struct team *team,
+                         struct buffer *message, struct tally *out, struct error *err)
+{
+    table_pack(own, message);
+    TRY(team_gather(team, message, take_worker, own, err));
+    buffer_clear(message);
+    table_pack(own, message);
+    TRY(team_tell(team, message, err));
+    struct unpacker u = unpacker_of(message);
+    out->level = (unsigned)unpack_u64(&u);
+    const struct text entries = unpack_text(&u);
+    pack(&out->entries, entries.s, entries.n);
+    if (out->entries.n)
+        qsort(out->entries.text, tally_count(out), entry_bytes(out), compare_entries);
+    return team_agree(team, packed_status(&out->entries, WHAT, err), err);
+}
+
+enum status tally_take(const struct dataset *d, struct tally *t, struct error *err)
+{
+    struct reading r = {d, t, table_like(t, 0), .lock = PTHREAD_MUTEX_INITIALIZER};
+    struct buffer message = {0};
+    enum status st = d->spec.one_pass ? read_raw(&r, err) : read_prepared(&r, err);
+    if (st == ST_OK) st = share(&r.total, d->spec.team, &message, t, err);
+    table_close(&r.total);
+    buffer_close(&message);
+    return st;
+}
+
+/* ---- leaving rows out ---- */
+
+struct marking {
+    const struct tally *tally;
+    const uint8_t *skipped;
+    struct buffer
+        *words; /* of each segment: the index of its first word, and its words */
+    /* In a segment's own copy. */
+    struct row_expr time;
+    size_t file;
+    uint64_t *bits, first_word;
+};
+
+static enum status mark_slice(void *marking, const struct page_slice *s,
+                              UNUSED struct error *err)
+{
+    struct marking *m = marking;
+    row_expr_begin(&m->time, s->page);
+    for (size_t i = 0; i < s->n; i++) {
+        const uint64_t row = s->first_row + s->rows[i];
+        const size_t place =
+            place_of(m->tally, row_expr_time(&m->time, s->rows[i]), m->file);
+        if (m->skipped[place] & TALLY_OFFERED ||
+            (m->skipped[place] && is_listed(m->tally, row)))
+            m->bits[row / 64 - m->first_word] |= UINT64_C(1) << row % 64;
+    }
+    return ST_OK;
+}
+
+static enum status mark_segment(void *marking, struct cursor *c, size_t segment,
+                                struct buffer *out, struct error *err)
+{
+    const struct data_segment *s = &c->d->segments[segment];
+    struct marking m = *(struct marking *)marking;
+    m.file = c->d->inputs.ranges[segment].file;
+    m.first_word = s->first_row / 64;
+    const size_t n_words = (s->first_row + s->n_rows + 63) / 64 - m.first_word;
+    pack_u64(out, m.first_word);
+    pack_u64(out, n_words);
+    m.bits = pack_space(out, n_words * sizeof *m.bits);
+    if (!m.bits) return mem_error(err, WHAT, n_words * sizeof *m.bits);
+    memset(m.bits, 0, n_words * sizeof *m.bits);
+    enum status st = row_expr_open_time(&c->d->inputs.layout, &m.time, err);
+    if (st == ST_OK) st = cursor_walk_segment(c, segment, mark_slice, &m, err);
+    row_expr_close(&m.time);
+    return st;
+}
+
+static enum status take_marks(void *marking, UNUSED size_t segment, struct unpacker *u,
+                              UNUSED struct error *err)
+{
+    pack(((struct marking *)marking)->words, u->at, u->left);
+    return ST_OK;
+}
+
+static size_t bytes_of_bits(const struct dataset *d)
+{
+    return (dataset_rows_all(d) + 63) / 64 * sizeof(uint64_t);
+}
+
+static enum status unite_marks(const struct dataset *d, const struct buffer *words,
+                               uint64_t **bits, struct error *err)
+{
+    *bits = mem_zeroed(1, bytes_of_bits(d));
+    if (!*bits) return mem_error(err, WHAT, bytes_of_bits(d));
+    for (struct unpacker u = unpacker_of(words); u.left;) {
+        uint64_t *to = *bits + unpack_u64(&u);
+        for (uint64_t n = unpack_u64(&u); n; n--) *to++ |= unpack_u64(&u);
+    }
+    return ST_OK;
+}
+
+enum status tally_mark(const struct dataset *d, const struct tally *t,
+                       const uint8_t *skipped, uint64_t **bits, struct error *err)
+{
+    const struct team *team = d->spec.team;
+    struct buffer words = {0};
+    struct marking m = {.tally = t, .skipped = skipped, .words = &words};
+    enum status st =
+        survey_run(d, &(struct survey){NULL, mark_segment, take_marks, &m}, err);
+    if (st == ST_OK) st = team_concatenate(team, &words, err);
+    if (st == ST_OK) st = team_agree(team, unite_marks(d, &words, bits, err), err);
+    buffer_close(&words);
+    return st;
+}
+
+/* One pass has no numbers for its rows yet, so its filter gets the times and the ranges. */
+static enum status exclude_places(struct dataset *d, const struct tally *t,
+                                  const uint8_t *skipped, struct error *err)
+{
+    const struct learnt_slots *p = t->record;
+    const size_t n = slots_count(p, &p->timed);
+    struct row_overrides *o = &d->overrides;
+    o->times = mem_array(n + 1, sizeof *o->times);
+    o->ranges = mem_array(d->inputs.n_ranges, sizeof *o->ranges);
+    if (!o->times || !o->ranges) return mem_error(err, WHAT, n * sizeof *o->times);
+    for (size_t i = 0; i < n; i++) {
+        const struct learnt_slot *s = slots_at(p, &p->timed, i);
+        if (skipped[2 * i + 1] & TALLY_OFFERED)
+            o->times[o->n_times++] = (struct excluded_times){s->first, s->last};
+    }
+    for (size_t i = 0; i < d->inputs.n_ranges; i++)
+        o->ranges[i] =
+            skipped[tally_place_of_file(t, d->inputs.ranges[i].file)] & TALLY_OFFERED;
+    return ST_OK;
+}
+
+enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped,
+                       struct error *err)
+{
+    const struct team *team = d->spec.team;
+    if (d->spec.one_pass) {
+        TRY(team_agree(team, exclude_places(d, t, skipped, err), err));
+        return dataset_sample_again(d, err);
+    }
+    struct row_overrides *o = &d->overrides;
+    TRY(tally_mark(d, t, skipped, &o->excluded, err));
+    o->hash = hash_bytes(o->excluded, bytes_of_bits(d), o->hash);
+    return dataset_select(d, err);
+}

@@ -1,0 +1,61 @@
+/* Reads all rows of the training data, and adds up their sums (slots.h) by place.
+ *
+ * With n recorded slots of time, a row's *place* is 2i + 1 within slot i, 2i in the gap before it, and
+ * 2n after the last. Without a time, it is 2n + 1 + the row's file. Gaps are divided by the finest grid
+ * that gives few enough entries. The result does not depend on who has read a row. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_TALLY_H
+#define MTPS_DATA_PREPARED_LEARNT_TALLY_H
+
+#include "data/prepared/dataset.h"
+#include "data/prepared/learnt/slots.h"
+
+/* The kind of a row, as flags. */
+enum {
+    TALLY_OFFERED = 1,  /* `where` selects it */
+    TALLY_SELECTED = 2, /* and it is no validation row */
+    TALLY_LISTED = 4    /* the list of learnt files says that a run has trained on it */
+};
+
+struct tally_entry {
+    uint64_t place, kind;
+    double first, last;
+    uint64_t n_all;
+    uint64_t n_rows; /* without the negative ones that training drops */
+    uint64_t sums[];
+};
+
+/* The caller sets the first members, which are borrowed, and zeroes the others. */
+struct tally {
+    const struct learnt_slots *record; /* with the data set's tasks */
+    const uint64_t *listed;            /* NULL, or a bit for each accepted row */
+    /* If this is set, the rows of other files are selected exactly if they are listed. */
+    const bool *whole_files;
+    uint64_t ignored_tasks; /* count as unlabelled; see learnt_task_bit() */
+
+    struct buffer entries; /* by place, and then by time */
+    unsigned level;        /* of the grid */
+};
+
+/* Collective. The data set leaves out no learnt rows yet. Close t->entries also after a failure. */
+enum status tally_take(const struct dataset *d, struct tally *t,
+                       struct error *err) MUST_USE;
+size_t tally_count(const struct tally *t);
+struct tally_entry *tally_at(const struct tally *t, size_t i);
+/* The entries of one slot have the same place and the same cell. */
+double tally_cell(const struct tally *t, const struct tally_entry *e);
+
+static inline size_t tally_place_of_file(const struct tally *t, size_t file)
+{
+    return 2 * slots_count(t->record, &t->record->timed) + 1 + file;
+}
+
+/* Collective. Makes the data set leave out the rows that have a flag of skipped[their place]. */
+enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped,
+                       struct error *err) MUST_USE;
+/* Collective, and not with one_pass. Gives a bit for each accepted row (mem_free, also after a failure),
+ * which is set for such rows if they are selected. */
+enum status tally_mark(const struct dataset *d, const struct tally *t,
+                       const uint8_t *skipped, uint64_t **bits,
+                       struct error *err) MUST_USE;
+
+#endif

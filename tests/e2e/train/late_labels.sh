@@ -1,0 +1,97 @@
+#!/usr/bin/env bash
+# Which rows a hot start learns again when a dense log changes. chains.sh has the random cases.
+. "${TOP:?}/tests/e2e/lib.sh"
+. "$TOP/tests/e2e/ckpt/released_lib.sh"
+
+# Row n is 10 n seconds after a midnight, so a day has 8,640 rows, and a slot of five minutes has 30.
+log() { # FIRST END [AWK]: the statement may change t, click and like, or `continue`
+    awk -v first="$1" -v end="$2" 'BEGIN { print "time,user,click,like,page"
+        for (n = first; n < end; n++) { t = 10 * n; click = n % 3 == 0; like = n % 7 == 0; '"${3:-}"'
+            printf "%d,u%d,%d,%d,home\n", 1709251200 + t, n % 101, click, like } }'
+}
+cat >m.yaml <<'YAML'
+version: 2
+data: {train: log, time: time}
+features: [{name: user}]
+tasks: {click: {label: click}, like: {label: like}}
+model: {type: share_bottom, bottom: {layers: [4]}, towers: {layers: [2]}}
+train: {batch_size: 1024, lanes: 2}
+cluster: {threads: 1}
+YAML
+train() { expect_exit 0 "$1" "$MTPS" train m.yaml --fresh --run-dir "${@:2}"; } # SENTENCE RUN OPTION...
+from() { echo "--set=hot_start={from: $1, mode: all, relearn: false}"; }
+trains() { # ROWS SENTENCE FROM OPTION...
+    train "$2" next "$(from "$3")" "${@:4}"
+    same "  trains on $1 rows" "$1" "$(json rows <next/result.json)"
+}
+decided() { check "  has decided $1: $2" grep -qF "\"$1\": {\"value\": $2," next/decisions.json; }
+day=8640 old=25920 all=34560
+pass=--set=data.one_pass=true share=--set=data.valid.fraction=0.25 thin=--set=data.negatives.keep=0.5
+
+mkdir log
+log 0 $old >log/a.csv
+train "three days" first
+train "  in one pass" once $pass
+train "  with a validation share" share $share
+train "  with half the negative rows" thin $thin
+train "  with a task that has no weight" muted --set tasks.like.weight=0
+trains 0 "the same rows" first
+decided rows.idle true
+trains 0 "  in one pass" once $pass
+trains $old "  for the task that had no weight" muted
+
+# ---- rows that join learnt days
+
+log $old $all >log/b.csv
+log $((old - 300)) $old 't += 5' >log/c.csv
+trains $((day + 300)) "a new day that overlaps the last hour" first
+log 9000 9002 't += 5; click = 1' >log/c.csv
+trains $((2 * day + 2)) "two late clicks in a file of their own" first
+rm log/[bc].csv
+
+# ---- exports
+
+log 1000 $all >log/a.csv
+trains $((day + 20)) "an export that begins within a slot" first
+train "  with other validation rows" next "$(from share)" $share
+check "  trains on a part of the new day" test "$(json rows <next/result.json)" -lt $day
+train "  with other negative rows" next "$(from thin)" $thin
+check "  trains on a part of the new day" test "$(json rows <next/result.json)" -lt $day
+log 0 $all 'if (n == 9001) continue' >log/a.csv
+trains $((day + 29)) "a deleted row" first
+log 0 $all 'if (n == 9000 || n == 9001) click = !click' >log/a.csv
+trains $((2 * day)) "two rows of one slot swap their clicks" first
+decided rows.skipped $((2 * day))
+decided rows.masked.like $day
+for way in --set=data.shuffle=true $pass; do
+    trains $((2 * day)) "  with $way" first $way
+    expect_exit 75 "  is stopped" "$MTPS" train m.yaml --fresh --run-dir paused "$(from first)" $way --until 3
+    expect_exit 0 "  and resumed on two workers" \
+        ranks 3 "$MTPS" train m.yaml --run-dir paused "$(from first)" $way --servers 1
+    same "  with the same bits" "$(digest next)" "$(digest paused)"
+done
+mv next swapped
+log 0 $all >log/a.csv
+trains $day "the swap is undone" swapped
+log 0 $old 'if (n == 2800) like = !like' >log/a.csv
+trains $old "after one pass, a repair in bytes that the file's hash leaves out" once
+
+# ---- labels from an event log
+
+log 0 $old >log/a.csv
+printf 'user,at\nu1,1709251215\nu0,1709999999\n' >likes.csv
+events=('--set=data.joins=[{files: likes.csv, key: user, events: {time: at, wait: 1 min, flag: likes}}]'
+    '--set=tasks.like.label=likes > 0')
+train "likes from events" liked "${events[@]}"
+echo u2,1709251225 >>likes.csv
+trains $day "  of which one is late" liked "${events[@]}"
+
+# ---- release 0.7.0 trained `first` on first.csv, and paused a hot start on export.csv, whose learnt rows
+# it knew by its sample. resumed.csv has the scores that it reached from there.
+
+unpack 7-hot
+expect_exit 0 "a released hot start resumes" "$MTPS" train m.yaml --run-dir paused "$(from first)" --set data.train=export.csv
+scores "  to that release's scores" resumed.csv paused first.csv
+trains 200 "a released run knows its own files" first --set 'data.train.files=[first.csv, new.csv]'
+trains 400 "  but one that skipped rows may have lost their labels" paused --set data.train=export.csv
+finish
