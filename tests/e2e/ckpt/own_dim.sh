@@ -159,6 +159,8 @@ expect_exit 0 "  gains a task and watches it" train watches "${stops[@]}" train.
 expect_exit 75 "  or watches the frozen task, with a pause" "$MTPS" train -c m.yaml --run-dir stand-in "${stops[@]/#/--set=}" --until 10
 expect_exit 0 "  and goes on" train stand-in "${stops[@]}"
 same "  to the same model" "$(scores watches)" "$(scores stand-in)"
+same "  and stores both decisions" 2 \
+    "$(grep -cE '"train.early_stop.task": ."value": "like"|"hot_start.frozen.loaded parts": ."value": true' stand-in/decisions.json)"
 expect_exit 0 "  gains a task that lacks the metric" train amount "${stops[@]}" 'tasks.like={label: seconds, loss: mse}'
 holds "  and learns it" "$(figure amount like rmse) < 0.6"
 for other in hot_start.relearn=true data.train=next.csv; do

@@ -60,7 +60,7 @@ check "  and says whose metrics it prints" grep -q 'metrics are from a training 
 
 next=(--set 'hot_start={from: whole, mode: all}' --set 'data.train=[log.csv, next.csv]')
 expect_exit 0 "a quiet hot start" train next -q "${next[@]}"
-same "  stores what it trains on" "400 200 1063" "$(decided next rows.trained train.steps hot_start.step)"
+same "  stores what it trains on" "17000 400 200 1063" "$(decided next rows.skipped rows.trained train.steps hot_start.step)"
 for command in 'train --dry-run' 'plan --cores 1'; do
     read -ra words <<<"$command"
     expect_exit 0 "$command" "$MTPS" "${words[@]}" m.yaml "${next[@]}" --json

@@ -7,7 +7,7 @@
   const section = (id) => document.getElementById(id);
   const data = JSON.parse(section("data").textContent);
 
-  const parts = ["runs", "results", "curves", "calibration", "time", "model", "gates-and-experts", "embedding-tables", "configuration", "warnings"];
+  const parts = ["runs", "results", "curves", "calibration", "time", "model", "gates-and-experts", "embedding-tables", "decisions", "configuration", "warnings"];
   fact(parts.every(section), "every part is there", parts.filter((p) => !section(p)));
   fact(document.documentElement.scrollWidth <= window.innerWidth, "the page does not scroll sideways",
        `${document.documentElement.scrollWidth} > ${window.innerWidth}`);
