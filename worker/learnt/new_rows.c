@@ -300,6 +300,12 @@ static enum status find_repeats(struct choice *c, struct error *err)
     return ST_OK;
 }
 
+/* A part of the learnt rows may have cut slots at its ends. They are no news if all rows are trained then. */
+static bool has_new_rows(const struct settings *s, const struct learnt_verdict *v)
+{
+    return v->n_skipped + (s->hot_start.has_relearn ? 0 : v->n_cut) < v->n_rows;
+}
+
 /* A new day may lie wholly among the validation rows, so these are settled first. */
 static enum status decide(struct choice *c, struct error *err)
 {
@@ -309,9 +315,9 @@ static enum status decide(struct choice *c, struct error *err)
     const bool is_unchanged = plan->skips && !plan->new_tasks;
     const bool may_unsplit =
         is_unchanged && !s->data.one_pass && auto_epochs_continue_unsplit(s);
-    plan->is_unsplit = may_unsplit && (v->has_news || v->n_skipped < v->n_rows);
+    plan->is_unsplit = may_unsplit && (v->has_news || has_new_rows(s, v));
     if (plan->is_unsplit) TRY(judge(c, UINT64_MAX, &c->verdict, err));
-    const bool has_new = v->n_skipped < v->n_rows;
+    const bool has_new = has_new_rows(s, v);
     TRY(find_repeats(c, err));
     plan->continues = is_unchanged && has_new;
     plan->is_idle = is_unchanged && !has_new && s->hot_start.has_relearn;

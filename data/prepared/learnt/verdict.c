@@ -160,11 +160,16 @@ static size_t find_seam(const struct judge *j)
     return g->place;
 }
 
+static bool is_shortened(const struct group *g)
+{
+    return g->slot && g->n_offered < g->slot->n_offered;
+}
+
 /* A slot that a rolling export or a deletion has shortened says nothing about its period. */
 static bool changes_period(const struct judge *j, const struct group *g)
 {
     if (g->skipped == TALLY_OFFERED || offers_the_same(j, g)) return false;
-    if (g->slot && g->n_offered < g->slot->n_offered) return false;
+    if (is_shortened(g)) return false;
     return g->place < j->seam || !has_other_rows(j, g);
 }
 
@@ -248,7 +253,12 @@ static void count_group(const struct judge *j, const struct group *g)
     if (g->skipped == TALLY_LISTED)
         v->n_skipped += n + g->n_rows[LISTED] - g->n_rows[LISTED_OR_TRAINING];
     if (!g->skipped && g->slot && g->slot->sums[0]) v->n_again += n;
-    v->has_news |= !offers_the_same(j, g);
+    const bool is_at_end =
+        j->n_timed && (g == j->groups || g + 1 == j->groups + j->n_timed);
+    if (!g->skipped && is_at_end && is_shortened(g))
+        v->n_cut += n;
+    else
+        v->has_news |= !offers_the_same(j, g);
 }
 
 /* A sum that covers today's training rows stays, since it may cover more. */

@@ -11,6 +11,7 @@ struct learnt_verdict {
     uint64_t n_rows;           /* training rows */
     uint64_t n_skipped;        /* of those */
     uint64_t n_again;          /* further ones, in slots that the record has */
+    uint64_t n_cut;            /* of those, in a first or last slot that has lost rows */
     bool has_news; /* some offered row or label is new, if only for validation */
     uint64_t hash; /* of `skipped` */
 };

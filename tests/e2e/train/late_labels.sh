@@ -51,6 +51,8 @@ rm log/[bc].csv
 
 # ---- exports
 
+log 1000 $old >log/a.csv
+trains $((old - 1000)) "by default, a part of the learnt rows" first --set hot_start.relearn=null
 log 1000 $all >log/a.csv
 trains $((day + 20)) "an export that begins within a slot" first
 train "  with other validation rows" next "$(from share)" $share
