@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/earlier_run.h"
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
@@ -43,7 +44,7 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
     *path = NULL;
     if (file_is_dir(dir)) {
         TRY(ckpt_sweep(dir, err));
-        TRY(ckpt_newest_to_load(dir, warn_skipped, &skipped, path, err));
+        TRY(ckpt_newest_to_resume(dir, warn_skipped, &skipped, path, err));
     }
     if ((*path || skipped) && mode == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: %s already contains checkpoints",

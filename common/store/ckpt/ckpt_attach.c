@@ -17,6 +17,7 @@
 #include "common/base/smaller.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/manifest.h"
+#include "common/store/ckpt/verified_files.h"
 
 #define PREFIX "counters-"
 #define SUFFIX ".bin"
@@ -169,6 +170,18 @@ enum status ckpt_check_attached(struct ckpt *c, struct error *err)
     const struct manifest *m = ckpt_manifest(c);
     const size_t n = m->n_files - m->n_sparse - 2;
     return n ? parallel_for(0, n, check_attached, c, err) : ST_OK;
+}
+
+enum status ckpt_hash_attached(int fd, const char *name, const char *expected,
+                               char out[SHA256_HEX], struct error *err)
+{
+    struct stat before;
+    if (fstat(fd, &before)) return file_error(ST_IO, err, "cannot read it", name);
+    snprintf(out, SHA256_HEX, "%s", expected);
+    if (verified_files_has(&before, out)) return ST_OK;
+    TRY(open_file_sha256(fd, name, out, err));
+    verified_files_add(&before, out);
+    return ST_OK;
 }
 
 enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err)

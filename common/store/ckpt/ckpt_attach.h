@@ -26,6 +26,12 @@ enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c,
                              struct error *err) MUST_USE;
 /* Compares their hashes, on several threads. */
 enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
+/* ckpt_newest_to_load() with that check. A resume may read no state, so it would not find damage in time. */
+enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *),
+                                  void *arg, char **path, struct error *err) MUST_USE;
+/* Gives the hash of an open file. It is not read if this process has found the expected hash in it before. */
+enum status ckpt_hash_attached(int fd, const char *name, const char *expected,
+                               char out[SHA256_HEX], struct error *err) MUST_USE;
 /* Copies the bytes of an open file to a new one. */
 enum status ckpt_copy_file(int from, uint64_t bytes, int to, const char *to_path,
                            struct error *err) MUST_USE;

@@ -76,7 +76,7 @@ struct search {
     void (*warn)(void *, const char *);
     void *arg;
     bool to_load;
-    bool to_resume; /* a resume reads no state of a counter, so nothing else would find damage in time */
+    bool to_resume; /* the files of counters are verified too */
     const struct history *history; /* of a run that is named by the user; else NULL */
 };
 
@@ -162,6 +162,12 @@ enum status ckpt_newest(const char *dir, void (*warn)(void *, const char *), voi
 
 enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
                                 char **path, struct error *err)
+{
+    return newest_path(dir, &(struct search){warn, arg, true, false, NULL}, path, err);
+}
+
+enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *), void *arg,
+                                  char **path, struct error *err)
 {
     return newest_path(dir, &(struct search){warn, arg, true, true, NULL}, path, err);
 }

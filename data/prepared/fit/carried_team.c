@@ -146,7 +146,7 @@ static enum status hash_own_files(const struct state_files *files,
         for (size_t k = 0; k < files->n; k++)
             rank += !files->v[k].is_shared && files->v[k].id < f->id;
         if (f->is_shared || rank % team_size(team) != team_self(team)) continue;
-        TRY(open_file_sha256(f->fd, f->path, hash, err));
+        TRY(ckpt_hash_attached(f->fd, f->path, f->sha256, hash, err));
         if (*f->sha256 && strcmp(hash, f->sha256) != 0) {
             error_set(err, ST_NOINPUT,
                       "%s: changed after it was written (SHA-256 does not match)",
