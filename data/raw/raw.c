@@ -543,6 +543,7 @@ static enum status copy_plan(struct raw *to, const struct raw *from, struct erro
                                    .reader = from->counted.reader};
     TRY(allocate(to, err));
     memcpy(to->columns, from->columns, from->n * sizeof *from->columns);
+    memcpy(to->counted.uses, from->counted.uses, from->counted.n * sizeof *to->counted.uses);
     to->direct = from->direct;
     for (size_t j = 0; j < from->data->n_joins; j++) {
         const struct joined *a = &from->joins[j];
@@ -694,7 +695,7 @@ static enum status join_counts(struct raw *r, const struct raw_field *main, stru
         TRY(counter_read_query(c->reading, i, &row, err));
         TRY(counter_read_event(c->reading, i, &row, err));
         const struct counter_value value = followed_counts_find(r->followed->counts, row.key, row.event.time);
-        TRY(counter_cell_set(&c->row.cells[i], &value, COLUMN_TEXT, &c->row.fields[i], err));
+        TRY(counter_cell_set(&c->row.cells[i], &value, c->uses[i], &c->row.fields[i], err));
     }
     return ST_OK;
 }

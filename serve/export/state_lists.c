@@ -106,10 +106,14 @@ static enum status sort_bin(const struct state_lists *l, size_t bin,
 {
     struct text bytes;
     TRY(spool_read(&l->spool, bin, &out->room, &bytes, err));
+    size_t n = 0;
+    for (size_t at = 0; at < bytes.n; n++)
+        at += sizeof(struct listed_state) +
+              ((const struct listed_state *)(const void *)(bytes.s + at))->bytes;
+    TRY(ARRAY_NEED(out->v, out->capacity, 2 * n + 1, WHAT, err));
     out->n = 0;
     for (size_t at = 0; at < bytes.n;) {
         const struct listed_state *s = (const void *)(bytes.s + at);
-        TRY(ARRAY_NEED(out->v, out->capacity, 2 * (out->n + 1), WHAT, err));
         out->v[out->n++] = (struct sorted_state){hash_mix(s->key), s};
         at += sizeof *s + s->bytes;
     }
