@@ -4,3 +4,4 @@ mtps_e2e(bucket_races bucket ARGS races EXTENDED "needs an S3 server" TIMEOUT 60
 mtps_e2e(bucket_tutorial tutorial THOROUGH TIMEOUT 900)
 mtps_e2e(bucket_tutorial_whole tutorial ARGS whole THOROUGH TIMEOUT 1800)
 mtps_e2e(bucket_manifest manifest EXTENDED "needs the schemas of Kubernetes and an S3 server" ROOMS launch)
+mtps_e2e(bucket_retrain retrain EXTENDED "needs an S3 server" ROOMS cli)

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# `mtps retrain` compares with the version at an address, and uploads only a version that has passed.
+. "${TOP:?}/tests/e2e/lib.sh"
+# shellcheck source=tests/lib/store.sh
+. "$TOP/tests/lib/store.sh"
+. "$TOP/tests/e2e/ckpt/night_lib.sh"
+
+store_start
+night() { "$MTPS" retrain -q job.yaml --test test.csv --publish "$STORE/job" --json "$@"; }
+n_versions() { store_ls "$STORE/job" | grep -c model.mtps; }
+mkdir log
+model >job.yaml
+day 1 1500 >log/1.csv && day 2 1500 >test.csv && day 9 50 >probe.csv
+expect_exit 0 "the first night" night
+first=$(scores_of "$STORE/job")
+day 1 1500 -1 >wrong.csv
+expect_exit 1 "a worse model" night --set data.train=wrong.csv
+same "  leaves the served version" "1 $first" "$(n_versions) $(scores_of "$STORE/job")"
+
+mv test.csv log/2.csv && day 3 1500 >test.csv
+expect_exit 0 "the next night" night --hot --count-test
+same "  is compared and published" "ok 2" "$(json verdict <"$out") $(n_versions)"
+different "  with other scores" "$first" "$(scores_of "$STORE/job")"
+mv -T runs/retrain/served runs/retrain/next && ln -s run-1 runs/retrain/served
+expect_exit 0 "a start after a kill just behind the upload" night --hot --count-test
+same "  finds its version there" "unchanged run-3" "$(json outcome <"$out") $(readlink runs/retrain/served)"
+finish
