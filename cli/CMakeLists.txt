@@ -35,7 +35,7 @@ add_executable(mtps
   job/dry_run.c job/follow_job.c job/fresh.c job/input_format.c job/job_mirror.c job/old_model.c job/place.c
   job/scoring.c job/start_check.c job/training.c job/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
-  plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c
+  plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c plan/whole_job.c
   predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
   recommend/cmd_recommend.c recommend/list_file.c
   retrain/cmd_retrain.c retrain/promotion.c retrain/retrain_options.c retrain/runs.c

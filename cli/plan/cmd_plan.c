@@ -12,6 +12,7 @@
 #include "cli/plan/estimate.h"
 #include "cli/plan/step_advice.h"
 #include "cli/plan/step_trial.h"
+#include "cli/plan/whole_job.h"
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 #include "common/math/gemm/blas.h"
@@ -45,7 +46,8 @@ static const struct cli_syntax command_line = {
     .usage = "FILE",
     .about =
         "Estimate what a training run needs on the given hosts: table sizes, memory, "
-        "network traffic, checkpoint size and time, and step time. Times a few training "
+        "network traffic, checkpoint size and time, step time, and the time and disk space "
+        "of the whole job. Prepares the data, times a few training "
         "steps on this machine, says how many hosts pay, and recommends a command to start "
         "the run.\v"
         "Example:\n"
@@ -70,6 +72,7 @@ struct planner {
     double byte_s;
     struct estimate estimate;
     struct step_advice speed;
+    struct whole_job whole;
 };
 
 /* ---- shapes and their speed ---- */
@@ -290,6 +293,7 @@ static json_t *speed_json(const struct planner *p)
         json_object_set_new(json_array_get(json_object_get(doc, "speed"), i), "with",
                             with);
     }
+    json_object_set_new(doc, "whole_job", whole_job_json(&p->whole));
     return doc;
 }
 
@@ -307,6 +311,7 @@ static void print_plan(const struct planner *p)
     if (larger->batch)
         printf("a larger batch    of %zu rows in %zu lanes is what %s would choose\n",
                larger->batch, larger->lanes, AUTO_BATCH);
+    whole_job_print(&p->whole);
     advise(p);
 }
 
@@ -315,10 +320,14 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     struct run_start start = {.skips_test_files = true};
     struct planner p = {.args = a, .settings = s};
     TRY(blas_select(s->train.products == PRODUCTS_BLAS, err));
+    whole_job_begin(&p.whole, s);
     enum status st = decide(&p, &start, err);
+    if (st == ST_OK) st = whole_job_measure(&p.whole, p.session, a->hosts, err);
     size_t threads = at_most(a->cores, s->cluster.threads);
     if (st == ST_OK) st = estimate_make(p.session, a->hosts, threads, &p.estimate, err);
     if (st == ST_OK) st = find_speed(&p, err);
+    if (st == ST_OK)
+        whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options, threads);
     if (st == ST_OK) print_plan(&p);
     estimate_close(&p.estimate);
     decide_close(&start);

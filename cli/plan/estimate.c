@@ -15,10 +15,12 @@
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
 #include "common/base/os/unique.h"
+#include "common/base/phase.h"
 #include "common/base/smaller.h"
 #include "common/math/optim.h"
 #include "common/net/wire.h"
 #include "data/prepared/items/item_rows.h"
+#include "data/prepared/learnt/record.h"
 #include "data/prepared/read/store.h"
 #include "data/prepared/stream/ahead.h"
 #include "model/train/work.h"
@@ -57,11 +59,14 @@ static enum status add_keys(const struct batch *b, struct table_ids *ids,
 }
 
 /* Closes the scan. */
-static enum status count_scan(struct scan *scan, struct table_ids *ids, struct error *err)
+static enum status count_scan(struct scan *scan, uint64_t n_rows, struct table_ids *ids,
+                              struct error *err)
 {
     const struct batch *b;
     enum status st = scan_next(scan, &b, err);
-    while (st == ST_OK && b) {
+    struct phase phase = phase_begin("plan", "counting the distinct ids", n_rows);
+    for (uint64_t done = 0; st == ST_OK && b;) {
+        phase_tell(&phase, done += b->n_rows);
         st = add_keys(b, ids, err);
         if (st == ST_OK) st = scan_next(scan, &b, err);
     }
@@ -82,7 +87,7 @@ static enum status count_catalogue(const struct session *s, struct table_ids *id
     struct scan *scan;
     TRY(scan_open_stored(items, s->tables->side[SIDE_ITEM], 0, items->n, SCAN_ROWS, &scan,
                          err));
-    TRY(count_scan(scan, ids, err));
+    TRY(count_scan(scan, items->n, ids, err));
     for (struct table_ids *t = ids; t < ids + s->schema->n_tables; t++) {
         t->pool_occurrences = t->occurrences * negatives_of(s) / items->n;
         t->pool_keys = smaller(t->pool_occurrences, t->keys.n);
@@ -96,7 +101,7 @@ static enum status count_keys(const struct session *s, struct table_ids *ids,
     struct scan *scan;
     if (negatives_of(s) > 0) TRY(count_catalogue(s, ids, err));
     TRY(scan_open(s->train, s->fit, 0, dataset_rows(s->train), SCAN_ROWS, &scan, err));
-    return count_scan(scan, ids, err);
+    return count_scan(scan, dataset_rows(s->train), ids, err);
 }
 
 static void fill_tables(const struct session *s, const struct table_ids *ids,
@@ -232,6 +237,20 @@ static enum status fill_steps(const struct session *s, const struct table_ids *i
     return ST_OK;
 }
 
+/* The catalogue, the histories and the record of learnt rows, as a checkpoint stores them. */
+static uint64_t remembered_bytes(const struct session *s)
+{
+    struct buffer catalogue = {0}, histories = {0}, learnt = {0};
+    if (s->catalogue) catalogue_pack(s->catalogue, &catalogue);
+    if (s->histories.n) histories_pack(&s->histories, &histories);
+    if (s->learnt) learnt_pack(s->learnt, &learnt);
+    const uint64_t bytes = catalogue.n + histories.n + learnt.n;
+    buffer_close(&catalogue);
+    buffer_close(&histories);
+    buffer_close(&learnt);
+    return bytes;
+}
+
 enum status estimate_make(const struct session *s, size_t workers, size_t threads,
                           struct estimate *out, struct error *err)
 {
@@ -251,7 +270,8 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
         size_t slots = optim_layout(s->spec.settings->train.optimizer.kind, 1).n_slots;
         uint64_t dense = out->n_params * (1 + slots) * sizeof(float);
         out->memory += dense;
-        out->file += dense;
+        out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;
+        out->file += dense + out->counters + remembered_bytes(s);
         st = fill_steps(s, ids, workers, threads, out, err);
     }
     for (size_t t = 0; ids && t < n; t++) key_set_close(&ids[t].keys);
@@ -284,13 +304,13 @@ static double disk_speed(const char *dir)
     return done && seconds > 0 ? TRIAL_BYTES / seconds : 0;
 }
 
-static const char *size_text(uint64_t bytes, char out[32])
+const char *estimate_size_text(uint64_t bytes, char out[ESTIMATE_SIZE])
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
     double v = (double)bytes;
     size_t u = 0;
     while (v >= 1000 && u < 4) v /= 1024, u++;
-    snprintf(out, 32, u ? "%.3g %s" : "%.0f %s", v, units[u]);
+    snprintf(out, ESTIMATE_SIZE, u ? "%.3g %s" : "%.0f %s", v, units[u]);
     return out;
 }
 
@@ -298,12 +318,13 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
                     size_t workers, const char *run_dir)
 {
     size_t lanes = s->spec.settings->train.lanes;
-    char a[32], b[32];
+    char a[ESTIMATE_SIZE], b[ESTIMATE_SIZE];
     printf("%-24s %6s %14s %12s %12s\n", "table", "dim", "rows", "memory", "checkpoint");
     for (size_t t = 0; t < e->n; t++)
         printf("%-24s %6zu %14llu %12s %12s\n", e->tables[t].name, e->tables[t].dim,
-               (unsigned long long)e->tables[t].rows, size_text(e->tables[t].memory, a),
-               size_text(e->tables[t].file, b));
+               (unsigned long long)e->tables[t].rows,
+               estimate_size_text(e->tables[t].memory, a),
+               estimate_size_text(e->tables[t].file, b));
     printf("dense parameters  %llu\n", (unsigned long long)e->n_params);
     printf("steps             %llu of %zu rows, %zu lane%s\n",
            (unsigned long long)session_total_steps(s), s->spec.settings->train.batch_size,
@@ -313,16 +334,20 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
     printf("layout            %zu server%s, %zu worker%s\n", servers,
            servers == 1 ? of_one : "s", workers, workers == 1 ? of_one : "s");
     printf("a server          about %s\n",
-           size_text((e->memory + e->messages) / servers, a));
+           estimate_size_text((e->memory + e->messages) / servers, a));
     printf("a worker          about %s, with the rows that it shuffles\n",
-           size_text(e->worker, a));
+           estimate_size_text(e->worker, a));
     printf("a step            up to %s of traffic between workers and servers\n",
-           size_text(e->step, a));
+           estimate_size_text(e->step, a));
+    if (e->counters)
+        printf("counters          %s of states in each checkpoint\n",
+               estimate_size_text(e->counters, a));
     double speed = disk_speed(run_dir);
-    printf("a checkpoint      %s", size_text(e->file, a));
+    printf("a checkpoint      %s", estimate_size_text(e->file, a));
     if (speed > 0)
         printf(", written in about %.1f s at %s/s (measured in %s)",
-               (double)e->file / speed + 0.05, size_text((uint64_t)speed, b), run_dir);
+               (double)e->file / speed + 0.05, estimate_size_text((uint64_t)speed, b),
+               run_dir);
     putchar('\n');
 }
 
@@ -348,6 +373,7 @@ void estimate_json(const struct estimate *e, const struct session *s, size_t ser
                   "checkpoint_bytes", (json_int_t)e->file);
     json_object_set_new(doc, "batch_size",
                         json_integer((json_int_t)s->spec.settings->train.batch_size));
+    json_object_set_new(doc, "counter_bytes", json_integer((json_int_t)e->counters));
     json_object_update(doc, more);
     json_decref(more);
     json_object_set_new(doc, "decisions", decisions_file_json(s->spec.settings));

@@ -20,6 +20,7 @@ struct estimate {
     size_t n;
     uint64_t n_params;
     uint64_t memory, file; /* bytes of all tables and dense parameters, while saving */
+    uint64_t counters;     /* the bytes of their states, which `file` includes */
     uint64_t step;         /* upper bound of one step's traffic, in bytes */
     uint64_t messages;     /* bytes that all servers hold of these */
     uint64_t alone;        /* bytes of one process with all lanes and all tables */
@@ -31,6 +32,10 @@ struct estimate {
 enum status estimate_make(const struct session *s, size_t workers, size_t threads,
                           struct estimate *out, struct error *err) MUST_USE;
 void estimate_close(struct estimate *e);
+
+/* Such as "1.5 GiB". Returns out. */
+enum { ESTIMATE_SIZE = 32 };
+const char *estimate_size_text(uint64_t bytes, char out[ESTIMATE_SIZE]);
 
 /* Prints the estimate for this many servers and workers. The time to save a checkpoint
  * comes from a trial write into run_dir. */

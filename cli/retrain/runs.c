@@ -39,6 +39,12 @@ static const char *path_of_run(char out[PATH_MAX], const struct run_series *r,
     return out;
 }
 
+/* Callers of retrain.sh know this failure by the exit code of ST_IO. */
+static enum status make_folder(const char *path, struct error *err)
+{
+    return file_mkdirs(path, err) == ST_OK ? ST_OK : ST_IO;
+}
+
 static enum status write_note(const char *dir, const char *name, const char *text,
                               struct error *err)
 {
@@ -176,7 +182,7 @@ static enum status take_lock(struct run_series *r, struct error *err)
 {
     char path[PATH_MAX];
     const char *dir = r->options->runs;
-    TRY(file_mkdirs(dir, err));
+    TRY(make_folder(dir, err));
     r->lock = open(runs_path(path, dir, "lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
     if (r->lock < 0) return file_error(ST_IO, err, "cannot create it", path);
     if (file_lock(r->lock, FILE_LOCK_EXCLUSIVE) != FILE_LOCK_HELD) return ST_OK;
@@ -208,7 +214,7 @@ enum status runs_open(struct run_series *r, const struct retrain_config *c,
     if (strlen(o->runs) > LONGEST_FOLDER)
         return error_set(err, ST_USAGE, "--runs %.200s: the path is too long", o->runs);
     TRY(take_lock(r, err));
-    if (!address_is(o->publish)) TRY(file_mkdirs(o->publish, err));
+    if (!address_is(o->publish)) TRY(make_folder(o->publish, err));
     TRY(settle_announcement(r, err));
     follow_link(r, "served", r->served);
     TRY(settings_print(c->written, false, &config, err));
@@ -262,7 +268,7 @@ static enum status remove_old(const struct run_series *r, struct error *err)
 enum status runs_begin(struct run_series *r, struct error *err)
 {
     TRY(remove_old(r, err));
-    TRY(file_mkdirs(path_of_run(r->current, r, ++r->number), err));
+    TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
     TRY(write_note(r->current, "train_bytes", r->train_bytes, err));
     TRY(write_note(r->current, "settings", r->settings, err));
     return link_to_current(r, RUNS_CURRENT, err);

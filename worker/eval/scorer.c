@@ -5,6 +5,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/phase.h"
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
@@ -297,7 +298,12 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
                          struct error *err)
 {
     for (size_t i = 0; i < s->n; i++) TRY(open_scan(s, i, blocks, err));
-    for (bool more = true; more;) TRY(round_of_blocks(s, &more, take, arg, err));
+    struct phase phase = phase_begin("eval", "scoring", blocks.end - blocks.first);
+    uint64_t done = 0;
+    for (bool more = true; more;) {
+        TRY(round_of_blocks(s, &more, take, arg, err));
+        phase_tell(&phase, done += s->n);
+    }
     return ST_OK;
 }
 

@@ -75,6 +75,8 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
     if (done && done < total)
         snprintf(left, sizeof left, "%s left",
                  duration_text(took * (1 - part) / part, time));
+    if (done >= total)
+        s->preparing_since = clock_seconds(); /* another phase may follow */
     if (done < total || log_shows_details()) {
         log_progress("prepare", left, "", text);
         return;

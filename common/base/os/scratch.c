@@ -3,10 +3,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+static _Atomic uint64_t closed_bytes;
 
 enum status scratch_open(const char *dir, int *fd, struct error *err)
 {
@@ -21,6 +25,18 @@ enum status scratch_open(const char *dir, int *fd, struct error *err)
                          strerror(errno));
     unlink(path);
     return ST_OK;
+}
+
+void scratch_close(int fd)
+{
+    struct stat file;
+    if (fstat(fd, &file) == 0) atomic_fetch_add(&closed_bytes, (uint64_t)file.st_size);
+    close(fd);
+}
+
+uint64_t scratch_closed_bytes(void)
+{
+    return atomic_load(&closed_bytes);
 }
 
 enum status scratch_folder(const char *word, char *out, size_t size, struct error *err)

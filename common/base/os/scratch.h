@@ -3,12 +3,17 @@
 #define MTPS_BASE_OS_SCRATCH_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "common/base/status.h"
 
 /* Creates an empty file in dir, open to read and write. It has no name, so it vanishes when it is
  * closed or the process is killed. ST_CANTCREATE leaves *fd at -1. */
 enum status scratch_open(const char *dir, int *fd, struct error *err) MUST_USE;
+
+/* Closes such a file, and adds its size to a sum of the whole process, which `mtps plan` reports. */
+void scratch_close(int fd);
+uint64_t scratch_closed_bytes(void);
 
 /* Creates the private folder mtps-WORD-XXXXXX in $TMPDIR or /tmp, which the caller removes.
  * ST_CANTCREATE leaves `out` empty. */

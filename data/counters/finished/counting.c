@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/parallel.h"
+#include "common/base/phase.h"
 #include "common/base/smaller.h"
 
 /* A wave has at least a bin for each thread, and more while they have less than this for each. */
@@ -100,6 +101,7 @@ static enum status run_waves(struct file_counting *g, bin_work *work, struct err
 {
     const struct raw_assignment *a = g->assignment;
     const size_t n_bins = g->job.plan->n_families * COUNTER_BINS, n = g->n_workers;
+    struct phase phase = phase_begin("prepare", "computing the counters", n_bins);
     for (struct wave w = {g, work, 0, 0}; w.first < n_bins; w.first = w.end) {
         const size_t last = smaller(n_bins, w.first + COUNTER_BINS);
         for (uint64_t bytes = 0;
@@ -109,6 +111,7 @@ static enum status run_waves(struct file_counting *g, bin_work *work, struct err
         for (size_t t = 0; g->job.values && t < n; t++)
             TRY(counter_values_send(g->job.values, &g->workers[t].outbox, &g->exchange,
                                     err));
+        phase_tell(&phase, w.end);
         if (a->progress) TRY(a->progress(a->arg, 0, 0, err));
     }
     return ST_OK;

@@ -39,7 +39,7 @@ void spool_close(struct spool *s)
 {
     for (size_t i = 0; i < s->n_bins; i++) spool_drop(s, i);
     mem_free(s->bins);
-    if (s->has_file) close(s->fd);
+    if (s->has_file) scratch_close(s->fd);
     *s = (struct spool){.memory = s->memory, .dir = s->dir};
 }
 

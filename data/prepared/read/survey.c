@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/parallel.h"
+#include "common/base/phase.h"
 #include "data/prepared/cache/cache_file.h"
 
 struct survey_thread {
@@ -19,6 +20,8 @@ struct survey_job {
     const char *kind;
     struct survey_thread *threads;
     pthread_mutex_t lock;
+    struct phase phase;
+    size_t n_done; /* of this worker's segments */
 };
 
 void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key,
@@ -55,6 +58,7 @@ static enum status survey_segment(void *arg, size_t thread, size_t i, struct err
     struct unpacker u = unpacker_of(&t->result);
     pthread_mutex_lock(&j->lock);
     enum status st = s->take(s->arg, i, &u, err);
+    phase_tell(&j->phase, ++j->n_done);
     pthread_mutex_unlock(&j->lock);
     if (st == ST_OK && u.bad)
         return error_set(err, ST_INTERNAL, "the statistics of a segment are truncated");
@@ -70,8 +74,16 @@ enum status survey_run_as(const struct dataset *d, const struct survey *s,
                           const char *kind, struct error *err)
 {
     size_t n = parallel_threads(d->spec.threads, d->n_segments);
-    struct survey_job j = {d, s, kind, mem_zeroed(n, sizeof *j.threads),
-                           PTHREAD_MUTEX_INITIALIZER};
+    size_t n_own = 0;
+    for (size_t i = 0; i < d->n_segments; i++)
+        n_own += d->segments[i].owner == team_self(d->spec.team);
+    struct survey_job j = {d,
+                           s,
+                           kind,
+                           mem_zeroed(n, sizeof *j.threads),
+                           PTHREAD_MUTEX_INITIALIZER,
+                           .phase =
+                               phase_begin("prepare", "collecting statistics", n_own)};
     enum status st = j.threads ? parallel_for(n, d->n_segments, survey_segment, &j, err)
                                : mem_error(err, "statistics", n * sizeof *j.threads);
     for (size_t i = 0; j.threads && i < n; i++) {

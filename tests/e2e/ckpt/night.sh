@@ -55,6 +55,21 @@ expect_exit 70 "  which does not take a failed launcher for that" ./retrain.sh "
 same "  and the served folder has nothing of that model" "1 2 parts $scores" "$(find bundles/job -mindepth 1 -maxdepth 1 -printf '%f\n' | sort | xargs) $(scores_of bundles/job)"
 day 2 1500 >log/2.csv
 
+# ---- other kinds of training
+seq 0 59 | awk 'BEGIN { print "item,shelf" } { print "i" $1 "," $1 % 7 }' >items.csv
+while IFS=';' read -ra keys; do
+    other=(retrain -q job.yaml --runs other --publish other/versions --hot "${keys[@]/#/--set=}")
+    rm -rf other
+    expect_exit 0 "a first night with ${keys[*]}" "$MTPS" "${other[@]}" --set data.train=log/1.csv --test log/2.csv
+    expect_exit 0 "  and a second one" "$MTPS" "${other[@]}" --set data.train=log/2.csv --test newest --set guard.tolerance=1
+    same_bytes "  whose test is that of eval" other/served/test.json \
+        <("$MTPS" eval -q other/served newest --set data.eval_counters=continued --json 2>/dev/null)
+done <<'KEYS'
+data.one_pass=true;publish.with_counters=false
+data.valid={fraction: 0.2};train.epochs=6;train.early_stop={patience: 1};calibration={}
+data.joins=[{files: items.csv, key: item}];features=[item, shelf];publish.rows=int8
+KEYS
+
 # ---- written keys
 value() { "$MTPS" config get "$1/config.yaml" "$2" 2>/dev/null; }
 own=(--set data.cache=big-disk --set hot_start.mode=sparse+shared --set hot_start.relearn=true)

@@ -44,6 +44,39 @@ expect_exit 0 "plan for all those lanes on one host" "$MTPS" "${deep[@]}" --set 
 gradients=$((($(json worker_memory <"$out") - $(json worker_memory <lanes-64.json)) / 4 / $(json parameters <"$out")))
 check "keeps a gradient for each level of their tree, not for each lane ($gradients more)" test "$gradients" -ge 3 -a "$gradients" -le 12
 
+# ---- the whole job, against what training then does
+awk 'BEGIN { srand(1); print "time,user,item,click"
+    for (n = 0; n < 30000; n++) printf "%d,u%d,i%d,%d\n", 1740787200 + n, rand() * 500, rand() * 300, rand() < 0.3 }' >pairs.csv
+cat >pairs.yaml <<'YAML'
+version: 2
+data:
+  train: pairs.csv
+  time: time
+  holdout: "time >= 1740787200 + 20000"
+  cache: pairs-cache
+  join_memory: 100 KiB
+  counters: [{name: shown, of: [user, item], gap: 30 d}]
+features: [{name: item}, {name: shown, kind: dense, transform: [log1p]}]
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [8]}}
+train: {batch_size: 1000}
+checkpoint: {every: 15 steps}
+YAML
+is_near() { # KEY PATH...: within a factor of 1.5 of their bytes
+    find "${@:2}" -type f -printf '%s\n' |
+        awk -v planned="$(json "$1" <pairs.json)" '{ n += $1 } END { exit !(planned < 1.5 * n && n < 1.5 * planned) }'
+}
+expect_exit 0 "plan with counters and a holdout" "$MTPS" plan pairs.yaml --cores 1 --json
+cp "$out" pairs.json
+expect_exit 0 "(its training)" "$MTPS" train pairs.yaml
+same "has the steps of the first training" "20 false" "$(json holdout_steps <pairs.json) $(json was_cached <pairs.json)"
+check "the size of a checkpoint" is_near checkpoint_bytes runs/pairs/checkpoints/step-*30
+check "that of all checkpoints" is_near run_bytes runs/pairs/{,holdout/}checkpoints
+check "that of the cache" is_near cache_bytes pairs-cache
+check "and temporary files" test "$(json temporary_bytes <pairs.json)" -gt $((30000 * 8))
+expect_exit 0 "the same plan again" "$MTPS" plan pairs.yaml --cores 1
+check "says why preparing is short" grep -q '^  preparing .*already has the data' "$out"
+
 # The catalogue has 19,000 items that the log lacks.
 (echo item,shelf && seq -f 'new%g,1' 19000 && tail -n +2 train.csv | cut -d, -f3 | sort -u | sed 's/$/,2/') >items.csv
 items=$(($(wc -l <items.csv) - 1))

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/log.h"
+#include "common/base/phase.h"
 
 #include "tests/lib/tmpdir.h"
 
@@ -110,12 +111,29 @@ static void test_file_cannot_be_opened(void **state)
     assert_false(log_file(path));
 }
 
+/* A phase is silent until it has lasted long, and then says how much is left. */
+static void test_long_phase(void **state)
+{
+    char path[300];
+    tmpdir_path(*state, "phase.log", path, sizeof path);
+    log_setup("w", 0, LOG_INFO);
+    assert_true(log_file(path));
+    struct phase p = phase_begin("t", "sorting", 8);
+    p.told += 3600;
+    phase_tell(&p, 1);
+    assert_string_equal(logged(path), "");
+    p.told = p.began -= 3600;
+    phase_tell(&p, 2);
+    assert_non_null(strstr(logged(path), "sorting  25%  3.0 h left"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_line_format),
         cmocka_unit_test(test_level_filters),
         cmocka_unit_test(test_one_line),
+        cmocka_unit_test(test_long_phase),
         cmocka_unit_test(test_file_is_appended),
         cmocka_unit_test(test_file_cannot_be_opened),
     };

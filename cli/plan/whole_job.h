@@ -1,0 +1,47 @@
+/* What a job needs besides its steps: the time of each phase, the peak of memory, and the disk.
+ *
+ * `mtps plan` prepares the data as training does, so that phase is measured. The others follow from the
+ * speed of a step. */
+#ifndef MTPS_CLI_PLAN_WHOLE_JOB_H
+#define MTPS_CLI_PLAN_WHOLE_JOB_H
+
+#include "cli/plan/estimate.h"
+#include "cli/plan/step_advice.h"
+
+/* One training of the job. It is zeroed if the job has no such one. */
+struct planned_training {
+    uint64_t steps, epoch_steps;
+    double rows;                    /* of all its steps */
+    uint64_t valid_rows, test_rows; /* that one evaluation scores */
+};
+
+struct whole_job {
+    /* Measured in this process. */
+    struct planned_training own, holdout, pretrain;
+    double prepare_cpu_s;
+    bool was_cached;      /* most of the data had been prepared before */
+    bool lacks_tests;     /* some files to evaluate on were not read */
+    uint64_t cache_bytes; /* of the prepared data */
+    uint64_t temporary_bytes;
+    uint64_t prepare_memory, kept_memory; /* the peak, and what stays in use afterwards */
+
+    /* Estimated by whole_job_estimate(). */
+    double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;
+    uint64_t n_checkpoints, run_bytes; /* the most that are on the disk at a time */
+    uint64_t host_memory;
+};
+
+/* Call it before the run's data is opened. */
+void whole_job_begin(struct whole_job *w, const struct settings *s);
+/* Call it once the run's model is made. It prepares the data of the job's tests and earlier trainings. */
+enum status whole_job_measure(struct whole_job *w, struct session *run, size_t hosts,
+                              struct error *err) MUST_USE;
+/* `speed` is that of the job as configured, on hosts of so many cores. */
+void whole_job_estimate(struct whole_job *w, const struct settings *s,
+                        const struct estimate *e, const struct step_speed *speed,
+                        size_t cores);
+
+void whole_job_print(const struct whole_job *w);
+json_t *whole_job_json(const struct whole_job *w);
+
+#endif
