@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "cli/eval/outcomes.h"
 #include "common/base/log.h"
@@ -191,11 +192,21 @@ static enum status check_times(const struct side *s, const char *whose, struct e
         "test on rows that are later than all training rows of both models");
 }
 
+/* The pages of a mapped file come back when they are needed, so only one model at a time takes memory. */
+static void release_pages(const struct mtps_model *m)
+{
+    for (size_t i = 0; i <= m->parts.n; i++) {
+        const struct bundle *b = i < m->parts.n ? m->parts.v[i]->bundle : m->bundle;
+        if (b->mapped) (void)madvise((void *)b->contents, b->bytes, MADV_DONTNEED);
+    }
+}
+
 static enum status score_side(const struct comparison *c, struct side *s,
                               const char *whose, struct error *err)
 {
     enum status st = outcomes_of_rows(&s->spec, c->team, &s->rows, err);
     if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
+    release_pages(s->spec.model);
     return agree(c, team_self(c->team) ? ST_OK : check_times(s, whose, err), err);
 }
 

@@ -342,6 +342,7 @@ int cmd_plan(int argc, char **argv)
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
+    if (st == ST_OK) cli_setup_log(&a.common);
     if (st == ST_OK) st = plan(&a, settings, &err);
     settings_destroy(settings);
     mem_free(a.common.sets);

@@ -1,5 +1,6 @@
 #include "cli/retrain/promotion.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,6 +8,7 @@
 #include "cli/eval/against.h"
 #include "cli/eval/measure.h"
 #include "cli/job/scoring.h"
+#include "cli/retrain/candidate.h"
 #include "common/base/os/shared_file.h"
 #include "common/config/config.h"
 #include "serve/publish/version_writer.h"
@@ -36,10 +38,15 @@ static enum status agree(const struct work *w, enum status mine, struct error *e
 /* Collective. A request to stop takes effect here. */
 static enum status begin_phase(const struct work *w, const char *what, struct error *err)
 {
-    if (signals_stopping())
+#ifdef __GLIBC__
+    /* Otherwise what the last phase has freed would add to the peak of the next. */
+    malloc_trim(0);
+#endif
+    const bool stops = signals_stopping();
+    if (stops)
         error_hint(err, error_set(err, ST_STOPPED, "stopped before %s", what),
                    "run the same command again to resume");
-    TRY(agree(w, signals_stopping() ? ST_STOPPED : ST_OK, err));
+    TRY(agree(w, stops ? ST_STOPPED : ST_OK, err));
     if (leads(w->run)) log_line(LOG_INFO, "retrain", "%s", what);
     report_state(w->run->spec->report, "running", w->run->state.step, what);
     return ST_OK;
@@ -145,8 +152,7 @@ static enum status test(struct work *w, struct error *err)
 /* ---- versions, at the leader ---- */
 
 /* Discards any version that was staged before. */
-static enum status stage(struct work *w, const char *place, bool counts_test,
-                         struct error *err)
+static enum status stage(struct work *w, bool counts_test, struct error *err)
 {
     const struct publish_request request = {.session = w->session,
                                             .client = w->run->spec->client,
@@ -155,7 +161,8 @@ static enum status stage(struct work *w, const char *place, bool counts_test,
                                             .is_staged = true};
     publisher_close(w->publisher);
     w->publisher = NULL;
-    TRY(publisher_open(place, w->settings->run_dir, MTPS_BUILD_ID, &w->publisher, err));
+    TRY(publisher_open(w->p->options->publish, w->settings->run_dir, MTPS_BUILD_ID,
+                       &w->publisher, err));
     publisher_await_mirror(w->publisher, w->run->spec->mirror);
     TRY(publisher_check(w->publisher, w->session, err));
     if (counts_test) attach_test(w, true);
@@ -172,28 +179,24 @@ static enum status stage_first(struct work *w, struct error *err)
     const struct retrain_options *o = w->p->options;
     TRY(file_remove_tree(runs_path(path, w->settings->run_dir, RUNS_CANDIDATE), err));
     TRY(run_measure_skew(w->run, w->session->calibration, err));
-    return stage(w, o->publish, o->counts_test && o->force, err);
+    return stage(w, o->counts_test && o->force, err);
 }
 
 /* The verdict stands even if there is no room for this copy. */
-static enum status keep_for_inspection(struct work *w, struct error *err)
+static void keep_for_inspection(const struct work *w)
 {
     char path[PATH_MAX];
     struct error why;
     runs_path(path, w->settings->run_dir, RUNS_CANDIDATE);
-    enum status st = stage(w, path, false, &why);
-    if (st == ST_OK) st = publisher_commit(w->publisher, &why);
-    if (st == ST_PEER) return error_set(err, st, "%s", why.text);
-    if (st != ST_OK)
+    if (candidate_keep(publisher_staged(w->publisher), path, &why) != ST_OK)
         log_line(LOG_WARN, "retrain", "the refused version is not kept: %s", why.text);
-    return ST_OK;
 }
 
 static enum status publish(struct work *w, struct error *err)
 {
     const struct retrain_options *o = w->p->options;
     if (o->counts_test && !o->force && w->settings->data.n_counters)
-        TRY(stage(w, o->publish, true, err));
+        TRY(stage(w, true, err));
     if (!lock_is_ours(w->run->spec->lock))
         return error_set(err, ST_BUSY,
                          "%s: another job has taken this run directory over",
@@ -261,13 +264,14 @@ static enum status compare(const struct work *w, struct error *err)
 static enum status store_verdict(struct work *w, enum status compared, struct error *err)
 {
     struct buffer text = {0};
-    if (compared == ST_DATA || compared == ST_MISMATCH) TRY(keep_for_inspection(w, err));
+    if (compared == ST_DATA || compared == ST_MISMATCH) keep_for_inspection(w);
     TRY(compared);
     against_describe(w->p->comparison, w->p->options->publish, &text);
     TRY(write_file(w, "comparison.txt", &text, err));
     if (!against_is_worse(w->p->comparison)) return ST_OK;
     w->p->outcome = PROMOTION_WORSE;
-    return keep_for_inspection(w, err);
+    keep_for_inspection(w);
+    return ST_OK;
 }
 
 /* ---- the whole ---- */

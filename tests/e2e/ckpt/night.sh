@@ -53,6 +53,8 @@ same "  and does not try again" 3 "$(wc -l <runs/retrain/attempts.jsonl)"
 expect_error 1 'run-3 is worse' "so does retrain.sh" ./retrain.sh "${night[@]:1:6}" --launch "$TOP/launch/local.sh 3"
 expect_exit 70 "  which does not take a failed launcher for that" ./retrain.sh "${night[@]:1}" --launch false
 same "  and the served folder has nothing of that model" "1 2 parts $scores" "$(find bundles/job -mindepth 1 -maxdepth 1 -printf '%f\n' | sort | xargs) $(scores_of bundles/job)"
+same_bytes "  which its run keeps" runs/retrain/run-3/comparison.txt \
+    <("$MTPS" eval -q runs/retrain/run-3/candidate newest --against bundles/job 2>/dev/null)
 day 2 1500 >log/2.csv
 
 # ---- other kinds of training

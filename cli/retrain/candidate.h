@@ -1,0 +1,11 @@
+/* Keeps a version that was tested but not published, so that somebody can look at it. */
+#ifndef MTPS_CLI_RETRAIN_CANDIDATE_H
+#define MTPS_CLI_RETRAIN_CANDIDATE_H
+
+#include "serve/publish/version_writer.h"
+
+/* Makes `dir` a folder of versions with only this one. Its files are linked where they can be. */
+enum status candidate_keep(const struct staged_version *staged, const char *dir,
+                           struct error *err) MUST_USE;
+
+#endif
