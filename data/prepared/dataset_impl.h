@@ -31,7 +31,8 @@ struct dataset {
     size_t n_blocks;
     uint64_t *before;               /* [n_blocks + 1] selected rows in earlier blocks */
     struct row_overrides overrides; /* owned */
-    struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; one without rows ends them */
+    struct label_mask
+        masks[MOST_MASKED_TASKS + 1]; /* owned; one without rows ends them */
     /* Of a pass of a followed log: its bytes, unless they are lent. */
     struct buffer sample;
     struct text

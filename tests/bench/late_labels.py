@@ -29,7 +29,7 @@ CONFIG = {
     "features": [{"names": ["user_id", "video_id", "tab"]}],
     "tasks": {task: {"label": column} for task, column in TASKS.items()},
     "model": {"type": "mmoe", "experts": {"count": 4, "layers": [32]}, "towers": {"layers": [16]}},
-    "train": {"batch_size": 256, "epochs": 1},
+    "train": {"epochs": 1},
 }
 
 
@@ -48,7 +48,7 @@ def write(path, rows):
 
 
 def run(work, *command):
-    done = subprocess.run(command, cwd=work, capture_output=True, text=True)
+    done = subprocess.run(command, cwd=work, check=False, capture_output=True, text=True)
     if done.returncode:
         raise SystemExit(done.stderr)
     return done.stdout
@@ -87,7 +87,9 @@ def main():
     parser.add_argument("--data", type=Path, default="datasets/kuairand-pure")
     parser.add_argument("--other", action="append", default=[], metavar="NAME=PATH")
     parser.add_argument("--seeds", type=int, default=3)
+    parser.add_argument("--batch-size", type=int, default=256)
     args = parser.parse_args()
+    CONFIG["train"]["batch_size"] = args.batch_size
     ways = dict.fromkeys(["anew", "chain", "unmasked"], args.mtps) | dict(o.split("=", 1) for o in args.other)
     binaries = {way: Path(shutil.which(name) or name).resolve() for way, name in ways.items()}
     days, results = read_days(args.data), []

@@ -114,7 +114,8 @@ static uint32_t table_add(struct table *t, const struct tally_entry *e)
 
 static void table_add_all(struct table *t, struct text entries)
 {
-    for (size_t at = 0; at + entry_bytes(&t->t) <= entries.n; at += entry_bytes(&t->t)) {
+    for (size_t at = 0; entries.s && at + entry_bytes(&t->t) <= entries.n;
+         at += entry_bytes(&t->t)) {
         const struct tally_entry *e = (const void *)(entries.s + at);
         const uint32_t i = table_add(t, e);
         for (size_t k = 0; i != SET_NONE && k < slots_width(t->t.record); k++)

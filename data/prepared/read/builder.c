@@ -48,7 +48,7 @@ struct id_memory {
     uint32_t *row, *off, *idx, *t_off, *t_row;
     float *factor, *t_factor; /* NULL: items have no weights */
     size_t capacity;          /* occurrences */
-    size_t max_distinct; /* of row and t_off, which are one allocation */
+    size_t max_distinct;      /* of row and t_off, which are one allocation */
     size_t n_identity; /* row[i] is i for so many, if the feature has its table alone */
 };
 
@@ -289,10 +289,11 @@ static void warn_of_extreme(const char *task, float label, float weight)
 {
     static atomic_flag said = ATOMIC_FLAG_INIT;
     if (atomic_flag_test_and_set(&said)) return;
-    log_line(LOG_WARN, "data",
-             "task %s: a training row has the label %.9g and the weight %.9g, which is extreme beside "
-             "the other rows, so the task does not learn from such rows",
-             task, (double)label, (double)weight);
+    log_line(
+        LOG_WARN, "data",
+        "task %s: a training row has the label %.9g and the weight %.9g, which is extreme beside "
+        "the other rows, so the task does not learn from such rows",
+        task, (double)label, (double)weight);
 }
 
 static void drop_extremes(const struct gathering *g, size_t task, struct batch_buffer *to)
@@ -546,7 +547,8 @@ static enum status build_table(struct builder *b, size_t t, struct batch_buffer 
     if (n_drawn) gather_cells(b, &b->pool, t, to->items, b->distinct.cells + n_own);
     size_t n_keys = distinct_find(&b->distinct, n, memory->keys, memory->count);
     for (size_t i = n_own; i < n; i++) memory->count[b->distinct.index[i]]--;
-    if (!keep_keys(b, t, n_keys, to)) return mem_error(err, "batch", n_keys * sizeof(uint64_t));
+    if (!keep_keys(b, t, n_keys, to))
+        return mem_error(err, "batch", n_keys * sizeof(uint64_t));
     index_features(b, t, 0, alone, b->rows.rows->n, to);
     if (to->items) index_features(b, t, n_own, false, to->items->max_rows, to->items);
     return ST_OK;

@@ -78,6 +78,18 @@ trains $day "the swap is undone" swapped
 log 0 $old 'if (n == 2800) like = !like' >log/a.csv
 trains $old "after one pass, a repair in bytes that the file's hash leaves out" once
 
+# ---- one pass with counters and a catalogue, which also read the skipped rows
+
+feed=("$pass" --set model=null --set data.user=user --set 'tasks.click.retrieve={item: item}' --set train.epochs=1
+    --set tasks.like=null --set 'data.counters=[{name: shown, of: user}]'
+    --set 'features=[{names: [user, item]}, {name: shown, kind: dense}]')
+items() { log "$@" | awk '{ print $0 "," (NR == 1 ? "item" : "i" NR % 53) }'; }
+items 0 2000 >log/a.csv
+train "a feed in one pass" feed "${feed[@]}"
+items 2000 2500 >log/b.csv
+trains 500 "  and its next file" feed "${feed[@]}"
+rm log/b.csv
+
 # ---- labels from an event log
 
 log 0 $old >log/a.csv
