@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
@@ -88,12 +89,20 @@ void state_file_name_in(struct state_file *file, const char *folder)
 
 /* ---- writing ---- */
 
+/* An export of an earlier release's checkpoint must work where no folder but its output is writable. */
+static enum status open_unnamed(const char *folder, int *fd, struct error *err)
+{
+    enum status st = scratch_open(folder, fd, err);
+    if (st == ST_CANTCREATE) *fd = memfd_create("counters", MFD_CLOEXEC);
+    return *fd >= 0 ? ST_OK : st;
+}
+
 enum status state_writer_open(const char *folder, bool is_named, struct state_writer *out,
                               struct error *err)
 {
     struct state_file unfinished = {0};
     *out = (struct state_writer){.folder = folder, .is_named = is_named};
-    if (!is_named) return scratch_open(folder, &out->file.fd, err);
+    if (!is_named) return open_unnamed(folder, &out->file.fd, err);
     state_file_name_in(&unfinished, folder);
     shared_file_refresh(unfinished.path);
     return atomic_file_open_unnamed(unfinished.path, 0666, &out->file, err);

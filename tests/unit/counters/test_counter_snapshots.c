@@ -282,7 +282,7 @@ static void test_groups_that_have_only_their_keys_go_on(void **state)
     set_up(s);
     write_rows(s, 0, DAY);
     assert_int_equal(finished_counts_final_states(&spec, times, &s->err), ST_OK);
-    assert_int_equal(state_writer_open(s->dir.path, false, &writer, NULL), ST_OK);
+    assert_int_equal(state_writer_open("/no/such/folder", false, &writer, NULL), ST_OK);
     for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
         assert_int_equal(
             counter_past_of_groups(&counters[i], times[i],
