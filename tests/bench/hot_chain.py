@@ -78,7 +78,8 @@ def compare(args: argparse.Namespace, seed: int) -> tuple[list[float], list[floa
         start = [f"hot_start={{from: seed{seed}/{day - 1}, mode: all}}", *args.daily] if day else []
         folder = f"seed{seed}/{day}"
         seconds.append(train(args, folder, [f"data.train.files=log/{day:03}.csv", *sets, *start]))
-        state = max(Path(folder).glob("checkpoints/step-*/train_state.h5")).stat().st_size
+        newest = max(Path(folder).glob("checkpoints/step-*"))
+        state = sum(f.stat().st_size for f in [newest / "train_state.h5", *newest.glob("counters-*.bin")])
         print(f"seed {seed}  day {day:2}  {seconds[-1]:5.1f} s  {state / 1e6:5.1f} MB of state", flush=True)
     growth = statistics.mean(seconds[-3:]) / statistics.mean(seconds[1:4])
     print(f"seed {seed}: the last three hot starts take {growth:.2f} times as long as the first three")
