@@ -151,7 +151,6 @@ static enum status test(struct work *w, struct error *err)
 
 /* ---- versions, at the leader ---- */
 
-/* Discards any version that was staged before. */
 static enum status stage(struct work *w, bool counts_test, struct error *err)
 {
     const struct publish_request request = {.session = w->session,
@@ -159,12 +158,6 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
                                             .step = w->step,
                                             .skew = &w->run->skew,
                                             .is_staged = true};
-    publisher_close(w->publisher);
-    w->publisher = NULL;
-    TRY(publisher_open(w->p->options->publish, w->settings->run_dir, MTPS_BUILD_ID,
-                       &w->publisher, err));
-    publisher_await_mirror(w->publisher, w->run->spec->mirror);
-    TRY(publisher_check(w->publisher, w->session, err));
     if (counts_test) attach_test(w, true);
     enum status st = publisher_publish(w->publisher, &request, err);
     if (st == ST_OK) st = publisher_wait(w->publisher, err);
@@ -179,6 +172,10 @@ static enum status stage_first(struct work *w, struct error *err)
     const struct retrain_options *o = w->p->options;
     TRY(file_remove_tree(runs_path(path, w->settings->run_dir, RUNS_CANDIDATE), err));
     TRY(run_measure_skew(w->run, w->session->calibration, err));
+    TRY(publisher_open(o->publish, w->settings->run_dir, MTPS_BUILD_ID, &w->publisher,
+                       err));
+    publisher_await_mirror(w->publisher, w->run->spec->mirror);
+    TRY(publisher_check(w->publisher, w->session, err));
     return stage(w, o->counts_test && o->force, err);
 }
 
@@ -195,8 +192,10 @@ static void keep_for_inspection(const struct work *w)
 static enum status publish(struct work *w, struct error *err)
 {
     const struct retrain_options *o = w->p->options;
-    if (o->counts_test && !o->force && w->settings->data.n_counters)
+    if (o->counts_test && !o->force && w->settings->data.n_counters) {
+        publisher_discard(w->publisher);
         TRY(stage(w, true, err));
+    }
     if (!lock_is_ours(w->run->spec->lock))
         return error_set(err, ST_BUSY,
                          "%s: another job has taken this run directory over",

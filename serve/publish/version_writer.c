@@ -497,7 +497,7 @@ enum status version_writer_write(struct version_writer *w,
     struct part_ids in_use;
     struct stored_part file = {0};
     uint64_t of_rows = 0;
-    discard_staged(w);
+    assert(!*w->staged.folder);
     const char *temp = version_folder_temp(w->folder, w->staged.folder);
     enum status st = write_rows(w, v, &of_rows, err);
     if (st == ST_OK)
@@ -519,6 +519,15 @@ const struct staged_version *version_writer_staged(const struct version_writer *
 {
     assert(*w->staged.folder);
     return &w->staged;
+}
+
+void version_writer_discard(struct version_writer *w)
+{
+    struct part_ids side_tables;
+    discard_staged(w);
+    compactor_clear(&w->rows);
+    list_parts(w, &side_tables);
+    remove_old(w, false, &side_tables);
 }
 
 enum status version_writer_commit(struct version_writer *w, struct error *err)

@@ -106,8 +106,7 @@ enum status version_writer_write(struct version_writer *w,
                                  const struct version_contents *v, uint64_t *bytes,
                                  struct error *err) MUST_USE;
 
-/* A version that a scorer can open, but that no server sees yet. The next write discards it, and
- * so does closing the writer. */
+/* A version that a scorer can open, but that no server sees yet. Closing the writer discards it. */
 struct staged_version {
     char folder[PATH_MAX];
     const char
@@ -115,6 +114,8 @@ struct staged_version {
     struct served_version version;
 };
 const struct staged_version *version_writer_staged(const struct version_writer *w);
+/* Removes it, so that the next version builds on the served one. */
+void version_writer_discard(struct version_writer *w);
 /* Publishes it. */
 enum status version_writer_commit(struct version_writer *w, struct error *err) MUST_USE;
 

@@ -105,6 +105,12 @@ const struct staged_version *publisher_staged(const struct publisher *p)
     return version_writer_staged(p->writer);
 }
 
+void publisher_discard(struct publisher *p)
+{
+    version_writer_discard(p->writer);
+    p->requested = 0;
+}
+
 enum status publisher_commit(struct publisher *p, struct error *err)
 {
     TRY(version_writer_commit(p->writer, err));

@@ -79,8 +79,9 @@ bool publisher_tidy(struct publisher *p);
 /* Waits until the last requested version is on disk, and gives its outcome. */
 enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
 
-/* Both follow a successful publisher_wait() for a staged version (version_writer.h). */
+/* These follow a successful publisher_wait() for a staged version (version_writer.h). */
 const struct staged_version *publisher_staged(const struct publisher *p);
+void publisher_discard(struct publisher *p); /* its number is free again */
 enum status publisher_commit(struct publisher *p, struct error *err) MUST_USE;
 
 #endif

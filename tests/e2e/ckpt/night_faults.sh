@@ -21,6 +21,9 @@ mv test.csv log/2.csv && day 3 300 >test.csv
 expect_exit 0 "the second night" night
 new=$(scores_of served) whole=$(state)
 different "  serves another model" "$old" "$new"
+yesterday
+run "$MTPS" retrain -q job.yaml --test test.csv --publish served --hot --count-test --force
+same "  which the comparison has not changed" "$whole" "$(state)"
 
 n_old=0 n_new=0
 recovers() { # FAULT CODES
