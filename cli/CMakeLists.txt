@@ -1,6 +1,6 @@
 # What the rows say about the keys that a short file leaves open.
 mtps_library(from_rows
-  SOURCES config/from_rows.c config/plain_columns.c
+  SOURCES config/from_rows.c config/bare_columns.c config/plain_columns.c
   PUBLIC mtps::base mtps::config
   PRIVATE mtps::init mtps::raw)
 
@@ -8,7 +8,7 @@ mtps_library(from_rows
 mtps_library(cli
   SOURCES
     cli.c options.c
-    cmd/cmd_version.c config/all_errors.c config/bare_columns.c config/cmd_config.c config/model_views.c config/train_check.c
+    cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_views.c config/train_check.c
     config/queries.c
     plan/step_advice.c plan/step_model.c
     predict/score_text.c
