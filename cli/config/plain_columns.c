@@ -50,8 +50,16 @@ static struct plain_reading read_number(struct guess *g, const struct guess_colu
             c->name, c->name);
         return r;
     }
-    return as_number(g, guess_print(g, "the sampled values are numbers from %g to %g",
-                                    p->low, p->high));
+    struct plain_reading r =
+        as_number(g, guess_print(g, "the sampled values are numbers from %g to %g",
+                                 p->low, p->high));
+    if (!guess_few(p->unreadable, p->values))
+        r.warning = guess_print(
+            g,
+            "column '%s' is read as numbers, so the rows with words in it are bad rows; "
+            "if the words stand for missing values, list them in data.missing; for ids, write {name: %s}",
+            c->name, c->name);
+    return r;
 }
 
 /* Ids fill their range, with a standard deviation near 0.29 of it. Amounts have thin tails. */
@@ -118,6 +126,26 @@ read_possible_list(struct guess *g, const struct guess_column *c, char separator
     return r;
 }
 
+/* Advice for texts that make poor ids, and that bucketize cannot read either; or NULL. */
+static const char *text_warning(struct guess *g, const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    if (p->tally.n <= PLAIN_BUCKETS) return NULL;
+    if (c->time == TIME_TEXT)
+        return guess_print(
+            g,
+            "column '%s' holds times and is read as ids, so later times will be unknown; "
+            "use a feature with an expr such as hour(%s), or write {name: %s} for ids",
+            c->name, c->name, c->name);
+    if (2 * p->signed_numbers > p->values)
+        return guess_print(
+            g,
+            "column '%s' is read as ids, because its numbers have a currency or percent sign; "
+            "remove the sign for numbers, or write {name: %s} for ids",
+            c->name, c->name);
+    return NULL;
+}
+
 static struct plain_reading read_column(struct guess *g, struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -134,7 +162,8 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
         as_id(guess_is_number(p) ? "nothing shows that its numbers are amounts"
               : p->present       ? "the sampled values are texts"
                                  : "it is empty in the sampled rows");
-    if (is_doubtful_id(c)) r.kind = PLAIN_DOUBTFUL_ID;
+    r.warning = text_warning(g, c);
+    if (!r.warning && is_doubtful_id(c)) r.kind = PLAIN_DOUBTFUL_ID;
     return r;
 }
 
@@ -166,6 +195,20 @@ static uint64_t count_beyond_probabilities(const struct guess_profile *p)
     return n;
 }
 
+/* Labels such as 1 and 2, or 0 and 9.99, may be classes or amounts. NULL for other labels. */
+static const char *two_values_warning(struct guess *g, const struct guess_column *c,
+                                      const char *task)
+{
+    const struct guess_profile *p = c->profile;
+    if (!guess_is_number(p) || p->tally.n != 2 || p->low == p->high || p->high <= 1)
+        return NULL;
+    return guess_print(
+        g,
+        "label '%s' has only the values %g and %g; set tasks.%s.label to \"%s > %g\" for two classes, "
+        "or tasks.%s.loss to mse for an amount",
+        c->name, p->low, p->high, task, c->name, (p->low + p->high) / 2, task);
+}
+
 struct plain_reading plain_column_loss(struct guess *g, const struct guess_column *c,
                                        const char *task)
 {
@@ -184,7 +227,9 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
     /* Beside two classes, -1 may stand for a missing label. Training refuses it and explains. */
     if (loss == LOSS_BCE || (p->tally.n == 3 && p->low < 0))
         return (struct plain_reading){
-            .keys = "{}", .reason = "the sampled labels are classes or probabilities"};
+            .keys = "{}",
+            .reason = "the sampled labels are classes or probabilities",
+            .warning = two_values_warning(g, c, task)};
     struct plain_reading r = {
         .kind = PLAIN_NUMBER,
         .keys = "{loss: mse, standardize: true}",
@@ -193,7 +238,7 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
     if (loss == LOSS_LOG_MSE) {
         r.keys = "{loss: log_mse}";
         r.reason = guess_print(g, "%s, with a long tail", r.reason);
-        r.warning = guess_log_mse_note(g, task);
+        r.warning = guess_print(g, "a new %s", guess_log_mse_note(g, task));
     } else if (100 * count_beyond_probabilities(p) < p->numbers - p->tally.n_more) {
         r.warning = guess_print(
             g,

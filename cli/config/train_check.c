@@ -52,9 +52,8 @@ static enum status check_items(const struct schema *schema,
     return st;
 }
 
-static enum status check_table_memory(const struct settings *s,
-                                      const struct model_tables *tables,
-                                      struct error *err)
+enum status train_check_table_memory(const struct settings *s,
+                                     const struct model_tables *tables, struct error *err)
 {
     if (!s->train.table_memory) return ST_OK;
     for (size_t t = 0; t < tables->n; t++) {
@@ -105,7 +104,7 @@ static enum status check_model(const struct schema *schema,
 {
     const struct settings *s = schema->settings;
     TRY(check_items(schema, t->tables, err));
-    TRY(check_table_memory(s, t->tables, err));
+    TRY(train_check_table_memory(s, t->tables, err));
     if (!t->model) return ST_OK;
     TRY(check_hot_patterns(s, t, err));
     return may_publish(s) ? version_writer_try(s, columns, t->model, err) : ST_OK;

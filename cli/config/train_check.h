@@ -12,6 +12,12 @@
 /* The rules that only training applies. Other commands accept such settings. Logs the keys that are ignored. */
 enum status train_check_job(const struct settings *s, struct error *err) MUST_USE;
 
+struct model_tables;
+/* The servers check this too, but they start only after the run's directory has changed. */
+enum status train_check_table_memory(const struct settings *s,
+                                     const struct model_tables *tables,
+                                     struct error *err) MUST_USE;
+
 /* All steps. *unread (free it with mem_free) is NULL, or says why the columns of some source could
  * not be checked. */
 enum status train_check(const struct settings *s, char **unread,

@@ -2,12 +2,14 @@
 
 #include <string.h>
 
+#include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/holdout.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job_shape.h"
 #include "common/base/mem.h"
 #include "common/config/decisions.h"
+#include "common/config/load/open_keys.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
 #include "worker/learnt/held_out.h"
@@ -34,6 +36,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     if (start->run_resumes)
         TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
+    if (!resume && !start->run) open_keys_warn_of_kept(s);
     if (!resume) return ST_OK;
     TRY(job_shape_resume(s, resume, &start->asks_for_auto, err));
     TRY(resume_check_settings(s, resume, &start->then, err));
@@ -264,6 +267,7 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
 {
     const struct settings *s = j->settings;
     const struct resume_spec origin = job_resume_spec(j, &start->ckpt, &start->hot);
+    TRY(train_check_table_memory(s, j->session->tables, err));
     if (start->ckpt) return session_after_model(j->session, start->ckpt, NULL, err);
     /* A preview may come before the checkpoint, as before a pretraining. */
     const bool lacks_source =

@@ -73,6 +73,7 @@ static enum status decide(struct trial *t, struct error *err)
     layout_log_lanes(j);
     TRY(decide_model(j, &t->start, err));
     if (j->leader && t->start.resume) decisions_file_recall(j->settings);
+    if (j->leader && t->start.then.keeps_settings) decisions_file_restore(j->settings);
     return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/job/job_shape.h"
 #include "common/base/mem.h"
+#include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/store/history.h"
@@ -80,7 +81,9 @@ enum status inherit_from_journal(struct settings *s, const char *replay,
     if (!found && replay) TRY(inherit_from_run(s, replay, &found, err));
     if (found || replay || !s->hot_start.from) return ST_OK;
     TRY(hot_start_find(s, false, hot, err));
-    return inherit_from_checkpoint(s, NULL, hot, err);
+    TRY(inherit_from_checkpoint(s, NULL, hot, err));
+    open_keys_warn_of_kept(s);
+    return ST_OK;
 }
 
 enum status inherit_share(struct job *j, struct mirror *mirror, struct error *err)

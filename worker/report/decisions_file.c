@@ -136,6 +136,16 @@ void decisions_file_recall(const struct settings *s)
     json_decref(now);
 }
 
+void decisions_file_restore(const struct settings *s)
+{
+    char path[PATH_MAX];
+    const char *name;
+    json_t *file = json_load_file(path_of(s, path), 0, NULL), *entry;
+    json_t *stored = json_object_get(file, "decisions");
+    json_object_foreach (stored, name, entry) recall(s, name, entry);
+    json_decref(file);
+}
+
 /* ---- for people ---- */
 
 static void add_rows(struct text_table *t, const struct decision *d, const char *value,

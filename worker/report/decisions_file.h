@@ -17,6 +17,8 @@ enum { DECISIONS_DIGITS = 12 }; /* of a number; enough for a time in seconds */
 /* For a run that resumes, after it has decided: takes from its file what only the run's start
  * decides, and the first reasons of the values that have stayed. A missing or damaged file gives nothing. */
 void decisions_file_recall(const struct settings *s);
+/* For a resume that leaves the run as it is: every stored decision replaces the new one. */
+void decisions_file_restore(const struct settings *s);
 /* Trouble is a warning, as with all reports. */
 void decisions_file_write(const struct settings *s);
 

@@ -63,6 +63,10 @@ static bool is_quantity(const struct guess_column *c, unsigned hints)
     if (!all(p->whole, p->numbers)) return !(hints & (has_few ? HINT_ID : HINT_USER | HINT_ITEM | HINT_ROW));
     if (hints & HINT_ID) return false;
     if (hints & HINT_NUMBER || (hints & (HINT_AMOUNT | HINT_TIME) && p->tally.n > SHOWN_TEXTS)) return true;
+    /* Only amounts have their thousands separated, as in 12,045. */
+    if (!(hints & (HINT_KEY | HINT_USER | HINT_ITEM)) && p->commas.widths[2] == p->commas.cells &&
+        commas_meaning(c) == COMMAS_NUMBER)
+        return true;
     /* Ids are not negative, but for one or two that stand for unknown. Signed hashes are. */
     uint64_t negative = 0;
     for (size_t i = 0; i < p->tally.n; i++) negative += p->tally.v[i].number < 0;

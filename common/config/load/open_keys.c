@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/log.h"
 #include "common/base/text/number.h"
 #include "common/base/text/text.h"
 #include "common/config/config.h"
@@ -225,6 +226,44 @@ static void record(const struct filling *f, struct decision d,
                       value_of(found));
     else
         decisions_put(f->s, d, "%s", node_get(found, "reason")->text);
+}
+
+/* The value that record() has stored, or "". */
+static const char *recorded(const struct settings *s, const char *section,
+                            const char *name, const char *key)
+{
+    const char *path = arena_printf(s->arena, "%s.%s.%s", section, name, key);
+    const struct decision *d = path ? decisions_find(s, path) : NULL;
+    return d ? d->text : "";
+}
+
+void open_keys_warn_of_kept(const struct settings *s)
+{
+    const struct node *features = child(s->tree->found, "features");
+    const struct node *tasks = child(s->tree->found, "tasks");
+    /* A small day may make numbers or lists look like ids, which does no harm. */
+    for (size_t i = 0; features && i < features->n; i++) {
+        const char *name = node_get(features->items[i], "name")->text;
+        const char *found = kind_of(features->items[i]);
+        if (!strcmp(recorded(s, "features", name, "kind"), "id") &&
+            strcmp(found, "id") != 0)
+            log_line(
+                LOG_WARN, "config",
+                "column '%s' now holds %ss, but is read as ids, as in the checkpoint; "
+                "to change that, give the feature the keys that mtps config show prints; "
+                "to keep the ids, write {name: %s}",
+                name, found, name);
+    }
+    for (size_t k = 0; tasks && k < tasks->n; k++) {
+        const char *name = tasks->keys[k]->text, *found = loss_of(tasks->items[k]);
+        const char *used = recorded(s, "tasks", name, "loss");
+        if (*used && strcmp(used, found) != 0)
+            log_line(
+                LOG_WARN, "config",
+                "task %s keeps the checkpoint's loss %s, although its labels now suggest %s; "
+                "set tasks.%s.loss to choose",
+                name, used, found, name);
+    }
 }
 
 /* A mapping from the name of each feature of a tree, which may be NULL, to its entry. */

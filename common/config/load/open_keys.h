@@ -34,6 +34,9 @@ enum status open_keys_note_hash(struct settings *s, const char *values,
 enum status open_keys_note_newest(struct settings *s, const char *time, const char *list,
                                   struct error *err) MUST_USE;
 
+/* Warns where a checkpoint's choice has replaced a finding, and may not suit the new rows. */
+void open_keys_warn_of_kept(const struct settings *s);
+
 /* "a random 20% of the rows" for the condition of a share, and otherwise "the rows where ...". */
 const char *open_keys_describe_rows(const char *condition, char *out, size_t size);
 

@@ -50,6 +50,7 @@ expect_exit 0 "a quiet run" "$MTPS" train -q short.yaml --run-dir early --set 'd
 same "  records the kind and the loss" "id mse" "$(decided early)"
 expect_exit 0 "a hot start on other values" "$MTPS" train -q short.yaml --run-dir late --set 'data.train.where=part >= 8' \
     --set hot_start.from=early
+same "  warns that it keeps the kind and the loss" 2 "$(grep -c "'x' now holds numbers\|keeps the checkpoint's loss mse" "$err")"
 same "  records those of its checkpoint" "id mse" "$(decided late)"
 check "  and what the rows say" grep -q 'the rows alone would give number' late/decisions.json
 
@@ -67,6 +68,7 @@ short_kind >"$out"
 check "12,345 needs data.decimal, and a warning says so" grep -q "'x'.*set data.decimal" "$err"
 short_kind --set 'tasks=[x]' --set 'features=[city]' >"$out"
 check "  also for a label" grep -q "label 'x'.*set data.decimal" "$err"
+both_find number "separated thousands" 'i % 9 ? sprintf("%d,%03d", r(60), r(1000) - 1) : r(999)' --set=data.decimal=point
 both_find list "tags beside decimal commas" 'r(60) (i % 4 ? "" : "," r(60))' --set=data.decimal=comma
 both_find number "heights in metres" '"1," 49 + r(50)'
 table 1500 'r(9) (i % 2 ? "" : "," r(9))' >log.csv
@@ -77,8 +79,17 @@ done
 table 1500 'i % 4 ? rand() : "unknown"' >log.csv
 same "a word among numbers gets advice" "id 1" "$(short_kind) $(grep -c "'x'.*data.missing" "$err")"
 same "  which works" number "$(short_kind --set 'data.missing=[unknown]')"
+table 1500 'i % 50 ? rand() : "<1.0"' >log.csv
+same "so does a rare word" "number 1" "$(short_kind) $(grep -c "'x'.*data.missing" "$err")"
+table 1500 'r(999) / 10 "%"' >log.csv
+same "percentages get advice" "id 1" "$(short_kind) $(grep -c "'x'.*remove the sign" "$err")"
+table 1500 '"2026-01-" 10 + r(9) " 10:" 10 + r(40) ":00"' >log.csv
+same "times as ids get advice" "id 1" "$(short_kind) $(grep -c "'x' holds times" "$err")"
 
 # ---- losses
+table 500 'r(3)' 'r(2)' >log.csv
+expect_exit 65 "the labels 1 and 2 are refused" "$MTPS" train short.yaml --run-dir classes
+check "  with the label to write" grep -q '"y > 1.5"' "$err"
 loss_in() { "$MTPS" config show "$1" 2>"$err" | awk '$1 == "loss:" { print $2 }'; }
 for case in 'bce rand()' 'mse r(5)' 'mse r(100)' 'log_mse int(exp(10*rand()))'; do
     table 500 'r(3)' "${case#* }" >log.csv

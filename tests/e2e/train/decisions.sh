@@ -74,8 +74,10 @@ expect_exit 0 "plan needs no checkpoint yet" "$MTPS" plan m.yaml --cores 1 --set
 cp next/decisions.json first.json
 expect_exit 0 "a resume" train next "${next[@]}"
 same_bytes "  keeps the decisions of the start" first.json next/decisions.json
+expect_exit 0 "a dry run with fewer epochs than were trained" train next "${next[@]}" --set train.epochs=0.5 --dry-run --json
+same "  shows those of the model" 1 "$(python3 -c 'import json, sys; print("%g" % json.load(sys.stdin)["decisions"]["train.epochs"]["value"])' <"$out")"
 echo '{"decisions": {"a": 1, "b": {"value": []}, "c": {"value": 1}}}' >next/decisions.json
-expect_exit 0 "  and replaces a damaged file" train next "${next[@]}"
+expect_exit 0 "a resume replaces a damaged file" train next "${next[@]}"
 same "  with what it knows" 200 "$(decided next train.steps)"
 
 expect_exit 0 "a followed job that adds a task" train job -q --follow --set follow.stop_when_idle=0 --set follow.settle=0 \
@@ -102,6 +104,7 @@ refused 66 hot_start.from "--fresh from a mistyped run" --fresh --set hot_start.
 refused 66 hot_start.from "  also in a followed job" --fresh --follow --set hot_start.from=absent
 refused 66 absent "--fresh with a missing pretraining" --fresh --set 'pretrain={data: absent.csv, labels: {like: like}, features: [item]}'
 refused 73 publish "--fresh with a file for the versions" --fresh --publish log.csv/versions
+refused 64 table_memory "--fresh with too little memory for a table" --fresh --set train.table_memory=8
 misfit=(--fresh --set hot_start.from=held --set tables.default.dim=8)
 refused 78 dim "--fresh with tables that do not fit" "${misfit[@]}"
 refused 78 dim "  also in a followed job" "${misfit[@]}" --follow --set follow.stop_when_idle=0 --set follow.settle=0
