@@ -1,6 +1,7 @@
 /* mtps retrain: one job that chooses a run (runs.h), trains it, and then tests and publishes its model
  * (promotion.h). */
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/eval/against.h"
 #include "cli/job/training.h"
@@ -29,11 +30,26 @@ static enum status share_path(struct job *j, char path[PATH_MAX], struct error *
     return ST_OK;
 }
 
-static enum status load_settings(struct retraining *r, struct error *err)
+/* Leader. `out` gets the model that --hot starts from, or stays empty. The served run keeps the source
+ * that it began with, since its resume would warn of any other. */
+static void find_source(const struct run_series *runs, char out[PATH_MAX])
 {
-    const char *served = *r->runs.served ? r->runs.served : NULL;
+    char path[PATH_MAX];
+    struct settings *then;
+    struct error why;
+    memcpy(out, runs->served, PATH_MAX);
+    if (!file_is_same(runs->current, runs->served)) return;
+    runs_path(path, runs->current, "config.yaml");
+    if (settings_load(path, NULL, 0, &then, &why) != ST_OK) return;
+    snprintf(out, PATH_MAX, "%s", then->hot_start.from ? then->hot_start.from : "");
+    settings_destroy(then);
+}
+
+static enum status load_settings(struct retraining *r, const char *source,
+                                 struct error *err)
+{
     struct settings *s;
-    TRY(retrain_config_of_run(&r->config, r->runs.current, served, &r->run_args, err));
+    TRY(retrain_config_of_run(&r->config, r->runs.current, source, &r->run_args, err));
     TRY(cli_settings(&r->run_args, &s, err));
     settings_destroy(r->settings);
     r->job.settings = r->settings = s;
@@ -45,9 +61,12 @@ static enum status train_current(struct retraining *r, struct error *err)
     struct job *j = &r->job;
     const struct retrain_options *o = &r->config.options;
     struct place place = {0};
+    char source[PATH_MAX] = "";
+    if (j->leader) find_source(&r->runs, source);
     TRY(share_path(j, r->runs.current, err));
-    TRY(share_path(j, r->runs.served, err));
-    TRY(job_agree(j, load_settings(r, err), "configuration", err));
+    TRY(share_path(j, source, err));
+    TRY(job_agree(j, load_settings(r, *source ? source : NULL, err), "configuration",
+                  err));
     r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs};
     const struct training_options options = {.until = o->until,
                                              .is_restart = o->is_restart,

@@ -14,6 +14,8 @@ model >job.yaml
 day 1 1500 >log/1.csv && day 2 1500 >newest/2.csv && day 9 50 >probe.csv
 cp "$TOP"/launch/{retrain,daily}.sh .
 expect_exit 0 "a copy of retrain.sh works alone" ./retrain.sh "${night[@]:1}"
+expect_exit 0 "  and again without new rows" ./retrain.sh "${night[@]:1}"
+check "  which gives no warning" test ! -s "$err"
 cp -a runs bundles saved
 mv newest/2.csv log
 day 3 3500 | sed '1500s/,.*//' >newest/3.csv # four blocks of rows, and one row that cannot be read
@@ -31,6 +33,7 @@ same "  its model is that of train" "$(digest plain) $(scores_of plain/versions)
 same "  yesterday's run stays done" "done" "$(json state <runs/retrain/run-1/status.json)"
 expect_exit 0 "the same command again" "$MTPS" "${night[@]}" --json
 same "  changes nothing" "unchanged 2" "$(json outcome <"$out") $(json version <"$out")"
+same "  and does not advise a fresh start" 0 "$(grep -c -e --fresh "$err")"
 
 # ---- ranks
 yesterday
