@@ -6,6 +6,7 @@
 
 #include "cli/config/bare_columns.h"
 #include "cli/config/plain_columns.h"
+#include "cli/config/varied_columns.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/config/config.h"
@@ -24,6 +25,7 @@ struct settling {
     struct raw_columns columns;
     struct schema *schema;
     struct guess *guess;                /* of the columns that the open keys need */
+    struct varied_columns varied;       /* if a hash of them chooses the test rows */
     struct buffer names[N_PLAIN_KINDS]; /* the first features of each kind */
     size_t n_names[N_PLAIN_KINDS];
     bool tells;
@@ -146,31 +148,6 @@ static void put_hashed(const struct settling *x, const char *text, struct buffer
     buffer_puts(values, "), '')");
 }
 
-/* Takes the files' most varied columns, until they tell most rows apart. The choice ignores the
- * features and the tasks, so that all variants of a comparison get the same rows. A column with two
- * values may be a label, which must not decide. False if the share would be far off. */
-static bool put_varied_columns(const struct settling *x, struct buffer *values)
-{
-    enum { MOST_COLUMNS = 6, FEWEST_KEYS = 100, ENOUGH_KEYS = 1000000000 };
-    const struct guess_column *taken[MOST_COLUMNS];
-    double keys = 1;
-    for (size_t n = 0; n < MOST_COLUMNS && keys < ENOUGH_KEYS; n++) {
-        const struct guess_column *best = NULL;
-        for (size_t i = 0; i < x->columns.n && x->columns.owner[i] == -1; i++) {
-            const struct guess_column *c = guess_find(x->guess, x->columns.names[i]);
-            bool is_free = !c->profile->arrays && c->profile->width < 2;
-            for (size_t k = 0; k < n; k++) is_free &= taken[k] != c;
-            if (is_free && c->profile->tally.n > (best ? best->profile->tally.n : 2))
-                best = c;
-        }
-        if (!best) break;
-        taken[n] = best;
-        keys *= (double)best->profile->tally.n;
-        put_hashed(x, best->name, values);
-    }
-    return keys >= FEWEST_KEYS;
-}
-
 static enum status refuse_share(const struct settings *s, const char *why,
                                 struct error *err)
 {
@@ -199,16 +176,13 @@ static enum status settle_share(const struct settling *x, struct error *err)
 {
     const char *group = splits_by_group(x->s) ? x->s->data.group.text : NULL;
     if (x->s->data.time.text) return settle_newest(x, group, err);
+    if (!group && !x->varied.n)
+        return refuse_share(x->s, "these have too few distinct values", err);
     struct buffer values = {0};
-    bool is_varied = true;
-    if (!group)
-        is_varied = put_varied_columns(x, &values);
-    else
-        put_hashed(x, group, &values);
-    enum status st = values.failed ? config_no_memory(err) : ST_OK;
-    if (st == ST_OK)
-        st = is_varied ? open_keys_note_hash(x->s, values.text, err)
-                       : refuse_share(x->s, "these have too few distinct values", err);
+    if (group) put_hashed(x, group, &values);
+    for (size_t i = 0; i < x->varied.n; i++) put_hashed(x, x->varied.names[i], &values);
+    enum status st = values.failed ? config_no_memory(err)
+                                   : open_keys_note_hash(x->s, values.text, err);
     buffer_close(&values);
     return st;
 }
@@ -230,9 +204,6 @@ static enum status want_columns(struct settling *x, struct error *err)
             TRY(want_column(x, x->schema->features[i].name, err));
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
         if (open_keys_has_loss(s, t)) TRY(want_column(x, t->label.text, err));
-    bool hashes_rows = open_keys_share(s) && !s->data.time.text && !splits_by_group(s);
-    for (size_t i = 0; hashes_rows && i < x->columns.n && x->columns.owner[i] == -1; i++)
-        TRY(want_column(x, x->columns.names[i], err));
     return ST_OK;
 }
 
@@ -241,6 +212,8 @@ static enum status read_sample(struct settling *x, struct error *err)
     const struct settings *s = x->s;
     TRY(raw_columns_read(&s->data, &s->data.train, &x->columns, err));
     TRY(schema_build(s, &x->columns, false, &x->schema, err));
+    if (open_keys_share(s) && !s->data.time.text && !splits_by_group(s))
+        TRY(varied_columns_find(&s->data, &x->columns, &x->varied, err));
     TRY(guess_create(&x->guess, err));
     x->guess->data = s->data;
     TRY(want_columns(x, err));

@@ -312,6 +312,7 @@ static enum status inherit_keys(struct settings *s, const char *config, enum inh
     *s->tree = *before.tree; /* the file is the same, and so are its warnings */
     s->tree->root = effective;
     s->log = before.log;
+    if (s->holdout) s->holdout->log.level = s->log.level;
     return st;
 }
 

@@ -61,6 +61,20 @@ expect_error 65 'no row' "a filter that leaves nothing to hold out" "$MTPS" trai
     --set data.eval= --set data.holdout=0.2 --set 'data.train.where=price < -1'
 check "  is named as a cause" grep -q '^hint: .*data.train.where' "$err"
 expect_error 64 'cannot be read before' "a pipe has no share" "$MTPS" train short.yaml --set data.train=-
+expect_exit 0 "a quiet hot start with a share" "$MTPS" train -q short.yaml --run-dir quiet --set data.eval= --set data.holdout=0.2 \
+    --set 'hot_start={from: all, mode: all}'
+same "  stays quiet in both trainings" 0 "$(grep -c 'rows to train on' "$err")"
+
+# A model has learnt most of the rows that another hash would hold out. The first file has more users, and the second more items.
+pairs() { seq 20000 | awk -v day="$1" -v users="$2" -v items="$3" \
+    'BEGIN { print "day,user,item,click" } { print day ",u" $1 % users ",i" $1 % items "," $1 % 2 }'; }
+hashed() { shown short.yaml --set data.train=growing --set 'features=[user, item]' --set 'tasks=[click]' "$@" |
+    grep -o 'hash([^%]*' | sed -n 1p | grep -oE 'user|item' | xargs; }
+mkdir growing && pairs 1 500 300 >growing/1.csv
+same "the most varied columns choose the test rows" "user item" "$(hashed)"
+pairs 2 500 900 >growing/2.csv
+same "  and stay when the log grows" "user item" "$(hashed)"
+same "  and under a filter" "user item" "$(hashed --set 'data.train.where=day == 2')"
 
 # ---- a checkpoint comes before the rows
 rows 2001 2600 | awk -F, -v OFS=, 'NR > 1 { $5 = NR % 3; $8 = NR % 2 } 1' >next.csv
