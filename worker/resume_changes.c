@@ -64,9 +64,19 @@ static void log_shape(const struct train_run *r)
 {
     const struct step_shapes shapes = shape_history(r->spec->session);
     if (!shapes.n_earlier || shapes.now.first_step != r->state.step) return;
+    const struct step_shape *last = &shapes.earlier[shapes.n_earlier - 1];
+    struct step_shape widened = *last;
+    widened.window_rows = shapes.now.window_rows;
+    if (step_shapes_equal(&widened, &shapes.now)) {
+        log_line(LOG_INFO, "train",
+                 "each lane now shuffles the %" PRIu64
+                 " rows of data.shuffle_window; until step %" PRIu64
+                 " it shuffled %" PRIu64,
+                 widened.window_rows, r->state.step, last->window_rows);
+        return;
+    }
     const struct step_shape_text now = ckpt_shape_text(&shapes.now);
-    const struct step_shape_text then =
-        ckpt_shape_text(&shapes.earlier[shapes.n_earlier - 1]);
+    const struct step_shape_text then = ckpt_shape_text(last);
     log_line(LOG_INFO, "train",
              "training continues with %s; until step %" PRIu64 " it had %s", now.text,
              r->state.step, then.text);

@@ -3,12 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
 #include "cli/job/decide.h"
 #include "common/base/mem.h"
 #include "worker/ckpt/saver.h"
 #include "worker/hot/hot_report.h"
+#include "worker/report/decisions_file.h"
 
 struct args {
     struct common_args common;
@@ -61,10 +63,17 @@ static enum status print(const struct args *a, const struct hot_start *h,
         TRY(hot_report_text(h, coverage, &text, err));
         fputs(text, stdout);
         mem_free(text);
+        if (isatty(STDOUT_FILENO)) { /* scripts may read the piped lines */
+            putchar('\n');
+            decisions_file_print(h->plan->settings, "decision");
+        }
         return ST_OK;
     }
     json_t *doc = hot_report_json(h, coverage);
-    if (!doc) return mem_error(err, "report of the hot start", 0);
+    if (!doc || json_object_set_new(doc, "decisions", decisions_file_json(h->plan->settings))) {
+        json_decref(doc);
+        return mem_error(err, "report of the hot start", 0);
+    }
     return cli_print_json(doc, 0, err);
 }
 

@@ -8,6 +8,7 @@
 
 #include "cli/job/scoring.h"
 #include "common/base/log.h"
+#include "common/base/log_share.h"
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
@@ -254,6 +255,7 @@ static void on_progress(void *arg, size_t done, size_t total)
     *shown = 10 * done / total;
     char text[64];
     snprintf(text, sizeof text, "%zu of %zu permutations", done, total);
+    log_share(done, total);
     log_progress("moved", "", "", text);
 }
 

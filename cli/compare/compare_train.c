@@ -23,6 +23,7 @@
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_halving.h"
 #include "common/base/log.h"
+#include "common/base/log_share.h"
 #include "common/base/os/child.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/memory_use.h"
@@ -328,6 +329,7 @@ static void log_done(struct crowd *w, struct compare_run *r)
              compare_count(c, RUN_DONE), c->n_runs, c->cells[r->cell].label,
              (unsigned long long)r->seed, r->train_s, log_shows_details() ? text : "");
     if (open) snprintf(left, sizeof left, "%zu left", open);
+    log_share(compare_count(c, RUN_DONE), c->n_runs);
     if (log_shows_details())
         log_line(LOG_DETAIL, "compare", "%s", line);
     else

@@ -11,6 +11,7 @@
 #include "cli/data/cmd_data.h"
 #include "cli/job/start_check.h"
 #include "common/base/log.h"
+#include "common/base/log_share.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/base/os/file.h"
@@ -108,9 +109,10 @@ static void on_progress(void *args, uint64_t done, uint64_t total, uint64_t rows
 {
     const struct args *a = args;
     if (a->net) transport_progress(a->net, done);
-    if (total && !team_self(a->team))
-        log_line(LOG_INFO, "prepare", "%s  %.0f%%  %" PRIu64 " rows", phase,
-                 100.0 * (double)done / (double)total, rows);
+    if (!total || team_self(a->team)) return;
+    log_share(done, total);
+    log_line(LOG_INFO, "prepare", "%s  %.0f%%  %" PRIu64 " rows", phase,
+             100.0 * (double)done / (double)total, rows);
 }
 
 static bool is_one_pass(const struct settings *s, const struct named_source *source)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/log_share.h"
 #include "common/base/os/append_file.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/utf8.h"
@@ -238,6 +239,15 @@ void log_progress(const char *topic, const char *left, const char *said, const c
     if (sink.level >= LOG_INFO) append_line(LOG_INFO, topic, line);
     show_progress(left, in_place ? said : "", text);
     pthread_mutex_unlock(&sink.lock);
+}
+
+void log_share(uint64_t done, uint64_t total)
+{
+    const char *form = getenv("MTPS_PROGRESS");
+    if (!form || strcmp(form, "json") != 0) return;
+    if (!total || sink.level < LOG_INFO || sink.quiet_terminal) return;
+    dprintf(STDERR_FILENO, "{\"done\": %llu, \"total\": %llu}\n", (unsigned long long)done,
+            (unsigned long long)total);
 }
 
 void log_progress_end(void)

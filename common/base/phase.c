@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/log_share.h"
 #include "common/base/text/duration.h"
 
 struct phase phase_begin(const char *topic, const char *what, uint64_t total)
@@ -23,5 +24,6 @@ void phase_tell(struct phase *p, uint64_t done)
     snprintf(text, sizeof text, "%s  %.0f%%", p->what, 100 * part);
     snprintf(left, sizeof left, "%s left",
              duration_text((now - p->began) * (1 - part) / part, time));
+    log_share(done, p->total);
     log_progress(p->topic, left, "", text);
 }

@@ -11,6 +11,7 @@
 enum {
     LEAST_EPOCH_STEPS = 8,       /* the last batch of an epoch is not full */
     MOST_BATCH = 1 << 24,        /* as in the option table */
+    DEFAULT_WINDOW = 65536,      /* likewise */
     MOST_INPUT_BYTES = 256 << 20 /* one process holds the inputs of a whole batch */
 };
 
@@ -118,13 +119,21 @@ bool shape_is_raised_unasked(const struct settings *s)
            !s->follow.enabled;
 }
 
-/* A long run has many lanes even in one process, so they share the memory of a few windows. */
+size_t shape_shared_window(const struct settings *s)
+{
+    const struct train_cfg *t = &s->train;
+    const size_t rows = s->data.shuffle_window;
+    if (t->batch_size == t->base_batch_size || t->lanes <= SHAPE_LEAST_FACTOR)
+        return rows;
+    return (rows * SHAPE_LEAST_FACTOR + t->lanes - 1) / t->lanes;
+}
+
+/* Only the default is shared. It is known by its value, because a run's config.yaml lists the defaults
+ * too, and must give the same model. */
 static void fill_window(struct settings *s)
 {
-    struct train_cfg *t = &s->train;
-    t->window_rows = s->data.shuffle_window;
-    if (t->batch_size != t->base_batch_size && t->lanes > SHAPE_LEAST_FACTOR)
-        t->window_rows = (t->window_rows * SHAPE_LEAST_FACTOR + t->lanes - 1) / t->lanes;
+    const size_t rows = s->data.shuffle_window;
+    s->train.window_rows = rows == DEFAULT_WINDOW ? shape_shared_window(s) : rows;
 }
 
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err)

@@ -56,6 +56,10 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts,
 /* The shape of a run that resumes. What its file leaves open stays as it was, but another batch
  * gets lanes that fit it. */
 struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
+
+/* A long run has many lanes even in one process. These are the rows of each if they share the memory of a few
+ * shuffle windows. A checkpoint without a list of shapes was trained with them. */
+size_t shape_shared_window(const struct settings *s);
 /* Puts a shape into the settings and the effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape,
                       struct error *err) MUST_USE;

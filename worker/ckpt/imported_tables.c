@@ -1,4 +1,5 @@
 /* The part of a run's state that says which tables are imported (ckpt_imported.h). */
+#include "common/base/log.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session.h"
@@ -8,6 +9,21 @@ static enum status make_marks(struct session *s, struct error *err)
 {
     s->imported = arena_take(s->tables->arena, s->tables->n + 1, sizeof *s->imported);
     return arena_status(s->tables->arena, "imported tables", err);
+}
+
+static void warn_if_spared(const struct session *s)
+{
+    const struct settings *cfg = s->spec.settings;
+    const bool filters = cfg->publish.min_count || cfg->publish.max_age;
+    if (!cfg->follow.publish || !filters || !s->spec.carried || team_self(s->team))
+        return;
+    for (size_t t = 0; t < s->tables->n; t++)
+        if (s->imported[t])
+            log_line(LOG_WARN, "publish",
+                     "table %s keeps all its embedding rows despite publish.%s, "
+                     "because imported vectors have no counts or ages",
+                     s->tables->name[t],
+                     cfg->publish.min_count ? "min_count" : "max_age");
 }
 
 enum status store_imported(const struct run_parts *state, struct state_arrays *out,
@@ -30,6 +46,7 @@ enum status load_imported(struct run_parts *state, struct ckpt *from, struct err
     TRY(make_marks(s, err));
     for (size_t t = 0; t < s->tables->n; t++)
         s->imported[t] = ckpt_table_is_imported(from, s->tables->name[t]);
+    warn_if_spared(s);
     return ST_OK;
 }
 
@@ -44,5 +61,6 @@ enum status inherit_imported(struct run_parts *state, UNUSED struct ckpt *from,
             p->targets[t].action == HOT_LOADED &&
             ckpt_table_is_imported(p->ckpt,
                                    ckpt_table(p->ckpt, p->targets[t].place)->name);
+    warn_if_spared(state->session);
     return ST_OK;
 }

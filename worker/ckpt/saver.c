@@ -200,7 +200,7 @@ static enum status commit(const struct saving *g, char **path, struct error *err
                                  .data_digest = s->session->data_digest,
                                  .build = s->build,
                                  .kernels = *kernels.text ? kernels.text : NULL,
-                                 .shapes = shapes.n_earlier ? &shapes : NULL,
+                                 .shapes = shape_history_is_stored(s->session) ? &shapes : NULL,
                                  .base = g->changes ? g->base.name : NULL,
                                  .base_sha256 = g->base.sha256};
         st = ckpt_commit(g->save, &meta, tables, n_tables, g->files, g->n_sparse + 2, still_ours,

@@ -14,6 +14,7 @@
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/verdict.h"
+#include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
 
 /* ---- what the checkpoint has learnt ---- */
@@ -59,17 +60,21 @@ static bool has_finished(const struct learnt *l, const struct settings *then,
 }
 
 static void hand_on(struct session *s, const struct settings *then, bool is_finished,
-                    bool keeps_model)
+                    bool keeps_model, uint64_t were_frozen)
 {
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
     const bool needs_files =
         is_finished && keeps_model && !l->after.tasks.n && !l->plan.skips;
+    l->skipped_by_sample = l->plan.skips && !l->after.tasks.n;
     learnt_hand_on_periods(l, is_finished, keeps_model);
+    l->was_cut_short = !is_finished && !l->plan.is_idle;
     l->plan = (struct learnt_plan){.skips = keeps_model && !now->follow.enabled};
     for (size_t k = 0; k < now->n_tasks; k++) {
         const struct task_cfg *old = find_task(then, &now->tasks[k]);
         if (!old) l->plan.new_tasks |= learnt_task_bit(k);
+        if (old && were_frozen & learnt_task_bit((size_t)(old - then->tasks)))
+            l->frozen_in_files |= learnt_task_bit(k);
         if (needs_files && k < 63 && follows_from_file(s->schema, k, old))
             l->tasks_of_files |= learnt_task_bit(k);
     }
@@ -81,6 +86,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     struct train_state progress;
     struct settings *then;
     bool keeps_model;
+    s->learnt->frozen_tasks = frozen_tasks(now, from, 0);
     if (!from || !now->hot_start.from || !loads_everything(&now->hot_start)) {
         learnt_hand_on_periods(s->learnt, false, false);
         s->learnt->plan = (struct learnt_plan){0};
@@ -89,7 +95,8 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
     enum status st = settings_keep_model(then, now, &keeps_model, err);
-    hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model);
+    hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
+            frozen_tasks(then, from, progress.step * then->train.batch_size));
     settings_destroy(then);
     return st == ST_OK ? slots_set_tasks(&s->learnt->before, now, err) : st;
 }
@@ -101,7 +108,7 @@ struct choice {
     struct session *session;
     struct learnt_plan *plan;
     struct learnt_slots before;
-    uint64_t tasks_of_files;
+    uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
     struct learnt *files; /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
@@ -113,10 +120,16 @@ struct choice {
 static enum status share_record(struct choice *c, struct error *err)
 {
     const struct session *s = c->session;
-    if (s->learnt) pack_u64(&c->message, s->learnt->tasks_of_files);
-    if (s->learnt) slots_pack(&s->learnt->before, &c->message);
+    if (s->learnt) {
+        pack_u64(&c->message, s->learnt->frozen_tasks);
+        pack_u64(&c->message, s->learnt->frozen_in_files);
+        pack_u64(&c->message, s->learnt->tasks_of_files);
+        slots_pack(&s->learnt->before, &c->message);
+    }
     TRY(team_tell(s->team, &c->message, err));
     struct unpacker u = unpacker_of(&c->message);
+    c->frozen_tasks = unpack_u64(&u);
+    c->frozen_in_files = unpack_u64(&u);
     c->tasks_of_files = unpack_u64(&u);
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n)
@@ -171,7 +184,8 @@ static enum status recover_sums(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
     const struct tally spec = {.whole_files = (const bool *)c->message.text,
-                               .ignored_tasks = ~c->tasks_of_files};
+                               .ignored_tasks = ~c->tasks_of_files,
+                               .frozen_throughout = c->frozen_in_files};
     TRY(compare(c, c->files, spec, err));
     swap_periods(&c->before, &c->verdict.after);
     return ST_OK;
@@ -210,8 +224,15 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
     const struct learnt earlier = learnt_earlier(s->learnt);
     struct learnt_overlap o;
     TRY(overlap_find(&earlier, s->train, false, &o, err));
-    if (team_self(s->team)) return ST_OK;
-    if (!s->spec.settings->data.one_pass || s->repeats_rows) {
+    if (!s->learnt) return ST_OK; /* only the leader has it */
+    /* The samples also have the rows that such a run never reached. */
+    if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
+    if (s->learnt->skipped_by_sample && may_skip && c->verdict.skipped && o.learnt) {
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: release 0.7.0 may have skipped late labels in this chain, "
+            "so all training rows are learnt this once; later hot starts skip learnt rows again");
+    } else if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
         warn_of_repeats(s->spec.settings, o.learnt + o.doubtful, n,
                         may_skip ? s->repeats_rows : o.learnt == n);
@@ -327,6 +348,19 @@ static enum status decide(struct choice *c, struct error *err)
     return ST_OK;
 }
 
+/* Whether a freeze outlasts the first epoch is known only once the rows are chosen. This changes what
+ * is recorded, and not what is skipped. */
+static enum status record_frozen(struct choice *c, struct error *err)
+{
+    const struct session *s = c->session;
+    const uint64_t n_rows =
+        c->verdict.n_rows - (c->plan->skips ? c->verdict.n_skipped : 0);
+    if (!c->frozen_tasks || c->plan->is_idle) return ST_OK;
+    c->tally.frozen_throughout =
+        frozen_tasks(s->spec.settings, s->hot, n_rows) & ~c->plan->new_tasks;
+    return judge(c, UINT64_MAX, &c->verdict, err);
+}
+
 /* In a funnel, the label of a step depends on those of the others. */
 static uint64_t tasks_tied_to(const struct settings *s, size_t task)
 {
@@ -383,7 +417,8 @@ static enum status restore(struct choice *c, struct error *err)
 {
     const struct learnt earlier = learnt_earlier(c->session->learnt);
     if (c->plan->skips && c->before.tasks.n) {
-        TRY(compare(c, &earlier, (struct tally){0}, err));
+        TRY(compare(c, &earlier, (struct tally){.frozen_at_first = c->frozen_tasks},
+                    err));
         TRY(find_repeats(c, err));
     }
     return apply(c, err);
@@ -400,8 +435,10 @@ static enum status choose(struct choice *c, struct error *err)
     c->plan->skips = may_skip && reads;
     if (reads) {
         if (c->tasks_of_files) TRY(recover_sums(c, err));
-        TRY(compare(c, &earlier, (struct tally){0}, err));
+        TRY(compare(c, &earlier, (struct tally){.frozen_at_first = c->frozen_tasks},
+                    err));
         TRY(decide(c, err));
+        TRY(record_frozen(c, err));
         TRY(apply(c, err));
     }
     if (s->learnt) swap_periods(&s->learnt->before, &c->before);

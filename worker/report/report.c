@@ -13,6 +13,7 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/text/duration.h"
 #include "common/base/log.h"
+#include "common/base/log_share.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/store/run_log.h"
@@ -272,6 +273,7 @@ static void draw_progress(struct report *r, const struct progress *p, bool logge
                  (unsigned long long)p->total_steps, p->epoch, r->measured);
     else
         snprintf(text, sizeof text, "step %llu  %s", (unsigned long long)p->step, r->measured);
+    if (logged) log_share(p->step, p->total_steps);
     if (logged) log_progress("train", left, r->valid, text);
     else log_progress_again(left, r->valid, text);
     r->drawn_s = clock_seconds();

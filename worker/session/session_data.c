@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/log_share.h"
 #include "common/base/mem.h"
 #include "common/base/text/duration.h"
 #include "common/config/config.h"
@@ -79,6 +80,7 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
     if (done >= total)
         s->preparing_since = clock_seconds(); /* another phase may follow */
     if (done < total || log_shows_details()) {
+        log_share(done, total);
         log_progress("prepare", left, "", text);
         return;
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/shape.h"
 #include "worker/state/epochs.h"
 #include "worker/state/part_functions.h"
 
@@ -54,7 +55,13 @@ uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
     return end;
 }
 
-/* A run that has had one shape stores no list. */
+bool shape_history_is_stored(const struct session *s)
+{
+    const struct settings *cfg = s->spec.settings;
+    if (s->n_earlier_shapes) return true;
+    return !session_follows(s) && cfg->train.window_rows != shape_shared_window(cfg);
+}
+
 static enum status stored_shapes(const struct ckpt *from, struct step_shapes *out,
                                  struct error *err)
 {
@@ -66,6 +73,7 @@ static enum status stored_shapes(const struct ckpt *from, struct step_shapes *ou
     }
     TRY(settings_parse(meta->config, ckpt_path(from), NULL, 0, &then, err));
     *out = (struct step_shapes){.now = shape_from(then, 0)};
+    out->now.window_rows = shape_shared_window(then);
     settings_destroy(then);
     return ST_OK;
 }

@@ -9,6 +9,8 @@
 
 /* The earlier shapes are known after session_model(), and belong to the session. */
 struct step_shapes shape_history(const struct session *s);
+/* Whether checkpoints need the list, because their configuration does not imply it. */
+bool shape_history_is_stored(const struct session *s);
 /* step_shapes_shift() for the session's training rows. */
 int64_t shape_history_shift(const struct session *s);
 /* The first step of the present shape that begins an epoch. */

@@ -108,7 +108,7 @@ static bool leaves_standardize_open(const struct flat_line *old, const char *now
 /* Lines of `one` that `two` says differently. new_only: only those that `two`
  * does not write at all; `one` is then the new configuration. */
 static size_t compare(const struct diff_side *one, const struct diff_side *two, bool new_only,
-                      compared_fn compared, struct buffer *out)
+                      compared_fn compared, bool *features_differ, struct buffer *out)
 {
     const struct flat *from = &one->sorted, *other = &two->sorted;
     size_t n = 0;
@@ -123,6 +123,7 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two, 
         if (!value && follows(from, other, line->key)) continue;
         put_difference(out, line->key, new_only ? value : line->value,
                        new_only ? line->value : value);
+        *features_differ |= !strncmp(line->key, "features.", strlen("features."));
         n++;
     }
     return n;
@@ -133,8 +134,7 @@ static size_t compare_order(const struct diff_side *old, const struct diff_side 
                             compared_fn compared, struct buffer *out)
 {
     const char *a = look_up(&old->sorted, order_key), *b = look_up(&new->sorted, order_key);
-    bool said = out->text && strstr(out->text, "features.");
-    if (!compared(find_line(&old->sorted, order_key)) || said || !strcmp(a, b)) return 0;
+    if (!compared(find_line(&old->sorted, order_key)) || !strcmp(a, b)) return 0;
     put_difference(out, order_key, a, b);
     return 1;
 }
@@ -172,9 +172,10 @@ static enum status diff(const struct settings *checkpoint, const struct settings
     struct diff_side old, new;
     TRY(make_side(a, checkpoint, &old, err));
     TRY(make_side(a, now, &new, err));
-    *n_diff = compare(&old, &new, false, compared, out);
-    *n_diff += compare(&new, &old, true, compared, out);
-    *n_diff += compare_order(&old, &new, compared, out);
+    bool features_differ = false;
+    *n_diff = compare(&old, &new, false, compared, &features_differ, out);
+    *n_diff += compare(&new, &old, true, compared, &features_differ, out);
+    if (!features_differ) *n_diff += compare_order(&old, &new, compared, out);
     if (differs_by_version(checkpoint, now, &old, &new))
         buffer_printf(out, "; the checkpoint has the defaults of configuration version %zu: add "
                            "--set version=%zu to keep them",
@@ -236,8 +237,9 @@ enum status settings_keep_model(const struct settings *checkpoint, const struct 
     if (st == ST_OK) st = make_side(&a, now, &new, err);
     ignore_harmless(&old.lines, checkpoint, now);
     ignore_harmless(&new.lines, checkpoint, now);
-    *out = st == ST_OK && !compare(&old, &new, false, compared_for_model, &text) &&
-           !compare(&new, &old, true, compared_for_model, &text) &&
+    bool unused = false;
+    *out = st == ST_OK && !compare(&old, &new, false, compared_for_model, &unused, &text) &&
+           !compare(&new, &old, true, compared_for_model, &unused, &text) &&
            !compare_order(&old, &new, compared_for_model, &text);
     arena_close(&a);
     buffer_close(&text);

@@ -472,8 +472,9 @@ static const struct option data_rows[] = {
      .help =
          "Size of the shuffle buffer. Blocks of 4,096 rows are first shuffled over "
          "the whole epoch, and then the rows within each buffer. With shuffle: "
-         "false, it is the number of rows that are read at once. Each lane has a buffer, but with a "
-         "batch other than the base batch, more than 8 lanes share the rows of 8 buffers."},
+         "false, it is the number of rows that are read at once. Each lane has a buffer. Only at the "
+         "default size, and with a batch other than the base batch, do more than 8 lanes "
+         "share the rows of 8 buffers."},
     {"one_pass", OPTION_BOOL, .def = "false", AT(data_cfg, one_pass),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
      .help = "Trains on each row once while the files are parsed. Training starts at "

@@ -131,7 +131,10 @@ static bool is_reliable(const struct matching *m, const struct learnt_file *e,
 {
     const int64_t written = m->record->written_ns;
     const bool is_hashed = e->hash && e->bytes <= LOG_FILE_HASHED_BYTES;
-    return !e->is_void && (!written || is_hashed || f->guard.modified_ns <= written);
+    if (e->is_void) return false;
+    if (!written || is_hashed) return true;
+    if (m->record->needs_stamps) return e->stamp == learnt_stamp(f->path, &f->guard);
+    return f->guard.modified_ns <= written && f->guard.changed_ns <= written;
 }
 
 static enum status match_file(struct matching *m, size_t file, struct error *err)

@@ -230,6 +230,8 @@ enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct er
     snprintf(manifest, sizeof manifest, "%s/" MANIFEST_NAME, ckpt_path(ckpt));
     TRY(source_guard_take(manifest, &state, err));
     TRY(learnt_read(l, ckpt, LEARNT_ARRAY, err));
+    /* A followed job may have read a file long before its checkpoint, so that time proves nothing. */
+    l->needs_stamps = l->passes || ckpt_find_state(ckpt, LEARNT_PERIODS_ARRAY);
     l->written_ns = state.modified_ns | 1; /* 0 would mean any time */
     for (size_t i = 0; i < l->n_files; i++) l->files[i].is_void = i < l->n_earlier;
     return ST_OK;
@@ -240,6 +242,7 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
     pack_u64(out, FORMAT);
     slots_pack(&l->before, out);
     slots_pack(&l->after, out);
+    if (l->frozen_tasks) pack_u64(out, l->frozen_tasks);
 }
 
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
@@ -247,6 +250,7 @@ enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct e
     const bool is_known = unpack_u64(u) == FORMAT;
     TRY(slots_unpack(u, &l->before, err));
     TRY(slots_unpack(u, &l->after, err));
+    if (u->left) l->frozen_tasks = unpack_u64(u);
     if (is_known && !u->bad) return ST_OK;
     return error_set(err, ST_NOINPUT,
                      "the array '" LEARNT_PERIODS_ARRAY
@@ -320,6 +324,7 @@ enum status learnt_hand_on_files(struct learnt *l, struct error *err)
     size_t n = 0;
     uint32_t index = 0;
     for (size_t i = 0; i < l->n_files && index != SET_NONE; i++) {
+        l->files[i].stamp = 0;
         index = key_set_add(&entries, hash_bytes(&l->files[i], sizeof *l->files, 0));
         if (index == n) l->files[n++] = l->files[i];
     }
@@ -347,6 +352,12 @@ enum status learnt_place_files(const struct dataset *d, struct file_place **out,
             d->spec.one_pass ? LEARNT_UNCOUNTED : p->n_rows + d->segments[i].n_rows;
     }
     return ST_OK;
+}
+
+uint64_t learnt_stamp(const char *path, const struct source_guard *state)
+{
+    const int64_t changed = address_is(path) ? 0 : state->changed_ns;
+    return hash_pair((uint64_t)state->modified_ns, (uint64_t)changed) | 1;
 }
 
 enum status learnt_file_continues(const struct learnt_file *e, const char *path,
@@ -391,6 +402,8 @@ static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
                                        .head = heads[n_heads - 1],
                                        .text_bytes = f.text_bytes,
                                        .text_hash = f.text_hash};
+    if (s->data->spec.one_pass && (!f.hash || f.bytes > LOG_FILE_HASHED_BYTES))
+        s->files[i].stamp = learnt_stamp(f.path, &s->inputs[i].guard);
     return ST_OK;
 }
 
@@ -469,6 +482,16 @@ static struct learnt_file *find_rows_before(const struct learnt *l,
     return NULL;
 }
 
+/* The journal has all that an object's stamp needs, which saves a request. */
+static uint64_t stamp_of_entry(const struct file_entry *e)
+{
+    struct source_guard now = {.bytes = e->bytes, .modified_ns = e->modified_ns};
+    if (e->bytes <= LOG_FILE_HASHED_BYTES) return 0;
+    if (!address_is(e->path) && !source_guard_of_file(e->path, &now)) return 0;
+    const bool is_as_read = now.bytes == e->bytes && now.modified_ns == e->modified_ns;
+    return is_as_read ? learnt_stamp(e->path, &now) : 0;
+}
+
 enum status learnt_add_pass(struct learnt *l, const struct settings *s,
                             struct file_entries files, struct error *err)
 {
@@ -489,6 +512,9 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s,
         if (!e->rows) continue;
         l->has_repeated = l->has_repeated || repeats_earlier_run(l, &f);
         struct learnt_file *entry = find_rows_before(l, &f);
+        f.stamp = stamp_of_entry(e);
+        /* A write between two passes may also have repaired rows that were read. */
+        if (entry && entry->stamp != f.stamp) f.stamp = 0;
         if (entry)
             f.first_row = entry->first_row;
         else

@@ -15,6 +15,8 @@
 #include "data/prepared/learnt/slots.h"
 #include "data/prepared/learnt/sample.h"
 
+struct source_guard;
+
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of learnt_pack(). */
 #define LEARNT_ARRAY "learnt"
 /* The same for learnt_pack_periods(). */
@@ -40,7 +42,8 @@ struct learnt_file {
     /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
     uint64_t is_void; /* its run was cut short, or the model has changed since */
-    uint64_t unused[2];
+    uint64_t stamp; /* learnt_stamp() while its run read it; 0 if unknown or not needed */
+    uint64_t unused;
     uint64_t first_row, end_row; /* among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
      * such fraction, and stores the file's id here. */
@@ -85,9 +88,14 @@ struct learnt {
     /* What earlier runs have learnt, and what holds once this run has had all its rows. One without
      * tasks was not taken. */
     struct learnt_slots before, after;
-    /* These two are not stored. The first has the tasks whose periods must be recovered from the files
-     * of the run before, and the second is set by learnt_read_own_files(). */
-    uint64_t tasks_of_files;
+    uint64_t frozen_tasks; /* at the run's first step */
+    /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
+     * run before, and the tasks that were frozen in it. */
+    uint64_t tasks_of_files, frozen_in_files;
+    bool was_cut_short;     /* that run did not finish an epoch */
+    bool skipped_by_sample; /* as release 0.7.0 did */
+    /* Set by learnt_read_own_files(). Releases up to 0.7.0 have no stamps, and get a time instead. */
+    bool needs_stamps;
     int64_t written_ns;
     struct arena texts;
 };
@@ -105,7 +113,7 @@ enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
                         struct error *err) MUST_USE;
 
 /* The same with only the files of the checkpoint's own run. A file that is too large to be hashed
- * whole then matches only if it is older than the checkpoint. */
+ * whole then matches only if nothing has touched it since. */
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt,
                                   struct error *err) MUST_USE;
 
@@ -138,6 +146,9 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s,
 
 /* Files of this size with the same head have many rows in common. */
 enum { LEARNT_HEAD_BYTES = 64 << 10 };
+
+/* Changes with every write to the file, also if its time of modification is set back. Never 0. */
+uint64_t learnt_stamp(const char *path, const struct source_guard *state);
 
 /* Whether a file with the entry's head begins with all that the entry had. */
 enum status learnt_file_continues(const struct learnt_file *e, const char *path,

@@ -21,7 +21,8 @@ enum { MOST_NEW_CELLS = 1024 };
 
 static size_t entry_bytes(const struct tally *t)
 {
-    return sizeof(struct tally_entry) + slots_width(t->record) * sizeof(uint64_t);
+    return sizeof(struct tally_entry) +
+           TALLY_LISTS * slots_width(t->record) * sizeof(uint64_t);
 }
 
 size_t tally_count(const struct tally *t)
@@ -99,7 +100,8 @@ static uint32_t table_add(struct table *t, const struct tally_entry *e)
     entries->failed |= i == SET_NONE;
     if (i == n) {
         pack(entries, e, sizeof *e);
-        for (size_t k = 0; k < slots_width(t->t.record); k++) pack_u64(entries, 0);
+        for (size_t k = 0; k < TALLY_LISTS * slots_width(t->t.record); k++)
+            pack_u64(entries, 0);
         if (is_gap(&t->t, e->place))
             entries->failed |= key_set_add(&t->new_cells, hash_mix(cell)) == SET_NONE;
     } else if (!entries->failed) {
@@ -118,7 +120,8 @@ static void table_add_all(struct table *t, struct text entries)
          at += entry_bytes(&t->t)) {
         const struct tally_entry *e = (const void *)(entries.s + at);
         const uint32_t i = table_add(t, e);
-        for (size_t k = 0; i != SET_NONE && k < slots_width(t->t.record); k++)
+        for (size_t k = 0; i != SET_NONE && k < TALLY_LISTS * slots_width(t->t.record);
+             k++)
             tally_at(&t->t, i)->sums[k] += e->sums[k];
     }
 }
@@ -219,12 +222,17 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
     const struct layout *l = p->layout;
     const struct task_plan *plan = &l->schema->plan->tasks[task];
     const struct column *c = p->columns + task;
+    const size_t width = slots_width(r->table.t.record);
     for (size_t i = 0; i < p->n_rows; i++) {
-        if (r->entries[i] == SET_NONE || isnan(column_number(c + l->labels, i))) continue;
+        const float label = column_number(c + l->labels, i);
+        if (r->entries[i] == SET_NONE || isnan(label)) continue;
         uint64_t hash = hash_mix(r->hashes[i] + bits_at(c + l->labels, i));
         if (plan->weight.expr) hash = hash_mix(hash + bits_at(c + l->weights, i));
         if (plan->duration.expr) hash = hash_mix(hash + bits_at(c + l->durations, i));
-        tally_at(&r->table.t, r->entries[i])->sums[1 + task] += hash;
+        uint64_t *sums = tally_at(&r->table.t, r->entries[i])->sums + 1 + task;
+        sums[TALLY_SUMS * width] += hash;
+        sums[TALLY_LABELLED * width]++;
+        sums[TALLY_POSITIVE * width] += label > 0;
     }
 }
 
@@ -318,7 +326,7 @@ static enum status read_prepared(struct reading *r, struct error *err)
     const struct tally *t = r->spec;
     const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
     const bool is_cached = !t->record->timed.n && !t->listed && !t->whole_files;
-    struct source_hash key = {1, t->ignored_tasks}; /* the version of the results */
+    struct source_hash key = {2, t->ignored_tasks}; /* the version of the results */
     struct fingerprint_kind kinds[N_IDENTITIES];
     census_kinds(r->data->spec.schema, kinds);
     source_hash_add(&key, kinds, sizeof kinds);

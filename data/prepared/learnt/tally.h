@@ -16,6 +16,10 @@ enum {
     TALLY_LISTED = 4    /* the list of learnt files says that a run has trained on it */
 };
 
+/* An entry has three lists of slots_width() numbers: the sums, and at each task's index its labelled rows
+ * and those with a label above 0. */
+enum { TALLY_SUMS, TALLY_LABELLED, TALLY_POSITIVE, TALLY_LISTS };
+
 struct tally_entry {
     uint64_t place, kind;
     double first, last;
@@ -31,6 +35,8 @@ struct tally {
     /* If this is set, the rows of other files are selected exactly if they are listed. */
     const bool *whole_files;
     uint64_t ignored_tasks; /* count as unlabelled; see learnt_task_bit() */
+    /* For the verdict: the tasks that are frozen at the first step, and for the whole first epoch. */
+    uint64_t frozen_at_first, frozen_throughout;
 
     struct buffer entries; /* by place, and then by time */
     unsigned level;        /* of the grid */

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "common/base/hash.h"
+#include "common/math/divergence.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/learnt/record.h"
 
@@ -12,6 +13,10 @@
 
 /* Of a day, or of a shorter record. The days of KuaiRand overlap by up to two hours. */
 static const double SEAM_SHARE = 1.0 / 8;
+
+/* The sums of a frozen task are stored times this odd number, so they still add up. They hold only for
+ * runs that freeze the task too, which would otherwise repeat all its rows every night. */
+static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
 
 enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
 
@@ -31,7 +36,7 @@ struct judge {
     size_t width, n_slots; /* of time */
     uint8_t training;      /* the kind of those rows */
     double fraction;       /* as in a slot */
-    uint64_t tasks;
+    uint64_t tasks, frozen_tasks;
     size_t seam; /* see find_seam() */
     struct group *groups;
     size_t n_groups, n_timed; /* those of files come last */
@@ -49,7 +54,7 @@ static void add_entry(const struct judge *j, const struct tally_entry *e, struct
     for (size_t set = 0; set < N_SETS; set++) {
         if (!(e->kind & kinds[set])) continue;
         g->n_rows[set] += e->n_rows;
-        for (size_t k = 0; k < j->width; k++) g->sums[set][k] += e->sums[k];
+        for (size_t k = 0; k < TALLY_LISTS * j->width; k++) g->sums[set][k] += e->sums[k];
     }
 }
 
@@ -57,14 +62,14 @@ static void add_entry(const struct judge *j, const struct tally_entry *e, struct
 static enum status make_groups(struct judge *j, struct error *err)
 {
     const struct tally *t = j->tally;
-    const size_t n = tally_count(t);
-    uint64_t *sums = arena_take(&j->arena, (n + 1) * N_SETS, j->width * sizeof *sums);
+    const size_t n = tally_count(t), length = TALLY_LISTS * j->width;
+    uint64_t *sums = arena_take(&j->arena, (n + 1) * N_SETS, length * sizeof *sums);
     ARENA_ARRAY(&j->arena, j->groups, n + 1);
     TRY(arena_status(&j->arena, WHAT, err));
     for (size_t i = 0; i < n;) {
         const struct tally_entry *e = tally_at(t, i);
         struct group g = {.place = e->place, .first = e->first, .last = e->last};
-        for (size_t set = 0; set < N_SETS; set++, sums += j->width) g.sums[set] = sums;
+        for (size_t set = 0; set < N_SETS; set++, sums += length) g.sums[set] = sums;
         while (i < n && tally_at(t, i)->place == e->place &&
                tally_cell(t, tally_at(t, i)) == tally_cell(t, e))
             add_entry(j, tally_at(t, i++), &g);
@@ -77,22 +82,29 @@ static enum status make_groups(struct judge *j, struct error *err)
 
 /* ---- one slot ---- */
 
+static bool is_of_tasks(size_t k, uint64_t tasks)
+{
+    return k && tasks & learnt_task_bit(k - 1);
+}
+
 /* Whether sum k takes part in this verdict. */
 static bool counts(const struct judge *j, size_t k)
 {
-    return !k || j->tasks & learnt_task_bit(k - 1);
+    return !k || is_of_tasks(k, j->tasks);
 }
 
 /* A task without labels in these rows has nothing to learn from them. */
-static bool covers(uint64_t then, uint64_t now)
+static bool covers(const struct judge *j, size_t k, uint64_t then, uint64_t now)
 {
-    return !now || now == then;
+    if (!now || now == then) return true;
+    return is_of_tasks(k, j->frozen_tasks) && now * FROZEN_FACTOR == then;
 }
 
 static bool offers_the_same(const struct judge *j, const struct group *g)
 {
     for (size_t k = 0; g->slot && k < j->width; k++)
-        if (counts(j, k) && !covers(g->slot->sums[j->width + k], g->sums[OFFERED][k]))
+        if (counts(j, k) &&
+            !covers(j, k, g->slot->sums[j->width + k], g->sums[OFFERED][k]))
             return false;
     return g->slot != NULL;
 }
@@ -103,15 +115,15 @@ static uint8_t proven_by(const struct judge *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
     if (!s) return 0;
-    if (covers(s->sums[k], g->sums[TRAINING][k]) ||
-        covers(s->sums[k], g->sums[OFFERED][k]))
+    if (covers(j, k, s->sums[k], g->sums[TRAINING][k]) ||
+        covers(j, k, s->sums[k], g->sums[OFFERED][k]))
         return TALLY_OFFERED;
-    if (g->sums[LISTED][0] && covers(s->sums[k], g->sums[LISTED][k]))
+    if (g->sums[LISTED][0] && covers(j, k, s->sums[k], g->sums[LISTED][k]))
         return g->sums[LISTED][k] == g->sums[LISTED_OR_TRAINING][k] ? TALLY_OFFERED
                                                                     : TALLY_LISTED;
     /* A rewritten file draws other validation rows. The share that was held out stays unlearnt. */
     const bool splits_alike = j->fraction > 0 && j->fraction == s->fraction;
-    return splits_alike && covers(s->sums[j->width + k], g->sums[OFFERED][k])
+    return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k])
                ? TALLY_OFFERED
                : 0;
 }
@@ -203,6 +215,23 @@ struct file_index {
     uint32_t *first, *next;
 };
 
+/* Without times, late conversions look like new traffic. They show in the odds of a positive label, which
+ * then differ from those of the file's learnt rows by a large factor, and by more than chance. */
+static bool adds_biased_rows(const struct judge *j, const struct group *g, size_t k)
+{
+    static const double LEAST_FACTOR = 2, LEAST_EVIDENCE = 14;
+    const uint64_t *old = g->sums[LISTED] + k, *all = g->sums[LISTED_OR_TRAINING] + k;
+    const size_t labelled = TALLY_LABELLED * j->width,
+                 positive = TALLY_POSITIVE * j->width;
+    const double n_old = (double)old[labelled],
+                 n_new = (double)(all[labelled] - old[labelled]);
+    const double then = ((double)old[positive] + 0.5) / (n_old + 1);
+    const double now = ((double)(all[positive] - old[positive]) + 0.5) / (n_new + 1);
+    const double factor = now * (1 - then) / (then * (1 - now));
+    return fmax(factor, 1 / factor) >= LEAST_FACTOR &&
+           fmin(n_old, n_new) * share_divergence(now, then) >= LEAST_EVIDENCE;
+}
+
 static void judge_file(struct judge *j, const struct file_index *index, struct group *g)
 {
     for (size_t set = 0; set <= LISTED; set++) {
@@ -215,6 +244,8 @@ static void judge_file(struct judge *j, const struct file_index *index, struct g
             g->skipped = find_learnt(j, g);
         }
     }
+    for (size_t k = 1; g->skipped == TALLY_LISTED && k < j->width; k++)
+        if (counts(j, k) && adds_biased_rows(j, g, k)) g->skipped = 0;
 }
 
 static enum status judge_files(struct judge *j, struct error *err)
@@ -261,6 +292,17 @@ static void count_group(const struct judge *j, const struct group *g)
         v->has_news |= !offers_the_same(j, g);
 }
 
+/* FROZEN_FACTOR if the task has had some of the group's rows only while it was frozen, and else 1. */
+static uint64_t factor_of(const struct judge *j, const struct group *g, size_t k)
+{
+    struct judge thawed = *j;
+    thawed.frozen_tasks = 0;
+    const uint8_t proven = proven_by(&thawed, g, k);
+    if (proven == TALLY_OFFERED) return 1;
+    const bool was_frozen = proven != proven_by(j, g, k);
+    return was_frozen || is_of_tasks(k, j->tally->frozen_throughout) ? FROZEN_FACTOR : 1;
+}
+
 /* A sum that covers today's training rows stays, since it may cover more. */
 static void write_slot(const struct judge *j, const struct group *g, double period,
                        struct buffer *out)
@@ -273,9 +315,11 @@ static void write_slot(const struct judge *j, const struct group *g, double peri
     for (size_t k = 0; k < j->width; k++) {
         const uint8_t proven = proven_by(j, g, k);
         const uint64_t now = g->sums[proven ? LISTED_OR_TRAINING : TRAINING][k];
-        pack_u64(out, old && proven == TALLY_OFFERED ? old->sums[k] : now);
+        pack_u64(out, old && proven == TALLY_OFFERED ? old->sums[k]
+                                                     : now * factor_of(j, g, k));
     }
-    pack(out, g->sums[OFFERED], j->width * sizeof(uint64_t));
+    for (size_t k = 0; k < j->width; k++)
+        pack_u64(out, g->sums[OFFERED][k] * factor_of(j, g, k));
 }
 
 static void write_times(const struct judge *j, struct learnt_slots *after)
@@ -346,6 +390,7 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t,
                       .fraction =
                           is_unsplit || *split.valid_by ? 0 : split.valid_fraction,
                       .tasks = tasks,
+                      .frozen_tasks = t->frozen_at_first,
                       .out = out};
     *out = (struct learnt_verdict){.skipped = mem_zeroed(n_places, 1)};
     enum status st = out->skipped ? judge_all(&j, err) : mem_error(err, WHAT, n_places);

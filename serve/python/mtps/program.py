@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -72,7 +73,7 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=subprocess.PIPE,
-            env=program_environment(),
+            env={**program_environment(), "MTPS_PROGRESS": "json"},
             cwd=home,
             start_new_session=True,
         )
@@ -92,19 +93,32 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
         return output.read().decode("utf-8", "surrogateescape")
 
 
+def _share(line: str) -> Optional[float]:
+    """The fraction done, if the line is one of MTPS_PROGRESS=json."""
+    try:
+        record = json.loads(line)
+        return float(record["done"] / record["total"])
+    except (ValueError, TypeError, KeyError, ZeroDivisionError):
+        return None
+
+
 def _read_log(stderr: IO[bytes], shown: Progress) -> list[str]:
     """Shows the log, and returns the lines without a timestamp, which include the error and its hint."""
     messages = []
+    announced = None  # the share of the work that the next line reports
     for raw in stderr:
         line = raw.decode("utf-8", "replace").rstrip("\n")
+        share, announced = announced, _share(line)
+        if announced is not None:
+            continue
         entry = re.match(r"\d\d:\d\d:\d\d\.\d{3} ([A-Z]) \S+ +(\S+) +(.*)", line)
         if entry:
-            shown.add(*entry.groups())
+            shown.add(entry[1], entry[2], entry[3], share)
             continue
         messages.append(line)
         if not line.startswith(("error: ", "hint: ")):
             warns = line.startswith("warning: ")
-            shown.add("W" if warns else "I", "", line.removeprefix("warning: "))
+            shown.add("W" if warns else "I", "", line.removeprefix("warning: "), share)
     return messages
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import datetime
 import html
-import re
 import sys
 import time
 from typing import Any, Optional
@@ -13,7 +12,7 @@ from typing import Any, Optional
 class Progress:
     """Shows only warnings and errors."""
 
-    def add(self, level: str, topic: str, text: str) -> None:
+    def add(self, level: str, topic: str, text: str, share: Optional[float] = None) -> None:
         if level in "WE":
             print(_line(topic, text), file=sys.stderr)
 
@@ -27,8 +26,8 @@ class Lines(Progress):
     def __init__(self) -> None:
         self.moving = False
 
-    def add(self, level: str, topic: str, text: str) -> None:
-        step = sys.stderr.isatty() and _share(text) is not None
+    def add(self, level: str, topic: str, text: str, share: Optional[float] = None) -> None:
+        step = sys.stderr.isatty() and share is not None
         up = "\033[1A\033[2K" if step and self.moving else ""
         print(up + _line(topic, text), file=sys.stderr)
         self.moving = step
@@ -44,14 +43,13 @@ class Notebook(Progress):
         self.steps: list[tuple[float, float]] = []  # (share, when) of the first and the latest
         self.shown = display(self, display_id=True)
 
-    def add(self, level: str, topic: str, text: str) -> None:
+    def add(self, level: str, topic: str, text: str, share: Optional[float] = None) -> None:
         if level in "WE":
             self.warnings.append(_line(topic, text))
         else:
             # "click  auc 0.75 ..." is kept separately for each task
             task = text.split(" ", 1)[0] if topic in ("valid", "eval") else ""
             self.latest[f"{topic} {task}"] = _line(topic, text)
-        share = _share(text)
         self.share = self.share if share is None else share
         if share is not None and topic == "train":
             self.steps = [*self.steps[:1], (share, time.monotonic())]
@@ -82,15 +80,6 @@ class Notebook(Progress):
 
 def _line(topic: str, text: str) -> str:
     return f"{topic:8} {text}" if topic else text
-
-
-def _share(text: str) -> Optional[float]:
-    """The fraction done, parsed from "step 20/80 ...", "3 of 9  CELL ..." or "writing  25%"."""
-    step = re.match(r"step (\d+)/(\d+)", text) or re.match(r"(\d+) of (\d+)  ", text)
-    if step:
-        return int(step[1]) / max(int(step[2]), 1)
-    percent = re.search(r"\b(\d+)%  ", text)
-    return int(percent[1]) / 100 if percent else None
 
 
 def open_progress(wanted: bool) -> Progress:

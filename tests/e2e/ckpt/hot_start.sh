@@ -126,11 +126,14 @@ expect_error 78 'no table or tensor of' "weights of lr are no embeddings" train 
 # ---- the plan, dry and at the start of a training
 plan() { "$MTPS" hotstart plan -c small.yaml --set data.eval=null -q "$@"; }
 expect_exit 0 "a dry run" plan $(shape ple) --from runs/ple --set hot_start.mode=all --json
-tr -d ' \n' <"$out" >dry.json
+cp "$out" dry.json
 check "leaves no run behind" test ! -e runs/small
 expect_exit 0 "(the training)" train planned $(shape ple) --set hot_start.from=runs/ple --set hot_start.mode=all \
     --set train.max_steps=0
-same "the run directory holds the same report" "$(checksum <dry.json)" "$(tr -d ' \n' <runs/planned/hot_start.json | checksum)"
+check "the run directory holds the same report, and the same decisions about it" python3 -c 'import json, sys
+plan, report, run = (json.load(open(path)) for path in sys.argv[1:])
+assert plan.pop("decisions")["hot_start.loaded"] == run["decisions"]["hot_start.loaded"]
+assert plan == report' dry.json runs/planned/{hot_start,decisions}.json
 expect_exit 0 "as lines" plan $(shape ple) --from runs/ple --set hot_start.mode=all
 check "every part is there" grep -q '^initialised  tower/like .* new task$' "$out"
 check "with the share of ids" grep -qE '^feature  user +100.00 % of 211 ids  100.00 % of 4000 lookups$' "$out"

@@ -101,6 +101,7 @@ score() { "$MTPS" predict -q "$1" request.csv | awk 'NR == 2 { printf "%.5f", $1
 next=(train m.yaml --run-dir next --set hot_start.from=hot --publish versions --set 'publish={min_count: 5, max_age: 2}')
 run "$MTPS" "${next[@]}" --until 2
 expect_exit 0 "a later hot start resumes on two servers, and publishes" ranks 3 "$MTPS" "${next[@]}" --servers 2
+check "  says which table its filters spare" grep -q 'keeps all its embedding rows despite publish.min_count' "$err"
 same "  the imported vector" "$(score next)" "$(score versions)"
 run "$MTPS" export next -o bundle --min-count 5 --max-age 2
 check "an export says which table its filters spare" grep -q 'keeps all its embedding rows despite --min-count' "$err"

@@ -215,9 +215,17 @@ class Shown:
         self.html = it._repr_html_()
 shown = Shown()
 notebook = Notebook(lambda it, display_id: shown)
-notebook.add("I", "train", "step 20/80  epoch 0.25  loss.<b> 0.5")
+notebook.add("I", "train", "step 20/80  epoch 0.25  loss.<b> 0.5", 0.25)
 notebook.add("W", "data", "careful")
 assert 'value="0.2500"' in shown.html and "loss.&lt;b&gt;" in shown.html and "careful" in shown.html
+
+# The bar gets its numbers from the program's records, which are not shown.
+from unittest import mock
+with mock.patch("mtps.program.open_progress") as opened:
+    mtps.train("small.yaml", rows, set={"train.max_steps": 4, "log.every": "1 step"}, run_dir="runs/bar")
+lines = [call.args for call in opened().add.call_args_list]
+assert [share for _, topic, _, share in lines if topic == "train" and share] == [0.25, 0.5, 0.75, 1], lines
+assert not any('"done"' in text for _, _, text, _ in lines)
 
 # Ctrl-C, once it trains: the work is committed.
 def interrupt():

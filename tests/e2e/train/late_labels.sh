@@ -40,6 +40,34 @@ decided rows.idle true
 trains 0 "  in one pass" once $pass
 trains $old "  for the task that had no weight" muted
 
+train "a run that is cut short" short --set train.max_steps=2
+trains $old "  is followed by all rows" short
+same "  without a warning of repeats" 0 "$(grep -c 'a second time' "$err")"
+
+# ---- tasks that do not learn for a night
+
+log $old $all >log/b.csv
+for idle in 'hot_start.freeze=[{names: [task/like]}]' 'hot_start.freeze=[{names: [tower/like], until: 9}]' \
+    'hot_start.lr_scale={task/like: 0}' tasks.like.weight=0; do
+    train "a new day with $idle" frozen "$(from first)" --set "$idle"
+    trains 0 "  is not repeated in that way" frozen --set "$idle"
+    trains $day "  but without it" frozen
+    decided rows.masked.click $day
+done
+trains $day "a freeze that ends within the day" first --set 'hot_start.freeze=[{names: [task/like], until: 2}]'
+mv next warmed
+trains 0 "  leaves nothing to learn" warmed
+freeze='--set=hot_start.freeze=[{names: [task/like]}]'
+train "a frozen task in one pass" frozen "$(from first)" "$freeze" $pass --set hot_start.relearn=null
+trains $day "  catches up too" frozen
+train "a frozen night" frozen "$(from first)" "$freeze"
+log $all $((all + day)) >log/c.csv
+trains $day "  and a second one" frozen "$freeze"
+expect_exit 75 "  is stopped" "$MTPS" train m.yaml --run-dir paused "$(from frozen)" "$freeze" --until 3
+expect_exit 0 "  and resumed on two workers" ranks 3 "$MTPS" train m.yaml --run-dir paused "$(from frozen)" "$freeze" --servers 1
+same "  with the same bits" "$(digest next)" "$(digest paused)"
+trains $((2 * day)) "  the task then learns both days" paused
+
 # ---- rows that join learnt days
 
 log $old $all >log/b.csv
@@ -49,6 +77,16 @@ log 9000 9002 't += 5; click = 1' >log/c.csv
 trains $((2 * day + 2)) "two late clicks in a file of their own" first
 rm log/[bc].csv
 
+untimed=--set=data.time=null
+train "a file without times" untimed $untimed
+log 0 $((old + 500)) >log/a.csv
+trains 500 "  gets usual rows" untimed $untimed
+log 0 $((old + 500)) "if (n >= $old) click = n % 20 > 0" >log/a.csv
+trains $((old + 500)) "  gets rows that are nearly all clicks" untimed $untimed
+decided rows.masked.like $old
+mv next rebalanced
+trains 0 "  and has then learnt them" rebalanced $untimed
+
 # ---- exports
 
 log 1000 $old >log/a.csv
@@ -57,6 +95,11 @@ log 1000 $all >log/a.csv
 trains $((day + 20)) "an export that begins within a slot" first
 train "  with other validation rows" next "$(from share)" $share
 check "  trains on a part of the new day" test "$(json rows <next/result.json)" -lt $day
+mv next shared
+log 1020 $all >log/a.csv
+train "  and then without validation" next "$(from shared)"
+check "  learns the slots that held rows out" test "$(json rows <next/result.json)" -gt $((all - 1200))
+log 1000 $all >log/a.csv
 train "  with other negative rows" next "$(from thin)" $thin
 check "  trains on a part of the new day" test "$(json rows <next/result.json)" -lt $day
 log 0 $all 'if (n == 9001) continue' >log/a.csv
@@ -75,8 +118,21 @@ done
 mv next swapped
 log 0 $all >log/a.csv
 trains $day "the swap is undone" swapped
+
+# ---- runs without checksums, and a repair in bytes that the file's hash leaves out
+
+log 0 $old >log/a.csv
+touch -d '1 hour ago' log/a.csv
+train "one pass" once $pass
+train "a followed job" job --set 'follow={enabled: true, stop_when_idle: 0, settle: 0, pass_rows: 10240}' --set guard.passes=off
+for run in once job; do trains 0 "the untouched file after '$run'" $run; done
+touch -r log/a.csv times
 log 0 $old 'if (n == 2800) like = !like' >log/a.csv
-trains $old "after one pass, a repair in bytes that the file's hash leaves out" once
+touch -r times log/a.csv
+for run in once job; do
+    cp -r $run $run-copy
+    trains $old "a repair that keeps the file's time, and a later copy of '$run'" $run-copy
+done
 
 # ---- one pass with counters and a catalogue, which also read the skipped rows
 
@@ -108,4 +164,5 @@ expect_exit 0 "a released hot start resumes" "$MTPS" train m.yaml --run-dir paus
 scores "  to that release's scores" resumed.csv paused first.csv
 trains 200 "a released run knows its own files" first --set 'data.train.files=[first.csv, new.csv]'
 trains 400 "  but one that skipped rows may have lost their labels" paused --set data.train=export.csv
+check "  and the warning names that cause" grep -q 'release 0.7.0 may have skipped' "$err"
 finish
