@@ -13,6 +13,7 @@
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
+#include "data/prepared/learnt/replaced.h"
 #include "data/prepared/learnt/verdict.h"
 #include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
@@ -59,14 +60,17 @@ static bool has_finished(const struct learnt *l, const struct settings *then,
     return progress->step && (then->follow.enabled || progress->epoch >= 1);
 }
 
-static void hand_on(struct session *s, const struct settings *then, bool is_finished,
-                    bool keeps_model, uint64_t were_frozen)
+static enum status hand_on(struct session *s, const struct settings *then,
+                           bool is_finished, bool keeps_model, uint64_t were_frozen,
+                           struct error *err)
 {
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
-    const bool needs_files =
-        is_finished && keeps_model && !l->after.tasks.n && !l->plan.skips;
+    bool may_lack_labels = false;
     l->skipped_by_sample = l->plan.skips && !l->after.tasks.n;
+    if (l->skipped_by_sample) TRY(learnt_has_replaced_files(l, &may_lack_labels, err));
+    const bool needs_files =
+        is_finished && keeps_model && !l->after.tasks.n && !may_lack_labels;
     learnt_hand_on_periods(l, is_finished, keeps_model);
     l->was_cut_short = !is_finished && !l->plan.is_idle;
     l->plan = (struct learnt_plan){.skips = keeps_model && !now->follow.enabled};
@@ -78,6 +82,7 @@ static void hand_on(struct session *s, const struct settings *then, bool is_fini
         if (needs_files && k < 63 && follows_from_file(s->schema, k, old))
             l->tasks_of_files |= learnt_task_bit(k);
     }
+    return ST_OK;
 }
 
 enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err)
@@ -95,8 +100,10 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
     enum status st = settings_keep_model(then, now, &keeps_model, err);
-    hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
-            frozen_tasks(then, from, progress.step * then->train.batch_size));
+    if (st == ST_OK)
+        st = hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
+                     frozen_tasks(then, from, progress.step * then->train.batch_size),
+                     err);
     settings_destroy(then);
     return st == ST_OK ? slots_set_tasks(&s->learnt->before, now, err) : st;
 }
@@ -224,10 +231,11 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
     const struct learnt earlier = learnt_earlier(s->learnt);
     struct learnt_overlap o;
     TRY(overlap_find(&earlier, s->train, false, &o, err));
-    if (!s->learnt) return ST_OK; /* only the leader has it */
+    if (team_self(s->team) || !s->learnt) return ST_OK;
     /* The samples also have the rows that such a run never reached. */
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
-    if (s->learnt->skipped_by_sample && may_skip && c->verdict.skipped && o.learnt) {
+    if (s->learnt->skipped_by_sample && !c->tasks_of_files && may_skip &&
+        c->verdict.skipped && o.learnt) {
         log_line(
             LOG_WARN, "hot",
             "hot start: release 0.7.0 may have skipped late labels in this chain, "
@@ -243,6 +251,18 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
             "which may overfit; hot_start.relearn: false skips their learnt rows");
     }
     return ST_OK;
+}
+
+/* The record of that release cannot prove that it has missed nothing. */
+static void warn_of_trust(const struct choice *c)
+{
+    const struct session *s = c->session;
+    if (!s->learnt || !s->learnt->skipped_by_sample || s->spec.settings->split_by) return;
+    if (c->plan->skips || c->plan->is_idle)
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: the unchanged files of this chain of release 0.7.0 count as learnt; "
+            "if that release had late labels or an added task to learn from old rows, train anew once");
 }
 
 static const char *why_skipped(const struct choice *c, bool may_skip)
@@ -445,6 +465,7 @@ static enum status choose(struct choice *c, struct error *err)
     if (s->learnt) swap_periods(&s->learnt->after, &c->verdict.after);
     if (!hot->from) return ST_OK;
     record_decisions(c, may_skip);
+    warn_of_trust(c);
     if (!team_self(s->team)) log_choice(c->plan, &c->verdict);
     if (hot->relearn || c->plan->skips || c->plan->is_idle) return ST_OK;
     return look_for_repeats(c, may_skip, err);
