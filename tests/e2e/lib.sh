@@ -4,8 +4,8 @@
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
-# Cases look for details in $err. Those that test what a user sees set this to 0.
-export MTPS_VERBOSE=1
+# Cases see what a user sees. One that looks for details sets MTPS_VERBOSE=1 for its own command.
+unset MTPS_VERBOSE
 : "${MTPS:?the program under test}" "${TOP:?top of the tree}"
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/mtps-e2e-XXXXXX")

@@ -59,7 +59,7 @@ done
 # ---- changed keys
 by_device=(--set data.joins.0.files=by_device.csv --set data.joins.0.key=device)
 declared=(--set 'hot_start.rename={counter/*: counter/*}')
-expect_exit 0 "another join and smoothing" hot joined finished next "${by_device[@]}" --set data.counters.3.smooth=9
+MTPS_VERBOSE=1 expect_exit 0 "another join and smoothing" hot joined finished next "${by_device[@]}" --set data.counters.3.smooth=9
 same "restart only the counter that reads the join" "counter/in_shop" "$(grep -oP 'restarted +\Kcounter/\w+(?=.*data.joins)' "$err")"
 check "and not the smoothed one" grep -qE 'loaded +counter/rate' "$err"
 want="$(counted old/a.csv next/b.csv | field 1,2) 597"

@@ -136,7 +136,7 @@ check "too" has_warning 'counter/seen.* same group, time and value'
 
 # ---- counters that do not go on
 sed 's/"gap": 300/"gap": 400/; s/since_click/since_tap/g' job.json >changed.json
-expect_exit 0 "other counters" "$MTPS" train -c changed.json --run-dir changed --set data.train.files=day3.csv \
+MTPS_VERBOSE=1 expect_exit 0 "other counters" "$MTPS" train -c changed.json --run-dir changed --set data.train.files=day3.csv \
     --set 'hot_start={from: d2, mode: all, exclude: [counter/heat]}'
 same "are restarted, and only those" "counter/heat counter/since_tap counter/visit" \
     "$(grep -oE 'restarted +counter/[a-z_]+' "$err" | awk '{ print $2 }' | sort | xargs)"
@@ -147,7 +147,7 @@ check "but not an excluded one" no_warning counter/heat
 # ---- an erased user, whose old rows the files still have
 cp -r d2 erased
 expect_exit 0 "a user is erased" "$MTPS" forget erased --id user=0
-expect_exit 0 "the next day" hot e3 erased days.csv --set 'data.train.where=day == 3'
+MTPS_VERBOSE=1 expect_exit 0 "the next day" hot e3 erased days.csv --set 'data.train.where=day == 3'
 check "loads the erasure" grep -qE 'loaded +erasures +1 id' "$err"
 served e3 erased
 expect_exit 0 "and so does the day after" hot e4 e3 days.csv

@@ -95,7 +95,7 @@ done
 
 long=("${train[@]}" --set train.batch_size=auto --set train.base_batch_size=2 --set train.max_steps=20)
 expect_exit 75 "a long run begins in one process" "${long[@]}" --run-dir eight --until 9
-expect_exit 0 "  and resumes on eight workers" ranks 9 "${long[@]}" --servers 1 --run-dir eight
+MTPS_VERBOSE=1 expect_exit 0 "  and resumes on eight workers" ranks 9 "${long[@]}" --servers 1 --run-dir eight
 check "  which have a lane each" grep -q '8 workers with .*, 8 lanes' "$err"
 expect_exit 0 "  (and the same in one process)" "${long[@]}" --run-dir one
 same "  with the same bits" "$(digest eight)" "$(digest one)"

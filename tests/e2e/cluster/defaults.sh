@@ -17,7 +17,7 @@ same "one process has one lane" 1 "$(lanes plain)"
 expect_exit 0 "seven threads" train seven --set cluster.threads=7 --set train.max_steps=5
 expect_exit 0 "resume with one" train seven --set cluster.threads=1
 same "threads do not change the model" "$(digest runs/plain)" "$(digest runs/seven)"
-expect_exit 0 "more threads than a batch has work for" train many --set cluster.threads=40 --set train.max_steps=1
+MTPS_VERBOSE=1 expect_exit 0 "more threads than a batch has work for" train many --set cluster.threads=40 --set train.max_steps=1
 check "are reported" grep -q 'a batch of 512 rows keeps only 32 of 40 threads fully busy' "$err"
 
 on_workers() { # N RUN [option...]
@@ -36,7 +36,7 @@ same "and the same model" "$(digest runs/plain)" "$(digest runs/grown)"
 expect_exit 0 "an odd batch size" train odd --set train.batch_size=333 --set train.max_steps=3
 
 find_mpirun
-expect_exit 0 "lanes: auto, in words, under mpirun" \
+MTPS_VERBOSE=1 expect_exit 0 "lanes: auto, in words, under mpirun" \
     "${mpirun[@]}" -n 2 "$MTPS" train "${common[@]}" --set train.lanes=auto --run-dir runs/two
 cores=$(nproc --all)
 check "the log says who does what, with how many threads" \
@@ -45,7 +45,7 @@ check "and warns of no binding" test "$(grep -c 'CPU binding' "$err")" = 0
 if [ "$cores" -gt 1 ]; then
     binding=numa
     [ "$mpi" = mpich ] || binding+=:overload-allowed
-    expect_exit 0 "workers that mpirun binds to the same cores" \
+    MTPS_VERBOSE=1 expect_exit 0 "workers that mpirun binds to the same cores" \
         "${mpirun[@]}" --bind-to "$binding" -n 4 "$MTPS" train "${common[@]}" --servers 2 --run-dir runs/shared
     check "share them" grep -qE "worker 1 \(rank 1, $((cores / 2)) threads?\)" "$err"
 fi

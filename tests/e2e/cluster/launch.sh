@@ -143,7 +143,7 @@ expect_error 64 batchsize "an error of configuration ends it at once" \
 expect_error 66 absent "a missing file is not tried again" \
     on_host 1 "$MTPS" launch --ranks-per-host 3 train "${common[@]}" --set 'data.train={files: [absent.csv]}' --run-dir runs/absent
 same "(one attempt)" 1 "$(wc -l <runs/absent/attempts.jsonl)"
-expect_exit 0 "lanes move between hosts whose servers combine two workers each" \
+MTPS_VERBOSE=1 expect_exit 0 "lanes move between hosts whose servers combine two workers each" \
     on_host 1 env MTPS_LANE_SHARES=1/5:3,0,0,1/10:0,0,1,1/15:0,1,2,1 "$MTPS" launch --hosts 10.77.0.2,10.77.0.1 --ranks-per-host 3 \
     train "${common[@]}" --set 'cluster.deadline=60 s' --run-dir runs/relays
 same "  three times" 3 "$(grep -c 'the move took' "$err")"

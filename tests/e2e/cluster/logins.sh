@@ -41,7 +41,7 @@ launch() { with_remote_shell "$PWD/shell" "$MTPS" launch --retries 0 "$@"; }
 said() { check "$1" grep -qE -e "$2" "$err"; }
 
 # ---- who takes part
-expect_exit 0 "a job starts on five hosts, of which three are broken" \
+MTPS_VERBOSE=1 expect_exit 0 "a job starts on five hosts, of which three are broken" \
     launch --hosts "$(echo 127.0.0.{2..6})" --use 4 "${train[@]}" --run-dir runs/five
 same "it waits for the slow one" 127.0.0.2:2,127.0.0.3:2 "$(json hosts <runs/five/attempts.jsonl)"
 said "and says so" 'waiting up to [0-9]+ s more for 127.0.0.[23]'

@@ -19,7 +19,7 @@ for options in "" "train.staleness=1 cluster.wire=bf16" "train.staleness=3"; do
     for option in $options; do sets+=(--set "$option"); done
     rm -rf one many
     expect_exit 0 "${options:-plain steps} in one process" "$MTPS" train "${job[@]}" "${sets[@]}" --run-dir one
-    expect_exit 0 "on hosts with three, two and two workers" mpi 10 train "${job[@]}" "${sets[@]}" "${saves[@]}" --run-dir many
+    MTPS_VERBOSE=1 expect_exit 0 "on hosts with three, two and two workers" mpi 10 train "${job[@]}" "${sets[@]}" "${saves[@]}" --run-dir many
     check "buckets move" grep -q 'rebalancing embedding rows between servers: the busiest server' "$err"
     check "a line says what workers wait for" grep -qE 'workers wait [0-9]+% of their time' "$err"
     same "the model is the same" "$(digest one)" "$(digest many)"

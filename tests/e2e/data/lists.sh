@@ -43,7 +43,7 @@ features: [{names: [times, like_share], kind: dense, default: mean, transform: [
 tasks: {like: {label: like}}
 hot_start: {from: runs/lists, mode: sparse}
 YAML
-expect_exit 0 "a training goes on from it, with a side table of the lists" "$MTPS" train -c log.yaml
+MTPS_VERBOSE=1 expect_exit 0 "a training goes on from it, with a side table of the lists" "$MTPS" train -c log.yaml
 check "and has its rows" grep -qE 'loaded +table/item ' "$err"
 expect_exit 0 "scores of the checkpoint" "$MTPS" predict --ckpt runs/log --keep user,item,times,like_share -o want.csv
 # The same statistics by awk, of the definition in docs/reference/values.md.

@@ -28,7 +28,7 @@ scores() { "$MTPS" predict -q --bundle "$1" -i logs/1.csv -o -; }
 try() { # WHEN OPTION...
     local job=("$MTPS" train -c job.yaml --follow "${@:2}")
     expect_exit 0 "one process" "${job[@]}" --run-dir one --publish served-one
-    expect_exit 0 "two servers" ranks 4 "${job[@]}" --servers 2 --run-dir many --publish served-many
+    MTPS_VERBOSE=1 expect_exit 0 "two servers" ranks 4 "${job[@]}" --servers 2 --run-dir many --publish served-many
     check "are rebalanced $1" grep -q 'rebalancing embedding rows between servers' "$err"
     same "the model is the same" "$(digest one)" "$(digest many)"
     same "and so is the newest version" "$(scores served-one)" "$(scores served-many)"

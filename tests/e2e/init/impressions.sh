@@ -34,7 +34,7 @@ train() { "$MTPS" train --json --set cluster.threads=1 --set train.epochs=2 "$@"
 metric() { python3 -c 'import json, sys; print(json.load(sys.stdin)["eval"][sys.argv[1]][sys.argv[2]])' "$@" <"$out"; }
 
 log news 4300 100
-draft news --eval news-test.csv --quick
+MTPS_VERBOSE=1 draft news --eval news-test.csv --quick
 check "  it says how fresh the counters must be" grep -q 'are stale after [0-9]* h.*--follow' "$err"
 check "  and what a candidate must bring" grep -q 'must bring its id and genre;' "$err"
 check "  as the draft does" grep -q 'must bring its id and genre;' news.yaml

@@ -10,7 +10,7 @@ health() { # RUN KIND: evaluation lines of the run without their time
     grep "\"kind\":\"$2\"" "$1/metrics.jsonl" | sed -E 's/"t":[0-9.]+/"t":0/'
 }
 
-expect_exit 0 "a run" "$MTPS" train "${common[@]}" --run-dir runs/one --set cluster.threads=1
+MTPS_VERBOSE=1 expect_exit 0 "a run" "$MTPS" train "${common[@]}" --run-dir runs/one --set cluster.threads=1
 cp "$err" log
 check "says its health at validation" grep -q 'valid .*health .*lowest gate entropy 0\.[0-9]* (0/' log
 check "and at evaluation" grep -q 'eval .*health .*lowest gradient cosine between tasks -\?0\.[0-9]* (' log
@@ -32,7 +32,7 @@ same "the same at every validation" "$(health runs/one valid)" "$(health runs/ra
 # What eval says of the final checkpoint is what training said of it at its end.
 of() { sed 's/.*"health"://'; }
 first_load() { sed 's/.*"gates":{"0\/click":\[//' | cut -c1-12; }
-expect_exit 0 "eval" "$MTPS" eval --ckpt runs/one --json
+MTPS_VERBOSE=1 expect_exit 0 "eval" "$MTPS" eval --ckpt runs/one --json
 cp "$out" eval.json
 check "says it in the log" grep -q 'eval .*health .*lowest gate entropy 0\.[0-9]* (0/' "$err"
 same "and in its JSON: what training said" "$(health runs/one eval | first_load)" "$(of <eval.json | first_load)"

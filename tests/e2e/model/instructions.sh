@@ -6,7 +6,7 @@
 
 find_lesser_sets
 for set in "${lesser_sets[@]}"; do
-    golden_everywhere "with $set" restricted "$set" "$MTPS"
+    MTPS_VERBOSE=1 golden_everywhere "with $set" restricted "$set" "$MTPS"
     check "the log names $set" grep -qE "lanes?  $set\$" "$err"
     trains_golden bf16 "with $set" restricted "$set" "$MTPS"
 done
@@ -15,7 +15,7 @@ golden_everywhere "with another qsort and libm" env "LD_PRELOAD=$BUILD/tests/lib
 
 expect_exit 0 "the own kernels" "$MTPS" train -c mmoe.yaml --run-dir runs/own
 for threads in 1 3; do
-    expect_exit 0 "OpenBLAS with $threads threads" "$MTPS" train -c mmoe.yaml --set train.products=blas \
+    MTPS_VERBOSE=1 expect_exit 0 "OpenBLAS with $threads threads" "$MTPS" train -c mmoe.yaml --set train.products=blas \
         --set "cluster.threads=$threads" --run-dir "runs/blas-$threads"
 done
 check "the log names OpenBLAS" grep -q 'OpenBLAS' "$err"

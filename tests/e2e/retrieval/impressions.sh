@@ -105,7 +105,7 @@ expect_error 78 "a counter cannot be renamed" "another name" \
     follow impressions.yaml wrong --set 'hot_start.rename={counter/history: counter/bag}'
 expect_error 78 "matches nothing in data.counters" "a misspelt name" \
     follow impressions.yaml wrong --set 'hot_start.rename={counter/histry: counter/histry}'
-expect_exit 0 "a declared list of another length" follow impressions.yaml wrong --set data.counters.history.last=9
+MTPS_VERBOSE=1 expect_exit 0 "a declared list of another length" follow impressions.yaml wrong --set data.counters.history.last=9
 check "its states do not fit, so it restarts" has_line 'restarted +counter/history +its definition has changed \(last\)$'
 
 # ---- finished runs

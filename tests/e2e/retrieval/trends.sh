@@ -36,7 +36,7 @@ last_hour_recall=$(tail -n 200 day2.csv | cut -d, -f2 | sort | uniq -c | sort -k
     END { for (u in wanted) { sum += found[u] / wanted[u]; n++ } print sum / n }' - test.csv)
 recall_of() { json recall@8 <"$1/result.json"; }
 doubles() { awk -v a="$1" -v b="$2" 'BEGIN { exit !(b > 0 && a > 2 * b) }'; }
-expect_exit 0 "a model of short-lived items" "${train[@]}" feed --set data.eval=test.csv
+MTPS_VERBOSE=1 expect_exit 0 "a model of short-lived items" "${train[@]}" feed --set data.eval=test.csv
 has_trends
 check "  and twice the recall of the last hour's most read" doubles "$(recall_of feed)" "$last_hour_recall"
 expect_exit 0 "one that knows no times" "${train[@]}" timeless --set data.eval=test.csv --set data.time=null
@@ -45,7 +45,7 @@ check "  has less than half of that" doubles "$(recall_of feed)" "$(recall_of ti
 # ---- the same bits
 same_bits() { # NAME OPTION...
     local options=(--set train.epochs=1 "${@:2}")
-    expect_exit 0 "$1: one thread" "${train[@]}" "$1" "${options[@]}"
+    MTPS_VERBOSE=1 expect_exit 0 "$1: one thread" "${train[@]}" "$1" "${options[@]}"
     has_trends
     expect_exit 75 "  some steps on three threads" "${train[@]}" "$1.parts" "${options[@]}" --until 10 --set cluster.threads=3
     expect_exit 0 "  and the rest on two workers" ranks 3 "${train[@]}" "$1.parts" "${options[@]}" --servers 1

@@ -63,7 +63,7 @@ same "keeps its rows" 1024 "$(ids frozen | wc -l)"
 # The later rows have only half of the ids: 16 steps an epoch.
 hot=("${train[@]}" --set hot_start.from=anew --set 'data.train.where=part < 2 and id < 512'
     --set 'tasks.high={label: kind > 3 and click}')
-expect_exit 0 "a hot start with a new task" "${hot[@]}" --run-dir hot
+MTPS_VERBOSE=1 expect_exit 0 "a hot start with a new task" "${hot[@]}" --run-dir hot
 same "keeps the loaded rows" 1024 "$(ids hot | wc -l)"
 weights anew >anew.weights
 weights hot >hot.weights
@@ -108,7 +108,7 @@ expect_exit 0 "erasing an id" "$MTPS" forget hot --id id=7
 same "erases its copy" 511 "$(copies hot)"
 expect_exit 0 "an export" "$MTPS" export hot -o hot.mtps
 same "has no copies" 0 "$(grep -rah epoch_start hot.mtps | wc -l)"
-expect_exit 0 "a second hot start" "${hot[@]}" --run-dir second --set hot_start.from=hot \
+MTPS_VERBOSE=1 expect_exit 0 "a second hot start" "${hot[@]}" --run-dir second --set hot_start.from=hot \
     --set 'data.train.where=id < 100'
 same "has new rows, and no copies in its plan" 0 "$(grep -c 'epoch_start\|rows is new' "$err")"
 same "it makes its own" 100 "$(copies second)"
@@ -122,7 +122,7 @@ moving=("${train[@]}" --set 'tables.digit={dim: 4096, evict: {each_epoch: true}}
 expect_exit 0 "a model with wide rows and a limited table" "${moving[@]}" --run-dir wide
 moving+=(--set hot_start.from=wide --set 'tasks.high={label: kind > 1 and click}')
 expect_exit 0 "is hot-started in one process" "${moving[@]}" --run-dir unmoved --set cluster.threads=2
-expect_exit 0 "and on two servers" ranks 4 "${moving[@]}" --run-dir moved --servers 2
+MTPS_VERBOSE=1 expect_exit 0 "and on two servers" ranks 4 "${moving[@]}" --run-dir moved --servers 2
 check "which are rebalanced" grep -q 'rebalancing embedding rows' "$err"
 same "with the same bits" "$(digest unmoved)" "$(digest moved)"
 

@@ -18,7 +18,7 @@ train() { "$MTPS" train -c job.yaml --run-dir "$@"; }
 last_eval() { grep '"kind": \?"eval"' "$1/metrics.jsonl"; }
 figures() { last_eval "$2" | grep -oE "\"($1)[^\"]*\": ?[0-9.]+"; } # NAMES RUN
 
-expect_exit 0 "a model of ids alone" train ids
+MTPS_VERBOSE=1 expect_exit 0 "a model of ids alone" train ids
 check "finds the item among them" grep -q 'recent rate of click for each item ' "$err"
 check "is told to add a counter" grep -q 'task click orders the lists worse.*of: item, mean: "click"' "$err"
 advised=$(grep -o '{name: item_rate[^}]*}' "$err")

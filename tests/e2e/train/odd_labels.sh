@@ -130,7 +130,7 @@ run "${stopped[@]}" --until 3
 run "${stopped[@]}"
 same "  which a resume keeps" "$(digest run)" "$(digest capped)"
 run train units.csv "${task[@]}" --set tasks.watch.weight=1e-10
-same "a weight that is small enough stays" "0 0" "$code $(grep -c 'has the weight' "$err")"
+same "a weight that is small enough stays" "0 1e-10" "$code $(grep '"tasks.watch.weight":' run/decisions.json | json value)"
 
 # ---- advice ----
 

@@ -9,7 +9,7 @@ lines() { # FILE: its progress lines without what depends on the clock
     grep -oE 'step [0-9]+/[0-9]+  epoch [0-9.]+ .*  loss\.finish [0-9.]+' "$1" | sed -E 's/[0-9.]+k rows.s//'
 }
 
-TERM=xterm run script -qec "stty cols 60; '$MTPS' train $options --run-dir runs/terminal" screen.txt
+MTPS_VERBOSE=1 TERM=xterm run script -qec "stty cols 60; '$MTPS' train $options --run-dir runs/terminal" screen.txt
 same "a run in a terminal ends well" 0 "$code"
 moved=$(grep -cF $'\e[1A\e[2K' screen.txt || true)
 check "lines of progress take the place of the last one" test "$moved" -ge 70

@@ -50,7 +50,7 @@ check "the last line's loss is the mean over its rows (near $base, is $(last_los
 expect_exit 0 "the same on two workers" ranks 3 "$MTPS" train -c small.yaml "${still[@]}" --servers 1 --run-dir runs/still-2
 same "reports the same loss" "$(last_loss runs/still | cut -c 1-12)" "$(last_loss runs/still-2 | cut -c 1-12)"
 
-expect_exit 0 "a run with three workers" ranks 5 "$MTPS" train -c small.yaml --servers 2 --run-dir runs/three
+MTPS_VERBOSE=1 expect_exit 0 "a run with three workers" ranks 5 "$MTPS" train -c small.yaml --servers 2 --run-dir runs/three
 check "says at the start what a server needs for messages" \
     grep -qE ' job +a worker sends up to [0-9.]+ MiB per step; a server buffers the messages of 3 workers, up to [0-9.]+ MiB' "$err"
 
@@ -85,7 +85,7 @@ same "gives the same model, bit for bit" "$before" "$(digest runs/again)"
 expect_exit 0 "another seed" "$MTPS" train -c small.yaml --seed 8 --run-dir runs/seed8
 check "gives another model" test "$before" != "$(digest runs/seed8)"
 
-expect_exit 0 "another seed uses the prepared data that is there" \
+MTPS_VERBOSE=1 expect_exit 0 "another seed uses the prepared data that is there" \
     "$MTPS" train -c small.yaml --seed 9 --run-dir runs/seed9
 check "(it prepares nothing)" bash -c '! grep -qi "preparing\|prepared [0-9]" "$1"' _ "$err"
 
