@@ -209,6 +209,14 @@ static const char *two_values_warning(struct guess *g, const struct guess_column
         c->name, p->low, p->high, task, c->name, (p->low + p->high) / 2, task);
 }
 
+/* A draft writes its loss down, but a short file is guessed at every start. Released short files got
+ * log_mse for any large amount, and scripts read the metrics of that loss. */
+static bool is_large_amount(const struct guess_profile *p)
+{
+    enum { LARGEST_RATING = 10 };
+    return p->usual_low >= 0 && p->high > LARGEST_RATING;
+}
+
 struct plain_reading plain_column_loss(struct guess *g, const struct guess_column *c,
                                        const char *task)
 {
@@ -235,11 +243,12 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
         .keys = "{loss: mse, standardize: true}",
         .reason = guess_print(g, "the sampled labels are amounts from %g to %g", p->low,
                               p->high)};
-    if (loss == LOSS_LOG_MSE) {
+    const bool has_few_amounts =
+        100 * count_beyond_probabilities(p) < p->numbers - p->tally.n_more;
+    if (loss == LOSS_LOG_MSE || (is_large_amount(p) && !has_few_amounts)) {
         r.keys = "{loss: log_mse}";
-        r.reason = guess_print(g, "%s, with a long tail", r.reason);
         r.warning = guess_print(g, "a new %s", guess_log_mse_note(g, task));
-    } else if (100 * count_beyond_probabilities(p) < p->numbers - p->tally.n_more) {
+    } else if (has_few_amounts) {
         r.warning = guess_print(
             g,
             "label '%s' is read as an amount, but over 99%% of its values are from 0 to 1; "

@@ -91,7 +91,9 @@ table 500 'r(3)' 'r(2)' >log.csv
 expect_exit 65 "the labels 1 and 2 are refused" "$MTPS" train short.yaml --run-dir classes
 check "  with the label to write" grep -q '"y > 1.5"' "$err"
 loss_in() { "$MTPS" config show "$1" 2>"$err" | awk '$1 == "loss:" { print $2 }'; }
-for case in 'bce rand()' 'mse r(5)' 'mse r(100)' 'log_mse int(exp(10*rand()))'; do
+table 500 'r(3)' 'r(100)' >log.csv
+same "a large amount keeps the loss of released short files" log_mse "$(loss_in short.yaml)"
+for case in 'bce rand()' 'mse r(5)' 'mse r(100)-50' 'log_mse int(exp(10*rand()))'; do
     table 500 'r(3)' "${case#* }" >log.csv
     draft --label y
     same "the label ${case#* } has one loss" "${case% *} ${case% *}" "$(loss_in draft.yaml) $(loss_in short.yaml)"

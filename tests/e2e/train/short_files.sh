@@ -14,7 +14,7 @@ cat >long.yaml <<'YAML'
 version: 2
 data: {train: log.csv, eval: 20%}
 features: [{name: user}, {name: item}, {name: tags, split: " ", pool: mean}, {name: price, bucketize: 32}]
-tasks: {click: {label: click}, play: {label: play, loss: mse, standardize: true}}
+tasks: {click: {label: click}, play: {label: play, loss: log_mse}}
 model: {type: ple, experts: {own: 1, shared: 2, levels: 2, layers: [64]}, towers: {layers: [32]}}
 cluster: {threads: 1}
 YAML
@@ -81,7 +81,7 @@ rows 2001 2600 | awk -F, -v OFS=, 'NR > 1 { $5 = NR % 3; $8 = NR % 2 } 1' >next.
 same "other rows would give other losses" "bce bce" "$(value_of loss short.yaml --set data.train=next.csv)"
 expect_exit 0 "a hot start on them" "$MTPS" train short.yaml --run-dir next --set data.train=next.csv \
     --set 'hot_start={from: runs/short, mode: all}'
-same "  keeps the losses and the buckets" "bce mse 32" "$(value_of loss next/config.yaml) $(value_of bucketize next/config.yaml)"
+same "  keeps the losses and the buckets" "bce log_mse 32" "$(value_of loss next/config.yaml) $(value_of bucketize next/config.yaml)"
 expect_exit 0 "a file without a version trains" "$MTPS" train long.yaml --set version= --run-dir old
 expect_exit 0 "a hot start adds plain columns to it" "$MTPS" train short.yaml --run-dir new --set hot_start.from=old
 same "  and reads values as before" as_written "$(value_of values new/config.yaml)"
