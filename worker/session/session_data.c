@@ -67,7 +67,7 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
 {
     struct session *s = arg;
     if (s->spec.net) transport_progress(s->spec.net, done);
-    if (!total || !leads(s)) return; /* the leader's share stands for all */
+    if (!total || !leads(s)) return;               /* the leader's share stands for all */
     if (done > total - total / 1000) done = total; /* it is a sum of estimates */
     char text[128], time[DURATION_SIZE], left[64] = "";
     double part = (double)done / (double)total,

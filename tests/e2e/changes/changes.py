@@ -133,9 +133,10 @@ hot("smaller dim, cut", CONVERTED, "table/item input/item", {"tables.item.dim": 
 hot("f32 after bf16", CARRIED, "", {"tables.default.dtype": "f32"}, {"tables.default.dtype": "bf16"})
 hot("expert added", CARRIED, "", {"model.experts.count": 3},
     {"model": {"type": "mmoe", "experts": {"count": 2, "layers": [16]}, "towers": {"layers": []}}} | MODE_ALL)
-hot("eviction by epoch", CARRIED, "", {}, {"tables.default.evict.each_epoch": True, "train.epochs": 2},
+hot("eviction by epoch", CARRIED, "", {"run.verbose": True},
+    {"tables.default.evict.each_epoch": True, "train.epochs": 2},
     says="trained rows begin each epoch")
-hot("task added under eviction by epoch", CARRIED, "", {"tasks.share": {"label": "share"}},
+hot("task added under eviction by epoch", CARRIED, "", {"tasks.share": {"label": "share"}, "run.verbose": True},
     {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch as loaded", **NEW_TASK)
 
 # ---- hot starts: counters ----

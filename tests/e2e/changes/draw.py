@@ -16,7 +16,7 @@ BASE = {
         # all_learnt: no test row is new to the model, so the run must say that its figures are not held out.
         # overfits: it repeats rows that it remembers, as in a second epoch, so a cold start may be better.
         # counters: it has the counters below, and their features.
-        # until, follows: it gets --until or --follow.
+        # until, follows, verbose: it gets --until, --follow or --verbose.
     },
     "version": 2,
     "cluster": {"threads": 1},

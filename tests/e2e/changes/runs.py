@@ -83,6 +83,8 @@ class Folder:
         options = ["--follow"] if run.get("follows") else []
         if "until" in run:
             options, code = ["--until", str(run["until"])], _PAUSED
+        if run.get("verbose"):
+            options.append("--verbose")
         return self.mtps("train", "-c", f"{name}.yaml", "--run-dir", name, "--json", *options, codes=[code])
 
     def digest(self, name):

@@ -79,7 +79,7 @@ expect_exit 0 "the first task changes them for all, also in a stored configurati
 
 # ---- other commands
 recall_of() { awk -v task="$1" '{ for (i = 1; i < NF; i++) if ($i == task && $(i + 3) == "recall@10") print $(i + 4) }'; }
-expect_exit 0 "early stopping watches a later task" train stopped --set data.valid.fraction=0.1 \
+MTPS_VERBOSE=1 expect_exit 0 "early stopping watches a later task" train stopped --set data.valid.fraction=0.1 \
     --set train.early_stop.task=cart --set 'train.eval_every=21 steps' --set train.early_stop.patience=100
 best=$(grep ' valid  ' "$err" | recall_of cart | sort -n | tail -n 1)
 expect_exit 0 "  its run is evaluated" "$MTPS" eval stopped --on valid
