@@ -241,6 +241,8 @@ struct list_cfg guess_interactions(struct guess *g);
 const char *guess_feature_name(struct guess *g, const struct guess_column *c);
 /* The name, made longer until no column has it. */
 const char *guess_free_name(struct guess *g, const char *name);
+/* Whether a feature can have this name. */
+bool guess_is_simple_name(const char *name);
 /* `features:` of the configuration, appended (guess_features.c). */
 void guess_features(struct guess *g, struct buffer *b);
 

@@ -84,6 +84,8 @@ static enum status settings_from(const struct scoring_args *a, const char *text,
     if (st == ST_OK && c->config) st = shape_set(now, shape_of(then), err);
     if (st == ST_OK && c->config) st = settings_check_paths(now, err);
     if (st == ST_OK) st = assemble_check(now, err);
+    /* The first training of data.holdout stores its blocks without their defaults. */
+    if (st == ST_OK && then->model.n_blocks) st = assemble_check(then, err);
     if (st == ST_OK) st = check_model(then, now, what, err);
     if (st == ST_OK && !a->calibrates) st = check_calibration_kept(c, then, now, what, err);
     if (st == ST_OK) st = lists_attach(then, lists, now, err);

@@ -14,6 +14,7 @@
 #include "data/feature/feature_uses.h"
 #include "data/feature/item_weights.h"
 #include "data/feature/values/values.h"
+#include "data/feature/vector_tables.h"
 
 enum { ID_TEXT = 64 };
 
@@ -193,6 +194,27 @@ static enum status text_key(const struct schema *s, size_t feature, struct text 
                "the id is not an integer from 0 to 2^64 - 1", f->name);
 }
 
+/* The key of the row's own vector, or without one that of its id. */
+static enum status brought_key(const struct schema *s, size_t feature, const struct raw_field *fields,
+                               struct feature_scratch *x, uint64_t *key, struct error *err)
+{
+    const struct table_cfg *cfg = s->tables[s->features[feature].table];
+    const struct schema_expr *e = &s->plan->features[feature].expr;
+    const struct text id = raw_field_first(&fields[e->inputs[e->n - 1]]);
+    float v[VECTOR_MAX_DIM];
+    char buf[ID_TEXT];
+    const enum status st = vector_of_sent_field(values_of(s), cfg, &fields[e->inputs[0]], v, err);
+    if (st != ST_OK)
+        x->bad_column = e->inputs[0];
+    else if (!vector_is_missing(v, cfg->dim))
+        *key = vector_feature_key(v, cfg->dim);
+    else if (id.s)
+        return text_key(s, feature, values_id_by(values_of(s), id, buf), x, key, err);
+    else
+        *key = feature_missing_key();
+    return st;
+}
+
 static enum status any_id(const struct schema *s, size_t feature,
                           const struct raw_field *fields, struct feature_scratch *x,
                           uint64_t *key, struct error *err)
@@ -205,6 +227,8 @@ static enum status any_id(const struct schema *s, size_t feature,
         *key = hash_pair(a, b);
         return ST_OK;
     }
+    if (s->features[feature].cfg->column && vector_feature_is_brought(s, feature))
+        return brought_key(s, feature, fields, x, key, err);
     char buf[ID_TEXT];
     struct text t;
     TRY(feature_text(s, feature, fields, x, buf, &t, err));

@@ -670,6 +670,23 @@ static enum status check_scores(struct schema *s, struct error *err)
     return ST_OK;
 }
 
+/* Lets a vector feature read the rows' own column of vectors. The expression tells readers and the cache
+ * its inputs, and feature_id() computes the key. The items of a catalogue have no such column. */
+static enum status read_brought_vectors(struct schema *s, size_t feature, struct error *err)
+{
+    const struct schema_feature *f = &s->features[feature];
+    struct feature_plan *p = &s->plan->features[feature];
+    if (!vector_feature_is(s, feature) || s->settings->retrieve || known_index(s->plan, f->name) == SIZE_MAX ||
+        schema_owner(s->plan, f->name) >= 0 || strchr(f->name, '`') || strchr(f->cfg->column, '`'))
+        return ST_OK;
+    struct text_cfg text = s->tables[f->table]->vectors;
+    text.text = arena_printf(s->arena, "concat(`%s`, `%s`)", f->name, f->cfg->column);
+    if (!text.text) return no_memory(err);
+    p->from = FROM_EXPR;
+    p->owner = -1;
+    return parse(s, &text, NULL, &p->expr, err);
+}
+
 static enum status build_features(struct schema *s, enum purpose purpose, struct error *err)
 {
     TRY(expand(s, purpose, err));
@@ -677,6 +694,7 @@ static enum status build_features(struct schema *s, enum purpose purpose, struct
     TRY(build_tables(s, err));
     TRY(place_features(s, err));
     if (purpose == FOR_TRAINING) TRY(vector_tables_check(s, err));
+    for (size_t f = 0; purpose != FOR_TRAINING && f < s->n_features; f++) TRY(read_brought_vectors(s, f, err));
     return schema_link_features(s, err);
 }
 

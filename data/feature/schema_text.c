@@ -8,6 +8,7 @@
 #include "common/math/target.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/schema_plan.h"
+#include "data/feature/vector_tables.h"
 
 /* Texts carry their length, so that no text can look like two. */
 static void put_text(struct buffer *w, const char *key, const char *text)
@@ -43,7 +44,9 @@ static void put_features(struct buffer *w, const struct schema *s)
         const struct feature_cfg *c = f->cfg;
         buffer_printf(w, "feature kind=%d", (int)f->kind);
         put_text(w, "name", f->name);
-        if (p->from == FROM_EXPR)
+        if (vector_feature_is_brought(s, i))
+            put_text(w, "own_vector_or_id", c->column);
+        else if (p->from == FROM_EXPR)
             put_text(w, "expr", c->expr.text);
         else if (p->from == FROM_CROSS)
             buffer_printf(w, " cross=%zu,%zu", p->cross[0], p->cross[1]);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/bfloat16.h"
+#include "common/base/hash.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
@@ -171,8 +172,9 @@ static enum status bad_element(const struct table_cfg *cfg, size_t number,
                       "compute this vector again, or leave the whole cell empty");
 }
 
-enum status vector_of_field(const struct values_cfg *values, const struct table_cfg *cfg,
-                            const struct raw_field *field, float *v, struct error *err)
+static enum status read_field(const struct values_cfg *values,
+                              const struct table_cfg *cfg, const struct raw_field *field,
+                              bool allows_missing, float *v, struct error *err)
 {
     size_t n = 0;
     if (field->n && field->typed) {
@@ -183,7 +185,7 @@ enum status vector_of_field(const struct values_cfg *values, const struct table_
         if (read.result != VALUES_OK) return bad_element(cfg, read.n, read.element, err);
         n = read.n;
     }
-    if (!n) memset(v, 0, cfg->dim * sizeof *v);
+    for (size_t i = 0; !n && i < cfg->dim; i++) v[i] = allows_missing ? NAN : 0;
     if (n && n != cfg->dim) {
         error_set(err, ST_DATA,
                   "%s: the vector has %zu number%s, but tables.%s.dim is %zu",
@@ -193,9 +195,63 @@ enum status vector_of_field(const struct values_cfg *values, const struct table_
                           "train a model with that dim");
     }
     for (size_t i = 0; i < n; i++) {
-        if (!isfinite(v[i]))
+        if (isinf(v[i]) || (isnan(v[i]) && !allows_missing))
             return bad_element(cfg, i + 1, raw_text_of("NaN, infinite or empty"), err);
         v[i] += 0.0f; /* not every format keeps the sign of a zero */
     }
     return ST_OK;
+}
+
+enum status vector_of_field(const struct values_cfg *values, const struct table_cfg *cfg,
+                            const struct raw_field *field, float *v, struct error *err)
+{
+    return read_field(values, cfg, field, false, v, err);
+}
+
+/* ---- vectors that come with a scored row ---- */
+
+bool vector_feature_is(const struct schema *s, size_t feature)
+{
+    const struct schema_feature *f = &s->features[feature];
+    return f->cfg->column && vector_table_is_read_by(s, f) && !f->multi &&
+           !strcmp(f->name, s->tables[f->table]->vectors.text);
+}
+
+bool vector_feature_is_brought(const struct schema *s, size_t feature)
+{
+    return s->plan->features[feature].from == FROM_EXPR && vector_feature_is(s, feature);
+}
+
+bool vector_table_is_brought(const struct schema *s, size_t table)
+{
+    for (size_t f = 0; f < s->n_features; f++)
+        if (s->features[f].table == table && vector_feature_is_brought(s, f)) return true;
+    return false;
+}
+
+uint64_t vector_feature_key(const float *v, size_t dim)
+{
+    return hash_bytes(v, dim * sizeof *v, VECTOR_MEAN_KEY);
+}
+
+enum status vector_of_sent_field(const struct values_cfg *values,
+                                 const struct table_cfg *cfg,
+                                 const struct raw_field *field, float *v,
+                                 struct error *err)
+{
+    return read_field(values, cfg, field, true, v, err);
+}
+
+bool vector_is_missing(const float *v, size_t dim)
+{
+    for (size_t i = 0; i < dim; i++)
+        if (!isnan(v[i])) return false;
+    return true;
+}
+
+void vector_sent_to_row(const struct table_cfg *cfg, const float *mean, float *v)
+{
+    for (size_t i = 0; i < cfg->dim; i++)
+        if (isnan(v[i])) v[i] = mean[i];
+    vector_to_row(cfg, mean, v);
 }

@@ -14,6 +14,7 @@
 #include "model/net.h"
 #include "serve/export/onnx/onnx.h"
 #include "serve/infer/lookup.h"
+#include "serve/infer/sent_vectors.h"
 
 static const char *kind_name(const struct schema_feature *f)
 {
@@ -179,9 +180,15 @@ static void put_onnx_input(struct buffer *b, const struct export *e, const struc
     const struct schema_feature *f = &e->schema->features[i];
     bool tables = export_onnx_has_tables(e), number = e->schema->plan->features[i].store == STORE_NUMBER;
     size_t table = m->model->inputs[input].table;
+    const bool is_vector = sent_vectors_takes_numbers(m, i) && input == m->kinds->deep_input[i];
+    const bool shares_keys = tables && sent_vectors_key_feature(m, i) != i;
+    if (shares_keys && !is_vector) return;
     buffer_puts(b, "| ");
     export_put_cell(b, f->kind == FEATURE_ID && !number && !tables ? m->model->inputs[input].name : f->name);
-    if (number) {
+    if (is_vector) {
+        buffer_printf(b, " | float [batch, %zu] | the vector as in the side table; NaN means missing%s |\n", f->width,
+                      shares_keys ? ", and a row of NaN takes the stored vector" : "");
+    } else if (number) {
         buffer_printf(b, " | float [batch, %zu] | raw values, before transforms; NaN means missing |\n",
                          f->kind == FEATURE_ID ? 1 : f->width);
     } else if (f->kind == FEATURE_ONE_HOT) {

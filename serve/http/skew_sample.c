@@ -126,7 +126,7 @@ static void count_feature(void *sampler, size_t feature, const uint64_t *keys, s
     struct skew_sampler *s = sampler;
     const struct mtps_model *m = s->model;
     const struct schema_feature *f = &m->schema->features[feature];
-    if (m->features[feature].kind == MTPS_FEATURE_NUMBERS) {
+    if (m->schema->plan->features[feature].store == STORE_NUMBER) {
         s->n_values += m->features[feature].width;
         skew_add_number(&s->request, feature, numbers[0], s->weight);
         return;

@@ -5,6 +5,7 @@
 #include "common/kinds/loss.h"
 #include "data/feature/item_weights.h"
 #include "serve/infer/chunk.h"
+#include "serve/infer/sent_vectors.h"
 
 /* Rows [first, first + n) of the caller's batch, which become those of the empty chunk. A
  * fault cuts n to the rows before it; what is kept is the first row's that has one. */
@@ -109,8 +110,23 @@ static void copy_ids(struct chunk_ids *ids, bool many, const struct mtps_column 
     }
 }
 
+/* The rows have their keys already, unless no other feature has these. */
+static void copy_vectors(struct chunk *to, size_t feature, const struct mtps_column *c, struct rows_of_keys *k)
+{
+    const struct schema_feature *f = &to->model->schema->features[feature];
+    struct chunk_ids *ids = &to->ids[f->place];
+    for (; ids->n < k->n; ids->n++) {
+        ids->off[ids->n] = (uint32_t)ids->n;
+        ids->keys[ids->n] = feature_missing_key();
+    }
+    for (size_t r = 0; r < k->n; r++) {
+        enum status st = sent_vectors_take_numbers(to, feature, r, c->numbers + (k->first + r) * f->width, k->err);
+        if (st != ST_OK) fault(k, r, st);
+    }
+}
+
 /* NaN is a missing value, so only infinity is refused. An id feature that takes numbers is
- * bucketized, and gets one key for each row. */
+ * bucketized or a vector feature, and gets one key for each row. */
 static void copy_numbers(struct chunk *to, size_t feature, const struct mtps_column *c, struct rows_of_keys *k)
 {
     const struct schema_feature *f = &to->model->schema->features[feature];
@@ -124,19 +140,19 @@ static void copy_numbers(struct chunk *to, size_t feature, const struct mtps_col
             if (isinf(c->numbers[(k->first + r) * width + j]))
                 fault(k, r, error_set(k->err, ST_DATA, "%s: a number is not finite", f->name));
     if (f->kind == FEATURE_ID && !has_room(&to->ids[f->place], k->n, k)) return;
+    if (f->kind == FEATURE_ID && !f->cfg->bucketize) {
+        copy_vectors(to, feature, c, k);
+        return;
+    }
     for (size_t r = 0; r < k->n; r++) {
         if (f->kind == FEATURE_ID) to->ids[f->place].off[r] = (uint32_t)r;
         chunk_put_numbers(to, feature, r, c->numbers + (k->first + r) * width);
     }
 }
 
-static void copy_feature(struct chunk *to, size_t i, const struct mtps_column *c, struct rows_of_keys *k)
+static void copy_keys(struct chunk *to, size_t i, const struct mtps_column *c, struct rows_of_keys *k)
 {
     const struct schema_feature *f = &to->model->schema->features[i];
-    if (to->model->features[i].kind == MTPS_FEATURE_NUMBERS) {
-        copy_numbers(to, i, c, k);
-        return;
-    }
     check_keys(f, c, k);
     if (f->weighted) check_weights(f, c, k);
     if (!k->n) return;
@@ -145,6 +161,14 @@ static void copy_feature(struct chunk *to, size_t i, const struct mtps_column *c
     else
         copy_ids(&to->ids[f->place], f->multi, c, k);
     if (f->weighted && k->n) copy_weights(&to->ids[f->place], f->pool, c, k);
+}
+
+static void copy_feature(struct chunk *to, size_t i, const struct mtps_column *columns, struct rows_of_keys *k)
+{
+    const size_t with_keys = sent_vectors_key_feature(to->model, i);
+    const bool takes_numbers = to->model->features[i].kind == MTPS_FEATURE_NUMBERS;
+    if (!takes_numbers || with_keys != i) copy_keys(to, i, &columns[with_keys], k);
+    if (takes_numbers) copy_numbers(to, i, &columns[i], k);
 }
 
 /* As of raw values: one that is missing, or not above 0, is 0. */
@@ -168,7 +192,7 @@ enum status chunk_fill_keys(struct chunk *to, const struct mtps_column *columns,
 {
     struct rows_of_keys k = {first, n, err, ST_OK};
     copy_durations(to, durations, &k);
-    for (size_t i = 0; i < to->model->schema->n_features; i++) copy_feature(to, i, &columns[i], &k);
+    for (size_t i = 0; i < to->model->schema->n_features; i++) copy_feature(to, i, columns, &k);
     to->n_rows = k.n;
     return k.st;
 }

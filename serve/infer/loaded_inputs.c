@@ -11,6 +11,7 @@
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
 #include "serve/infer/loaded_sides.h"
+#include "serve/infer/sent_vectors.h"
 
 /* ---- columns ---- */
 
@@ -394,7 +395,12 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins * JOIN_MAX_KEYS + 1, sizeof *m->inputs.v);
     if (!m->inputs.columns || !m->inputs.v) return loaded_no_memory(err);
     for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].input = m->inputs.columns[c].sent = SIZE_MAX;
-    for (size_t i = 0; i < m->schema->n_features; i++) use_feature(m, i);
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        use_feature(m, i);
+        /* Like a side table's other columns, the vector is listed unless the bundle has the joins. */
+        if (sent_vectors_takes_numbers(m, i) && !m->inputs.joins)
+            m->inputs.columns[m->inputs.vector_of[i]].input = input_of(m, m->schema->features[i].name);
+    }
     for (size_t c = 0; c < p->n_columns; c++)
         if (m->inputs.columns[c].counter) loaded_history_counter(&m->history, p->columns[c].name)->is_feature = true;
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
@@ -475,6 +481,8 @@ enum status loaded_list_features(struct mtps_model *m, struct error *err)
                                                .width = p->store == STORE_NUMBER ? p->width : 0,
                                                .key = key_kind(f, p),
                                                .is_weighted = f->weighted};
+        if (sent_vectors_takes_numbers(m, i))
+            m->features[i] = (struct mtps_feature){.name = f->name, .kind = MTPS_FEATURE_NUMBERS, .width = f->width};
     }
     return ST_OK;
 }

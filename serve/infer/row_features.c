@@ -103,7 +103,9 @@ static enum status see_feature(struct row_parser *s, size_t i, row_see *see, voi
     switch (schema->plan->features[i].store) {
     case STORE_SINGLE:
         TRY(feature_id(schema, i, s->fields, s->scratch, &key, err));
-        see(arg, i, &key, 1, NULL);
+        if (s->model->features[i].width)
+            TRY(sent_vectors_show(s->model, i, s->fields, key, s->numbers, err));
+        see(arg, i, &key, 1, s->model->features[i].width ? s->numbers : NULL);
         break;
     case STORE_MULTI:
         TRY(feature_ids(schema, i, s->fields, s->scratch, &s->list, err));

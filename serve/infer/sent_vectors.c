@@ -1,6 +1,7 @@
 /* Sent vectors become rows by the same functions as those of a side table. */
 #include "serve/infer/sent_vectors.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "data/feature/vector_tables.h"
@@ -49,24 +50,143 @@ void sent_vectors_mark_items(struct mtps_model *m)
     }
 }
 
+bool sent_vectors_is_stored(const struct mtps_model *m, size_t input)
+{
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+        if (m->inputs.columns[c].is_only_sent && m->inputs.columns[c].sent == input)
+            return true;
+    return false;
+}
+
+static const struct table_cfg *table_of(const struct mtps_model *m, size_t feature)
+{
+    return m->schema->tables[m->schema->features[feature].table];
+}
+
+static enum status copy_row(const struct mtps_model *m, size_t feature, uint64_t key,
+                            float *row, struct error *err)
+{
+    size_t place;
+    const struct lookup_request r = {loaded_embeddings(m, feature), &key, 1, &place};
+    TRY(pieces_report(lookup_places(&r, 1), err));
+    memmove(row, lookup_row(r.table, key, place, row), r.table->dim * sizeof *row);
+    return ST_OK;
+}
+
+enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float *mean,
+                              struct error *err)
+{
+    return copy_row(m, feature, VECTOR_MEAN_KEY, mean, err);
+}
+
+/* The row's place in `sent` has the vector as it was written. */
+static enum status use_sent(struct chunk *to, size_t feature, size_t row,
+                            struct error *err)
+{
+    const struct table_cfg *cfg = table_of(to->model, feature);
+    struct chunk_ids *ids = &to->ids[to->model->schema->features[feature].place];
+    float *vector = ids->sent + row * cfg->dim, *mean = ids->sent + CHUNK_ROWS * cfg->dim;
+    if (vector_is_missing(vector, cfg->dim)) return ST_OK;
+    TRY(sent_vectors_mean(to->model, feature, mean, err));
+    vector_sent_to_row(cfg, mean, vector);
+    if (!ids->has_sent) memset(ids->is_sent, 0, CHUNK_ROWS * sizeof *ids->is_sent);
+    ids->has_sent = ids->is_sent[row] = true;
+    return ST_OK;
+}
+
 enum status sent_vectors_take(struct chunk *to, size_t feature, size_t row,
                               const struct raw_field *fields, struct error *err)
 {
     const struct mtps_model *m = to->model;
-    const struct schema_feature *f = &m->schema->features[feature];
-    const struct table_cfg *cfg = m->schema->tables[f->table];
+    const struct table_cfg *cfg = table_of(m, feature);
     const struct raw_field *field = &fields[m->inputs.vector_of[feature]];
-    struct chunk_ids *ids = &to->ids[f->place];
+    struct chunk_ids *ids = &to->ids[m->schema->features[feature].place];
     if (ids->has_sent) ids->is_sent[row] = false;
     if (!field->n) return ST_OK;
-    float *vector = ids->sent + row * cfg->dim, *room = ids->sent + CHUNK_ROWS * cfg->dim;
-    TRY(vector_of_field(&m->settings->data.values, cfg, field, vector, err));
-    size_t place;
-    const struct lookup_request mean = {loaded_embeddings(m, feature),
-                                        &(const uint64_t){VECTOR_MEAN_KEY}, 1, &place};
-    TRY(pieces_report(lookup_places(&mean, 1), err));
-    vector_to_row(cfg, lookup_row(mean.table, VECTOR_MEAN_KEY, place, room), vector);
-    if (!ids->has_sent) memset(ids->is_sent, 0, CHUNK_ROWS * sizeof *ids->is_sent);
-    ids->has_sent = ids->is_sent[row] = true;
+    TRY(vector_of_sent_field(&m->settings->data.values, cfg, field,
+                             ids->sent + row * cfg->dim, err));
+    return use_sent(to, feature, row, err);
+}
+
+/* ---- prepared keys and ONNX ---- */
+
+static bool same_text(const char *a, const char *b)
+{
+    return a && b ? !strcmp(a, b) : a == b;
+}
+
+static bool is_used_as_id(const struct mtps_model *m, size_t feature)
+{
+    return m->kinds->wide[feature] ||
+           same_text(m->settings->calibration.by.text, m->schema->features[feature].name);
+}
+
+bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature)
+{
+    return m->inputs.vector_of[feature] != SIZE_MAX &&
+           vector_feature_is(m->schema, feature) &&
+           (!is_used_as_id(m, feature) ||
+            sent_vectors_key_feature(m, feature) != feature);
+}
+
+static bool have_same_keys(const struct schema *s, size_t a, size_t b)
+{
+    const struct feature_plan *p = &s->plan->features[a], *q = &s->plan->features[b];
+    const struct feature_cfg *x = s->features[a].cfg, *y = s->features[b].cfg;
+    return p->from == FROM_COLUMN && q->from == FROM_COLUMN && p->column == q->column &&
+           p->store == q->store && x->key == y->key && x->max_len == y->max_len &&
+           x->keep == y->keep && same_text(x->split, y->split) &&
+           same_text(x->weight_split, y->weight_split);
+}
+
+size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature)
+{
+    const struct schema *s = m->schema;
+    if (!vector_table_is_read_by(s, &s->features[feature])) return feature;
+    for (size_t f = 0; f < s->n_features; f++)
+        if (have_same_keys(s, feature, f) && m->kinds->deep[f] &&
+            !vector_table_is_read_by(s, &s->features[f]))
+            return f;
+    return feature;
+}
+
+/* Centring has lost the vector's distance from the mean. Any distance gives the same row, and one
+ * that exceeds the mean's length keeps the row's digits. */
+static enum status restore(const struct mtps_model *m, size_t feature, uint64_t key,
+                           float *v, struct error *err)
+{
+    const struct table_cfg *cfg = table_of(m, feature);
+    float mean[VECTOR_MAX_DIM], distance = 1;
+    TRY(copy_row(m, feature, key, v, err));
+    if (!cfg->center || vector_is_zero(v, cfg->dim)) return ST_OK;
+    TRY(sent_vectors_mean(m, feature, mean, err));
+    for (size_t i = 0; i < cfg->dim; i++) distance += fabsf(mean[i]);
+    for (size_t i = 0; i < cfg->dim; i++) v[i] = mean[i] + distance * v[i];
     return ST_OK;
+}
+
+enum status sent_vectors_show(const struct mtps_model *m, size_t feature,
+                              const struct raw_field *fields, uint64_t key,
+                              float *numbers, struct error *err)
+{
+    const struct table_cfg *cfg = table_of(m, feature);
+    TRY(vector_of_sent_field(&m->settings->data.values, cfg,
+                             &fields[m->inputs.vector_of[feature]], numbers, err));
+    return vector_is_missing(numbers, cfg->dim) ? restore(m, feature, key, numbers, err)
+                                                : ST_OK;
+}
+
+enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t row,
+                                      const float *numbers, struct error *err)
+{
+    const struct schema_feature *f = &to->model->schema->features[feature];
+    const struct chunk_ids *ids = &to->ids[f->place];
+    float *vector = ids->sent + row * f->width;
+    size_t n_same = 0;
+    /* A restored vector gets the very bits of the stored row. */
+    TRY(restore(to->model, feature, ids->keys[row], vector, err));
+    while (n_same < f->width && vector[n_same] == numbers[n_same]) n_same++;
+    if (n_same == f->width) return ST_OK;
+    memcpy(vector, numbers, f->width * sizeof *vector);
+    return use_sent(to, feature, row, err);
 }

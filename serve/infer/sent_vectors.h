@@ -11,9 +11,30 @@
 enum status sent_vectors_add_columns(struct mtps_model *m, struct error *err) MUST_USE;
 /* Once the catalogue is linked, marks the vectors of its items as inputs of the item. */
 void sent_vectors_mark_items(struct mtps_model *m);
+/* Whether this input only replaces the bundle's vectors, so that rows may lack it. */
+bool sent_vectors_is_stored(const struct mtps_model *m, size_t input);
 
 /* Gives the feature the vector among a row's fields, if there is one. ST_DATA for a bad one. */
 enum status sent_vectors_take(struct chunk *to, size_t feature, size_t row,
                               const struct raw_field *fields, struct error *err) MUST_USE;
+/* Writes the mean[dim] of the feature's table. */
+enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float *mean,
+                              struct error *err) MUST_USE;
+
+/* ---- prepared keys and ONNX ---- */
+
+/* Whether these take the vector itself for this feature, as for a dense one. */
+bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
+/* The feature whose keys stand for this one's. A table of vectors needs no keys of its own if a
+ * trained table is looked up by the same ones. Otherwise it is the feature itself. */
+size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature);
+
+/* Writes numbers[dim] for a row: the vector that it sends, or else one that gives the row of its key. */
+enum status sent_vectors_show(const struct mtps_model *m, size_t feature,
+                              const struct raw_field *fields, uint64_t key,
+                              float *numbers, struct error *err) MUST_USE;
+/* Gives such numbers to a row of the chunk that has its key already. */
+enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t row,
+                                      const float *numbers, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
 /* Shows the features of a row. Texts, keys and numbers come from the functions that scoring uses,
  * so what is shown is what is scored. */
+#include "data/feature/vector_tables.h"
 #include "serve/infer/shown.h"
 
 #include <math.h>
@@ -109,13 +110,12 @@ static enum status show_list(const struct showing *s, size_t feature,
     return ST_OK;
 }
 
+/* Shows those that the parser holds. */
 static enum status show_numbers(const struct showing *s, size_t feature,
                                 struct mtps_shown *out)
 {
     size_t width = s->model->features[feature].width;
     const float *numbers = s->parser->numbers;
-    TRY(feature_numbers(s->model->schema, feature, s->parser->fields, s->parser->scratch,
-                        s->parser->numbers, s->err));
     struct mtps_value *items = arena_take(s->arena, width, sizeof *items);
     if (!items) return no_memory(s);
     *out = (struct mtps_shown){.is_missing = true};
@@ -128,16 +128,32 @@ static enum status show_numbers(const struct showing *s, size_t feature,
     return ST_OK;
 }
 
+/* A vector feature shows the vector that was sent, or else the id that it looks up. */
+static enum status show_vector(const struct showing *s, size_t feature,
+                               struct mtps_shown *out)
+{
+    const struct mtps_model *m = s->model;
+    const struct table_cfg *cfg = m->schema->tables[m->schema->features[feature].table];
+    TRY(vector_of_sent_field(&m->settings->data.values, cfg,
+                             &s->parser->fields[m->inputs.vector_of[feature]],
+                             s->parser->numbers, s->err));
+    return (vector_is_missing(s->parser->numbers, cfg->dim) ? show_id : show_numbers)(
+        s, feature, out);
+}
+
 static enum status show(const struct showing *s, size_t feature, struct mtps_shown *out)
 {
     switch (s->model->schema->plan->features[feature].store) {
     case STORE_SINGLE:
-        return show_id(s, feature, out);
+        return (s->model->features[feature].width ? show_vector : show_id)(s, feature,
+                                                                           out);
     case STORE_MULTI:
         return show_list(s, feature, out);
     case STORE_ONE_HOT:
         return show_level(s, feature, out);
     case STORE_NUMBER:
+        TRY(feature_numbers(s->model->schema, feature, s->parser->fields,
+                            s->parser->scratch, s->parser->numbers, s->err));
         return show_numbers(s, feature, out);
     }
     return ST_OK;

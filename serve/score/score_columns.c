@@ -10,6 +10,7 @@
 #include "data/feature/vector_tables.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
+#include "serve/infer/sent_vectors.h"
 
 /* ---- the files ---- */
 
@@ -94,7 +95,7 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
     size_t there = 0;
     for (size_t i = 0; i < m->inputs.n; i++) {
         bool have =
-            score_columns_have(c, m->inputs.v[i].name) || !score_columns_need(c, i);
+            score_columns_have(c, m->inputs.v[i].name) || !score_columns_need(c, i) || sent_vectors_is_stored(m, i);
         there += have;
         if (!have && !absent) absent = m->inputs.v[i].name;
     }
@@ -184,7 +185,7 @@ enum status score_columns_check(const struct score_columns *c, const struct scor
     const struct mtps_model *m = spec->model;
     if (source_is_sparse(spec->settings->data.train.format)) return ST_OK; /* any name may come */
     for (size_t i = 0; i < m->inputs.n; i++)
-        if (score_columns_need(c, i) && !score_columns_have(c, m->inputs.v[i].name))
+        if (score_columns_need(c, i) && !sent_vectors_is_stored(m, i) && !score_columns_have(c, m->inputs.v[i].name))
             return lacks(c, m->inputs.v[i].name, err);
     return ST_OK;
 }

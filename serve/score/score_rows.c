@@ -16,6 +16,7 @@
 #include "data/counters/warnings.h"
 #include "data/feature/vector_tables.h"
 #include "data/raw/join/join_warnings.h"
+#include "serve/infer/sent_vectors.h"
 #include "serve/score/score_columns.h"
 #include "serve/score/score_warnings.h"
 #include "serve/infer/recommend/sides.h"
@@ -167,6 +168,7 @@ static bool is_sent(const struct row_scoring *s, size_t place)
     const struct user_list *lists = s->model->catalogue.lists;
     const bool is_vector = vector_tables_use_column(s->model->settings, name);
     if ((s->spec->vectors || is_vector) && is_own_column(s, name)) return true;
+    if (sent_vectors_is_stored(s->model, place)) return false;
     for (size_t i = 0; i < s->model->catalogue.n_lists; i++)
         if (lists[i].is_unscored && s->model->inputs.columns[lists[i].column].sent == place) return false;
     if (!score_columns_need(&s->files, place)) return place < s->model->inputs.n && can_be_joined(s, name);

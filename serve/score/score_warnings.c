@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "data/feature/values/values.h"
 #include "data/feature/vector_tables.h"
+#include "serve/infer/sent_vectors.h"
 
 enum {
     MIN_COUNT = 20,    /* fewer rows or ids are too small a sample */
@@ -76,7 +77,7 @@ void score_warnings_log(const struct score_warnings *w, const char *what)
     const struct schema *schema = w->model->schema;
     if (w->rows >= MIN_COUNT)
         for (size_t i = 0; i < w->model->inputs.n; i++)
-            if (!w->filled[i])
+            if (!w->filled[i] && !sent_vectors_is_stored(w->model, i))
                 log_line(LOG_WARN, "data", "%s: column %s is empty in all %llu rows",
                          what, w->model->inputs.v[i].name, (unsigned long long)w->rows);
     for (size_t i = 0; i < schema->n_ids; i++) {

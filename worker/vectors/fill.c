@@ -11,6 +11,7 @@
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 #include "worker/client/client_vectors.h"
+#include "worker/vectors/brought.h"
 #include "worker/vectors/coverage.h"
 
 #define KEEPS_OWN "the trained model scores with its own vectors, so new ids have none"
@@ -159,6 +160,35 @@ static enum status put_and_log(const struct vector_fill *fill, struct error *err
     return ST_OK;
 }
 
+static enum status warn_of_own_column(const struct session *s, const char *name,
+                                      const struct source_cfg *source, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    struct raw_columns columns;
+    if (!source->files.n) return ST_OK;
+    TRY(raw_columns_read(&settings->data, source, &columns, err));
+    for (size_t i = 0; i < columns.n; i++)
+        if (columns.owner[i] < 0 &&
+            vector_tables_use_column(settings, columns.names[i]) &&
+            schema_owner(s->schema->plan, columns.names[i]) >= 0)
+            log_line(
+                LOG_WARN, "data",
+                "%s has its own column %s, but this command uses the side table's vectors; "
+                "to test with the rows' own, give these files to `mtps eval`",
+                name, columns.names[i]);
+    raw_columns_close(&columns);
+    return ST_OK;
+}
+
+/* All data sets of a session have one schema, which is usually that of the training files. */
+static enum status warn_of_test_vectors(const struct session *s, struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    if (!(s->train || s->valid) || !vector_tables_exist(s->schema)) return ST_OK;
+    if (s->valid) TRY(warn_of_own_column(s, "data.valid", &data->valid.source, err));
+    return s->eval ? warn_of_own_column(s, "data.eval", &data->eval, err) : ST_OK;
+}
+
 enum status vectors_start(const struct session *s, struct client *client,
                           struct error *err)
 {
@@ -168,6 +198,7 @@ enum status vectors_start(const struct session *s, struct client *client,
         fill.files = &data->joins[fill.join];
         if (vector_tables_use_join(s->schema, fill.join)) TRY(put_and_log(&fill, err));
     }
+    TRY(warn_of_test_vectors(s, err));
     return vectors_log_coverage(s, client, s->train, err);
 }
 
@@ -195,7 +226,7 @@ static enum status add_newer(const struct session *s, struct client *client,
     return ST_OK;
 }
 
-/* Warns of each vector column that no side table supplies. A column of the scored files hides a
+/* Warns of each vector column that the run cannot read. A column of the scored files hides a
  * side table's column of the same name. Returns whether that explains all these columns. */
 static bool warn_of_hidden(const struct schema *schema)
 {
@@ -209,12 +240,13 @@ static bool warn_of_hidden(const struct schema *schema)
             some_gone = true;
             continue;
         }
+        some_hidden = true;
+        if (vector_table_is_brought(schema, t)) continue;
         log_line(
             LOG_WARN, "data",
-            "a run takes the vectors of the column %s only from its side table; "
+            "this run takes the vectors of the column %s only from its side table; "
             "to score rows that bring their own, export a bundle and score with that",
             column);
-        some_hidden = true;
     }
     return some_hidden && !some_gone;
 }
@@ -241,5 +273,8 @@ enum status vectors_refresh(const struct session *s, struct client *client,
     if (trained && trained->n_tables == s->schema->n_tables) view.schema = trained;
     const enum status st = add_newer(&view, client, ckpt, err);
     schema_destroy(trained);
-    return st == ST_OK ? vectors_log_coverage(s, client, s->eval, err) : st;
+    TRY(st);
+    TRY(warn_of_test_vectors(s, err));
+    TRY(vectors_put_brought(s, client, err));
+    return vectors_log_coverage(s, client, s->eval, err);
 }

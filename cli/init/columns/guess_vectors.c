@@ -23,6 +23,7 @@ static const double MOST_UNLISTED = 0.02;
 struct width_vote {
     size_t width, lead, cells;
     size_t abridged; /* cells with "..." among their numbers */
+    size_t binary;   /* cells that may be the bytes of an array */
 };
 
 struct inspection {
@@ -42,6 +43,15 @@ static bool is_quantised(const float *v, size_t n)
         if (v[i] < 0) negative = v[i];
     }
     return has_several;
+}
+
+/* Readers write a binary cell with \xNN for most bytes. A hash as an id has at most 64 of them. */
+static bool is_long_binary(struct text cell)
+{
+    size_t escapes = 0;
+    for (size_t i = 1; i < cell.n; i++)
+        escapes += cell.s[i - 1] == '\\' && cell.s[i] == 'x';
+    return cell.n > 3 * escapes + 64 && 8 * escapes > cell.n;
 }
 
 static enum status add_votes(void *inspection, const struct raw_row *row,
@@ -65,6 +75,7 @@ static enum status add_votes(void *inspection, const struct raw_row *row,
             width = v.n;
         if (!vote->lead) vote->width = width;
         vote->lead = width == vote->width ? vote->lead + 1 : vote->lead - 1;
+        vote->binary += is_long_binary(cell);
         vote->cells++;
     }
     return ST_OK;
@@ -111,6 +122,47 @@ static bool suits_table(const struct vector_survey *s)
     return false;
 }
 
+static void warn_of_form(const char *column, const struct width_vote *vote)
+{
+    if (2 * vote->abridged > vote->cells)
+        log_line(
+            LOG_WARN, "init",
+            "the vectors in '%s' have \"...\" in place of most numbers, as NumPy prints long arrays; "
+            "save them as Parquet or with tolist(), and draft again",
+            column);
+    if (2 * vote->binary > vote->cells)
+        log_line(
+            LOG_WARN, "init",
+            "'%s' holds raw bytes, which are not read as numbers; "
+            "if they are vectors, save them as lists, as with numpy.frombuffer(cell, 'float32'), and draft again",
+            column);
+}
+
+static struct text without_number(const char *name)
+{
+    size_t n = strlen(name);
+    while (n && name[n - 1] >= '0' && name[n - 1] <= '9') n--;
+    return (struct text){name, n};
+}
+
+/* Columns of fractions such as emb_0 to emb_383 are probably the elements of one vector. */
+static void warn_of_numbered(const char *const *names, const struct inspection *s)
+{
+    enum { LEAST_COLUMNS = 16 };
+    for (size_t first = 0, end = 0; first < s->n; first = end) {
+        size_t n_fractions = 0;
+        while (end < s->n &&
+               raw_text_equal(without_number(names[first]), without_number(names[end])))
+            n_fractions += s->votes[end++].width == 1;
+        if (n_fractions < LEAST_COLUMNS) continue;
+        log_line(
+            LOG_WARN, "init",
+            "the %zu columns '%s' to '%s' are taken for separate numbers; "
+            "if they are one embedding, save them as one column of lists and draft again, which gives a table of vectors",
+            end - first, names[first], names[end - 1]);
+    }
+}
+
 static enum status inspect(struct guess *g, const struct guess_request *q,
                            const struct raw_columns *known, size_t join,
                            struct error *err)
@@ -134,13 +186,9 @@ static enum status inspect(struct guess *g, const struct guess_request *q,
                                 .takes_first_rows = true,
                                 .skips_bad_files = true};
     TRY(collect_votes(&table, &sample, err));
+    warn_of_numbered(names, &s);
     for (size_t i = s.n; i-- > 0;) {
-        if (2 * s.votes[i].abridged > s.votes[i].cells)
-            log_line(
-                LOG_WARN, "init",
-                "the vectors in '%s' have \"...\" in place of most numbers, as NumPy prints long arrays; "
-                "save them as Parquet or with tolist(), and draft again",
-                names[i]);
+        warn_of_form(names[i], &s.votes[i]);
         if (s.votes[i].width < LEAST_WIDTH || 2 * s.votes[i].lead < s.votes[i].cells)
             continue;
         struct vector_survey survey = {.data = &g->data,
@@ -224,6 +272,8 @@ struct guess_vector_size guess_vector_size(const struct guess *g,
 static const char *name_of(struct guess *g, const struct guess_vector *v,
                            const char *list)
 {
+    /* A ranking draft has vector features (data/feature/vector_tables.h). */
+    if (!list && !g->retrieval && guess_is_simple_name(v->column)) return v->column;
     size_t number = 1;
     for (const struct guess_vector *before = g->vectors; before != v;
          before = before->next)

@@ -23,7 +23,7 @@ enum { FEW_VALUES = 100 };
 /* ---- names of features ---- */
 
 /* May the name stand in `names:`, as itself? */
-static bool is_simple(const char *name)
+bool guess_is_simple_name(const char *name)
 {
     if (strpbrk(name, "*?/") || strstr(name, "..") || strlen(name) > MAX_NAME)
         return false;
@@ -86,7 +86,7 @@ const char *guess_free_name(struct guess *g, const char *name)
 /* A column whose name cannot be a feature's is named by its number. */
 const char *guess_feature_name(struct guess *g, const struct guess_column *c)
 {
-    if (is_simple(c->name)) return c->name;
+    if (guess_is_simple_name(c->name)) return c->name;
     if (!strcmp(c->name, "default")) return guess_free_name(g, c->name);
     return guess_free_name(g, guess_print(g, "column%zu", (size_t)(c - g->columns) + 1));
 }
@@ -116,7 +116,7 @@ static void write_group(struct guess *g, choose_fn choose, unsigned way,
     for (size_t i = 0; i < g->n_columns; i++) {
         if (!choose(g, &g->columns[i], way)) continue;
         all++;
-        if (is_simple(g->columns[i].name)) v[n++] = &g->columns[i];
+        if (guess_is_simple_name(g->columns[i].name)) v[n++] = &g->columns[i];
     }
     if (!all) return;
     text_comment(b, 2, "%s", comment);
@@ -128,7 +128,7 @@ static void write_group(struct guess *g, choose_fn choose, unsigned way,
             buffer_printf(b, "%s%s}\n", *keys ? ", " : "", keys);
     }
     for (size_t i = 0; i < g->n_columns; i++) {
-        if (!choose(g, &g->columns[i], way) || is_simple(g->columns[i].name)) continue;
+        if (!choose(g, &g->columns[i], way) || guess_is_simple_name(g->columns[i].name)) continue;
         write_name(g, &g->columns[i], NULL, b);
         buffer_printf(b, "%s%s}\n", *keys ? ", " : "", keys);
     }

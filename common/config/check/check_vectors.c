@@ -40,14 +40,15 @@ static enum status leave_out(struct settings *s, struct table_cfg *t, struct err
         return config_warn(
             s, err, t->vectors.at,
             "tables.%s.vectors: fm and deepfm need one dim in all tables, "
-            "so this model ignores the vectors and learns an embedding for each id; "
+            "so each id feature of this table ignores the vectors and learns an embedding for each id; "
             "to use them, choose model type dnn or set tables.default.dim to %zu",
             t->name, length);
     }
-    return config_warn(s, err, t->vectors.at,
-                       "tables.%s.vectors: model type lr has no embeddings, "
-                       "so it ignores the vectors and learns a weight for each id",
-                       t->name);
+    return config_warn(
+        s, err, t->vectors.at,
+        "tables.%s.vectors: model type lr has no embeddings, "
+        "so each id feature of this table ignores the vectors and learns a weight for each id",
+        t->name);
 }
 
 enum status check_vectors(struct settings *s, struct error *err)

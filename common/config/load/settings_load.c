@@ -9,6 +9,7 @@
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/short_forms.h"
 #include "common/config/load/unsaved.h"
+#include "common/config/load/vector_features.h"
 #include "common/config/load/yaml.h"
 #include "common/config/problems.h"
 
@@ -172,6 +173,7 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     if (is_file) {
         TRY(let_eval_replace_holdout(s->arena, root, err));
         TRY(short_forms_complete(s->arena, root, err));
+        TRY(vector_features_adapt(s->arena, root, err));
         TRY(model_sizes_add(s, root, err));
         s->tree->written = node_copy(s->arena, root);
         if (!s->tree->written) return config_no_memory(err);

@@ -18,7 +18,9 @@ struct onnx_options {
  *                   that is read as a sequence, vectors float [NAME.n, dim] and the offsets
  *   one_hot         keys int64 [batch]
  *   number, bucket  float [batch, width], NaN = missing, before transforms
+ *   vector feature  float [batch, dim], NaN = missing, before centring
  *
+ * With tables, a table of vectors is looked up by the input of sent_vectors_key_feature().
  * A feature that is also in the wide part has one input for both; without tables the wide
  * part has inputs of its own, wide/NAME.
  *

@@ -67,6 +67,9 @@ const char *onnx_key_place(struct onnx_graph *g, size_t feature, const uint64_t 
 const char *onnx_encode(struct onnx_graph *g, const char *keys, const int64_t *from, size_t n, int64_t absent);
 /* Fills g->rows. A key without a row gets its initial values, as in a bundle. */
 void onnx_rows(struct onnx_graph *g);
+/* The rows [batch, dim] of a vector feature. An example that sends only NaN gets its row of `stored`, or
+ * zeros if that is NULL. */
+const char *onnx_sent_vector(struct onnx_graph *g, size_t feature, const char *stored);
 
 /* The newest items of a list as [batch, max_len * width], with zeros after the oldest, and their number as
  * float [batch, 1]. */

@@ -5,6 +5,7 @@
 #include "data/feature/feature.h"
 #include "model/assemble/tables.h"
 #include "serve/export/onnx/onnx_impl.h"
+#include "serve/infer/sent_vectors.h"
 
 const char *onnx_int(struct onnx_graph *g, int64_t v)
 {
@@ -279,7 +280,15 @@ static const char *id_input(struct onnx_graph *g, size_t input, size_t i)
     const struct schema_feature *f = &g->m->schema->features[i];
     const struct model_input *in = &g->m->model->inputs[input];
     const struct lookup *t = &g->m->tables.v[in->table];
-    if (g->m->features[i].kind == MTPS_FEATURE_NUMBERS) return bucket(g, i, t);
+    if (f->cfg->bucketize) return bucket(g, i, t);
+    if (sent_vectors_takes_numbers(g->m, i) && input == g->m->kinds->deep_input[i]) {
+        declare(g, i, f->name, ONNX_FLOAT, "batch", t->dim);
+        return onnx_sent_vector(g, i, g->rows[input]);
+    }
+    if (g->opt->tables) {
+        i = sent_vectors_key_feature(g->m, i);
+        f = &g->m->schema->features[i];
+    }
     if (f->multi && (g->opt->tables || onnx_reads_items(g->m, input))) return list_input(g, input, i);
     if (!g->opt->tables) {
         const char *what = in->own_feature ? "a task's own embedding of feature" : "the wide part of feature";
@@ -302,7 +311,7 @@ static const char *level_input(struct onnx_graph *g, size_t i)
 
 const char *onnx_key_place(struct onnx_graph *g, size_t feature, const uint64_t *ids, size_t n_ids)
 {
-    const struct schema_feature *f = &g->m->schema->features[feature];
+    const struct schema_feature *f = &g->m->schema->features[sent_vectors_key_feature(g->m, feature)];
     if (f->kind == FEATURE_ONE_HOT) return level_input(g, feature);
     if (f->cfg->bucketize) return bucket_index(g, feature);
     return onnx_encode(g, f->name, (const int64_t *)ids, n_ids, (int64_t)n_ids);

@@ -6,6 +6,7 @@
 #include "common/math/fmath.h"
 #include "model/assemble/tables.h"
 #include "serve/export/onnx/onnx_impl.h"
+#include "serve/infer/sent_vectors.h"
 
 static const int64_t WORD = INT64_C(1) << 32;
 
@@ -269,6 +270,8 @@ void onnx_rows(struct onnx_graph *g)
     for (size_t i = 0; i < m->schema->n_features; i++) {
         const struct schema_feature *f = &m->schema->features[i];
         if (f->kind != FEATURE_ID || f->cfg->bucketize) continue;
+        f = &m->schema->features[sent_vectors_key_feature(m, i)];
+        if (f == &m->schema->features[i] && sent_vectors_takes_numbers(m, i)) continue;
         if (m->kinds->deep[i])
             add_input(g, m->kinds->deep_input[i], f->name, tables, &all);
         if (m->kinds->wide[i])

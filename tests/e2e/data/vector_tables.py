@@ -231,6 +231,8 @@ def check_refusals():
     ]):  # fmt: skip
         train(f"key{i}", key, code=64, says=says)
     train("lr", "model.type=lr", says="ignores the vectors")
+    write("own.csv", [row | {"vector": ALL["i5"]} for row in EVAL])
+    train("own", "data.eval=own.csv", says="data.eval has its own column vector")
     rest = ALL["i5"][1:]
     for i, vector in enumerate([rest, [math.nan, *rest], [math.inf, *rest], [1e39, *rest], ["x", *rest]]):
         write_items(OLD | {"i5": vector})
@@ -263,6 +265,42 @@ def check_onnx():
     write_items(ALL)
     report = mtps("verify-export", run, export(run, "bundle"))
     assert "onnx" in report.lower(), report
+
+
+def check_prepared():
+    """Prepared keys and a graph take a vector feature's numbers. The table is looked up by the keys of other features."""
+    import ctypes
+
+    import mtps_infer
+    import numpy
+    import onnxruntime
+
+    vectors = [None, ALL["i8"], [None, *ALL["i8"][1:]], [0] * DIM]
+    rows = [{"user": "u3", "item": item, "seen": "i4 i5", "vector": v} for item in ("i7", "i80") for v in vectors]
+    write("sent.csv", [row | {"vector": row["vector"] and json.dumps(row["vector"])} for row in rows])
+    own = [IDS[0], CONTENT[0] | {"name": "vector"}, CONTENT[1], {"name": "seen", "split": " "}]
+    for name, features, sets in [
+        ("a", [*own, IDS[1]], ["model.members=2", "tables.content.dtype=bf16"]),
+        ("b", [*own, IDS[1]], ["tables.content.center=false"]),
+        ("no_id", own, []),
+    ]:
+        run = train(name, *sets, config={"features": features})
+        want = scores(run, "sent.csv")
+        export(run, name), export(run, f"{name}_onnx", "--to=onnx", "--version=1")
+        model, graph = mtps_infer.Model(name), onnxruntime.InferenceSession(f"{name}_onnx/1/model.onnx")
+        inputs = {k: v for k, v in model.onnx_inputs(rows).items() if not k.startswith(("taste", "click"))}
+        assert distance(graph.run(None, inputs)[0], want) < 1e-5, name
+        if name != "no_id":
+            inputs["vector"][0] = math.nan
+            assert distance(graph.run(None, inputs)[0], want) < 1e-5, name
+        inputs["seen.offsets"] = inputs["seen.offsets"].astype("u4")
+        at = {key: array.ctypes.data for key, array in inputs.items()}
+        # The members of struct mtps_column: keys, offsets and numbers.
+        columns = [[at["user"], 0, 0], [0, 0, at["vector"]], [0, 0, 0], [at["seen"], at["seen.offsets"], 0], [at.get("item", 0), 0, 0]]
+        columns, got = numpy.array(columns, numpy.uintp), numpy.zeros(len(rows), "f4")
+        score_keys = ctypes.CFUNCTYPE(ctypes.c_int, *[ctypes.c_void_p] * 6)(("mtps_score_keys", model._lib))
+        assert score_keys(model._scorer(False, None).pointer, columns.ctypes.data, None, len(rows), got.ctypes.data, None) == 0
+        assert distance(got, want) < 1e-6, name
 
 
 def check_new_items():

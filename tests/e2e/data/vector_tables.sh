@@ -7,12 +7,14 @@ case $1 in
 training) cases="reference dense_cache layouts limits hot_start new_encoder erasing refusals" ;;
 scoring) cases="products bundles new_items feed retrain" ;;
 parquet) cases=parquet && python=$(python_with pyarrow numpy) || skip "pyarrow is not installed" ;;
-onnx) cases=onnx && python=$(python_with onnxruntime numpy) || skip "no Python has onnxruntime (launch/install.sh extended)" ;;
-requests)
+onnx) cases="onnx prepared" && python=$(python_with onnxruntime numpy) || skip "no Python has onnxruntime (launch/install.sh extended)" ;;
+requests) cases=requests ;;
+esac
+case $1 in
+onnx | requests)
     # shellcheck source=tests/e2e/serve/asking.sh
     . "$TOP/tests/e2e/serve/asking.sh"
     export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python
-    cases=requests
     ;;
 esac
 for name in ${CASES:-$cases}; do

@@ -29,6 +29,13 @@ expect_exit 0 "  train" train
 check "  and the small one is learnt" awk '$1 == "click" && $2 == "auc" { auc = $3 } END { exit !(auc > 0.85) }' "$out"
 videos 20 4097
 expect_exit 0 "a vector that is too long for a table" rank
+videos 300 16
+sed -i "1s/emb/$(echo emb_{0..15})/; s/ /,/g" videos.csv
+expect_exit 0 "a column for each element" rank
+check "  gets advice" grep -q "warning: the 16 columns 'emb_0' to 'emb_15'" "$err"
+videos 300 40 'x = sprintf("\\x%02X\\x%02X", 256 * x, k)'
+expect_exit 0 "raw bytes, as the reader of Parquet writes them" rank
+check "  get advice" grep -q "warning: 'emb' holds raw bytes" "$err"
 videos 300 8
 expect_exit 0 "--ids may name a column of vectors" rank --ids emb
 same "  which is then no table" 0 "$(grep -c 'vectors: emb' draft.yaml)"

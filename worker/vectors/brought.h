@@ -1,0 +1,13 @@
+/* The rows that a run scores may bring their own vectors. Each distinct one then has a key of its own
+ * (vector_feature_key() in data/feature/vector_tables.h), under which the servers hold it. */
+#ifndef MTPS_WORKER_VECTORS_BROUGHT_H
+#define MTPS_WORKER_VECTORS_BROUGHT_H
+
+#include "worker/client/client.h"
+#include "worker/session/session.h"
+
+/* Reads those vectors from the session's files, and adds them to the loaded tables. */
+enum status vectors_put_brought(const struct session *s, struct client *client,
+                                struct error *err) MUST_USE;
+
+#endif
