@@ -247,6 +247,10 @@ def check_products():
     for kind in "fm", "deepfm":
         run = train(kind, config={"model": {"type": kind}}, says="ignores the vectors")
         assert distance(scores(export(run, kind)), scores(run)) < 1e-6
+    features = [*IDS, CONTENT[0] | {"name": "vector", "default": 0}, CONTENT[1]]
+    for kind in "lr", "dnn":  # the vector feature becomes dense, and the history keeps its table
+        run = train(kind, config={"model": {"type": kind}, "features": features})
+        assert distance(scores(export(run, kind)), scores(run)) < 1e-6
     assert n_vectors(train("wide_fm", f"tables.default.dim={DIM}", config={"model": {"type": "fm"}})) == len(OLD)
 
 
