@@ -19,7 +19,7 @@ mtps_library(model
     ops/op.c ops/own_ops.c
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
     plan/own_term.c plan/tensors.c plan/values.c
-    retrieval/sides.c retrieval/softmax.c
+    retrieval/popularity_loss.c retrieval/sides.c retrieval/softmax.c
     sequence/heads.c sequence/sequence.c sequence/transformer.c
     train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/loss_formula.c
     train/list_loss.c train/steal.c train/step.c train/surgery.c train/waves.c train/work.c

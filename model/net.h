@@ -214,6 +214,7 @@ struct net {
      * model has the user's vectors here, and a side its own results. A width of 0 means none. */
     struct net_retrieval {
         struct net_columns vector, bias;
+        struct net_columns popularity; /* of the first task in the item's side, if any */
     } *retrieval;
     size_t n_retrieval;
     size_t logits; /* the buffer of the logits that deep towers write */

@@ -76,6 +76,9 @@ struct batch_pool {
     /* The trend, plus the logarithm of how often the item is expected in the pool, log(M q). That is
      * 0 if the pool is the whole catalogue. */
     const float *log_q; /* [M] */
+    /* With retrieve.popularity: */
+    const float *log_count;  /* [M] log(1 + the item's positive rows) */
+    const float *stands_for; /* [M] 1 / (M q), the number of items that a draw stands for */
 };
 
 #endif

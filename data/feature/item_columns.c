@@ -138,12 +138,14 @@ enum status item_columns_find(const struct schema *s, struct item_columns *out,
                            "from a side table without `as_of`",
                            r->item.text);
     for (size_t f = 0; f < s->n_features; f++)
-        if (settings_names_fit(&r->side[SIDE_ITEM].of, s->features[f].name))
+        if (settings_names_fit(&r->side[SIDE_ITEM].of, s->features[f].name) ||
+            settings_names_fit(&r->popularity.of, s->features[f].name))
             visit_inputs(s, f, add_input, out);
     TRY(add_declared(out, s, err));
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (item_columns_join(out, &s->settings->data.joins[j])) add_joined(out, s, j);
-    return r->catalogue == CATALOGUE_TABLE ? find_table(out, s->settings, err) : ST_OK;
+    out->keeps_logged = r->catalogue == CATALOGUE_BOTH;
+    return r->catalogue != CATALOGUE_LOG ? find_table(out, s->settings, err) : ST_OK;
 }
 
 void item_columns_close(struct item_columns *c)

@@ -48,8 +48,9 @@ static enum status find_sides_of_task(struct builder *b, size_t k)
     struct graph_retrieval *r = &g->retrieval[k - g->n_tasks];
     const struct task_cfg *task = &b->spec->tasks[k];
     const struct block *score = g->tasks[k].output.v[0];
-    const struct block *dot = task->retrieve.bias ? score->of.v[0] : score;
-    r->bias = task->retrieve.bias ? score->of.v[1] : NULL;
+    const bool has_bias = task->retrieve.bias || g->popularity;
+    const struct block *dot = has_bias ? score->of.v[0] : score;
+    r->bias = has_bias ? score->of.v[1] : NULL;
     for (enum model_side side = 0; side < N_SIDES; side++) {
         bool *reads = g->side_reads[side];
         r->vector[side] = dot->of.v[side];
@@ -67,6 +68,9 @@ static enum status find_sides_of_tasks(struct builder *b)
     struct graph *g = b->graph;
     if (!ARENA_ARRAY(g->arena, g->retrieval, g->n_outputs - g->n_tasks))
         return config_no_memory(b->err);
+    const bool predicts = b->spec->tasks[g->n_tasks].retrieve.popularity.given;
+    for (size_t i = g->n_features; predicts && i < g->n_blocks; i++)
+        if (!strcmp(g->blocks[i]->name, POPULARITY_BLOCK)) g->popularity = g->blocks[i];
     for (size_t k = g->n_tasks; k < g->n_outputs; k++) TRY(find_sides_of_task(b, k));
     return ST_OK;
 }

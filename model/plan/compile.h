@@ -88,7 +88,7 @@ struct plan {
     size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */
     size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
     struct plan_retrieval {
-        struct plan_piece vector, item_bias;
+        struct plan_piece vector, item_bias, popularity;
     } * retrieval; /* [net.n_retrieval] they become net.retrieval */
 };
 

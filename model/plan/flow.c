@@ -90,6 +90,7 @@ void flow_gradients(struct plan *p)
         const struct net_retrieval *r = &net->retrieval[t];
         write_gradient(state, r->vector.buf, r->vector.col, r->vector.width);
         write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
+        write_gradient(state, r->popularity.buf, r->popularity.col, r->popularity.width);
     }
     for (size_t i = 0; i < net->n_attentions; i++) { /* layer 1 comes before the copies */
         const struct net_columns *result = net->ops[i].out;

@@ -390,6 +390,8 @@ static void place_results(struct plan *p)
         const struct plan_retrieval *r = &p->retrieval[t];
         net->retrieval[t].vector = columns_of(p, r->vector);
         if (r->item_bias.width > 0) net->retrieval[t].bias = columns_of(p, r->item_bias);
+        if (r->popularity.width > 0)
+            net->retrieval[t].popularity = columns_of(p, r->popularity);
     }
     for (size_t side = 0; side < N_SIDES && net->vectors.width > 0; side++)
         net->vectors.buf[side] = p->outputs[p->vectors[side]].at.buf;

@@ -133,6 +133,8 @@ void outputs_add_side(struct plan *p, enum model_side side)
             is_shared ? p->retrieval[0].vector : softmax_input(p, score->vector[side]);
         if (side == SIDE_ITEM && score->bias != NULL)
             to->item_bias = softmax_input(p, score->bias);
+        if (side == SIDE_ITEM && t == 0 && g->popularity != NULL)
+            to->popularity = softmax_input(p, g->popularity);
     }
 }
 

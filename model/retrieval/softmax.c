@@ -9,6 +9,7 @@
 #include "common/math/fmath.h"
 #include "common/math/vec.h"
 #include "model/layers/gather.h"
+#include "model/retrieval/popularity_loss.h"
 #include "model/retrieval/sides.h"
 
 static const char WHAT[] = "the scores of the negatives";
@@ -55,6 +56,7 @@ struct softmax {
 
     const struct batch *b;
     const struct model_rows *rows;
+    struct popularity_loss popularity;
 };
 
 /* ---- memory ---- */
@@ -172,8 +174,13 @@ uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items
 
 /* ---- the negatives, forward ---- */
 
+static bool learns_popularity(const struct softmax *s)
+{
+    return s->side->m.net.retrieval->popularity.width > 0 && s->v.in > 0;
+}
+
 void softmax_begin(struct softmax *s, const float *params, const struct batch *b,
-                   const struct model_rows *rows)
+                   const struct model_rows *rows, const double *scale)
 {
     const size_t K = s->m->n_tasks;
     assert(b->pool != NULL || b->n_rows == 0);
@@ -189,6 +196,10 @@ void softmax_begin(struct softmax *s, const float *params, const struct batch *b
             t->rank[r + 1] = n_positive += !isnan(b->labels[r * K + t->k]);
     }
     side_take_params(s->side, params, s->params);
+    if (!learns_popularity(s)) return;
+    const double share = s->tasks->rank[b->n_rows] * scale[s->tasks->k];
+    s->popularity = popularity_loss_of(s->side, b->pool, share);
+    popularity_loss_penalty(&s->popularity, s->params, s->grad);
 }
 
 void softmax_pack_weights(const struct softmax *s, struct share *share)
@@ -390,6 +401,8 @@ void softmax_item_sums(const struct softmax *s, struct sums *sums)
 void softmax_items_backward(const struct softmax *s, size_t thread)
 {
     const struct net *net = &s->side->m.net;
+    if (learns_popularity(s))
+        popularity_loss_backward(&s->popularity, s->items, own_items(s, thread));
     for (struct range left = own_items(s, thread); left.first < left.end;
          left.first += NET_CHUNK) {
         struct level_chunk *c = chunk_of(s, thread, left);
@@ -404,6 +417,7 @@ void softmax_weight_sums(const struct softmax *s, struct sums *sums)
 {
     const struct net *net = &s->side->m.net;
     struct sums own = sums_into(sums, s->grad);
+    own.resume = learns_popularity(s); /* the gradient of its penalty is there already */
     for (size_t i = 0; i < net->n_levels; i++)
         level_sums(net, &net->levels[i], s->params, s->items, &own);
     sums->share = own.share;

@@ -29,9 +29,9 @@ size_t softmax_max_items(const struct softmax *s);
 /* Roughly the floats that softmax_create() takes. */
 uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items);
 
-/* 1. On one thread. The arguments are borrowed until the step ends. */
+/* 1. On one thread. The arguments are borrowed until the step ends. scale[K] is as in 5. */
 void softmax_begin(struct softmax *s, const float *params, const struct batch *b,
-                   const struct model_rows *rows);
+                   const struct model_rows *rows, const double *scale);
 /* 2. Packs the weights of the item's side. */
 void softmax_pack_weights(const struct softmax *s, struct share *share);
 /* 3. Computes the vectors of a thread's negatives. */

@@ -422,7 +422,7 @@ static void begin_member(struct member_step *s)
     assert(s->b->n_rows <= s->w->max_rows);
     if (s->member == 0) memset(lane->loss, 0, s->m->n_tasks * sizeof *lane->loss);
     assert((s->w->softmax != NULL) == (s->m->sides != NULL));
-    if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->rows);
+    if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->rows, s->scale);
     if (s->w->layer1 != NULL) layer1_begin(s->w->layer1, s->params, s->b, &s->rows);
 }
 

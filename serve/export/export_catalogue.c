@@ -97,7 +97,7 @@ static void copy_erased(struct export *e, const struct catalogue *from)
 {
     struct catalogue_contents *c = &e->catalogue;
     const struct key_set *erased = catalogue_erased(from);
-    if (e->settings->retrieve->catalogue != CATALOGUE_TABLE || !erased->n) return;
+    if (e->settings->retrieve->catalogue == CATALOGUE_LOG || !erased->n) return;
     if (!ARENA_WITH(mem_array, &c->arena, c->erased, erased->n)) return;
     memcpy(c->erased, erased->keys, erased->n * sizeof *c->erased);
     c->n_erased = erased->n;

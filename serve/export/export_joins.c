@@ -51,7 +51,7 @@ static bool is_only_in_table(const struct export *e, const char *column)
 static void add_item_tables(struct export *e)
 {
     const struct retrieve_cfg *r = e->settings->retrieve;
-    bool needs_listing = export_recommends(e) && r->catalogue == CATALOGUE_TABLE;
+    bool needs_listing = export_recommends(e) && r->catalogue != CATALOGUE_LOG;
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         if (!export_is_item_table(e, j)) continue;
         for (size_t i = 0; i < e->columns.n; i++)

@@ -390,7 +390,7 @@ static enum status prepare_lists(struct comparing *c, struct error *err)
     if (!c->user || mtps_scorer_create(c->candidate, &c->recommender, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);
     mtps_scorer_set_wide_rows(c->recommender, true);
-    bool is_table = s->retrieve->catalogue == CATALOGUE_TABLE;
+    bool is_table = s->retrieve->catalogue != CATALOGUE_LOG;
     return is_table && !is_list_log ? find_new_items(c, err) : ST_OK;
 }
 

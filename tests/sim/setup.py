@@ -209,6 +209,8 @@ def configuration(s, folders, complete):
             {"name": "deep", "mlp": {"out": 1}, "of": ["content"], "for": "tasks"},
         ]
         model = {"type": "blocks", "blocks": blocks, "output": ["lr", "deep"]}
+    if s.has_vectors and s.retrieves:
+        tasks["next"]["retrieve"]["popularity"] = {"of": "content"}
     if s.repeats:
         tasks["next"]["retrieve"] |= {"keep_seen": True, "candidates": ["seen_items"]}
     if s.retrieves_twice:

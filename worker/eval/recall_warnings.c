@@ -46,7 +46,7 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
                  "recommended; %s",
                  what, 100 * (r->unreachable - r->seen),
                  s->tasks[s->n_ranking_tasks].retrieve.catalogue == CATALOGUE_TABLE
-                     ? "add those items to the side table, or set retrieve.catalogue: log"
+                     ? "add those items to the side table, or set retrieve.catalogue: both"
                      : "train on newer rows, or use --follow if items are short-lived");
 }
 

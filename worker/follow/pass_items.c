@@ -91,19 +91,26 @@ static bool is_old(void *least_step, const struct catalogue *c, size_t place)
     return catalogue_step(c, place) < *(const uint64_t *)least_step;
 }
 
+static bool has_only_old_rows(void *least_step, const struct catalogue *c, size_t place)
+{
+    return catalogue_has_rows(c, place) && is_old(least_step, c, place);
+}
+
 /* With `catalogue: log`, an item is removed once it has had no row for its table's evict.unseen. Being
- * drawn as a negative does not keep it. */
+ * drawn as a negative does not keep it. With `both`, the side table brings its own back as new items. */
 static enum status remove_old_items(struct follow_run *f, struct error *err)
 {
     struct session *s = f->spec->session;
     const char *table =
         s->schema->table_names[s->schema->features[item_feature(s->schema)].table];
-    bool is_log = f->settings->retrieve->catalogue == CATALOGUE_LOG;
-    double period = is_log ? model_tables_cfg(f->settings, table).evict.unseen : 0;
+    const enum catalogue_source source = f->settings->retrieve->catalogue;
+    catalogue_leaves *leaves = source == CATALOGUE_BOTH ? has_only_old_rows : is_old;
+    double period =
+        source != CATALOGUE_TABLE ? model_tables_cfg(f->settings, table).evict.unseen : 0;
     uint64_t least = leads(&f->run) ? log_state_expired(&f->stage->log, period) : 0;
     size_t n = catalogue_size(s->catalogue);
     TRY(crew_tell(f->spec->crew, &least, sizeof least, "the catalogue", err));
-    enum status st = catalogue_remove(s->catalogue, is_old, &least, err);
+    enum status st = catalogue_remove(s->catalogue, leaves, &least, err);
     if (st == ST_OK && catalogue_size(s->catalogue) < n) st = session_renew_items(s, err);
     return team_agree(s->team, st, err);
 }

@@ -60,7 +60,7 @@ void feed_write_model(struct guess *g, struct buffer *b);
 /* Whether the items' side table has vectors of their content. The next four functions need that. */
 bool feed_has_content(const struct guess *g);
 void feed_write_content_features(struct guess *g, struct buffer *b);
-void feed_write_content_tables(struct guess *g, struct buffer *b);
+void feed_write_popularity(struct guess *g, struct buffer *b);
 void feed_write_content_blocks(struct guess *g, struct buffer *b);
 /* Gives the inputs of a side that would otherwise be the sum of `of`, which has room for one more name.
  * Any blocks that it appends have names that begin with `name`. */

@@ -3,8 +3,6 @@
  * Layers over the vectors memorise a catalogue of some thousand items, and then order new items worse
  * than the plain cosine does. So both sides end with the vectors themselves, which puts that cosine into
  * the score. A large catalogue cannot afford such wide sides, and gets two projections instead. */
-#include <math.h>
-
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/retrieval/feed.h"
@@ -12,7 +10,8 @@
 
 /* A server has 5 bytes for each of these, and a request scans 1. */
 static const double MOST_SEARCHED_NUMBERS = 4e7;
-static const double POPULAR_STEP = 0.085;
+/* The predicted popularity is divided by the temperature as the cosine is, to keep their balance. */
+static const double POPULARITY_WEIGHT = 0.1, USUAL_TEMPERATURE = 0.12;
 
 static struct guess_vector_size size_of(const struct guess *g)
 {
@@ -85,25 +84,16 @@ static const char *length(struct guess *g, double factor)
 void feed_write_content_features(struct guess *g, struct buffer *b)
 {
     guess_vectors_write_means(g, g->retrieval->item.column, feed_name(g, "history"), b);
-    if (is_projected(g)) return;
-    text_comment(b, 2,
-                 "All users share this embedding, which learns what content is popular.");
-    text_entry(b, "  - {name: ", feed_name(g, "everyone"), ", expr: \"1\"}\n");
 }
 
-void feed_write_content_tables(struct guess *g, struct buffer *b)
+void feed_write_popularity(struct guess *g, struct buffer *b)
 {
-    guess_vectors_write_tables(g, b);
-    if (is_projected(g)) return;
-    const size_t width = size_of(g).width;
-    /* A step has the same length at any width, beside the user's own content. */
-    const double rate = POPULAR_STEP * lengths_of(g).user / sqrt((double)width);
-    text_entry(b, "  ", feed_name(g, "everyone"), "");
-    buffer_printf(
-        b,
-        ": {dim: %zu, init: zero, l2: 0,\n"
-        "    optimizer: {rowwise_adagrad: {lr: %.2g, initial_accumulator: 0}}}\n",
-        width, rate);
+    const struct list_cfg of = guess_vector_names(g, g->retrieval->item.column, NULL);
+    const double temperature =
+        g->feed->temperature > 0 ? g->feed->temperature : USUAL_TEMPERATURE;
+    text_comment(b, 6, "A new item starts with the popularity that its content predicts.");
+    text_list(b, "      popularity: {of: ", &of, 8, "");
+    buffer_printf(b, ", weight: %.2g}\n", POPULARITY_WEIGHT / temperature);
 }
 
 void feed_write_content_blocks(struct guess *g, struct buffer *b)
@@ -122,17 +112,15 @@ void feed_write_content_blocks(struct guess *g, struct buffer *b)
         b, 4,
         "These factors say how much the cosine of the content weighs in the score.");
     block(g, "item_likeness", item, length(g, lengths_of(g).item), b);
-    user = block(g, "user_likeness", user, length(g, lengths_of(g).user), b);
-    if (!is_projected(g))
-        block(g, "wanted_content", with(g, user, "everyone"), "add: {}", b);
+    block(g, "user_likeness", user, length(g, lengths_of(g).user), b);
 }
 
 struct list_cfg feed_add_content(struct guess *g, enum model_side side, const char *name,
                                  struct list_cfg of, struct buffer *b)
 {
-    if (is_projected(g))
-        return with(g, of, side == SIDE_ITEM ? "item_likeness" : "user_likeness");
+    const char *content = side == SIDE_ITEM ? "item_likeness" : "user_likeness";
+    if (is_projected(g)) return with(g, of, content);
     if (of.n > 1) of = block(g, guess_print(g, "%s_learnt", name), of, "add: {}", b);
-    of = with(g, of, side == SIDE_ITEM ? "item_likeness" : "wanted_content");
+    of = with(g, of, content);
     return block(g, guess_print(g, "%s_whole", name), of, "concat: {}", b);
 }

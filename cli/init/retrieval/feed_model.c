@@ -1,4 +1,5 @@
 /* Writes the tables, tasks and training of a feed's draft. */
+#include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
@@ -59,7 +60,7 @@ static void write_lasting_tables(struct guess *g, struct buffer *b)
             "Each step hides some of these ids, so the model learns to find a new item by its vector.");
         text_entry(b, "  ", item_feature(g), ": {");
         end_item_table(g, "", b);
-        feed_write_content_tables(g, b);
+        guess_vectors_write_tables(g, b);
     }
     if (f->has_pause) {
         text_comment(b, 2, "The pause begins without any effect, and learns slowly.");
@@ -87,7 +88,7 @@ static void write_short_lived_tables(struct guess *g, struct buffer *b)
                ": {optimizer: {sgd: {lr: 3}}");
     buffer_printf(b, ", evict: {unseen: %s}", period);
     end_item_table(g, ", ", b);
-    if (feed_has_content(g)) feed_write_content_tables(g, b);
+    if (feed_has_content(g)) guess_vectors_write_tables(g, b);
     buffer_puts(b, "\n");
 }
 
@@ -168,14 +169,21 @@ static struct sides write_blocks(struct guess *g, struct buffer *b)
 
 /* ---- tasks ---- */
 
+/* A table of vectors often lacks some items, only because nobody has encoded them. */
+static void write_catalogue(const struct guess *g, struct buffer *b)
+{
+    const bool is_both = feed_has_content(g);
+    text_comment(
+        b, 6, "All items of the side table can be found, also before their first row.%s",
+        is_both ? " So can the log's other items, which `table` would leave out." : "");
+    buffer_printf(b, "      catalogue: %s\n", is_both ? "both" : "table");
+}
+
 static void write_item_side(struct guess *g, struct list_cfg names, struct buffer *b)
 {
     if (names.n < 2 && !feed_has_content(g)) return;
     if (g->retrieval->item_features.n || feed_has_content(g)) {
-        text_comment(
-            b, 6,
-            "All items of the side table can be found, also before their first row.");
-        buffer_puts(b, "      catalogue: table\n");
+        write_catalogue(g, b);
         text_comment(
             b, 6,
             "An explored list reserves some places for new items, and fills them with those that suit the user.");
@@ -184,6 +192,7 @@ static void write_item_side(struct guess *g, struct list_cfg names, struct buffe
     if (names.n > 1)
         text_comment(b, 6, "An item's vector is the sum of these embeddings.");
     text_list(b, "      item_side: {of: ", &names, 12, "}\n");
+    if (feed_has_content(g)) feed_write_popularity(g, b);
 }
 
 static void write_seen(struct guess *g, struct buffer *b)

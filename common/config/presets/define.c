@@ -523,18 +523,36 @@ static enum status add_score(const struct writer *w, size_t task, const char *ow
     return ST_OK;
 }
 
-/* A later retrieval task has a user's vector of its own, and adds its biases to the first task's. */
-static enum status add_later_retrieval(struct writer w, size_t task)
+/* The softmax sends no gradient to the regression, which has a loss of its own. *bias names the
+ * items' own biases or is NULL, and then names the sum. */
+static enum status add_popularity(const struct writer *w, const struct popularity_cfg *p,
+                                  const char **bias)
 {
-    const struct retrieve_cfg *first = &w.tasks[w.n_tasks].retrieve,
-                              *r = &w.tasks[task].retrieve;
+    const char *content = "retrieve/content", *input = "retrieve/content/direction",
+               *fixed = "retrieve/predicted", *term = "retrieve/predicted/weighted";
+    const char *length = TEXT(w, "factor: %d, normalize: true", POPULARITY_INPUT_LENGTH);
+    TRY(add(w, (struct entry){content, "stop_gradient", .of = p->of}));
+    TRY(add(w, (struct entry){input, "scale", length, .of = NAMES(w, content)}));
+    TRY(add(w, (struct entry){POPULARITY_BLOCK, "mlp", "out: 1, init: zero",
+                              .of = NAMES(w, input)}));
+    TRY(add(w, (struct entry){fixed, "stop_gradient", .of = NAMES(w, POPULARITY_BLOCK)}));
+    TRY(add(w, (struct entry){term, "scale", TEXT(w, "factor: %s", real(w, p->weight)),
+                              .of = NAMES(w, fixed)}));
+    const char *own = *bias;
+    *bias = own ? "retrieve/bias" : term;
+    return own ? add(w, (struct entry){*bias, "add", .of = NAMES(w, own, term)}) : ST_OK;
+}
+
+/* A later retrieval task has a user's vector of its own, and adds its biases to the first task's. */
+static enum status add_later_retrieval(struct writer w, size_t task, const char *shared)
+{
+    const struct retrieve_cfg *r = &w.tasks[task].retrieve;
     const char *own = TEXT(&w, "retrieve/%s", w.tasks[task].name);
-    const char *bias = r->bias ? TEXT(&w, "%s/bias", own) : NULL;
+    const char *bias = r->bias ? TEXT(&w, "%s/bias", own) : shared;
     TRY(add_vector(&w, r, SIDE_USER, TEXT(&w, "%s/user", own)));
-    if (bias)
+    if (r->bias)
         TRY(add(&w,
-                (struct entry){bias, "add",
-                               .of = NAMES(&w, first->bias_feature, r->bias_feature)}));
+                (struct entry){bias, "add", .of = NAMES(&w, shared, r->bias_feature)}));
     return add_score(&w, task, own, bias);
 }
 
@@ -548,8 +566,11 @@ static enum status add_retrieval(struct writer w, size_t n_all_tasks)
     d->retrieval.first = d->n_blocks;
     TRY(add_vector(&w, r, SIDE_USER, "retrieve/user"));
     TRY(add_vector(&w, r, SIDE_ITEM, "retrieve/item"));
-    TRY(add_score(&w, w.n_tasks, "retrieve", r->bias_feature));
-    for (size_t k = w.n_tasks + 1; k < n_all_tasks; k++) TRY(add_later_retrieval(w, k));
+    const char *bias = r->bias_feature;
+    if (r->popularity.given) TRY(add_popularity(&w, &r->popularity, &bias));
+    TRY(add_score(&w, w.n_tasks, "retrieve", bias));
+    for (size_t k = w.n_tasks + 1; k < n_all_tasks; k++)
+        TRY(add_later_retrieval(w, k, bias));
     d->retrieval.end = d->n_blocks;
     return ST_OK;
 }

@@ -30,8 +30,19 @@ struct mlp_cfg {
 /* The two sides of two_tower and of the retrieval task. */
 enum model_side { SIDE_USER, SIDE_ITEM, N_SIDES };
 
-enum catalogue_source { CATALOGUE_LOG, CATALOGUE_TABLE };
+enum catalogue_source { CATALOGUE_LOG, CATALOGUE_TABLE, CATALOGUE_BOTH };
 enum draw_new { DRAW_NEW_EVENLY, DRAW_NEW_BY_SCORE };
+
+/* Predicts an item's popularity from its content (model/retrieval/popularity_loss.h). */
+struct popularity_cfg {
+    bool given;
+    struct list_cfg of;
+    double weight; /* of the prediction in the score */
+};
+/* The regression's input has this length. Its weights are then small enough for Adam's usual rate to
+ * reach them in a few hundred steps. */
+enum { POPULARITY_INPUT_LENGTH = 12 };
+#define POPULARITY_BLOCK "retrieve/popularity"
 
 /* Makes a task the retrieval task (docs/serve/retrieval.md). */
 struct retrieve_cfg {
@@ -48,6 +59,7 @@ struct retrieve_cfg {
     bool normalize, bias;
     const char *
         bias_feature; /* filled in: the added feature whose rows are the biases, or NULL */
+    struct popularity_cfg popularity;
     struct text_cfg seen; /* name of a list counter */
     bool keep_seen;       /* lists may repeat seen items, unless a request drops them */
     struct list_cfg candidates; /* names of counters whose items are ranked too */

@@ -24,6 +24,18 @@ static const struct option item_rows[] = {
 };
 static const struct option_group item_side = {ROWS(item_rows), .shared = &option_stack};
 
+static const struct option popularity_rows[] = {
+    {"of", OPTION_STRINGS, AT(popularity_cfg, of),
+     .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY, .since = "0.8.0",
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "The features or entries of model.blocks that hold the item's content. They "
+             "are concatenated and normalised, and the regression does not train them."},
+    {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 100, .flags = OPTION_ABOVE_MIN,
+     AT(popularity_cfg, weight), .since = "0.8.0", .unhashed = UNHASHED_ALWAYS,
+     .help = "What the prediction is multiplied by in the score."},
+};
+static const struct option_group popularity = {ROWS(popularity_rows)};
+
 static const struct option rows[] = {
     {"item", OPTION_TEXT, AT(retrieve_cfg, item), .flags = OPTION_REQUIRED, NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
@@ -31,11 +43,12 @@ static const struct option rows[] = {
          "The id feature that names a row's item. It reads one column. Only the first "
          "retrieval task needs this key."},
     {"catalogue", OPTION_ENUM, .def = "log", AT(retrieve_cfg, catalogue), NEW,
-     .names = (const char *const[]){"log", "table", NULL},
+     .names = (const char *const[]){"log", "table", "both", NULL},
      .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help =
          "Which items can be found. log: those of the training rows. table: those of "
-         "the side table whose key is the item's column, even if they have no row yet."},
+         "the side table whose key is the item's column, even if they have no row yet. "
+         "both: those of that table, and any other item with a positive training row."},
     {"columns", OPTION_STRINGS, AT(retrieve_cfg, columns), NEW,
      .def_text = "only those that item_side reads", .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help =
@@ -74,6 +87,12 @@ static const struct option rows[] = {
          "are the table ITEM_bias, which learns as ITEM's table does unless `tables` "
          "or a default of retrieval has an entry for it. A later retrieval task adds the "
          "table ITEM_bias_TASK. The biases also learn the items' trends."},
+    {"popularity", OPTION_GROUP, .group = &popularity, AT(retrieve_cfg, popularity),
+     FLAG(retrieve_cfg, popularity.given), .def_text = "no prediction", .since = "0.8.0",
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Predicts the logarithm of an item's number of positive rows from its "
+             "content, by a ridge regression, and adds that to its bias. A new item thus "
+             "starts with the popularity of similar items (docs/serve/new-videos.md)."},
     {"seen", OPTION_TEXT, AT(retrieve_cfg, seen), NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
      .def_text = "the items of all rows of data.user",

@@ -33,7 +33,8 @@ enum status collect_pass(const struct dataset *pass, const struct collection *in
                          struct error *err) MUST_USE;
 
 /* Gives the items the cells of their side tables, whose files `data` names. With `catalogue:
- * table`, the items also become those of that table. After a failure, some may have new cells. */
+ * table`, the items also become those of that table, and with `both` it adds to them.
+ * After a failure, some may have new cells. */
 enum status collect_tables(struct catalogue *c, const struct item_columns *columns,
                            const struct data_cfg *data, struct error *err) MUST_USE;
 

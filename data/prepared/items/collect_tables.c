@@ -11,6 +11,7 @@ struct item_table {
     const struct join_cfg *cfg;
     const struct values_cfg *values;
     struct raw_join *rows;
+    bool keeps_logged;
     size_t n;
     const char **names;
     const struct list_cfg **missing;
@@ -44,6 +45,7 @@ static bool is_unlisted(void *item_table, const struct catalogue *c, size_t plac
 {
     const struct item_table *t = item_table;
     const struct text id = catalogue_id(c, place);
+    if (t->keeps_logged && catalogue_count(c, place)) return false;
     return raw_join_find(t->rows, &id, INFINITY) == RAW_NO_MATCH;
 }
 
@@ -115,7 +117,9 @@ enum status collect_tables(struct catalogue *c, const struct item_columns *colum
 {
     for (size_t j = 0; j < data->n_joins; j++) {
         if (!item_columns_join(columns, &data->joins[j])) continue;
-        struct item_table t = {.cfg = &data->joins[j], .values = &data->values};
+        struct item_table t = {.cfg = &data->joins[j],
+                               .values = &data->values,
+                               .keeps_logged = columns->keeps_logged};
         enum status st = take_table(&t, c, columns, data, j, err);
         raw_join_destroy(t.rows);
         arena_close(&t.arena);

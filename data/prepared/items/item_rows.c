@@ -192,6 +192,9 @@ static void weigh_items(struct item_rows *r, const struct catalogue *c)
     find_drawable(r, c);
     size_t n = r->n_drawable;
     double total = 0;
+    for (size_t i = 0; r->pool.log_count && i < n; i++)
+        r->pool.log_count[r->drawable[i]] =
+            (float)fmath_log((double)catalogue_count(c, r->drawable[i]) + 1);
     if (cfg_of(r)->all_negatives || !n) return;
     for (size_t i = 0; i < n; i++)
         r->cumulative[i] = total += fmath_exp(log_weight(r, c, r->drawable[i]));
@@ -247,6 +250,8 @@ static enum status fill(struct item_rows *r, const struct catalogue *c,
     ARENA_ARRAY(&r->arena, r->cumulative, n);
     ARENA_ARRAY(&r->arena, r->pool.log_q, n);
     ARENA_ARRAY(&r->arena, r->pool.trend, n);
+    if (s->settings->retrieve->popularity.given)
+        ARENA_ARRAY(&r->arena, r->pool.log_count, n);
     ARENA_ARRAY(&r->arena, r->pool.places, n);
     TRY(arena_status(&r->arena, WHAT, err));
     TRY(record_open(s, fit, 1, &r->record, err));

@@ -12,6 +12,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/log.h"
+#include "common/math/fmath.h"
 #include "data/prepared/read/distinct.h"
 #include "data/prepared/read/gathering.h"
 #include "data/prepared/rows/overrides.h"
@@ -67,7 +68,7 @@ struct batch_buffer {
     struct batch_buffer *items; /* of the pool, or NULL; its own tables stay empty */
     struct batch_pool pool;
     uint32_t *row_item;
-    float *row_trend, *log_q;
+    float *row_trend, *log_q, *log_count, *stands_for;
 };
 
 static const struct schema_feature *id_feature(const struct schema *s, size_t id)
@@ -196,6 +197,8 @@ enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n, struct error
     b->pool.row_item = ARENA_ARRAY(&b->arena, b->row_item, b->max_rows);
     b->pool.row_trend = ARENA_ARRAY(&b->arena, b->row_trend, b->max_rows);
     b->pool.log_q = ARENA_ARRAY(&b->arena, b->log_q, n);
+    b->pool.log_count = ARENA_ARRAY(&b->arena, b->log_count, n);
+    b->pool.stands_for = ARENA_ARRAY(&b->arena, b->stands_for, n);
     b->batch.pool = &b->pool;
     return arena_status(&b->arena, "batch", err);
 }
@@ -361,6 +364,10 @@ static void describe_pool(const struct builder *b, struct batch_buffer *to)
     to->pool.item = rows->drawn;
     for (size_t j = 0; j < to->items->max_rows; j++)
         to->log_q[j] = source->log_q[rows->drawn[j]] + source->trend[rows->drawn[j]];
+    for (size_t j = 0; source->log_count && j < to->items->max_rows; j++) {
+        to->log_count[j] = source->log_count[rows->drawn[j]];
+        to->stands_for[j] = (float)fmath_exp(-(double)source->log_q[rows->drawn[j]]);
+    }
     for (size_t r = 0; r < rows->n; r++) {
         uint64_t key;
         memcpy(&key, b->rows.own[r] + b->rows.record->id_word[source->id], sizeof key);

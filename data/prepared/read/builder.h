@@ -43,6 +43,7 @@ struct pool_source {
     struct key_set keys;       /* of that feature ... */
     uint32_t *places;          /* ... and the item of each */
     float *log_q, *trend; /* by place: log(M q), and the trend of struct batch_pool */
+    float *log_count;     /* by place; NULL without retrieve.popularity */
 };
 
 /* The place of the item with this key, or SET_NONE. */

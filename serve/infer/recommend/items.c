@@ -27,7 +27,8 @@ static struct text cell_of(const struct item_index *items, size_t item, size_t t
 struct text items_id(const struct item_index *items, size_t item)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
-    if (!c->listing_table) return cell_of(items, item, 0, 0);
+    if (!c->listing_table || items->rows[c->listing_table][item] == NO_ROW)
+        return cell_of(items, item, 0, 0);
     return cell_of(items, item, c->listing_table,
                    c->tables[c->listing_table].table->n_cells - 1);
 }
@@ -120,13 +121,20 @@ static uint32_t find_item_row(const struct item_index *items, size_t table, size
     return find_row(items, table, key);
 }
 
-/* Adds an item unless it is there already, or the table of items lacks it. */
+static bool needs_no_listing(const struct mtps_model *m, uint32_t own_row)
+{
+    return m->settings->retrieve->catalogue == CATALOGUE_BOTH && own_row != NO_ROW &&
+           m->catalogue.counts[own_row] > 0;
+}
+
+/* Adds an item unless it is there already, or the table of items must have it and does not. */
 static enum status add_item(struct item_index *items, struct text id, uint32_t own_row,
                             struct error *err)
 {
     size_t listing = items->model->catalogue.listing_table;
     uint32_t row = listing ? find_row(items, listing, &id) : own_row;
-    if (!id.n || row == NO_ROW) return ST_OK;
+    if (!id.n || (row == NO_ROW && !needs_no_listing(items->model, own_row)))
+        return ST_OK;
     uint32_t item = key_set_add(&items->keys, key_of(items, id));
     if (item == SET_NONE) return mem_error(err, "items", items->n * sizeof(uint64_t));
     if (item < items->n) return ST_OK;

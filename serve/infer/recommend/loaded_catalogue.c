@@ -78,7 +78,7 @@ static enum status find_tables(struct mtps_model *m, struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
     const struct data_cfg *data = &m->settings->data;
-    bool needs_listing = m->settings->retrieve->catalogue == CATALOGUE_TABLE;
+    bool needs_listing = m->settings->retrieve->catalogue != CATALOGUE_LOG;
     for (size_t j = 0; m->inputs.joins && j < data->n_joins; j++) {
         struct loaded_join *join = &m->inputs.joins[j];
         struct item_table table = {.table = &join->table, .join = j};

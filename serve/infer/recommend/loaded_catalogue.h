@@ -61,7 +61,7 @@ struct loaded_catalogue {
 
     struct item_table *tables; /* [n_tables] the catalogue first */
     size_t n_tables;
-    /* With `catalogue: table`, the table whose keys are the items; otherwise 0. Its last
+    /* With `catalogue: table` or `both`, the table whose keys are items; otherwise 0. Its last
      * cell is the text of its key. */
     size_t listing_table;
     struct item_cell *columns; /* [n_columns] the catalogue's first */

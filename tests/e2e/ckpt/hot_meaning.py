@@ -204,7 +204,7 @@ HARMLESS = {
     "they choose the negatives, and what a recommendation may have": "*.retrieve.negatives *.retrieve.sampling "
     "*.retrieve.catalogue *.retrieve.columns *.retrieve.seen *.retrieve.keep_seen *.retrieve.candidates *.draw_new",
     "they change the sides of a retrieval task, whose weights load by name, as docs/serve/retrieval.md warns": "*.retrieve.*_side.* "
-    "*.retrieve.item *.retrieve.temperature *.retrieve.normalize *.retrieve.bias",
+    "*.retrieve.item *.retrieve.temperature *.retrieve.normalize *.retrieve.bias *.retrieve.popularity*",
     "they change no value": "data.group data.join_memory data.dictionary_limit data.shuffle* data.one_pass",
 }
 

@@ -90,6 +90,8 @@ VALUES = {
     "tasks.retrieve.negatives": [5, 40, "all"],
     "tasks.retrieve.*.layers": [[4], [7, 4]],
     "tasks.retrieve.user_side.of": [["user"], ["user", "latest", "visited"], ["user", "page", "hour"]],
+    "tasks.retrieve.popularity.of": [["item"]],
+    "tasks.retrieve.popularity.weight": [0.5],
     "tasks.retrieve.item_side.of": [["item"], ["item", "shop"]],
     "*.columns": [["?"]],  # `repair` names them
     "*.delimiter": [";", "||"],

@@ -210,6 +210,7 @@ key $retrieve.sampling 1
 key $retrieve.temperature 0.5
 key $retrieve.normalize false
 key $retrieve.bias false
+key $retrieve.popularity.of item
 key $retrieve.user_side.of '[user, day]'
 key $retrieve.item_side.of '[item, price]'
 for side in user_side item_side; do
@@ -221,6 +222,7 @@ done
 for name in candidates keep_seen; do
     elsewhere "$retrieve.$name" # they shape lists: e2e.candidates
 done
+elsewhere "$retrieve.popularity.weight" # e2e.retrieval_new_videos compares it with a ridge regression
 elsewhere "$retrieve.draw_new" # it shapes explored lists: e2e.retrieval_new_videos
 for name in catalogue columns seen; do
     elsewhere "$retrieve.$name" # they need other data: e2e.routes

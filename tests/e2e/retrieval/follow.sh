@@ -86,6 +86,14 @@ same "  has the new items" "$(tail -n +2 items.csv | cut -d, -f1 | sort | checks
 expect_exit 0 "a replay" "$MTPS" train -c table/config.yaml --run-dir table_again --replay table
 same "  has each table at its time" "$(state table)" "$(state table_again)"
 
+options+=(--set tasks.next.retrieve.catalogue=both --set 'tables.item.evict.unseen=2 h')
+{ oracle items 0 20 && oracle items 880 900 | tail -n +2; } >items.csv
+expect_exit 0 "a catalogue from both the log and a table" cron union 0123 4567
+listed union >left.txt
+tail -n +2 items.csv | cut -d, -f1 >offered.txt
+same "  has the table's items and the recent ones" 0 "$(items_of files/[567].csv | cat - offered.txt | grep -cvxFf left.txt)"
+same "  and no other old ones" 0 "$(items_of files/[4567].csv | cat - offered.txt | grep -cvxFf - left.txt)"
+
 # ---- a task that comes later
 ranking=(--set 'model={type: dnn, bottom: {layers: [8]}}' --set tasks.liked.label=liked --publish served_both)
 options=("${ranking[@]}" --set tasks.next=null --set 'metrics.top_k=[]')

@@ -45,6 +45,12 @@ def make():
     write("shown.csv", "user_id video_id click", shown(6000, OLD))
     write("later_shown.csv", "user_id video_id click", shown(2500, OLD + NEW))
 
+    short = 0.5 + rng.normal(size=(60, 6))
+    counts = np.ceil(np.exp(1.5 + 0.7 * short[:40, 0] + 0.5 * rng.normal(size=40))).astype(int)
+    write("short.csv", "video_id content", enumerate(short.round(4).tolist()))
+    write("uneven.csv", "user_id video_id", ((u, v) for v, n in enumerate(counts) for u in range(n)))
+    write("unseen.csv", "user_id video_id", ((0, v) for v in range(40, 60)))
+
 
 def close(found, expected, tolerance=1e-4):
     assert abs(found - expected) <= tolerance, (found, expected)
@@ -60,6 +66,17 @@ def hidden():
 
 def unit(x):
     return x / max(np.linalg.norm(x), 1e-30)
+
+
+def ridge():
+    x = np.array([unit(np.array(json.loads(row["content"]))) for row in read("short.csv")])
+    y = np.log1p(np.bincount([int(row["video_id"]) for row in read("uneven.csv")]))
+    old = x[: len(y)] - x[: len(y)].mean(0)
+    expected = 0.5 * x[len(y) :] @ np.linalg.solve(old.T @ old + 2 * np.eye(6), old.T @ y)
+    assert expected.std() > 0.1
+    for row, score in zip(read("popular.csv"), expected, strict=True):
+        close(float(row["next"]), score, 0.02)
+        close(float(row["later"]), score, 0.02)
 
 
 def by_user(rows):
@@ -123,4 +140,4 @@ def auc(run):
         close(found[f"new_items.{metric}"], (1 + np.sign(x[is_new & clicked, None] - x[is_new & ~clicked]).mean()) / 2)
 
 
-{f.__name__: f for f in (make, hidden, recall, drawn, auc)}[sys.argv[1]](*sys.argv[2:])
+{f.__name__: f for f in (make, hidden, ridge, recall, drawn, auc)}[sys.argv[1]](*sys.argv[2:])

@@ -45,6 +45,36 @@ cp videos.csv frames.csv
 expect_exit 0 "a draft with two tables of the same columns" "$MTPS" init --quick --data views.csv --join videos.csv:video_id --join frames.csv:video_id -o two.yaml
 same "  warns that the second is hidden" 1 "$(grep -c 'of frames.csv is not used, because videos.csv has' "$err")"
 
+grep -v '^old1' videos.csv >some.csv
+expect_exit 0 "a draft whose table lacks some videos of the log" "$MTPS" init --quick --data views.csv --join some.csv:video_id -o some.yaml
+expect_exit 0 "  trains" "$MTPS" train some.yaml --set train.max_steps=2 --set data.holdout=null
+printf 'user_id\nnobody\n' >nobody.csv
+listed() { lists runs/some -i nobody.csv --top-k 1000 --filter 'not contains(video_id, "new9") and not contains(video_id, "new8")' -o listed.csv >/dev/null && grep -oE '(old|new)[0-9]+' listed.csv | sort; }
+wanted() { grep -ohE '(old|new)[0-9]+' views.csv some.csv | grep -v 'new[89]' | sort -u; }
+same "  lists the videos of both" "$(wanted)" "$(listed)"
+sed -i '/^old2/d; /^new5/d' some.csv
+same "  and loses only those without a view when the table shrinks" "$(wanted)" "$(listed)"
+
+# ---- the predicted popularity ----
+
+# The high temperature leaves only the biases in the scores.
+cat >popular.yaml <<'YAML'
+version: 2
+data: {train: uneven.csv, user: user_id, joins: [{files: short.csv, key: video_id}]}
+features: [{names: [user_id, video_id]}, {name: looks, column: video_id}]
+tables: {default: {dim: 4}, looks: {vectors: content, dim: 6}}
+tasks:
+  next: {retrieve: {item: video_id, catalogue: both, negatives: 24, temperature: 1000, popularity: {of: looks, weight: 0.5}}}
+  later: {retrieve: {temperature: 1000}}
+train: {batch_size: 32, lanes: 2, epochs: 30, optimizer: {adam: {lr: 0.005}}}
+cluster: {threads: 1}
+YAML
+for bias in true false; do
+    expect_exit 0 "retrieve.popularity with bias: $bias" "$MTPS" train popular.yaml --run-dir $bias --set tasks.next.retrieve.bias=$bias
+    "$MTPS" predict $bias -q -i unseen.csv -o popular.csv
+    check "  gives new videos the scores of a ridge regression" oracle ridge
+done
+
 # ---- ranking ----
 
 expect_exit 0 "a ranking draft" "$MTPS" init --quick --data shown.csv --eval later_shown.csv --label click --join videos.csv:video_id -o rank.yaml

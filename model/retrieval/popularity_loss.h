@@ -1,0 +1,30 @@
+/* The loss of retrieve.popularity: a ridge regression of the items' log counts on their content,
+ * estimated from a step's pool of negatives. docs/internals/retrieval.md has the formula.
+ *
+ * The softmax cannot teach which content is popular, because each item's own bias explains its
+ * popularity sooner. This loss sees no ids, and counts each item once, as one would a new item. */
+#ifndef MTPS_MODEL_RETRIEVAL_POPULARITY_LOSS_H
+#define MTPS_MODEL_RETRIEVAL_POPULARITY_LOSS_H
+
+#include "model/retrieval/sides.h"
+
+/* Of one lane in one step. The pointers are borrowed. */
+struct popularity_loss {
+    const struct side *side;
+    const struct batch_pool *pool;
+    double n_items; /* that the pool stands for */
+    double factor;  /* of all gradients */
+};
+
+/* The pool is not empty. All lanes have the same one, so each takes its `share` of the loss. */
+struct popularity_loss popularity_loss_of(const struct side *side,
+                                          const struct batch_pool *pool, double share);
+/* Sets the whole gradient of the side's parameters to that of the penalty. */
+void popularity_loss_penalty(const struct popularity_loss *l, const float *params,
+                             float *grad);
+/* Writes the gradients of the predictions for the draws `own`. `items` has the values of all draws.
+ * Threads may call it at once, for different draws. */
+void popularity_loss_backward(const struct popularity_loss *l, struct level_chunk *items,
+                              struct range own);
+
+#endif
