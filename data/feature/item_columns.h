@@ -17,7 +17,7 @@ struct item_columns {
     const char **names; /* [n] borrowed from the schema; the first is the id's */
     int *owner;         /* [n] as in struct raw_columns */
     size_t n;
-    size_t table; /* with `catalogue: table` or `both`, its index in data.joins */
+    size_t table;      /* with `catalogue: table` or `both`, its index in data.joins */
     bool keeps_logged; /* an item with a positive row need not be in that table */
     struct arena arena;
 };

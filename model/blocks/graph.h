@@ -70,7 +70,7 @@ struct graph {
     struct graph_task *tasks;
     size_t n_tasks, n_outputs;
     struct graph_retrieval *retrieval; /* [n_outputs - n_tasks] */
-    const struct block *popularity;    /* the regression of retrieve.popularity, or NULL */
+    const struct block *popularity; /* the regression of retrieve.popularity, or NULL */
     /* [n_blocks] what the vectors of each side are computed from; NULL if the model has none. */
     bool *side_reads[N_SIDES];
     struct sizes_cfg steps; /* tasks of model.funnel */

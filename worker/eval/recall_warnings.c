@@ -41,13 +41,14 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
             "never recommended; if users come back to items, set tasks.%s.retrieve.keep_seen: true",
             what, 100 * r->seen, task);
     if (r->unreachable - r->seen > MOST_NEW)
-        log_line(LOG_WARN, "eval",
-                 "%s: %.0f %% of the targets are not in the catalogue, so they cannot be "
-                 "recommended; %s",
-                 what, 100 * (r->unreachable - r->seen),
-                 s->tasks[s->n_ranking_tasks].retrieve.catalogue == CATALOGUE_TABLE
-                     ? "add those items to the side table, or set retrieve.catalogue: both"
-                     : "train on newer rows, or use --follow if items are short-lived");
+        log_line(
+            LOG_WARN, "eval",
+            "%s: %.0f %% of the targets are not in the catalogue, so they cannot be "
+            "recommended; %s",
+            what, 100 * (r->unreachable - r->seen),
+            s->tasks[s->n_ranking_tasks].retrieve.catalogue == CATALOGUE_TABLE
+                ? "add those items to the side table, or set retrieve.catalogue: both"
+                : "train on newer rows, or use --follow if items are short-lived");
 }
 
 /* Whether it reads any of the tasks from `first` on. */

@@ -368,20 +368,16 @@ const char *guess_vectors_write_blocks(struct guess *g, struct buffer *b)
     return all;
 }
 
-/* The catalogue is the first side table of the items. */
 static void warn_of_unlisted(const struct guess *g)
 {
     const struct guess_vector *v = g->vectors;
-    const struct join_cfg *first = g->data.joins;
     while (v && !is_used(g, v)) v = v->next;
     if (!v || v->unlisted <= MOST_UNLISTED) return;
-    while (strcmp(first->key.text, v->key) != 0) first++;
-    if (first != v->join) return;
     log_line(
         LOG_WARN, "init",
-        "%.0f %% of the inspected rows have a '%s' that %s lacks, and the feed will never recommend those items; "
-        "add them to that table with an empty '%s', or write `catalogue: log` in the draft, which leaves out the items without a view instead",
-        100 * v->unlisted, v->key, first->source.files.v[0], v->column);
+        "%.0f %% of the inspected rows have a '%s' that %s lacks, so those items have no '%s'; "
+        "the feed finds them by their ids alone",
+        100 * v->unlisted, v->key, v->join->source.files.v[0], v->column);
 }
 
 void guess_vectors_tell(const struct guess *g)

@@ -91,7 +91,8 @@ void feed_write_popularity(struct guess *g, struct buffer *b)
     const struct list_cfg of = guess_vector_names(g, g->retrieval->item.column, NULL);
     const double temperature =
         g->feed->temperature > 0 ? g->feed->temperature : USUAL_TEMPERATURE;
-    text_comment(b, 6, "A new item starts with the popularity that its content predicts.");
+    text_comment(b, 6,
+                 "A new item starts with the popularity that its content predicts.");
     text_list(b, "      popularity: {of: ", &of, 8, "");
     buffer_printf(b, ", weight: %.2g}\n", POPULARITY_WEIGHT / temperature);
 }

@@ -42,12 +42,12 @@ same "  which is then no table" 0 "$(grep -c 'vectors: emb' draft.yaml)"
 
 awk 'BEGIN { print "user_id,video_id,time"; for (n = 0; n < 1000; n++) print "u" int(50 * rand()) ",v" n % 100 "," 1700000000 + 900 * n }' >views.csv
 expect_exit 0 "a feed whose table has all videos" init --data views.csv
-same "  gets no warning about them" 0 "$(grep -c 'catalogue: log' "$err")"
+same "  gets no warning about them" 0 "$(grep -c 'ids alone' "$err")"
 videos 25 8
 expect_exit 0 "a feed whose table lacks most videos" init --data views.csv
-check "  is warned" grep -q 'warning: 75 % .*catalogue: log' "$err"
+check "  is warned" grep -q 'warning: 75 % .*ids alone' "$err"
 expect_exit 0 "  trains" train --set train.max_steps=1
-check "  and its evaluation blames the table" grep -q 'not in the catalogue.*side table' "$err"
-expect_exit 0 "  the advice works" train --set train.max_steps=1 --set tasks.next.retrieve.catalogue=log
 same "  and reaches them" 0 "$(grep -c 'not in the catalogue' "$err")"
+expect_exit 0 "  with the table alone as its catalogue" train --set train.max_steps=1 --set tasks.next.retrieve.catalogue=table
+check "  its evaluation blames the table" grep -q 'not in the catalogue.*side table.*catalogue: both' "$err"
 finish

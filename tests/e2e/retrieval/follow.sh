@@ -91,7 +91,7 @@ options+=(--set tasks.next.retrieve.catalogue=both --set 'tables.item.evict.unse
 expect_exit 0 "a catalogue from both the log and a table" cron union 0123 4567
 listed union >left.txt
 tail -n +2 items.csv | cut -d, -f1 >offered.txt
-same "  has the table's items and the recent ones" 0 "$(items_of files/[567].csv | cat - offered.txt | grep -cvxFf left.txt)"
+same "  has the table's items and the recently liked ones" 0 "$(awk -F, '$4 == 1 { print $2 }' files/[567].csv | cat - offered.txt | grep -cvxFf left.txt)"
 same "  and no other old ones" 0 "$(items_of files/[4567].csv | cat - offered.txt | grep -cvxFf - left.txt)"
 
 # ---- a task that comes later
