@@ -5,6 +5,20 @@
 #include "common/base/os/scratch.h"
 #include "common/config/tree/flow.h"
 #include "serve/export/export_impl.h"
+#include "serve/infer/damage.h"
+
+/* Recommending reads every row of a table of vectors, so a mapping would make the whole table resident,
+ * beside the servers' copy. The file has just been written, so its pieces need no check. */
+static void leave_vectors_in_file(struct mtps_model *m)
+{
+    for (size_t t = 0; t < m->kinds->n; t++) {
+        struct lookup *l = &m->tables.v[t];
+        if (!m->kinds->is_given[t] || l->keys.n * l->dim * sizeof(float) <= BUNDLE_SMALL)
+            continue;
+        l->file = damage_watched_file(m->bundle);
+        l->paged = (struct paged_table){0};
+    }
+}
 
 /* The model stays open when its file is gone. */
 static enum status open_with(const struct export_opening *spec, const char *const *sets,
@@ -28,6 +42,7 @@ static enum status open_with(const struct export_opening *spec, const char *cons
         st = loaded_open_ranked(result.path,
                                 MTPS_SKIP_BIG_CHECKS | (spec->mmap ? MTPS_MMAP : 0),
                                 &spec->settings->ranking, out, err);
+    if (st == ST_OK) leave_vectors_in_file(*out);
     mem_free(result.path);
     enum status removed = file_remove_tree(folder, st == ST_OK ? err : NULL);
     return st == ST_OK ? removed : st;

@@ -41,6 +41,11 @@ enum status damage_watch_open(struct bundle *b, int fd, struct error *err)
     return ST_OK;
 }
 
+const struct mapped_file *damage_watched_file(const struct bundle *b)
+{
+    return b->watch ? b->watch->file : NULL;
+}
+
 void damage_watch_end(struct bundle *b)
 {
     if (b->watch) mapped_file_unguard(b->watch->file);

@@ -18,6 +18,8 @@ enum status damage_watch_open(struct bundle *b, int fd, struct error *err) MUST_
 /* For a bundle whose readers will not confirm their results. */
 void damage_watch_end(struct bundle *b);
 void damage_watch_close(struct bundle *b);
+/* NULL unless the bundle is mapped. */
+const struct mapped_file *damage_watched_file(const struct bundle *b);
 void damage_note_piece(const struct bundle *b, uint64_t offset);
 
 /* ---- for readers ---- */

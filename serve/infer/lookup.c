@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/os/mapped_file.h"
 #include "common/math/half.h"
 
 enum { I8_MAX = 127, CACHED_KEYS = 1 << 14 /* a smaller layer is not worth prefetching */ };
@@ -233,7 +234,9 @@ const float *lookup_row(const struct lookup *l, uint64_t key, size_t place, floa
         return room;
     }
     for (; place >= l->keys.n; l = l->base) place -= l->keys.n;
-    return unpack(l, l->rows, l->scales, place, room);
+    if (!l->file) return unpack(l, l->rows, l->scales, place, room);
+    mapped_file_copy(l->file, (const float *)l->rows + place * l->dim, l->dim * sizeof *room, room);
+    return room;
 }
 
 /* ---- writing ---- */

@@ -39,6 +39,7 @@ struct lookup {
     struct rng rng;
     const struct lookup *base; /* the next older layer, for keys that are not here; or NULL */
     struct paged_table paged;
+    const struct mapped_file *file; /* from which each f32 row is copied; NULL: it is read in place */
 };
 
 /* Whether the table or one of its older layers is checked as it is used. */

@@ -1,14 +1,20 @@
 #!/usr/bin/env python3
 """What a table of vectors costs. It needs numpy and pyarrow, and $MTPS names the program.
 
-    vectors.py DIR [VIDEOS]    trains on two servers, exports and serves; 2,000,000 videos take 10 GB in DIR
+    vectors.py DIR [VIDEOS]           trains a ranking model on two servers, exports and serves it
+    vectors.py --feed DIR [VIDEOS]    does the same with the unedited draft of a feed
 
-Each size is also given as a multiple of the vectors' bytes as float32."""
+The default of 2,000,000 videos takes up to 16 GB in DIR. Each size is also given as a multiple of the vectors'
+bytes as float32. Memory is the sum of the ranks' peaks of resident memory, whether or not these come at the
+same time. It includes the pages of mapped files, but not the rest of the kernel's file cache."""
 
+import contextlib
 import json
 import os
+import statistics
 import subprocess
 import sys
+import time
 import urllib.request
 from pathlib import Path
 
@@ -17,7 +23,9 @@ import pyarrow
 import pyarrow.parquet
 
 DIM, GROUP, ROWS = 384, 20000, 100000
+TOPICS, VIEWERS, VIEWS = 50, 500, 20000
 MTPS, TOP = os.environ["MTPS"], Path(__file__).resolve().parents[2]
+LAUNCHER = [TOP / "launch/local.sh", "3"]
 CONFIG = f"""version: 2
 data: {{train: log.csv, user: user, joins: [{{files: videos.parquet, key: video}}]}}
 tables: {{content: {{vectors: vector, dim: {DIM}, center: true}}}}
@@ -25,57 +33,98 @@ features: [{{names: [user, video]}}, {{name: content, column: video}}]
 tasks: {{like: {{label: like}}}}
 model: dnn
 train: {{epochs: 1}}
-cluster: {{threads: 1}}
 """
 
 
-def write_data(n):
-    dice = numpy.random.default_rng(0)
-    schema = pyarrow.schema({"video": pyarrow.int64(), "vector": pyarrow.list_(pyarrow.float32(), DIM)})
-    is_liked = []
+def write_videos(n, key, centres, dice):
+    """Video i lies around centres[i % len(centres)]. Returns the first number of each vector."""
+    schema = pyarrow.schema({key: pyarrow.int64(), "vector": pyarrow.list_(pyarrow.float32(), DIM)})
+    firsts = []
     with pyarrow.parquet.ParquetWriter("videos.parquet", schema, compression="none", use_dictionary=False) as file:
         for first in range(0, n, GROUP):
-            numbers = dice.random(min(GROUP, n - first) * DIM, numpy.float32)
-            is_liked.extend(numbers[::DIM] > 0.5)
-            vectors = pyarrow.FixedSizeListArray.from_arrays(numbers, DIM)
-            file.write_table(pyarrow.table([numpy.arange(first, first + len(vectors)), vectors], schema=schema))
+            ids = numpy.arange(first, min(first + GROUP, n))
+            numbers = dice.random((len(ids), DIM), numpy.float32) + centres[ids % len(centres)]
+            firsts.extend(numbers[:, 0])
+            vectors = pyarrow.FixedSizeListArray.from_arrays(numbers.ravel(), DIM)
+            file.write_table(pyarrow.table([ids, vectors], schema=schema))
+    return numpy.array(firsts)
+
+
+def write_views(n, dice):
+    """Each viewer keeps to one topic, in which a few videos are popular and most have no view."""
+    users = dice.integers(VIEWERS, size=VIEWS)
+    ranks = ((n // TOPICS) ** dice.random(VIEWS)).astype(int) - 1
+    rows = (f"{u},{r * TOPICS + u % TOPICS},{1700000000 + 60 * i}\n" for i, (u, r) in enumerate(zip(users, ranks)))
+    Path("log.csv").write_text("user_id,video_id,time\n" + "".join(rows))
+    Path("users.csv").write_text("user_id\n" + "".join(f"{u}\n" for u in range(20)))
+
+
+class Stages:
+    def __init__(self, n):
+        self.bytes = 4 * DIM * n
+
+    def show(self, what, size):
+        print(f"{what:38} {size / 1e6:7.0f} MB  {size / self.bytes:.2f}", flush=True)
+
+    def run(self, what, *args, launcher=()):
+        timer = ["/usr/bin/time", "-a", "-o", f"{what}.times", "-f", "%M %U %S"]
+        subprocess.run([*launcher, *timer, MTPS, what, *args], check=True)
+        kib, user, system = numpy.loadtxt(f"{what}.times", ndmin=2).sum(0)
+        self.show(f"{what}: {user + system:.0f} CPU s, peak memory", 1024 * kib)
+
+    def train_and_export(self):
+        self.run("train", "videos.yaml", "--servers=2", "--set=cluster.threads=1", launcher=LAUNCHER)
+        self.run("export", "runs/videos", "-o", "bundle")
+        for path in "runs/videos/checkpoints", "bundle":
+            self.show(path, sum(file.stat().st_size for file in Path(path).rglob("*")))
+
+    @contextlib.contextmanager
+    def serve(self):
+        command = [MTPS, "serve", "--bundle=m=bundle", "--port=0", "--json", "--threads=1"]
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as server:
+            try:
+                url = json.loads(server.stdout.readline())["url"]
+                yield lambda verb, body: json.load(opener.open(f"{url}/v1/models/m:{verb}", json.dumps(body).encode()))
+                status = Path(f"/proc/{server.pid}/status").read_text()
+                self.show("serve: peak memory", 1024 * int(status.split("VmHWM:")[1].split()[0]))
+            finally:
+                server.terminate()
+
+
+def ranking(n, stages, dice):
+    is_liked = write_videos(n, "video", numpy.zeros((1, DIM), numpy.float32), dice) > 0.5
     rows = (f"{i % 1000},{video},{int(is_liked[video])}\n" for i, video in enumerate(dice.integers(n, size=ROWS)))
     Path("log.csv").write_text("user,video,like\n" + "".join(rows))
     Path("videos.yaml").write_text(CONFIG)
-    return is_liked
+    stages.train_and_export()
+    with stages.serve() as ask:
+        request = {"user": {"user": 1}, "candidates": [{"video": v} for v in range(n - 500, n)], "by": "like"}
+        best = ask("rank", request)["ranking"][:100]
+        print("liked among the first 100 of 500:", sum(is_liked[n - 500 + r["index"]] for r in best))
 
 
-def main(folder, n="2000000"):
-    def show(what, size):
-        print(f"{what:34} {size / 1e6:7.0f} MB  {size / (4 * DIM * n):.2f}", flush=True)
+def feed(n, stages, dice):
+    write_videos(n, "video_id", dice.random((TOPICS, DIM), numpy.float32) / 2, dice)
+    write_views(n, dice)
+    stages.run("init", "--data=log.csv", "--join=videos.parquet:video_id", "-o", "videos.yaml")
+    stages.train_and_export()
+    stages.run("recommend", "bundle", "-i", "users.csv", "-o", "lists.csv")
+    with stages.serve() as ask:
+        for name, more in ("plain", {}), ("explored", {"explore": {"new_share": 0.1}}):
+            seconds = []
+            for user in range(21):
+                start = time.perf_counter()
+                ask("recommend", {"user": {"user_id": user}, "k": 20, **more})
+                seconds.append(time.perf_counter() - start)
+            print(f"{name} lists: a median of {1000 * statistics.median(seconds):.0f} ms")
 
-    def measure(what, start, *args):
-        timer = ["/usr/bin/time", "-a", "-o", f"{what}.times", "-f", "%M %U %S"]
-        subprocess.run([*start, *timer, MTPS, *args], check=True)
-        kib, user, system = numpy.loadtxt(f"{what}.times", ndmin=2).sum(0)
-        show(f"{what}: {user + system:.0f} CPU s, peak memory", 1024 * kib)
 
-    n = int(n)
+def main(measure, folder, n="2000000"):
     os.makedirs(folder)
     os.chdir(folder)
-    is_liked = write_data(n)
-    measure("train", [TOP / "launch/local.sh", "3"], "train", "videos.yaml", "--servers=2")
-    measure("export", [], "export", "runs/videos", "-o", "bundle")
-    for path in "runs/videos/checkpoints", "bundle":
-        show(path, sum(file.stat().st_size for file in Path(path).rglob("*")))
-    command = [MTPS, "serve", "--bundle=m=bundle", "--port=0", "--json", "--threads=1"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE) as server:
-        try:
-            url = json.loads(server.stdout.readline())["url"]
-            request = {"user": {"user": 1}, "candidates": [{"video": v} for v in range(n - 500, n)], "by": "like"}
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            ranking = json.load(opener.open(f"{url}/v1/models/m:rank", json.dumps(request).encode()))["ranking"]
-            print("liked among the first 100 of 500:", sum(is_liked[n - 500 + r["index"]] for r in ranking[:100]))
-            status = Path(f"/proc/{server.pid}/status").read_text()
-            show("serve: peak memory", 1024 * int(status.split("VmHWM:")[1].split()[0]))
-        finally:
-            server.terminate()
+    measure(int(n), Stages(int(n)), numpy.random.default_rng(0))
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(feed if "--feed" in sys.argv else ranking, *(word for word in sys.argv[1:] if word != "--feed"))

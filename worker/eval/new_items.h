@@ -26,20 +26,31 @@ void new_items_rank(const struct scorer_spec *spec, struct metric_result *result
  * model reads. */
 
 /* One worker's queries, with the model's vectors. All is borrowed. */
-struct new_items_search {
+struct new_items_queries {
     const struct scorer_spec *spec;
     const struct queries *queries;
-    const struct item_vectors *items;
-    const float *users;   /* [queries->n, items->width] */
-    const bool *is_known; /* [queries->n] */
+    const struct item_vectors *items; /* the current slice of the catalogue */
+    const float *users;               /* [queries->n, items->width] */
+    const bool *is_known;             /* [queries->n] */
 };
 
 /* Recalls at the first K. A zeroed struct is empty. */
 struct new_items_recall {
     struct user_mean model, cosine, lead;
 };
-enum status new_items_recall(const struct new_items_search *search,
-                             struct new_items_recall *out, struct error *err) MUST_USE;
+
+/* *out is NULL if there is nothing to measure, which the next three functions accept. Close it also
+ * after a failure. */
+struct new_items_search;
+enum status new_items_open(const struct new_items_queries *of,
+                           struct new_items_search **out, struct error *err) MUST_USE;
+/* Searches of->items. The slices come in order, and begin at multiples of SCORE_BLOCK. */
+enum status new_items_search_slice(struct new_items_search *s,
+                                   struct error *err) MUST_USE;
+enum status new_items_add_users(struct new_items_search *s, struct new_items_recall *out,
+                                struct error *err) MUST_USE;
+void new_items_close(struct new_items_search *s);
+
 void new_items_merge(struct new_items_recall *sum, const struct new_items_recall *more);
 struct metric_new_items new_items_result(const struct new_items_recall *sum,
                                          const struct catalogue *c);

@@ -24,8 +24,8 @@ struct search_thread {
     uint32_t *seen; /* [most_seen] places */
 };
 
-struct search {
-    struct new_items_search of;
+struct new_items_search {
+    struct new_items_queries of;
     const struct catalogue *catalogue;
     size_t k, n_rankers, n_threads;
     bool *is_asked; /* [queries] */
@@ -33,6 +33,7 @@ struct search {
     struct ranker rankers[N_RANKERS];
     struct search_thread *threads;
     struct feature_rows history, vectors;
+    struct scan *scans[2]; /* of the rows of each side */
     /* The block, and its new items. */
     struct range block;
     bool is_new[SCORE_BLOCK];
@@ -42,7 +43,7 @@ struct search {
 
 /* ---- preparing ---- */
 
-static size_t n_new_targets(const struct search *s, size_t query)
+static size_t n_new_targets(const struct new_items_search *s, size_t query)
 {
     const struct query *q = &s->of.queries->v[query];
     size_t n = 0;
@@ -51,7 +52,7 @@ static size_t n_new_targets(const struct search *s, size_t query)
     return n;
 }
 
-static enum status choose_queries(struct search *s, struct error *err)
+static enum status choose_queries(struct new_items_search *s, struct error *err)
 {
     ARENA_ARRAY(&s->arena, s->is_asked, s->of.queries->n);
     ARENA_ARRAY(&s->arena, s->asked, s->of.queries->n);
@@ -63,7 +64,7 @@ static enum status choose_queries(struct search *s, struct error *err)
     return ST_OK;
 }
 
-static enum status add_ranker(struct search *s, size_t width, struct error *err)
+static enum status add_ranker(struct new_items_search *s, size_t width, struct error *err)
 {
     struct ranker *r = &s->rankers[s->n_rankers++];
     struct scored_item *listed;
@@ -78,7 +79,7 @@ static enum status add_ranker(struct search *s, size_t width, struct error *err)
     return ST_OK;
 }
 
-static enum status make_threads(struct search *s, struct error *err)
+static enum status make_threads(struct new_items_search *s, struct error *err)
 {
     const size_t n = threads_size(s->of.spec->threads);
     ARENA_ARRAY(&s->arena, s->threads, n);
@@ -104,12 +105,12 @@ static float *copy_chosen(const float *from, const bool *is_chosen, size_t n,
 }
 
 /* The length of a user's vector does not change the order, so the sum stands for the mean. */
-static enum status read_histories(struct search *s, struct scan *scan, struct error *err)
+static enum status read_histories(struct new_items_search *s, struct error *err)
 {
     float *to = s->rankers[BY_COSINE].users;
     for (const bool *is_asked = s->is_asked;;) {
         const struct batch *b;
-        TRY(feature_rows_next(&s->history, scan, &b, err));
+        TRY(feature_rows_next(&s->history, s->scans[SIDE_USER], &b, err));
         if (!b) return ST_OK;
         TRY(feature_rows_pull(&s->history, b, is_asked, err));
         to = copy_chosen(s->history.sums, is_asked, b->n_rows, s->history.dim, to);
@@ -129,7 +130,7 @@ static void insert(struct top_list *list, size_t k, struct scored_item item)
     list->v[at] = item;
 }
 
-static void exclude_seen(const struct search *s, const struct search_thread *t,
+static void exclude_seen(const struct new_items_search *s, const struct search_thread *t,
                          size_t query, struct top_list *list)
 {
     const size_t n = queries_seen(s->of.queries, query, t->seen);
@@ -140,11 +141,11 @@ static void exclude_seen(const struct search *s, const struct search_thread *t,
     }
 }
 
-static void search_queries(const struct search *s, struct search_thread *t,
+static void search_queries(const struct new_items_search *s, struct search_thread *t,
                            const struct ranker *r, size_t first)
 {
     const size_t n = smaller(TOP_QUERIES, s->n_asked - first);
-    const struct item_vectors items = {s->n_new, r->width, r->items, r->bias, NULL};
+    const struct item_vectors items = {s->n_new, r->width, r->items, r->bias, NULL, 0};
     for (size_t i = 0; i < n; i++)
         exclude_seen(s, t, s->asked[first + i], top_items_begin(&t->top, i));
     top_items_find(&t->top, &items, r->users + first * r->width, n);
@@ -158,14 +159,15 @@ static void search_queries(const struct search *s, struct search_thread *t,
 
 static void search_block(void *search, size_t thread)
 {
-    const struct search *s = search;
+    const struct new_items_search *s = search;
     for (size_t first = thread * TOP_QUERIES; first < s->n_asked;
          first += s->n_threads * TOP_QUERIES)
         for (size_t r = 0; r < s->n_rankers; r++)
             search_queries(s, &s->threads[thread], &s->rankers[r], first);
 }
 
-static enum status take_block(struct search *s, const struct batch *b, struct error *err)
+static enum status take_block(struct new_items_search *s, const struct batch *b,
+                              struct error *err)
 {
     const struct ranker *model = &s->rankers[BY_MODEL], *cosine = &s->rankers[BY_COSINE];
     const size_t first = s->block.end, n = b->n_rows;
@@ -176,9 +178,10 @@ static enum status take_block(struct search *s, const struct batch *b, struct er
         s->index_of[i] = s->n_new;
         if (s->is_new[i]) s->places[s->n_new++] = (uint32_t)(first + i);
     }
-    copy_chosen(s->of.items->vectors + first * model->width, s->is_new, n, model->width,
-                model->items);
-    copy_chosen(s->of.items->bias + first, s->is_new, n, 1, model->bias);
+    const size_t in_slice = first - s->of.items->first;
+    copy_chosen(s->of.items->vectors + in_slice * model->width, s->is_new, n,
+                model->width, model->items);
+    copy_chosen(s->of.items->bias + in_slice, s->is_new, n, 1, model->bias);
     if (s->n_rankers <= BY_COSINE) return ST_OK;
     TRY(feature_rows_pull(&s->vectors, b, s->is_new, err));
     copy_chosen(s->vectors.sums, s->is_new, n, cosine->width, cosine->items);
@@ -187,33 +190,32 @@ static enum status take_block(struct search *s, const struct batch *b, struct er
     return ST_OK;
 }
 
-static enum status search_items(struct search *s, struct scan *scan, struct error *err)
+enum status new_items_search_slice(struct new_items_search *s, struct error *err)
 {
-    for (;;) {
+    while (s && s->block.end < s->of.items->first + s->of.items->n) {
         const struct batch *b;
-        TRY(feature_rows_next(&s->vectors, scan, &b, err));
-        if (!b) return ST_OK;
+        TRY(feature_rows_next(&s->vectors, s->scans[SIDE_ITEM], &b, err));
+        if (!b) break;
         TRY(take_block(s, b, err));
         if (s->n_new) threads_run(s->of.spec->threads, "retrieve", search_block, s);
     }
+    return ST_OK;
 }
 
-static enum status scan_side(struct search *s, enum model_side side, struct error *err)
+static enum status open_side(struct new_items_search *s, enum model_side side,
+                             struct error *err)
 {
     const struct session *session = s->of.spec->session;
     const struct store *rows =
         side == SIDE_USER ? s->of.queries->store : session->items->store;
-    struct scan *scan;
-    TRY(scan_open_stored(rows, session->tables->side[side], 0, rows->n, SCORE_BLOCK,
-                         &scan, err));
-    enum status st = (side == SIDE_USER ? read_histories : search_items)(s, scan, err);
-    scan_close(scan);
-    return st;
+    return scan_open_stored(rows, session->tables->side[side], 0, rows->n, SCORE_BLOCK,
+                            &s->scans[side], err);
 }
 
 /* ---- adding up ---- */
 
-static size_t n_found(const struct search *s, size_t query, const struct top_list *list)
+static size_t n_found(const struct new_items_search *s, size_t query,
+                      const struct top_list *list)
 {
     const struct query *q = &s->of.queries->v[query];
     size_t n = 0;
@@ -223,12 +225,13 @@ static size_t n_found(const struct search *s, size_t query, const struct top_lis
     return n;
 }
 
-static enum status add_users(struct search *s, struct new_items_recall *out,
-                             struct error *err)
+enum status new_items_add_users(struct new_items_search *s, struct new_items_recall *out,
+                                struct error *err)
 {
     struct user_hits {
         double targets, found[N_RANKERS];
     } * users;
+    if (!s) return ST_OK;
     ARENA_ARRAY(&s->arena, users, s->of.queries->users.n);
     TRY(arena_status(&s->arena, WHAT, err));
     for (size_t i = 0; i < s->n_asked; i++) {
@@ -248,11 +251,11 @@ static enum status add_users(struct search *s, struct new_items_recall *out,
     return ST_OK;
 }
 
-static enum status measure(struct search *s, struct item_content content,
-                           struct new_items_recall *out, struct error *err)
+/* ---- the whole ---- */
+
+static enum status prepare(struct new_items_search *s, struct item_content content,
+                           struct error *err)
 {
-    TRY(choose_queries(s, err));
-    if (!s->n_asked) return ST_OK;
     TRY(make_threads(s, err));
     TRY(add_ranker(s, s->of.items->width, err));
     copy_chosen(s->of.users, s->is_asked, s->of.queries->n, s->of.items->width,
@@ -260,29 +263,43 @@ static enum status measure(struct search *s, struct item_content content,
     if (content.history != SIZE_MAX) {
         TRY(feature_rows_open(s->of.spec, content.history, &s->history, err));
         TRY(add_ranker(s, s->history.dim, err));
-        TRY(scan_side(s, SIDE_USER, err));
+        TRY(open_side(s, SIDE_USER, err));
+        TRY(read_histories(s, err));
     }
     TRY(feature_rows_open(s->of.spec, content.vector, &s->vectors, err));
-    TRY(scan_side(s, SIDE_ITEM, err));
-    return add_users(s, out, err);
+    return open_side(s, SIDE_ITEM, err);
 }
 
-enum status new_items_recall(const struct new_items_search *search,
-                             struct new_items_recall *out, struct error *err)
+enum status new_items_open(const struct new_items_queries *of,
+                           struct new_items_search **out, struct error *err)
 {
-    const struct session *session = search->spec->session;
+    const struct session *session = of->spec->session;
     const struct item_content content = item_content_find(session);
+    *out = NULL;
     if (content.vector == SIZE_MAX || !session->tables->side[SIDE_ITEM][content.vector])
         return ST_OK;
-    struct search s = {.of = *search,
-                       .catalogue = session->catalogue,
-                       .k = session->spec.settings->metrics.top_k.v[0]};
-    enum status st = measure(&s, content, out, err);
-    for (size_t i = 0; i < s.n_threads; i++) top_items_close(&s.threads[i].top);
-    feature_rows_close(&s.history);
-    feature_rows_close(&s.vectors);
-    arena_close(&s.arena);
-    return st;
+    struct new_items_search *s = *out = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, WHAT, sizeof *s);
+    s->of = *of;
+    s->catalogue = session->catalogue;
+    s->k = session->spec.settings->metrics.top_k.v[0];
+    TRY(choose_queries(s, err));
+    if (s->n_asked) return prepare(s, content, err);
+    new_items_close(s);
+    *out = NULL;
+    return ST_OK;
+}
+
+void new_items_close(struct new_items_search *s)
+{
+    if (!s) return;
+    for (size_t i = 0; i < s->n_threads; i++) top_items_close(&s->threads[i].top);
+    scan_close(s->scans[SIDE_USER]);
+    scan_close(s->scans[SIDE_ITEM]);
+    feature_rows_close(&s->history);
+    feature_rows_close(&s->vectors);
+    arena_close(&s->arena);
+    mem_free(s);
 }
 
 void new_items_merge(struct new_items_recall *sum, const struct new_items_recall *more)

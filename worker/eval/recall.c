@@ -1,3 +1,5 @@
+/* The catalogue passes by in slices, and each query keeps its best items so far. So a worker never holds
+ * the vectors of a large catalogue. */
 #include "worker/eval/recall.h"
 
 #include <assert.h>
@@ -7,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/phase.h"
 #include "common/base/smaller.h"
 #include "common/config/seen.h"
 #include "common/math/gemm/gemm.h"
@@ -18,6 +21,8 @@
 #include "worker/eval/top_items.h"
 
 #define WHAT "the metrics of retrieval"
+
+enum { SLICE_BYTES = 8 << 20 }; /* of vectors, at least */
 
 enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
 
@@ -35,9 +40,10 @@ struct totals {
 
 struct recall_thread {
     struct top_items top;
-    uint32_t *best_ranks; /* [N_RANKERS, n_items] in any list, from 0; or UINT32_MAX */
-    uint32_t *seen;       /* [most_seen] places */
-    bool *is_target;      /* [longest] */
+    float *users;      /* [TOP_QUERIES, width] that are searched for */
+    uint64_t *is_seen; /* a bit for each item; all clear between two queries */
+    uint32_t *seen;    /* [most_seen] places */
+    bool *is_target;   /* [longest] */
 };
 
 struct recall {
@@ -47,8 +53,17 @@ struct recall {
     size_t longest; /* of the lists */
     bool with_new_items;
     struct queries queries;
-    struct item_vectors items;
-    float *packed, *users;
+    size_t n_items, slice_items;
+    struct item_vectors slice;
+    float *vectors, *bias, *packed; /* of the slice */
+    float *users;
+    struct scorer *scorer;
+    struct new_items_search *new_items; /* or NULL */
+    struct scored_item
+        *best; /* [n_queries, longest] of the earlier slices, if there are several */
+    uint32_t *n_best; /* [n_queries] */
+    _Atomic uint32_t
+        *best_ranks; /* [N_RANKERS, n_items] in any list, from 0; or UINT32_MAX */
     const struct row_choice *rows; /* or NULL */
     bool *is_known;                /* [n_queries] */
     uint32_t *orders[N_RANKERS];   /* [n_items] places; the model has none */
@@ -83,7 +98,7 @@ static int compare_popularity(const void *a, const void *b, void *popularity)
 static enum status order_items(struct recall *r, const struct catalogue *c,
                                enum ranker ranker, struct error *err)
 {
-    size_t n = r->items.n;
+    size_t n = r->n_items;
     float *weights;
     uint64_t *keys;
     ARENA_ARRAY(&r->arena, r->orders[ranker], n);
@@ -122,69 +137,103 @@ static enum status make_tables(struct recall *r, struct error *err)
 {
     TRY(order_items(r, r->spec->session->catalogue, BY_POPULARITY, err));
     TRY(order_lately(r, err));
-    ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * r->items.width);
+    ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * r->slice.width);
     ARENA_ARRAY(&r->arena, r->is_known, r->queries.n);
     ARENA_ARRAY(&r->arena, r->n_seen_targets, r->queries.n);
     ARENA_ARRAY(&r->arena, r->hits, r->queries.n * N_RANKERS * r->top_k.n);
+    ARENA_WITH(mem_array, &r->arena, r->best_ranks, N_RANKERS * r->n_items);
+    TRY(arena_status(&r->arena, WHAT, err));
+    for (size_t i = 0; i < N_RANKERS * r->n_items; i++)
+        atomic_init(&r->best_ranks[i], UINT32_MAX);
+    return ST_OK;
+}
+
+/* Each thread computes at least a block of a slice. Very many queries get larger slices, because
+ * keeping their lists is only worth while if these are smaller than the vectors of all items. */
+static enum status make_slice(struct recall *r, struct error *err)
+{
+    const size_t width = r->slice.width, n_listed = r->queries.n * r->longest;
+    const size_t round = threads_size(r->spec->threads) * SCORE_BLOCK;
+    const size_t wanted =
+        (SLICE_BYTES + n_listed * sizeof *r->best) / (width * sizeof(float));
+    const size_t n = r->slice_items = smaller((wanted / round + 1) * round, r->n_items);
+    const size_t n_packed = gemm_packed_floats(width, n);
+    r->slice.vectors = ARENA_WITH(mem_array, &r->arena, r->vectors, n * width);
+    r->slice.bias = ARENA_WITH(mem_array, &r->arena, r->bias, n);
+    if (n_packed) ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
+    if (n < r->n_items) {
+        ARENA_WITH(mem_array, &r->arena, r->best, n_listed);
+        ARENA_ARRAY(&r->arena, r->n_best, r->queries.n);
+    }
     return arena_status(&r->arena, WHAT, err);
 }
 
 static enum status make_threads(struct recall *r, struct error *err)
 {
-    size_t n_threads = threads_size(r->spec->threads), n = r->items.n;
+    size_t n_threads = threads_size(r->spec->threads);
     ARENA_ARRAY(&r->arena, r->threads, n_threads);
     TRY(arena_status(&r->arena, WHAT, err));
     r->n_threads = n_threads;
     for (struct recall_thread *t = r->threads; t < r->threads + n_threads; t++) {
-        ARENA_WITH(mem_array, &r->arena, t->best_ranks, N_RANKERS * n);
+        ARENA_WITH(mem_array, &r->arena, t->users, TOP_QUERIES * r->slice.width);
+        ARENA_ARRAY(&r->arena, t->is_seen, r->n_items / 64 + 1);
         ARENA_ARRAY(&r->arena, t->seen, r->queries.most_seen + 1);
         ARENA_ARRAY(&r->arena, t->is_target, r->longest);
         TRY(arena_status(&r->arena, WHAT, err));
-        memset(t->best_ranks, 0xff, N_RANKERS * n * sizeof *t->best_ranks);
-        TRY(top_items_open(r->longest, n, &t->top, err));
+        TRY(top_items_open(r->longest, r->slice_items, &t->top, err));
     }
     return ST_OK;
 }
 
-static enum status compute_side(const struct recall *r, enum model_side side,
-                                struct rows_of_side rows, float *vectors, float *bias,
-                                struct error *err)
+/* ---- vectors ---- */
+
+/* Calls `use` while r->scorer computes this side. */
+static enum status with_side(struct recall *r, enum model_side side,
+                             enum status (*use)(struct recall *, struct error *),
+                             struct error *err)
 {
+    const struct rows_of_side items = {r->spec->session->items->store, NULL, r->task};
+    const struct rows_of_side users = {r->queries.store, r->is_known, r->task};
     const struct scorer_spec spec = {.session = r->spec->session,
                                      .client = r->spec->client,
                                      .crew = r->spec->crew,
                                      .threads = r->spec->threads,
                                      .vectors = &side,
-                                     .side_rows = &rows};
-    return scorer_side(&spec, vectors, bias, err);
+                                     .side_rows = side == SIDE_ITEM ? &items : &users};
+    TRY(scorer_open(&spec, NULL, &r->scorer, err));
+    const enum status st = use(r, err);
+    scorer_close(r->scorer);
+    r->scorer = NULL;
+    return st;
 }
 
-static void pack_items(void *recall, size_t thread)
+static enum status compute_users(struct recall *r, struct error *err)
+{
+    TRY(scorer_side(r->scorer, (struct range){0, r->queries.n}, r->users, NULL, err));
+    r->totals.not_finite |= !optim_is_finite(r->queries.n * r->slice.width, r->users);
+    return ST_OK;
+}
+
+static void pack_slice(void *recall, size_t thread)
 {
     const struct recall *r = recall;
-    const struct gemm_operand b = {r->items.vectors, r->items.width, true};
-    gemm_pack(b, r->items.width, r->items.n, thread, r->n_threads, r->packed);
+    const struct gemm_operand b = {r->vectors, r->slice.width, true};
+    gemm_pack(b, r->slice.width, r->slice.n, thread, r->n_threads, r->packed);
 }
 
-static enum status compute_vectors(struct recall *r, struct error *err)
+static enum status compute_slice(struct recall *r, size_t first, struct error *err)
 {
-    size_t n = r->items.n, width = r->items.width,
-           n_packed = gemm_packed_floats(width, n);
-    float *vectors, *bias;
-    r->items.vectors = ARENA_WITH(mem_array, &r->arena, vectors, n * width);
-    r->items.bias = ARENA_WITH(mem_array, &r->arena, bias, n);
-    if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
-    TRY(arena_status(&r->arena, WHAT, err));
-    const struct rows_of_side items = {r->spec->session->items->store, NULL, r->task};
-    TRY(compute_side(r, SIDE_ITEM, items, vectors, bias, err));
-    if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
-    const struct rows_of_side users = {r->queries.store, r->is_known, r->task};
-    TRY(compute_side(r, SIDE_USER, users, r->users, NULL, err));
-    r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
-                           !optim_is_finite(n, bias) ||
-                           !optim_is_finite(r->queries.n * width, r->users);
+    const size_t n = smaller(r->slice_items, r->n_items - first), width = r->slice.width;
+    r->slice.first = first;
+    r->slice.n = n;
+    r->slice.packed = gemm_packed_floats(width, n) ? r->packed : NULL;
+    TRY(scorer_side(r->scorer, (struct range){first, first + n}, r->vectors, r->bias,
+                    err));
+    if (r->slice.packed) threads_run(r->spec->threads, "retrieve", pack_slice, r);
+    r->totals.not_finite |=
+        !optim_is_finite(n * width, r->vectors) || !optim_is_finite(n, r->bias);
     for (size_t i = 0; r->spec->hidden_items && i < n; i++)
-        if (r->spec->hidden_items[i]) bias[i] = NAN;
+        if (r->spec->hidden_items[first + i]) r->bias[i] = NAN;
     return ST_OK;
 }
 
@@ -199,15 +248,21 @@ static bool is_target(const struct recall *r, const struct query *q, uint32_t pl
     return q->n_known && places[low] == place;
 }
 
+static void note_rank(_Atomic uint32_t *best, uint32_t rank)
+{
+    uint32_t known = atomic_load_explicit(best, memory_order_relaxed);
+    while (rank < known && !atomic_compare_exchange_weak(best, &known, rank)) continue;
+}
+
 static void note_list(const struct recall *r, struct recall_thread *t, size_t query,
                       enum ranker ranker, const struct top_list *list)
 {
     const struct query *q = &r->queries.v[query];
     struct list_hits *hits = r->hits + (query * N_RANKERS + ranker) * r->top_k.n;
-    uint32_t *best_ranks = t->best_ranks + ranker * r->items.n;
+    _Atomic uint32_t *best_ranks = r->best_ranks + ranker * r->n_items;
     for (uint32_t rank = 0; rank < list->n; rank++) {
         uint32_t place = list->v[rank].place;
-        if (rank < best_ranks[place]) best_ranks[place] = rank;
+        note_rank(&best_ranks[place], rank);
         t->is_target[rank] = is_target(r, q, place);
     }
     const struct judged_list judged = {t->is_target, list->n, q->n_targets};
@@ -219,47 +274,72 @@ static void list_popular(const struct recall *r, enum ranker ranker,
 {
     const uint32_t *order = r->orders[ranker];
     list->n = 0;
-    for (size_t i = 0; i < r->items.n && list->n < r->longest; i++)
+    for (size_t i = 0; i < r->n_items && list->n < r->longest; i++)
         if (!top_list_excludes(list, order[i])) list->v[list->n++].place = order[i];
 }
 
-/* The list is the model's at first. */
+/* `found` has the model's items for a known user. They are overwritten. */
 static void note_query(struct recall *r, struct recall_thread *t, size_t query,
-                       struct top_list *list)
+                       const struct top_list *found)
 {
     const struct query *q = &r->queries.v[query];
+    const size_t n_seen = queries_seen(&r->queries, query, t->seen);
+    struct top_list list = {found->v, found->n, t->is_seen};
+    for (size_t i = 0; i < n_seen; i++) top_list_exclude(&list, t->seen[i]);
     for (size_t i = 0; i < q->n_known; i++)
         r->n_seen_targets[query] +=
-            top_list_excludes(list, r->queries.places[q->first + i]);
-    note_list(r, t, query, BY_MODEL, list);
+            top_list_excludes(&list, r->queries.places[q->first + i]);
+    if (!r->is_known[query]) list_popular(r, BY_LATELY, &list);
+    note_list(r, t, query, BY_MODEL, &list);
     for (enum ranker ranker = BY_POPULARITY; ranker < N_RANKERS; ranker++) {
-        list_popular(r, ranker, list);
-        note_list(r, t, query, ranker, list);
+        list_popular(r, ranker, &list);
+        note_list(r, t, query, ranker, &list);
     }
+    for (size_t i = 0; i < n_seen; i++) t->is_seen[t->seen[i] / 64] = 0;
 }
 
-/* Unknown users need no search, so the vectors of the others move up. */
+/* Makes the query the thread's n-th. */
+static void begin_query(const struct recall *r, struct recall_thread *t, size_t query,
+                        size_t n)
+{
+    const size_t width = r->slice.width,
+                 n_seen = queries_seen(&r->queries, query, t->seen);
+    const uint32_t first = (uint32_t)r->slice.first;
+    struct top_list *list = top_items_begin(&t->top, n);
+    for (size_t i = 0; i < n_seen; i++)
+        if (t->seen[i] >= first && t->seen[i] - first < r->slice.n)
+            top_list_exclude(list, t->seen[i] - first);
+    if (first) top_list_resume(list, r->best + query * r->longest, r->n_best[query]);
+    memcpy(t->users + n * width, r->users + query * width, width * sizeof *t->users);
+}
+
+static void keep_list(struct recall *r, size_t query, const struct top_list *list)
+{
+    memcpy(r->best + query * r->longest, list->v, list->n * sizeof *list->v);
+    r->n_best[query] = (uint32_t)list->n;
+}
+
+/* Unknown users need no search. */
 static void rank_block(struct recall *r, struct recall_thread *t, size_t first,
                        size_t end)
 {
-    const size_t width = r->items.width;
-    float *vectors = r->users + first * width;
+    const bool is_last = r->slice.first + r->slice.n == r->n_items;
     size_t searched[TOP_QUERIES], n = 0;
     for (size_t query = first; query < end; query++) {
-        struct top_list *list = top_items_begin(&t->top, n);
-        size_t n_seen = queries_seen(&r->queries, query, t->seen);
-        for (size_t i = 0; i < n_seen; i++) top_list_exclude(list, t->seen[i]);
         if (r->is_known[query]) {
-            memmove(vectors + n * width, r->users + query * width,
-                    width * sizeof *vectors);
+            begin_query(r, t, query, n);
             searched[n++] = query;
-        } else {
-            list_popular(r, BY_LATELY, list);
-            note_query(r, t, query, list);
+        } else if (is_last) {
+            note_query(r, t, query, &t->top.lists[n]);
         }
     }
-    if (n) top_items_find(&t->top, &r->items, vectors, n);
-    for (size_t i = 0; i < n; i++) note_query(r, t, searched[i], &t->top.lists[i]);
+    if (n) top_items_find(&t->top, &r->slice, t->users, n);
+    for (size_t i = 0; i < n; i++) {
+        if (is_last)
+            note_query(r, t, searched[i], &t->top.lists[i]);
+        else
+            keep_list(r, searched[i], &t->top.lists[i]);
+    }
 }
 
 static void rank_queries(void *recall, size_t thread)
@@ -268,6 +348,35 @@ static void rank_queries(void *recall, size_t thread)
     for (size_t first; (first = atomic_fetch_add(&r->next, TOP_QUERIES)) < r->queries.n;)
         rank_block(r, &r->threads[thread], first,
                    smaller(first + TOP_QUERIES, r->queries.n));
+}
+
+static enum status search_slices(struct recall *r, struct error *err)
+{
+    struct phase phase = phase_begin("eval", "searching the catalogue", r->n_items);
+    for (size_t first = 0; first < r->n_items; first += r->slice_items) {
+        phase_tell(&phase, first);
+        TRY(compute_slice(r, first, err));
+        TRY(new_items_search_slice(r->new_items, err));
+        r->next = 0;
+        threads_run(r->spec->threads, "retrieve", rank_queries, r);
+    }
+    return ST_OK;
+}
+
+static enum status make_lists(struct recall *r, struct error *err)
+{
+    const struct new_items_queries asked = {r->spec, &r->queries, &r->slice, r->users,
+                                            r->is_known};
+    TRY(make_slice(r, err));
+    TRY(make_threads(r, err));
+    if (!r->n_items) { /* all lists are empty, but their targets count */
+        rank_queries(r, 0);
+        return ST_OK;
+    }
+    TRY(with_side(r, SIDE_USER, compute_users, err));
+    if (r->with_new_items) TRY(new_items_open(&asked, &r->new_items, err));
+    TRY(with_side(r, SIDE_ITEM, search_slices, err));
+    return new_items_add_users(r->new_items, &r->totals.new_items, err);
 }
 
 /* ---- adding up ---- */
@@ -338,9 +447,8 @@ static enum status add_users(struct recall *r, struct error *err)
 
 static void take_best_ranks(const struct recall *r, const uint32_t *other)
 {
-    uint32_t *own = r->threads[0].best_ranks;
-    for (size_t i = 0; i < N_RANKERS * r->items.n; i++)
-        if (other[i] < own[i]) own[i] = other[i];
+    for (size_t i = 0; i < N_RANKERS * r->n_items; i++)
+        note_rank(&r->best_ranks[i], other[i]);
 }
 
 static enum status measure_share(struct recall *r, uint64_t one_in, struct error *err)
@@ -358,15 +466,7 @@ static enum status measure_share(struct recall *r, uint64_t one_in, struct error
                                       .choice = r->rows};
     TRY(queries_open(&spec, &r->queries, err));
     TRY(make_tables(r, err));
-    TRY(make_threads(r, err));
-    if (r->queries.n && r->items.n) TRY(compute_vectors(r, err));
-    /* It comes first, because ranking moves the users' vectors. */
-    const struct new_items_search search = {r->spec, &r->queries, &r->items, r->users,
-                                            r->is_known};
-    if (r->with_new_items) TRY(new_items_recall(&search, &r->totals.new_items, err));
-    threads_run(r->spec->threads, "retrieve", rank_queries, r);
-    for (size_t i = 1; i < r->n_threads; i++)
-        take_best_ranks(r, r->threads[i].best_ranks);
+    if (r->queries.n) TRY(make_lists(r, err));
     return add_users(r, err);
 }
 
@@ -411,11 +511,11 @@ static bool are_lists_served(const struct scorer_spec *spec)
 
 static double coverage_of(const struct recall *r, enum ranker ranker, size_t i)
 {
-    const uint32_t *best_ranks = r->threads[0].best_ranks + ranker * r->items.n;
+    const _Atomic uint32_t *best_ranks = r->best_ranks + ranker * r->n_items;
     size_t n = 0;
-    for (size_t place = 0; place < r->items.n; place++)
+    for (size_t place = 0; place < r->n_items; place++)
         n += best_ranks[place] < r->top_k.v[i];
-    return n ? (double)n / (double)r->items.n : 0;
+    return n ? (double)n / (double)r->n_items : 0;
 }
 
 static struct metric_result result_of(const struct recall *r)
@@ -447,8 +547,8 @@ static enum status combine(struct recall *r, const struct team *team,
 {
     struct buffer message = {0};
     buffer_add(&message, &r->totals, sizeof r->totals);
-    buffer_add(&message, r->threads[0].best_ranks,
-               N_RANKERS * r->items.n * sizeof(uint32_t));
+    buffer_add(&message, (const void *)r->best_ranks,
+               N_RANKERS * r->n_items * sizeof(uint32_t));
     enum status st = team_gather(team, &message, take_share, r, err);
     *out = result_of(r);
     buffer_clear(&message);
@@ -506,14 +606,15 @@ static enum status measure(const struct scorer_spec *spec, size_t task, uint64_t
                        .rows = rows,
                        .top_k = s->spec.settings->metrics.top_k,
                        .with_new_items = spec->data == s->eval,
-                       .items = {.n = catalogue_size(s->catalogue),
-                                 .width = model_retrieval_width(s->model)}};
+                       .n_items = catalogue_size(s->catalogue),
+                       .slice.width = model_retrieval_width(s->model)};
     for (size_t i = 0; i < r.top_k.n; i++)
         if (r.top_k.v[i] > r.longest) r.longest = r.top_k.v[i];
     enum status st = team_agree(&team, measure_share(&r, one_in, err), err);
     if (st == ST_OK) st = combine(&r, &team, out, err);
     if (st == ST_OK && users) st = gather_users(&r, &team, users, err);
     for (size_t i = 0; i < r.n_threads; i++) top_items_close(&r.threads[i].top);
+    new_items_close(r.new_items);
     queries_close(&r.queries);
     arena_close(&r.arena);
     return st;

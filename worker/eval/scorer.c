@@ -325,6 +325,7 @@ enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchang
 
 struct side_output {
     const struct scorer_spec *spec;
+    size_t first; /* row */
     float *vectors, *bias;
 };
 
@@ -332,7 +333,7 @@ static enum status copy_side(void *side_output, uint64_t block, const struct bat
                              const float *z, UNUSED struct error *err)
 {
     const struct side_output *to = side_output;
-    const size_t d = model_retrieval_width(to->spec->session->model), first = block * SCORE_BLOCK;
+    const size_t d = model_retrieval_width(to->spec->session->model), first = block * SCORE_BLOCK - to->first;
     for (size_t row = first; row < first + b->n_rows; row++, z += d + 1) {
         memcpy(to->vectors + row * d, z, d * sizeof *z);
         if (to->bias) to->bias[row] = z[d];
@@ -340,17 +341,11 @@ static enum status copy_side(void *side_output, uint64_t block, const struct bat
     return ST_OK;
 }
 
-enum status scorer_side(const struct scorer_spec *spec, float *vectors, float *bias,
+enum status scorer_side(struct scorer *s, struct range rows, float *vectors, float *bias,
                         struct error *err)
 {
-    struct scorer *s = NULL;
-    TRY(scorer_open(spec, NULL, &s, err));
-    const struct range all = {0, (spec->side_rows->store->n + SCORE_BLOCK - 1) /
-                                     SCORE_BLOCK};
-    enum status st =
-        scorer_score(s, all, copy_side, &(struct side_output){spec, vectors, bias}, err);
-    scorer_close(s);
-    return st;
+    const struct range blocks = {rows.first / SCORE_BLOCK, (rows.end + SCORE_BLOCK - 1) / SCORE_BLOCK};
+    return scorer_score(s, blocks, copy_side, &(struct side_output){s->spec, rows.first, vectors, bias}, err);
 }
 
 static enum status copy_logits(void *logits, uint64_t block, const struct batch *b,

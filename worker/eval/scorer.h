@@ -88,8 +88,9 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
                        scorer_take *take, void *arg, struct error *err) MUST_USE;
 
-/* Computes vectors[rows, model_retrieval_width] of spec->side_rows, and for items bias[rows]. */
-enum status scorer_side(const struct scorer_spec *spec, float *vectors, float *bias,
+/* Computes vectors[rows, model_retrieval_width] of these rows of spec->side_rows, and for items
+ * bias[rows]. The rows are whole blocks, of which the store's last may be short. */
+enum status scorer_side(struct scorer *s, struct range rows, float *vectors, float *bias,
                         struct error *err) MUST_USE;
 
 /* Scores batches of rows from spec->data, of which all but the last have SCORE_BLOCK rows, into

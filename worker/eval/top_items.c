@@ -69,17 +69,18 @@ static bool any_above(const float *scores, float least)
     return any;
 }
 
-/* scores[n] are those of the places from `first` on. They are padded to whole groups. */
+/* scores[n] are those of the items from `first` on. They are padded to whole groups. */
 static void offer(struct top_list *l, size_t k, const float *scores, size_t first,
-                  size_t n)
+                  size_t n, size_t first_place)
 {
     float least = l->n < k ? -INFINITY : l->v[0].score;
     for (size_t group = 0; group < n; group += GROUP) {
         if (!any_above(scores + group, least)) continue;
         for (size_t j = group, end = smaller(group + GROUP, n); j < end; j++) {
             if (!(scores[j] > least)) continue;
-            const struct scored_item item = {scores[j], (uint32_t)(first + j)};
-            if (top_list_excludes(l, item.place)) continue;
+            if (top_list_excludes(l, (uint32_t)(first + j))) continue;
+            const struct scored_item item = {scores[j],
+                                             (uint32_t)(first_place + first + j)};
             if (l->n < k)
                 push(l, item);
             else
@@ -95,6 +96,12 @@ struct top_list *top_items_begin(struct top_items *t, size_t q)
     memset(l->excluded, 0, t->n_words * sizeof *l->excluded);
     l->n = 0;
     return l;
+}
+
+/* A list with its worst item first is a heap. */
+void top_list_resume(struct top_list *l, const struct scored_item *best, size_t n)
+{
+    for (l->n = 0; l->n < n; l->n++) l->v[l->n] = best[n - 1 - l->n];
 }
 
 void top_items_find(struct top_items *t, const struct item_vectors *items,
@@ -114,7 +121,7 @@ void top_items_find(struct top_items *t, const struct item_vectors *items,
         tile.c = t->scores;
         gemm_chain(&tile);
         for (size_t q = 0; q < n; q++)
-            offer(&t->lists[q], t->k, t->scores + q * TILE, first, tile.n);
+            offer(&t->lists[q], t->k, t->scores + q * TILE, first, tile.n, items->first);
     }
     for (size_t q = 0; q < n; q++) sort_heap(&t->lists[q]);
 }

@@ -16,6 +16,7 @@ struct item_vectors {
     size_t n, width;
     const float *vectors, *bias;
     const float *packed; /* the transposed vectors after gemm_pack(), or NULL */
+    size_t first;        /* item i is listed with the place first + i */
 };
 
 enum { TOP_QUERIES = 96 };
@@ -28,7 +29,7 @@ struct scored_item {
 struct top_list {
     struct scored_item *v; /* [k] */
     size_t n;
-    uint64_t *excluded; /* a bit for each item */
+    uint64_t *excluded; /* a bit for each item i that is searched */
 };
 
 static inline void top_list_exclude(struct top_list *l, uint32_t place)
@@ -55,6 +56,8 @@ void top_items_close(struct top_items *t);
 
 /* Gives the list of query q, which excludes nothing yet. */
 struct top_list *top_items_begin(struct top_items *t, size_t q);
+/* Continues a begun list from best[n], which a search of earlier places has given. */
+void top_list_resume(struct top_list *l, const struct scored_item *best, size_t n);
 /* Fills the lists of n queries, at most TOP_QUERIES, the best item first. The caller has begun
  * each of them. */
 void top_items_find(struct top_items *t, const struct item_vectors *items,

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -111,6 +112,14 @@ void mapped_file_close(struct mapped_file *f)
 const void *mapped_file_data(const struct mapped_file *f)
 {
     return f->data;
+}
+
+/* If the file cannot be read, the mapping meets the same fault, and reports it. */
+void mapped_file_copy(const struct mapped_file *f, const void *from, size_t bytes,
+                      void *to)
+{
+    const off_t offset = (const char *)from - (const char *)mapped_file_data(f);
+    if (pread(f->fd, to, bytes, offset) != (ssize_t)bytes) memcpy(to, from, bytes);
 }
 
 bool mapped_file_is_lost(const struct mapped_file *f, uint64_t *offset)

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <float.h>
 #include <math.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "common/base/bfloat16.h"
@@ -22,6 +23,8 @@ enum {
     MAX_CODE = 127,
     TILE_BLOCKS = 16, /* that are tested against one floor */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
+    LEAST_COMPUTED = 32, /* vectors that are worth a call of query->dots */
+    MOST_WAITING = TILE + LEAST_COMPUTED,
     HEAD_BLOCKS = 2048, /* the first ones, whose bounds are kept */
     HEAD_SAMPLE = 1024  /* of these bounds, at most */
 };
@@ -31,13 +34,12 @@ struct scan_index {
     size_t n_groups, n_blocks;
     const int8_t *shared; /* the first n_shared blocks, which another index owns */
     size_t n_shared;
-    int8_t *blocks;      /* the others */
-    float *centre;       /* [dim] */
-    float longest_codes; /* max |X|_2 */
+    int8_t *blocks;              /* the others */
+    float *centre;               /* [dim] */
+    _Atomic float longest_codes; /* max |X|_2 */
     /* The largest magnitudes of an element's distance from the centre, of an element of the centre,
      * and of a bias. */
-    float farthest, most_centre, most_bias;
-    int8_t *codes; /* room for those of one item, while the index is made */
+    _Atomic float farthest, most_centre, most_bias;
     const struct scan_kernel *kernel;
 };
 
@@ -113,7 +115,7 @@ static uint32_t round_up(float x)
 }
 
 /* x is at most MAX_CODE in size, apart from rounding. */
-static int8_t nearest_code(float x)
+ALWAYS_INLINE int8_t nearest_code(float x)
 {
     return (int8_t)(x + copysignf(0.5f, x));
 }
@@ -125,13 +127,13 @@ static bool is_usable(const struct scan_items *items, size_t i)
 }
 
 /* Any centre is right, and one near the mean makes the bounds tight. */
-static void find_centre(struct scan_index *x)
+static void find_centre(struct scan_index *x, const struct scan_items *items)
 {
     enum { SAMPLE = 4096 };
-    size_t dim = x->items.dim, n = 0;
-    for (size_t i = 0; i < x->items.n; i += x->items.n / SAMPLE + 1) {
-        if (!is_usable(&x->items, i)) continue;
-        vec_add(dim, scan_vector(&x->items, i), x->centre);
+    size_t dim = items->dim, n = 0;
+    for (size_t i = 0; i < items->n; i += items->n / SAMPLE + 1) {
+        if (!is_usable(items, i)) continue;
+        vec_add(dim, scan_vector(items, i), x->centre);
         n++;
     }
     if (n) vec_scale(dim, 1 / (float)n, x->centre);
@@ -139,37 +141,66 @@ static void find_centre(struct scan_index *x)
         x->most_centre = larger(x->most_centre, fabsf(x->centre[j]));
 }
 
-/* Fills codes[dim], and returns the item's floats. */
-static uint32_t encode(struct scan_index *x, size_t i, int8_t *restrict codes)
+static void raise_to(_Atomic float *most, float x)
 {
-    size_t dim = x->items.dim;
-    const float *v = scan_vector(&x->items, i), *centre = x->centre;
-    float farthest = 0;
-    int32_t squares = 0;
-    for (size_t j = 0; j < dim; j++) farthest = larger(farthest, fabsf(v[j] - centre[j]));
-    uint32_t scale = round_up(larger(farthest / MAX_CODE, FLT_MIN));
-    float inverse = 1 / bfloat16_value(scale);
-    for (size_t j = 0; j < dim; j++) {
-        codes[j] = nearest_code((v[j] - centre[j]) * inverse);
-        squares += codes[j] * codes[j];
-    }
-    x->longest_codes = larger(x->longest_codes, sqrtf((float)squares));
-    x->farthest = larger(x->farthest, farthest);
-    x->most_bias = larger(x->most_bias, fabsf(x->items.biases[i]));
-    return scale | round_up(x->items.biases[i]) >> 16;
+    float known = atomic_load_explicit(most, memory_order_relaxed);
+    while (x > known && !atomic_compare_exchange_weak(most, &known, x)) continue;
 }
 
-/* Places behind the last item are filled too. */
-static void fill_place(struct scan_index *x, size_t i)
+/* Magnitudes are ordered like their bits, and a maximum of integers becomes vector code. */
+ALWAYS_INLINE float farthest_from(const float *centre, const float *v, size_t dim)
 {
-    int8_t *to = x->blocks + (i / SCAN_BLOCK - x->n_shared) * block_bytes(x->n_groups) +
-                 i % SCAN_BLOCK * SCAN_GROUP;
-    bool is_item = i < x->items.n && is_usable(&x->items, i);
-    uint32_t floats = is_item ? encode(x, i, x->codes) : round_up(-INFINITY) >> 16;
-    const int8_t *codes = x->codes;
-    for (size_t g = 0, n = x->n_groups; g < n; g++, to += SCAN_LINE)
-        memcpy(to, codes + g * SCAN_GROUP, SCAN_GROUP);
-    memcpy(to, &floats, sizeof floats);
+    int32_t most = 0, bits;
+    float distance;
+    for (size_t j = 0; j < dim; j++) {
+        distance = fabsf(v[j] - centre[j]);
+        memcpy(&bits, &distance, sizeof bits);
+        most = bits > most ? bits : most;
+    }
+    memcpy(&distance, &most, sizeof distance);
+    return distance;
+}
+
+/* Writes a group of codes into each line from `to` on, and returns the item's floats. */
+VECTOR_CLONES static uint32_t encode(struct scan_index *x, const float *v, float bias,
+                                     int8_t *to)
+{
+    enum { PIECE = 64 * SCAN_GROUP };
+    const size_t dim = x->items.dim;
+    const float *centre = x->centre, farthest = farthest_from(centre, v, dim);
+    const uint32_t scale = round_up(larger(farthest / MAX_CODE, FLT_MIN));
+    const float inverse = 1 / bfloat16_value(scale);
+    int32_t squares = 0;
+    for (size_t first = 0; first < dim; first += PIECE) {
+        const size_t n = smaller(dim - first, PIECE);
+        int8_t codes[PIECE] = {0};
+        for (size_t j = 0; j < n; j++) {
+            codes[j] = nearest_code((v[first + j] - centre[first + j]) * inverse);
+            squares += codes[j] * codes[j];
+        }
+        for (size_t j = 0; j < n; j += SCAN_GROUP, to += SCAN_LINE)
+            memcpy(to, codes + j, SCAN_GROUP);
+    }
+    raise_to(&x->longest_codes, sqrtf((float)squares));
+    raise_to(&x->farthest, farthest);
+    raise_to(&x->most_bias, fabsf(bias));
+    return scale | round_up(bias) >> 16;
+}
+
+void scan_index_put(struct scan_index *index, size_t item, const float *vector)
+{
+    const struct scan_items *items = &index->items;
+    int8_t *to = index->blocks +
+                 (item / SCAN_BLOCK - index->n_shared) * block_bytes(index->n_groups) +
+                 item % SCAN_BLOCK * SCAN_GROUP;
+    uint32_t floats = round_up(-INFINITY) >> 16;
+    if (vector && vec_is_moderate(items->dim, vector) &&
+        vec_is_moderate(1, items->biases + item))
+        floats = encode(index, vector, items->biases[item], to);
+    else
+        for (size_t g = 0; g < index->n_groups; g++)
+            memset(to + g * SCAN_LINE, 0, SCAN_GROUP);
+    memcpy(to + index->n_groups * SCAN_LINE, &floats, sizeof floats);
 }
 
 static enum status allocate(const struct scan_items *items, struct scan_index **out,
@@ -185,49 +216,66 @@ static enum status allocate(const struct scan_items *items, struct scan_index **
         if (k->is_supported()) x->kernel = k;
     x->n_shared = items->n_shared / SCAN_BLOCK;
     size_t bytes = (x->n_blocks - x->n_shared) * block_bytes(x->n_groups) + SCAN_AHEAD;
-    x->codes = mem_zeroed(x->n_groups, SCAN_GROUP);
     x->blocks = mem_huge(bytes, 1);
     x->centre = mem_zeroed(items->dim, sizeof *x->centre);
-    if (x->codes && x->blocks && x->centre) return ST_OK;
+    if (x->blocks && x->centre) return ST_OK;
     scan_index_destroy(x);
     *out = NULL;
     return mem_error(err, "the index of items", bytes);
 }
 
-enum status scan_index_create(const struct scan_items *items, struct scan_index **out,
-                              struct error *err)
+static void share_base(struct scan_index *x, const struct scan_index *base)
 {
-    assert(!items->n_shared);
+    assert(x->items.dim == base->items.dim && x->items.n_shared <= base->items.n &&
+           !base->shared);
+    memcpy(x->centre, base->centre, x->items.dim * sizeof *x->centre);
+    x->shared = base->blocks;
+    x->longest_codes = base->longest_codes;
+    x->farthest = base->farthest;
+    x->most_centre = base->most_centre;
+    x->most_bias = base->most_bias;
+}
+
+enum status scan_index_begin(const struct scan_index *base,
+                             const struct scan_items *sample,
+                             const struct scan_items *items, struct scan_index **out,
+                             struct error *err)
+{
+    assert(base || !items->n_shared);
     TRY(allocate(items, out, err));
-    find_centre(*out);
-    for (size_t i = 0; i < (*out)->n_blocks * SCAN_BLOCK; i++) fill_place(*out, i);
+    if (base)
+        share_base(*out, base);
+    else
+        find_centre(*out, sample);
+    for (size_t i = items->n; i % SCAN_BLOCK; i++) scan_index_put(*out, i, NULL);
     return ST_OK;
+}
+
+size_t scan_index_first_own(const struct scan_index *index)
+{
+    return index->n_shared * SCAN_BLOCK;
 }
 
 enum status scan_index_extend(const struct scan_index *base,
                               const struct scan_items *items, struct scan_index **out,
                               struct error *err)
 {
-    assert(items->dim == base->items.dim && items->n_shared <= base->items.n &&
-           !base->shared);
-    TRY(allocate(items, out, err));
-    struct scan_index *x = *out;
-    memcpy(x->centre, base->centre, items->dim * sizeof *x->centre);
-    x->shared = base->blocks;
-    x->longest_codes = base->longest_codes;
-    x->farthest = base->farthest;
-    x->most_centre = base->most_centre;
-    x->most_bias = base->most_bias;
-    for (size_t i = x->n_shared * SCAN_BLOCK; i < x->n_blocks * SCAN_BLOCK; i++)
-        fill_place(x, i);
+    TRY(scan_index_begin(base, items, items, out, err));
+    for (size_t i = scan_index_first_own(*out); i < items->n; i++)
+        scan_index_put(*out, i, scan_vector(items, i));
     return ST_OK;
+}
+
+enum status scan_index_create(const struct scan_items *items, struct scan_index **out,
+                              struct error *err)
+{
+    return scan_index_extend(NULL, items, out, err);
 }
 
 void scan_index_destroy(struct scan_index *index)
 {
     if (!index) return;
     mem_free(index->blocks);
-    mem_free(index->codes);
     mem_free(index->centre);
     mem_free(index);
 }
@@ -332,8 +380,10 @@ struct scanning {
     double offset; /* a score is at most its bound plus this */
     /* The items that have passed are scored one tile later, when memory has brought their
      * vectors. */
-    uint32_t waiting[TILE];
+    uint32_t waiting[MOST_WAITING];
     size_t n_waiting;
+    enum status status; /* of query->dots */
+    struct error *err;
 };
 
 static void encode_query(struct scanning *s, int8_t *codes)
@@ -406,10 +456,15 @@ static void score_waiting(struct scanning *s)
 {
     const struct scan_items *items = &s->index->items;
     struct scan_work *w = s->work;
-    float dots[TILE];
+    const struct scan_query *q = s->query;
+    float dots[MOST_WAITING];
     if (!s->n_waiting) return;
     assert(w->n_hits + s->n_waiting <= w->max_hits);
-    scan_dots(items, s->query->vector, s->waiting, s->n_waiting, dots);
+    if (items->vectors)
+        scan_dots(items, q->vector, s->waiting, s->n_waiting, dots);
+    else if (s->status == ST_OK)
+        s->status = q->dots(q->source, q->vector, s->waiting, s->n_waiting, dots, s->err);
+    if (s->status != ST_OK) s->n_waiting = 0;
     for (size_t i = 0; i < s->n_waiting; i++) {
         const struct scan_hit hit = {dots[i] + items->biases[s->waiting[i]],
                                      s->waiting[i]};
@@ -427,11 +482,12 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
     for (; passed; passed &= passed - 1) {
         uint32_t item = (uint32_t)(block * SCAN_BLOCK) + (uint32_t)__builtin_ctz(passed);
         if (s->query->accepts && !s->query->accepts(s->query->arg, item)) continue;
+        s->waiting[s->n_waiting++] = item;
+        PREFETCH(items->biases + item);
+        if (!items->vectors) continue;
         const float *vector = scan_vector(items, item);
         for (size_t j = 0; j < items->dim; j += SCAN_LINE / sizeof(float))
             PREFETCH(vector + j);
-        PREFETCH(items->biases + item);
-        s->waiting[s->n_waiting++] = item;
     }
 }
 
@@ -487,11 +543,11 @@ static void scan_head(struct scanning *s, size_t n_blocks)
 static void scan_rest(struct scanning *s, size_t first)
 {
     const struct scan_index *x = s->index;
-    for (; first < x->n_blocks; first += TILE_BLOCKS) {
+    for (; first < x->n_blocks && s->status == ST_OK; first += TILE_BLOCKS) {
         uint16_t passed[TILE_BLOCKS];
         size_t n = smaller(x->n_blocks - first, TILE_BLOCKS);
         test_blocks(s, first, n, passed);
-        score_waiting(s);
+        if (x->items.vectors || s->n_waiting >= LEAST_COMPUTED) score_waiting(s);
         for (size_t b = 0; b < n; b++)
             if (passed[b]) note_passed(s, first + b, passed[b]);
     }
@@ -506,10 +562,12 @@ enum status scan_best(const struct scan_index *index, const struct scan_query *q
                          w,
                          .k = smaller(query->k, index->items.n),
                          .kernel = query->kernel ? query->kernel : index->kernel,
-                         .to_beat.score = -INFINITY};
+                         .to_beat.score = -INFINITY,
+                         .err = err};
     w->n_hits = w->n_rescored = 0;
     if (!s.k || !vec_is_moderate(index->items.dim, query->vector)) return ST_OK;
-    size_t room = most_hits(s.k) + TILE, n_head = smaller(index->n_blocks, HEAD_BLOCKS);
+    size_t room = most_hits(s.k) + MOST_WAITING,
+           n_head = smaller(index->n_blocks, HEAD_BLOCKS);
     TRY(ARRAY_NEED(w->hits, w->max_hits, room, "the best items", err));
     TRY(ARRAY_NEED(w->keys, w->max_keys, room + HEAD_SAMPLE, "the best items", err));
     TRY(ARRAY_NEED(w->spare, w->max_spare, s.k, "the best items", err));
@@ -520,7 +578,7 @@ enum status scan_best(const struct scan_index *index, const struct scan_query *q
     scan_rest(&s, n_head);
     if (w->n_hits > s.k) keep_best(w, s.k);
     sort_best_first(w);
-    return ST_OK;
+    return s.status;
 }
 
 /* ---- all items ---- */

@@ -21,7 +21,7 @@ enum { SCAN_MAX_DIM = 1 << 16 };
  * its numbers are moderate (vec_is_moderate). */
 struct scan_items {
     size_t n, dim;        /* n < 2^32, and 1 <= dim <= SCAN_MAX_DIM */
-    const float *vectors; /* [n, dim] */
+    const float *vectors; /* [n, dim]; NULL if they are not kept (scan_index_begin) */
     const float *biases;  /* [n] */
     /* The first items may have their vectors here. Their places in `vectors` are then not read. */
     const float *shared; /* [n_shared, dim] */
@@ -44,6 +44,16 @@ enum status scan_index_create(const struct scan_items *items, struct scan_index 
 enum status scan_index_extend(const struct scan_index *base,
                               const struct scan_items *items, struct scan_index **out,
                               struct error *err) MUST_USE;
+/* Begins an index of items whose vectors are not kept. It either extends `base`, or that is NULL and
+ * `sample` has some typical items. The caller then puts all items from scan_index_first_own() on. */
+enum status scan_index_begin(const struct scan_index *base,
+                             const struct scan_items *sample,
+                             const struct scan_items *items, struct scan_index **out,
+                             struct error *err) MUST_USE;
+size_t scan_index_first_own(const struct scan_index *index);
+/* The item's bias must be set. Without a vector it is never found. Several threads may put different
+ * items at once. */
+void scan_index_put(struct scan_index *index, size_t item, const float *vector);
 void scan_index_destroy(struct scan_index *index);
 
 struct scan_hit {
@@ -59,6 +69,10 @@ struct scan_query {
     bool (*accepts)(void *arg, uint32_t item);
     void *arg;
     const struct scan_kernel *kernel; /* for tests (scan_kernel.h); NULL: the fastest */
+    /* Takes the place of scan_dots() if the vectors are not kept. */
+    enum status (*dots)(void *source, const float *query, const uint32_t *which, size_t n,
+                        float *out, struct error *err);
+    void *source;
 };
 
 /* The result of a scan, and its memory. A zeroed struct is ready. */
@@ -81,11 +95,11 @@ struct scan_work {
 };
 void scan_work_close(struct scan_work *w);
 
-/* It fails only for lack of memory. */
+/* It fails only for lack of memory, or if query->dots does. */
 enum status scan_best(const struct scan_index *index, const struct scan_query *query,
                       struct scan_work *w, struct error *err) MUST_USE;
 /* Finds all items, as scan_best() would without `accepts`. It is faster than that function if k
- * is more than a few percent of the items. */
+ * is more than a few percent of the items. Their vectors must be kept. */
 enum status scan_all(const struct scan_index *index, const float *vector,
                      struct scan_work *w, struct error *err) MUST_USE;
 

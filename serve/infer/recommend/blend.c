@@ -40,18 +40,20 @@ static enum status plan(struct blend *b, const struct blend_round *round,
 
 /* ---- a round ---- */
 
-static void score_tasks(const struct blend_round *chunk, const uint32_t *items)
+static enum status score_tasks(const struct blend_round *chunk, const uint32_t *items,
+                               struct error *err)
 {
     const struct mtps_model *m = chunk->scorer->model;
     size_t d = model_retrieval_width(m->model), width = mtps_n_scores(m);
     for (size_t k = 0; k < m->outputs.n; k++) {
         const float *biases = chunk->items->biases + k * chunk->items->n;
         float products[CHUNK_ROWS];
-        scan_dots(&chunk->items->vectors, chunk->user->vector + k * (d + 1), items,
-                  chunk->n, products);
+        TRY(item_source_dots(chunk->vectors, chunk->user->vector + k * (d + 1), items,
+                             chunk->n, products, err));
         for (size_t i = 0; i < chunk->n; i++)
             chunk->scores[i * width + k] = products[i] + biases[items[i]];
     }
+    return ST_OK;
 }
 
 static enum status score_chunk(struct blend *b, const struct blend_round *chunk,
@@ -62,7 +64,7 @@ static enum status score_chunk(struct blend *b, const struct blend_round *chunk,
     uint32_t items[CHUNK_ROWS] = {0};
     double keys[CHUNK_ROWS];
     for (size_t i = 0; i < chunk->n; i++) items[i] = chunk->candidates[i].item;
-    score_tasks(chunk, items);
+    TRY(score_tasks(chunk, items, err));
     TRY(item_counts_fill(b->counts, items, chunk->n, s->named.counts, err));
     named_compute_counted(s, &(struct ranking_rows){chunk->n, chunk->scores, width, NULL},
                           chunk->params, chunk->scores + s->model->outputs.n, width);

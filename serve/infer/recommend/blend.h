@@ -9,6 +9,7 @@
 #ifndef MTPS_SERVE_INFER_RECOMMEND_BLEND_H
 #define MTPS_SERVE_INFER_RECOMMEND_BLEND_H
 
+#include "serve/infer/recommend/item_source.h"
 #include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/user.h"
 
@@ -23,6 +24,7 @@ void blend_close(struct blend *b);
 struct blend_round {
     struct mtps_scorer *scorer;
     const struct item_index *items;
+    struct item_source *vectors;
     const struct asking_user *user;
     const double *params;         /* or NULL */
     struct candidate *candidates; /* [n] */

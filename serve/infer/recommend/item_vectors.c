@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/parallel.h"
@@ -16,16 +17,27 @@
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
-enum { BLOCK_ITEMS = 32 * CHUNK_ROWS };
+enum {
+    BLOCK_ITEMS = 32 * CHUNK_ROWS,
+    SAMPLED_ITEMS = 1024,
+    ALWAYS_KEPT_BYTES = 128 << 20
+};
+
+/* Items whose vectors are computed together. Item i of them is due[i], or else first + i * step. */
+struct pass {
+    const uint32_t *due;
+    size_t n, first, step;
+    /* The first items of the model, whose unchanged vectors are left to carry_vectors(). */
+    size_t n_carried;
+    float *vectors;           /* gets the vector of each item at item / step; or NULL */
+    struct scan_index *index; /* gets them too; or NULL */
+};
 
 /* The memory of one thread. */
 struct embedder {
     struct item_index *items;
     const struct item_index *earlier; /* with the same network, or NULL */
-    const uint32_t *due; /* [n_due] the items to read; NULL: the first so many */
-    size_t n_due;
-    size_t
-        n_carried; /* the first items, whose unchanged vectors are left to carry_vectors() */
+    struct pass pass;
     const struct row_part *part;
     struct mtps_scorer *scorer;
     struct mtps_value *row; /* [n_wide] */
@@ -116,8 +128,9 @@ static enum status add_row(struct embedder *e, uint32_t item, struct error *err)
     if (st != ST_DATA) return st;
     items->biases[item] = NAN;
     const size_t d = items->vectors.dim;
-    if (item >= e->n_carried)
-        memset(items->own->vectors + item * d, 0, d * sizeof(float));
+    if (e->pass.vectors && item >= e->pass.n_carried)
+        memset(e->pass.vectors + item / e->pass.step * d, 0, d * sizeof(float));
+    if (e->pass.index) scan_index_put(e->pass.index, item, NULL);
     if (item >= e->first_unfit) return ST_OK;
     e->first_unfit = item;
     error_set(&e->unfit, st, "%s", err->text);
@@ -126,13 +139,16 @@ static enum status add_row(struct embedder *e, uint32_t item, struct error *err)
 }
 
 /* The bias of retrieval task k is biases[k * stride]. */
-static void set_vector(struct item_index *items, size_t item, const float *vector,
+static void set_vector(const struct embedder *e, size_t item, const float *vector,
                        const float *biases, size_t stride)
 {
-    size_t d = model_retrieval_width(items->model->model);
-    memcpy(items->own->vectors + item * d, vector, d * sizeof *vector);
+    struct item_index *items = e->items;
+    const size_t d = items->vectors.dim;
+    if (e->pass.vectors)
+        memcpy(e->pass.vectors + item / e->pass.step * d, vector, d * sizeof *vector);
     for (size_t k = 0; k < sides_n_tasks(items->model); k++)
         items->biases[k * items->n + item] = biases[k * stride];
+    if (e->pass.index) scan_index_put(e->pass.index, item, vector);
 }
 
 /* Copies the item's earlier vector if its inputs are the same. */
@@ -142,9 +158,9 @@ static bool keep_vector(struct embedder *e, size_t item, uint64_t inputs)
     uint32_t was = items_find(earlier, items_id(e->items, item));
     if (was == SET_NONE || isnan(earlier->biases[was]) || earlier->inputs[was] != inputs)
         return false;
-    if (item >= e->n_carried)
-        set_vector(e->items, item, scan_vector(&earlier->vectors, was),
-                   earlier->biases + was, earlier->n);
+    if (item >= e->pass.n_carried)
+        set_vector(e, item, scan_vector(&earlier->vectors, was), earlier->biases + was,
+                   earlier->n);
     e->items->inputs[item] = inputs;
     e->n_kept++;
     return true;
@@ -165,7 +181,7 @@ static void compute(struct embedder *e, const struct chunk_batch *b)
                         e->vectors);
     for (size_t i = 0; i < e->scorer->chunk.n_rows; i++) {
         const float *vector = e->vectors + i * sides_n_tasks(m) * (d + 1);
-        set_vector(e->items, e->in_chunk[i], vector, vector + d, d + 1);
+        set_vector(e, e->in_chunk[i], vector, vector + d, d + 1);
         if (e->items->inputs) e->items->inputs[e->in_chunk[i]] = hash_inputs(e, i);
     }
 }
@@ -199,9 +215,11 @@ static enum status embed_block(void *embedders, size_t thread, size_t block,
     struct embedder *e = (struct embedder *)embedders + thread;
     struct mtps_scorer *s = e->scorer;
     const size_t first = block * BLOCK_ITEMS, width = s->parser.width;
-    e->n_wanted = smaller(e->n_due - first, BLOCK_ITEMS);
+    e->n_wanted = smaller(e->pass.n - first, BLOCK_ITEMS);
     for (size_t i = 0; i < e->n_wanted; i++)
-        e->wanted[i] = e->due ? e->due[first + i] : (uint32_t)(first + i);
+        e->wanted[i] = e->pass.due
+                           ? e->pass.due[first + i]
+                           : (uint32_t)(e->pass.first + (first + i) * e->pass.step);
     locale_t before = uselocale(s->model->plain);
     s->parser.width = s->model->inputs.n_wide;
     enum status st = e->earlier ? read_wanted(e, keep_unchanged, err) : ST_OK;
@@ -214,16 +232,45 @@ static enum status embed_block(void *embedders, size_t thread, size_t block,
 
 /* ---- the whole ---- */
 
+/* Up to a third of the width of the content, the vectors and their index add less than half to it. */
+static bool would_copy_table(const struct item_index *items)
+{
+    const struct mtps_model *m = items->model;
+    const size_t d = model_retrieval_width(m->model);
+    size_t content = 0;
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        const struct schema_feature *f = &m->schema->features[i];
+        if (f->kind != FEATURE_ID || !m->kinds->side[SIDE_ITEM][i]) continue;
+        const struct table_cfg *table = m->schema->tables[f->table];
+        if (table->vectors.text) content += table->dim;
+    }
+    return content && 3 * d > content && items->n * d * sizeof(float) > ALWAYS_KEPT_BYTES;
+}
+
+static enum status choose_keeping(const struct item_index *items,
+                                  const struct item_extension *x, bool *keeps,
+                                  struct error *err)
+{
+    const char *told = getenv("MTPS_ITEM_VECTORS");
+    if (!told || !*told) told = would_copy_table(items) ? "computed" : "kept";
+    if (strcmp(told, "kept") != 0 && strcmp(told, "computed") != 0)
+        return error_set(err, ST_USAGE,
+                         "MTPS_ITEM_VECTORS: expected kept or computed, but got '%.40s'",
+                         told);
+    *keeps = x->earlier ? items_keep_vectors(x->earlier) : !strcmp(told, "kept");
+    return ST_OK;
+}
+
 static enum status make_room(struct item_index *items, const struct items_work *work,
-                             struct error *err)
+                             bool keeps, struct error *err)
 {
     const struct mtps_model *m = items->model;
     const size_t d = model_retrieval_width(m->model);
     struct item_store *own = items->own = mem_zeroed(1, sizeof *own);
     if (!own) return mem_error(err, "the vectors of items", sizeof *own);
     atomic_init(&own->holders, 1);
-    own->vectors = mem_huge(items->n * d, sizeof *own->vectors);
-    if (!own->vectors)
+    if (keeps) own->vectors = mem_huge(items->n * d, sizeof *own->vectors);
+    if (keeps && !own->vectors)
         return mem_error(err, "the vectors of items", items->n * d * sizeof(float));
     ARENA_ARRAY(&items->arena, items->biases, sides_n_tasks(m) * items->n);
     items->vectors =
@@ -253,7 +300,7 @@ static bool has_changed(const struct item_index *items, const struct item_index 
            !isnan(items->biases[i]) != !isnan(earlier->biases[i]);
 }
 
-/* Shares the vectors of the trained items or, if one of them has changed, copies the others. */
+/* Shares the vectors of the trained items. If one of them has changed, it copies the kept others. */
 static void carry_vectors(struct item_index *items, const struct item_extension *x)
 {
     const struct item_index *earlier = x->earlier;
@@ -261,7 +308,7 @@ static void carry_vectors(struct item_index *items, const struct item_extension 
     bool are_same = true;
     for (size_t k = 0; k < x->due.n && x->due.v[k] < items->n_trained; k++)
         are_same &= !has_changed(items, earlier, x->due.v[k]);
-    for (size_t i = 0; !are_same && i < items->n_trained; i++)
+    for (size_t i = 0; !are_same && items->own->vectors && i < items->n_trained; i++)
         if (isnan(items->biases[i]) || !has_changed(items, earlier, i))
             memcpy(items->own->vectors + i * d, scan_vector(&earlier->vectors, i),
                    d * sizeof(float));
@@ -273,25 +320,22 @@ static void carry_vectors(struct item_index *items, const struct item_extension 
 }
 
 static enum status embed_all(struct item_index *items, const struct items_work *work,
-                             const struct item_extension *x, struct arena *arena,
-                             struct error *err)
+                             struct pass pass, struct arena *arena, struct error *err)
 {
     const struct mtps_model *m = items->model;
     const struct item_index *earlier = work->earlier;
-    const size_t n_due = x->earlier ? x->due.n : items->n;
-    const size_t n_blocks = (n_due + BLOCK_ITEMS - 1) / BLOCK_ITEMS;
+    const size_t n_blocks = (pass.n + BLOCK_ITEMS - 1) / BLOCK_ITEMS;
     const size_t n = work->threads.n ? work->threads.n : 1;
-    const bool may_keep =
-        items->inputs && earlier && earlier->inputs && earlier->network == items->network;
+    const bool may_keep = items->inputs && earlier && earlier->inputs &&
+                          earlier->network == items->network &&
+                          items_keep_vectors(items) && items_keep_vectors(earlier);
     struct row_part part;
     struct embedder *all;
     ARENA_ARRAY(arena, all, n);
     for (size_t i = 0; all && i < n; i++) {
         all[i].items = items;
         all[i].earlier = may_keep ? earlier : NULL;
-        all[i].due = x->due.v;
-        all[i].n_carried = x->earlier ? items->n_trained : 0;
-        all[i].n_due = n_due;
+        all[i].pass = pass;
         all[i].part = &part;
         all[i].scorer = work->scorers[i];
         all[i].first_unfit = SIZE_MAX;
@@ -303,7 +347,7 @@ static enum status embed_all(struct item_index *items, const struct items_work *
     TRY(arena_status(arena, "the vectors of items", err));
     TRY(sides_whole_item(m, arena, &part, err));
     TRY(parallel_on(work->threads, n_blocks, embed_block, all, err));
-    items->n_kept = items->n - n_due;
+    items->n_kept = items->n - pass.n;
     const struct embedder *first = all;
     for (size_t i = 0; i < n; i++) {
         items->n_kept += all[i].n_kept;
@@ -313,14 +357,76 @@ static enum status embed_all(struct item_index *items, const struct items_work *
     return ST_OK;
 }
 
+static enum status compute_kept(struct item_index *items, const struct items_work *work,
+                                const struct item_extension *x, struct arena *arena,
+                                struct error *err)
+{
+    const struct pass due = {.due = x->due.v,
+                             .n = x->earlier ? x->due.n : items->n,
+                             .step = 1,
+                             .n_carried = x->earlier ? items->n_trained : 0,
+                             .vectors = items->own->vectors};
+    struct scan_index **index = &items->own->index;
+    TRY(embed_all(items, work, due, arena, err));
+    if (x->earlier) carry_vectors(items, x);
+    return items->shared
+               ? scan_index_extend(items->shared->index, &items->vectors, index, err)
+               : scan_index_create(&items->vectors, index, err);
+}
+
+static enum status begin_index(struct item_index *items, const struct items_work *work,
+                               struct arena *arena, struct error *err)
+{
+    struct scan_index **index = &items->own->index;
+    if (items->shared)
+        return scan_index_begin(items->shared->index, NULL, &items->vectors, index, err);
+    const size_t step = items->n / SAMPLED_ITEMS + 1;
+    struct pass some = {.n = items->n / step, .step = step};
+    struct scan_items sample = {.n = some.n, .dim = items->vectors.dim};
+    sample.vectors = ARENA_ARRAY(arena, some.vectors, sample.n * sample.dim);
+    ARENA_ARRAY(arena, sample.biases, sample.n);
+    TRY(arena_status(arena, "the vectors of items", err));
+    TRY(embed_all(items, work, some, arena, err));
+    return scan_index_begin(NULL, &sample, &items->vectors, index, err);
+}
+
+/* An extension first finds out whether a trained item has changed. That pass has all unfit ones. */
+static enum status compute_index(struct item_index *items, const struct items_work *work,
+                                 const struct item_extension *x, struct arena *arena,
+                                 struct error *err)
+{
+    if (x->earlier) {
+        struct pass trained = {.due = x->due.v, .step = 1};
+        while (trained.n < x->due.n && x->due.v[trained.n] < items->n_trained)
+            trained.n++;
+        TRY(embed_all(items, work, trained, arena, err));
+        carry_vectors(items, x);
+    }
+    const struct error first_unfit = items->unfit;
+    TRY(begin_index(items, work, arena, err));
+    const size_t first = scan_index_first_own(items->own->index);
+    const struct pass rest = {
+        .n = items->n - first, .first = first, .step = 1, .index = items->own->index};
+    TRY(embed_all(items, work, rest, arena, err));
+    if (*first_unfit.text) items->unfit = first_unfit;
+    items->n_kept = items->vectors.n_shared;
+    return ST_OK;
+}
+
 enum status item_vectors_compute(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct error *err)
 {
     struct arena arena = {0};
-    TRY(make_room(items, work, err));
+    bool keeps = true;
+    if (model_retrieval_width(items->model->model) > SCAN_MAX_DIM)
+        return error_set(err, ST_DATA, "the vectors of items have more than %d numbers",
+                         SCAN_MAX_DIM);
+    TRY(choose_keeping(items, x, &keeps, err));
+    TRY(make_room(items, work, keeps, err));
     if (x->earlier) copy_trained(items, x->earlier);
-    enum status st = embed_all(items, work, x, &arena, err);
-    if (st == ST_OK && x->earlier) carry_vectors(items, x);
+    const enum status st =
+        (keeps ? compute_kept : compute_index)(items, work, x, &arena, err);
+    items->index = items->own->index;
     arena_close(&arena);
     return st;
 }

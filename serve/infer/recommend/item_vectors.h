@@ -3,13 +3,17 @@
  * A vector depends only on the network of the item's side and on what that network reads of the
  * item: its embedding rows, levels and numbers. Both are hashed. So a new version takes a vector
  * from the version before it if both hashes are the same. Once the dense parameters of that side
- * have changed, all vectors are computed again. */
+ * have changed, all vectors are computed again.
+ *
+ * Vectors that would be a second copy of a large table of vectors are not kept. They only go into the index,
+ * and a request computes the few that it needs (item_source.h). A new version then shares the whole index of
+ * the trained items, or nothing. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_ITEM_VECTORS_H
 #define MTPS_SERVE_INFER_RECOMMEND_ITEM_VECTORS_H
 
 #include "serve/infer/recommend/items.h"
 
-/* Fills vectors, biases, unfit and the hashes of items that have been listed. In an
+/* Fills vectors, index, biases, unfit and the hashes of items that have been listed. In an
  * extension, only the items that are due are read. */
 enum status item_vectors_compute(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x,

@@ -315,24 +315,6 @@ static enum status list_due(const struct item_index *items, struct item_extensio
     return ST_OK;
 }
 
-/* ---- vectors ---- */
-
-static enum status embed(struct item_index *items, const struct items_work *work,
-                         const struct item_extension *x, struct error *err)
-{
-    size_t d = model_retrieval_width(items->model->model);
-    TRY(item_vectors_compute(items, work, x, err));
-    if (d > SCAN_MAX_DIM)
-        return error_set(err, ST_DATA, "the vectors of items have more than %d numbers",
-                         SCAN_MAX_DIM);
-    struct scan_index **index = &items->own->index;
-    TRY(items->shared
-            ? scan_index_extend(items->shared->index, &items->vectors, index, err)
-            : scan_index_create(&items->vectors, index, err));
-    items->index = *index;
-    return ST_OK;
-}
-
 /* ---- popular items ---- */
 
 struct popular_item {
@@ -405,7 +387,7 @@ static enum status fill(struct item_index *items, const struct items_work *work,
         x->earlier = work->earlier;
     TRY(list_items(items, x->earlier, err));
     if (x->earlier) TRY(list_due(items, x, err));
-    TRY(embed(items, work, x, err));
+    TRY(item_vectors_compute(items, work, x, err));
     const struct item_index *ordered = has_same_fit_items(items, x) ? x->earlier : NULL;
     TRY(ordered ? extend_popular(items, ordered, err) : sort_by_popularity(items, err));
     return counted_order_items(items, ordered, err);

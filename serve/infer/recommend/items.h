@@ -27,7 +27,7 @@ struct item_numbers {
 /* The large arrays of a version's items. The versions that extend it may hold them too. */
 struct item_store {
     _Atomic size_t holders;
-    float *vectors; /* [n, width]; the pages of shared items are never touched */
+    float *vectors; /* [n, width], or NULL; the pages of shared items are never touched */
     struct scan_index *index;
 };
 
@@ -41,7 +41,7 @@ struct item_index {
     size_t n_unfit;
     struct error unfit;        /* says so, and what is wrong with the first of them */
     uint32_t *popular;         /* [n - n_unfit] the most popular lately first */
-    struct scan_items vectors; /* of model_retrieval_width() numbers; see scan_vector() */
+    struct scan_items vectors; /* of model_retrieval_width() numbers; see item_source.h */
     float *biases; /* [retrieval tasks, n]; the first is NaN for an unfit item */
     struct item_numbers *demand; /* [n_demand] the queues of counted.h */
     size_t n_demand;
@@ -54,6 +54,12 @@ struct item_index {
         *shared; /* the second, or NULL, has those of the trained items */
     struct arena arena;
 };
+
+/* Otherwise the model has only their index (item_vectors.h). */
+static inline bool items_keep_vectors(const struct item_index *items)
+{
+    return items->vectors.vectors != NULL;
+}
 
 /* How the items of a version follow from those of a version that it extends. */
 struct item_extension {

@@ -38,6 +38,7 @@ struct recommender {
     struct related_items related;
     struct counted_items counted;
     struct item_rules rules;
+    struct item_source vectors;
     struct scan_work scan;
     struct sampler sampler;
     struct blend blend;
@@ -70,6 +71,7 @@ void recommender_destroy(struct recommender *r)
     related_close(&r->related);
     counted_close(&r->counted);
     rules_close(&r->rules);
+    item_source_close(&r->vectors);
     scan_work_close(&r->scan);
     sampler_close(&r->sampler);
     blend_close(&r->blend);
@@ -152,19 +154,26 @@ static enum status retrieve_popular(struct job *j, size_t wanted)
     return walk(j, j->items->n - j->items->n_unfit, wanted);
 }
 
-static enum status scan(const struct job *j, const struct scan_query *q)
+static enum status scan(const struct job *j, size_t k,
+                        bool (*accepts)(void *rules, uint32_t item))
 {
+    const struct scan_query q = {j->sought,
+                                 k,
+                                 accepts,
+                                 &j->r->rules,
+                                 .dots = item_source_dots,
+                                 .source = &j->r->vectors};
     struct meter *meter = &j->s->parser.meter;
     size_t d = model_retrieval_width(j->s->model->model);
     TRY(meter_add(meter, METER_SEARCH, j->items->n * (d + 16) / SCANNED_PER_STEP,
                   j->err));
-    TRY(scan_best(j->items->index, q, &j->r->scan, j->err));
+    TRY(scan_best(j->items->index, &q, &j->r->scan, j->err));
     return meter_add(meter, METER_SEARCH, j->r->scan.n_rescored * (HIT_STEPS + d),
                      j->err);
 }
 
 /* Finds the best items that are still allowed, in r->scan. Each search of a request goes deeper
- * than the one before, and the last sorts all items. */
+ * than the one before, and the last sorts all items if their vectors are kept. */
 static enum status search(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
@@ -176,13 +185,12 @@ static enum status search(struct job *j, size_t wanted)
                : looks_ahead ? MTPS_DEFAULT_CANDIDATES
                              : wanted;
     j->n_walked = 0;
-    if (!is_first && j->depth > n / SORTED_SHARE) {
+    if (!is_first && j->depth > n / SORTED_SHARE && items_keep_vectors(j->items)) {
         j->depth = SIZE_MAX;
         TRY(meter_add(meter, METER_SEARCH, n * (SORTED_ITEM_STEPS + d), j->err));
         TRY(scan_all(j->items->index, j->sought, &r->scan, j->err));
     } else {
-        TRY(scan(j, &(struct scan_query){j->sought, j->depth, rules_allow_in_scan,
-                                         &r->rules, NULL}));
+        TRY(scan(j, j->depth, rules_allow_in_scan));
     }
     j->n_found = r->scan.n_hits;
     return ST_OK;
@@ -301,6 +309,7 @@ static enum status score(const struct job *j)
     float *scores = r->scores + j->n_earlier * j->width;
     const struct blend_round round = {.scorer = j->s,
                                       .items = j->items,
+                                      .vectors = &r->vectors,
                                       .user = j->ranked_for,
                                       .params = j->query->params,
                                       .candidates = round_of(j),
@@ -313,9 +322,9 @@ static enum status score(const struct job *j)
     if (!j->is_by_retrieval) return ST_OK;
     for (size_t i = 0; i < j->n; i++) {
         struct candidate *c = &round_of(j)[i];
-        float own =
-            vec_dot(d, j->ranked_for->vector, scan_vector(&j->items->vectors, c->item)) +
-            j->items->biases[c->item];
+        const float *vector;
+        TRY(item_source_vector(&r->vectors, c->item, &vector, j->err));
+        float own = vec_dot(d, j->ranked_for->vector, vector) + j->items->biases[c->item];
         scores[i * j->width + j->by] = own;
         if (j->keeps_order) continue;
         /* Popular items have only their order. Popularity falls about like a power of the rank. */
@@ -440,8 +449,7 @@ static enum status retrieve_new(struct job *j)
     struct recommender *r = j->r;
     TRY(meter_add(&j->s->parser.meter, METER_SEARCH, j->items->n * NEW_TEST_STEPS,
                   j->err));
-    TRY(scan(j, &(struct scan_query){j->sought, MTPS_NEW_CANDIDATES, allow_new, &r->rules,
-                                     NULL}));
+    TRY(scan(j, MTPS_NEW_CANDIDATES, allow_new));
     TRY(check_rules(j));
     /* All unknown users have the same scores, and would all get the same few items. */
     enum draw_new draw =
@@ -620,11 +628,14 @@ static enum status run(struct job *j, const struct list_order *order, size_t n_v
     r->page = (struct mtps_page){0};
     if (j->explore) TRY(sampler_check(j->explore, j->err));
     TRY(items_get(j->s, &j->items, j->err));
+    r->vectors.items = j->items;
+    r->vectors.asking = j->s;
     TRY(rules_begin(&r->rules, j->items, &j->s->parser, j->query, j->err));
     if (j->explore) TRY(rules_define_new(&r->rules, j->explore->new_if, j->err));
     TRY(pages_begin(&r->rules.pages, order->page.after, &j->s->parser.meter, j->err));
     if (order->related) {
-        const struct related_request request = {order->related, j->query->user, n_values};
+        const struct related_request request = {order->related, j->query->user, n_values,
+                                                &r->vectors};
         TRY(related_read(&r->related, j->s, &request, &r->rules, j->err));
     }
     TRY(user_read(&r->user, j->s, j->query->user, n_values, j->err));

@@ -102,6 +102,7 @@ struct reading {
     struct related_items *r;
     struct mtps_scorer *s;
     struct item_rules *rules;
+    struct item_source *vectors;
     size_t n_trained, n_described; /* the second are known only by their features */
     float lengths;                 /* the sum of those of their vectors */
     struct error *err;
@@ -202,7 +203,9 @@ static enum status read_item(struct reading *g, const struct mtps_value *values,
         g->n_described++;
     else
         return ST_OK;
-    add_direction(g, is_stored ? scan_vector(&items->vectors, item) : g->r->vector);
+    const float *vector = g->r->vector;
+    if (is_stored) TRY(item_source_vector(g->vectors, item, &vector, g->err));
+    add_direction(g, vector);
     return ST_OK;
 }
 
@@ -265,7 +268,8 @@ enum status related_read(struct related_items *r, struct mtps_scorer *s,
                          struct error *err)
 {
     const struct mtps_related *given = request->related;
-    struct reading g = {.r = r, .s = s, .rules = rules, .err = err};
+    struct reading g = {
+        .r = r, .s = s, .rules = rules, .vectors = request->vectors, .err = err};
     if (given->n < 1 || given->n > MTPS_MAX_RELATED)
         return error_set(err, ST_USAGE, "items: expected 1 to %d items, but got %zu",
                          MTPS_MAX_RELATED, given->n);

@@ -6,6 +6,7 @@
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RELATED_H
 #define MTPS_SERVE_INFER_RECOMMEND_RELATED_H
 
+#include "serve/infer/recommend/item_source.h"
 #include "serve/infer/recommend/user.h"
 
 /* It is a part of a scorer, like struct asking_user. A zeroed struct is ready. */
@@ -27,6 +28,7 @@ struct related_request {
     const struct mtps_related *related;
     const struct mtps_value *user; /* or NULL; the imagined user has its context */
     size_t width;                  /* of that row, and of the items' */
+    struct item_source *vectors;
 };
 
 /* Also drops the items from the rules. The rows of the scorer's parser must be wide. ST_USAGE if there

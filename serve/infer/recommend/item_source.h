@@ -1,0 +1,29 @@
+/* Gives a request the vectors of items (items.h), whether the model keeps them or not. Those that it does
+ * not keep are computed again, with the same bits. One thread owns a source. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_ITEM_SOURCE_H
+#define MTPS_SERVE_INFER_RECOMMEND_ITEM_SOURCE_H
+
+#include "serve/infer/recommend/items.h"
+#include "serve/infer/row_parser.h"
+
+/* The caller zeroes it, and sets the first two members. */
+struct item_source {
+    const struct item_index *items;
+    struct mtps_scorer *asking; /* its meter counts the work */
+    /* Private. The asking scorer holds the time and the events of its request, so another computes. */
+    struct mtps_scorer *scorer;
+    struct row_part part;
+    struct mtps_value *row; /* [n_wide] */
+    float *vectors;         /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] */
+    struct arena arena;
+};
+void item_source_close(struct item_source *s);
+
+/* Like scan_dots(), for items that are not unfit. It suits scan_query.dots. */
+enum status item_source_dots(void *source, const float *query, const uint32_t *which,
+                             size_t n, float *out, struct error *err) MUST_USE;
+/* The vector is valid until the next call. */
+enum status item_source_vector(struct item_source *s, uint32_t item, const float **out,
+                               struct error *err) MUST_USE;
+
+#endif
