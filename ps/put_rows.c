@@ -65,6 +65,7 @@ static enum status remove_others(const struct putting *p, struct shard *h,
         ++*removed;
     }
     mem_free(keys);
+    table_release_spare(h->tables[p->table]);
     return st;
 }
 

@@ -89,9 +89,11 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
     else if (st == ST_OK)
         st = evaluate(&scorer, r->results, err);
     if (st == ST_OK && last && leads(r)) {
-        served_recall_measure(session, r->path, r->results);
         item_rate_compare(session, what, r->results);
         new_items_rank(&scorer, r->results);
+        if (!r->spec->publisher && !r->spec->sequel.run)
+            st = served_recall_make_room(session, r->spec->client, err);
+        if (st == ST_OK) served_recall_measure(session, r->path, r->results);
     }
     struct health *health = scorer.health;
     if (st == ST_OK && leads(r)) st = health_finalize(health, &found, err);

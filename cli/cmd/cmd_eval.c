@@ -101,6 +101,7 @@ static enum status measure(const struct args *a, struct job *j, const char *path
                                       .step = j->step,
                                       .by = by,
                                       .uncalibrated = a->uncalibrated,
+                                      .is_last = true,
                                       .json = a->scoring.common.json ? &result : NULL};
     TRY(measure_rows(j, &spec, err));
     if (result) cli_print_json(result, JSON_REAL_PRECISION(12), NULL);

@@ -136,12 +136,13 @@ enum status measure_rows(struct job *j, const struct measure_spec *spec,
     if (st == ST_OK) st = unseen_create(s, &watched.unseen, err);
     if (st == ST_OK)
         st = calibrator_evaluate(&watched, spec->what, f.results, &f.calibrated, err);
-    if (st == ST_OK && j->leader) {
-        if (spec->data == s->eval && !spec->uncalibrated)
+    if (st == ST_OK && j->leader && spec->data == s->eval) {
+        new_items_rank(&scorer, f.results);
+        if (spec->is_last && !spec->by) st = served_recall_make_room(s, j->client, err);
+        if (st == ST_OK && !spec->uncalibrated)
             served_recall_measure(s, spec->checkpoint, f.results);
-        if (spec->data == s->eval) new_items_rank(&scorer, f.results);
-        warn(&watched, spec, f.results);
     }
+    if (st == ST_OK && j->leader) warn(&watched, spec, f.results);
     if (st == ST_OK && spec->by)
         st = evaluate_slices(&scorer, spec->by, &f.slices, &f.n_slices, err);
     if (st == ST_OK && j->leader) st = health_finalize(watched.health, &f.health, err);

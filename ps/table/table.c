@@ -615,10 +615,15 @@ static void release_rows(struct table *t)
     t->most_rows = t->n_rows;
 }
 
-enum status table_shrink(struct table *t, struct index_part *p, struct error *err)
+void table_release_spare(struct table *t)
 {
     if (t->most_rows - t->n_rows > t->n_rows / SPARE + LEAST_RELEASED / t->stride)
         release_rows(t);
+}
+
+enum status table_shrink(struct table *t, struct index_part *p, struct error *err)
+{
+    table_release_spare(t);
     size_t rows = p->n_rows;
     if (p->n_slots <= 2 * (rows + FIRST_OF_BUCKET)) return ST_OK;
     return grow_part(t, p, rows + rows / 2 + FIRST_OF_BUCKET, err);

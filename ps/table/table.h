@@ -162,6 +162,8 @@ void table_mark(struct table *t, uint64_t step);
 
 /* Takes a key out, if it is there. Rows found before are no longer valid. */
 enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_USE;
+/* Gives the memory of removed rows back to the system, if they are many. */
+void table_release_spare(struct table *t);
 
 /* `copies` is borrowed, and has only keys of t. A limit then evicts a copy with its row, never alone.
  * table_evict_bytes must be given both tables. */

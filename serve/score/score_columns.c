@@ -128,17 +128,55 @@ static enum status find_needed(struct score_columns *c,
     return sides_find_places(spec->model, *spec->vectors, c->is_needed, err);
 }
 
+/* Lists of users or items take nothing from the files of side tables, unless a column is kept or tested. */
+static bool does_without_sides(struct score_columns *c, const struct score_rows_spec *spec)
+{
+    const size_t n_joins = c->data.n_joins;
+    struct error unused;
+    if (!spec->vectors || !spec->as_requests || !spec->labels_optional || c->source.where.text) return false;
+    c->data.n_joins = 0;
+    bool has_all = read_columns(c, &unused) == ST_OK;
+    for (size_t i = 0; has_all && i < spec->n_keep; i++) has_all = score_columns_have(c, spec->keep[i]);
+    if (!has_all) c->data.n_joins = n_joins;
+    return has_all;
+}
+
+/* For a bundle that has all that it needs of side tables. One that cannot be read counts as absent. */
+static enum status read_with_optional_sides(struct score_columns *c, const struct score_rows_spec *spec,
+                                            struct error *err)
+{
+    struct error why;
+    char text[sizeof why.text + 64];
+    if (does_without_sides(c, spec)) return ST_OK;
+    c->absent = absent_files(&c->data);
+    if (c->absent) c->data.n_joins = 0;
+    const enum status st = read_columns(c, &why);
+    if (err && st != ST_OK) *err = why;
+    if (st != ST_DATA && st != ST_IO && st != ST_NOINPUT) return st;
+    while (c->data.n_joins && !c->is_damaged) {
+        const struct join_cfg *last = &c->data.joins[--c->data.n_joins];
+        if (read_columns(c, &(struct error){0}) != ST_OK) continue;
+        if (last->events.given || !last->source.files.n) break;
+        c->absent = last->source.files.v[0];
+        c->is_damaged = true;
+    }
+    if (!c->is_damaged) return st;
+    snprintf(text, sizeof text, "%s; only the bundle's side tables are used", why.text);
+    if (spec->warn) spec->warn(NULL, text);
+    c->data.n_joins = 0;
+    return read_columns(c, err);
+}
+
 enum status score_columns_read(const struct score_rows_spec *spec,
                                struct score_columns *out, struct error *err)
 {
     *out = (struct score_columns){.data = spec->settings->data, .source = *spec->source};
     /* What the training rows have says nothing of these, unless counters go on from them. */
     if (out->data.eval_counters != EVAL_COUNTERS_CONTINUED) out->data.train.files.n = 0;
-    if (spec->model->inputs.joins || needs_only_vectors(spec->model)) out->absent = absent_files(&out->data);
-    if (out->absent) out->data.n_joins = 0;
+    const bool has_sides = spec->model->inputs.joins || needs_only_vectors(spec->model);
     if (spec->vectors) TRY(find_needed(out, spec, err));
     TRY(first_file(spec->source, &out->first, err));
-    TRY(read_columns(out, err));
+    TRY(has_sides ? read_with_optional_sides(out, spec, err) : read_columns(out, err));
     TRY(check_side_tables(out, spec->model, err));
     return add_inputs(out, spec, err);
 }
@@ -190,13 +228,18 @@ enum status score_columns_check(const struct score_columns *c, const struct scor
     return ST_OK;
 }
 
+static const char *absence_of(const struct score_columns *c)
+{
+    return c->is_damaged ? "cannot be read" : "was not found";
+}
+
 enum status score_columns_fault(const struct score_columns *c, enum status st, struct error *err)
 {
     if (st != ST_USAGE || !c->absent) return st;
-    return error_hint(err, st, "the column may be in a side table whose file, %s, was not found; "
+    return error_hint(err, st, "the column may be in a side table whose file, %s, %s; "
                                "the bundle contains only the side-table columns that the model "
                                "reads",
-                      c->absent);
+                      c->absent, absence_of(c));
 }
 
 /* ---- what is left out ---- */
@@ -241,7 +284,7 @@ void score_columns_warn(const struct score_columns *c, const struct score_rows_s
     }
     if (s->data.group.text && !schema->plan->group.expr) append(out, sizeof out, "data.group, ", s->data.group.text);
     if (!*out) return;
-    snprintf(text, sizeof text, "%s was not found, and no other file has the columns for: %s; the metrics are "
-                                "computed without them", c->absent, out);
+    snprintf(text, sizeof text, "%s %s, and no other file has the columns for: %s; the metrics are "
+                                "computed without them", c->absent, absence_of(c), out);
     spec->warn(NULL, text);
 }

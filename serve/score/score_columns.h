@@ -18,6 +18,7 @@ struct score_columns {
         is_needed; /* [places of a row] by the side whose vectors are wanted; NULL: all are */
     const char
         *absent; /* files of a side table that are not there; NULL: nothing is amiss */
+    bool is_damaged; /* these files are there, but cannot be read */
 };
 
 /* Closed by score_columns_close(), also after a failure. */

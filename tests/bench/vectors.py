@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """What a table of vectors costs. It needs numpy and pyarrow, and $MTPS names the program.
 
-    vectors.py DIR [VIDEOS]           trains a ranking model on two servers, exports and serves it
-    vectors.py --feed DIR [VIDEOS]    does the same with the unedited draft of a feed
+    vectors.py DIR [VIDEOS]                   trains a ranking model on two servers, exports and serves it
+    vectors.py --feed DIR [VIDEOS [VIEWS]]    does the same with the unedited draft of a feed
 
 The default of 2,000,000 videos takes up to 16 GB in DIR. Each size is also given as a multiple of the vectors'
-bytes as float32. Memory is the sum of the ranks' peaks of resident memory, whether or not these come at the
-same time. It includes the pages of mapped files, but not the rest of the kernel's file cache."""
+bytes as float32. Memory is the highest sum of the resident memory of all the command's processes, which is read
+ten times a second. It counts the pages of mapped files, and shared pages once for each process, but not the rest of
+the kernel's file cache. The ranks' own peaks, which may come at different times, are shown too."""
 
 import contextlib
 import json
@@ -23,7 +24,7 @@ import pyarrow
 import pyarrow.parquet
 
 DIM, GROUP, ROWS = 384, 20000, 100000
-TOPICS, VIEWERS, VIEWS = 50, 500, 20000
+TOPICS, VIEWS_OF_USER = 50, 40
 MTPS, TOP = os.environ["MTPS"], Path(__file__).resolve().parents[2]
 LAUNCHER = [TOP / "launch/local.sh", "3"]
 CONFIG = f"""version: 2
@@ -50,13 +51,23 @@ def write_videos(n, key, centres, dice):
     return numpy.array(firsts)
 
 
-def write_views(n, dice):
+def write_views(n, views, dice):
     """Each viewer keeps to one topic, in which a few videos are popular and most have no view."""
-    users = dice.integers(VIEWERS, size=VIEWS)
-    ranks = ((n // TOPICS) ** dice.random(VIEWS)).astype(int) - 1
+    users = dice.integers(views // VIEWS_OF_USER, size=views)
+    ranks = ((n // TOPICS) ** dice.random(views)).astype(int) - 1
     rows = (f"{u},{r * TOPICS + u % TOPICS},{1700000000 + 60 * i}\n" for i, (u, r) in enumerate(zip(users, ranks)))
     Path("log.csv").write_text("user_id,video_id,time\n" + "".join(rows))
     Path("users.csv").write_text("user_id\n" + "".join(f"{u}\n" for u in range(20)))
+
+
+def resident_bytes(pid):
+    """Of a process and its descendants."""
+    try:
+        own = int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+        lists = [path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children")]
+    except OSError:  # it has just ended
+        return 0
+    return own + sum(map(resident_bytes, " ".join(lists).split()))
 
 
 class Stages:
@@ -68,9 +79,16 @@ class Stages:
 
     def run(self, what, *args, launcher=()):
         timer = ["/usr/bin/time", "-a", "-o", f"{what}.times", "-f", "%M %U %S"]
-        subprocess.run([*launcher, *timer, MTPS, what, *args], check=True)
-        kib, user, system = numpy.loadtxt(f"{what}.times", ndmin=2).sum(0)
-        self.show(f"{what}: {user + system:.0f} CPU s, peak memory", 1024 * kib)
+        process, peak = subprocess.Popen([*launcher, *timer, MTPS, what, *args]), 0
+        while process.poll() is None:
+            peak = max(peak, resident_bytes(process.pid))
+            time.sleep(0.1)
+        if process.returncode:
+            sys.exit(process.returncode)
+        kib, user, system = numpy.loadtxt(f"{what}.times", ndmin=2).T
+        self.show(f"{what}: {sum(user + system):.0f} CPU s, peak memory", max(peak, 1024 * max(kib)))
+        for own in sorted(kib) if launcher else []:
+            self.show("  a rank's own peak", 1024 * own)
 
     def train_and_export(self):
         self.run("train", "videos.yaml", "--servers=2", "--set=cluster.threads=1", launcher=LAUNCHER)
@@ -104,9 +122,9 @@ def ranking(n, stages, dice):
         print("liked among the first 100 of 500:", sum(is_liked[n - 500 + r["index"]] for r in best))
 
 
-def feed(n, stages, dice):
+def feed(n, stages, dice, views=8000):
     write_videos(n, "video_id", dice.random((TOPICS, DIM), numpy.float32) / 2, dice)
-    write_views(n, dice)
+    write_views(n, views, dice)
     stages.run("init", "--data=log.csv", "--join=videos.parquet:video_id", "-o", "videos.yaml")
     stages.train_and_export()
     stages.run("recommend", "bundle", "-i", "users.csv", "-o", "lists.csv")
@@ -115,15 +133,15 @@ def feed(n, stages, dice):
             seconds = []
             for user in range(21):
                 start = time.perf_counter()
-                ask("recommend", {"user": {"user_id": user}, "k": 20, **more})
+                ask("recommend", {"user": {"user_id": user}, "top_k": 20, **more})
                 seconds.append(time.perf_counter() - start)
             print(f"{name} lists: a median of {1000 * statistics.median(seconds):.0f} ms")
 
 
-def main(measure, folder, n="2000000"):
+def main(measure, folder, n="2000000", *more):
     os.makedirs(folder)
     os.chdir(folder)
-    measure(int(n), Stages(int(n)), numpy.random.default_rng(0))
+    measure(int(n), Stages(int(n)), numpy.random.default_rng(0), *map(int, more))
 
 
 if __name__ == "__main__":

@@ -99,19 +99,24 @@ static enum status order_items(struct recall *r, const struct catalogue *c,
                                enum ranker ranker, struct error *err)
 {
     size_t n = r->n_items;
+    struct arena scratch = {0};
     float *weights;
     uint64_t *keys;
     ARENA_ARRAY(&r->arena, r->orders[ranker], n);
-    ARENA_ARRAY(&r->arena, weights, n);
-    ARENA_ARRAY(&r->arena, keys, n);
     TRY(arena_status(&r->arena, WHAT, err));
-    TRY((ranker == BY_LATELY ? popularity_lately : popularity_ever)(c, weights, err));
-    for (uint32_t i = 0; i < n; i++) {
+    ARENA_ARRAY(&scratch, weights, n);
+    ARENA_ARRAY(&scratch, keys, n);
+    enum status st = arena_status(&scratch, WHAT, err);
+    if (st == ST_OK)
+        st = (ranker == BY_LATELY ? popularity_lately : popularity_ever)(c, weights, err);
+    for (uint32_t i = 0; st == ST_OK && i < n; i++) {
         r->orders[ranker][i] = i;
         keys[i] = list_popularity(weights[i], catalogue_count(c, i));
     }
-    qsort_r(r->orders[ranker], n, sizeof(uint32_t), compare_popularity, keys);
-    return ST_OK;
+    if (st == ST_OK)
+        qsort_r(r->orders[ranker], n, sizeof(uint32_t), compare_popularity, keys);
+    arena_close(&scratch);
+    return st;
 }
 
 /* The rows before data.eval that were not learnt; NULL if there are none, or if the lists are not for

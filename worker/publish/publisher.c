@@ -46,7 +46,8 @@ struct publisher {
     uint64_t requested;    /* the highest number so far */
     uint64_t failed;       /* the last number that could not be written */
     _Atomic uint64_t newest;
-    bool slices_fail; /* the servers could not write the last ones */
+    uint64_t compared_rows; /* that comparisons have written for the next version */
+    bool slices_fail;       /* the servers could not write the last ones */
     struct publication current;
     enum status status; /* of the last version */
     struct error err;
@@ -197,6 +198,8 @@ static void *write_version(void *arg)
         version_writer_forget_rows(p->writer);
     row_queue_end(&v->queue);
     discard_slices(v);
+    if (!c->has_all) v->n_rows += p->compared_rows;
+    p->compared_rows = c->comparison ? v->n_rows : 0;
     if (v->status == ST_OK && c->is_staged) {
         log_line(LOG_DETAIL, "publish", "the candidate adds %" PRIu64 " bytes", bytes);
     } else if (v->status == ST_OK && !c->comparison) {

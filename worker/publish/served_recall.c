@@ -12,6 +12,7 @@
 #include "data/raw/raw.h"
 #include "serve/export/export.h"
 #include "serve/score/list_recall.h"
+#include "worker/client/client_vectors.h"
 #include "worker/session/signals.h"
 
 /* Beyond so many rows, a sample of the users is measured. */
@@ -158,6 +159,18 @@ static enum status measure(const struct session *s, const char *ckpt,
     mtps_close(spec.model);
     settings_destroy(trained);
     return st;
+}
+
+enum status served_recall_make_room(const struct session *session, struct client *client,
+                                    struct error *err)
+{
+    static const uint64_t no_key;
+    uint64_t removed = 0;
+    for (size_t t = 0; session->catalogue && t < session->tables->n; t++)
+        if (session->tables->is_given[t])
+            TRY(client_keep_rows(client, t, (struct wire_keys){0, &no_key}, &removed,
+                                 err));
+    return ST_OK;
 }
 
 void served_recall_measure(const struct session *session, const char *ckpt,

@@ -5,7 +5,13 @@
 #define MTPS_WORKER_PUBLISH_SERVED_RECALL_H
 
 #include "model/metrics/metric.h"
+#include "worker/client/client.h"
 #include "worker/session/session.h"
+
+/* For the leader of a job that will not ask the servers for rows again. They free their tables of
+ * vectors, which makes room for the bundle's index of the catalogue. */
+enum status served_recall_make_room(const struct session *session, struct client *client,
+                                    struct error *err) MUST_USE;
 
 /* For the leader, after evaluate() of session->eval. It fills in the `served` metrics that the
  * results lack, and those of repeats. If that is not possible, it warns and leaves them out. */

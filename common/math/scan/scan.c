@@ -23,10 +23,9 @@ enum {
     MAX_CODE = 127,
     TILE_BLOCKS = 16, /* that are tested against one floor */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
-    LEAST_COMPUTED = 32, /* vectors that are worth a call of query->dots */
-    MOST_WAITING = TILE + LEAST_COMPUTED,
     HEAD_BLOCKS = 2048, /* the first ones, whose bounds are kept */
-    HEAD_SAMPLE = 1024  /* of these bounds, at most */
+    HEAD_SAMPLE = 1024, /* of so many bounds, at most */
+    MOST_STRIDE = HEAD_BLOCKS * SCAN_BLOCK / HEAD_SAMPLE
 };
 
 struct scan_index {
@@ -380,7 +379,7 @@ struct scanning {
     double offset; /* a score is at most its bound plus this */
     /* The items that have passed are scored one tile later, when memory has brought their
      * vectors. */
-    uint32_t waiting[MOST_WAITING];
+    uint32_t waiting[TILE];
     size_t n_waiting;
     enum status status; /* of query->dots */
     struct error *err;
@@ -457,7 +456,7 @@ static void score_waiting(struct scanning *s)
     const struct scan_items *items = &s->index->items;
     struct scan_work *w = s->work;
     const struct scan_query *q = s->query;
-    float dots[MOST_WAITING];
+    float dots[TILE];
     if (!s->n_waiting) return;
     assert(w->n_hits + s->n_waiting <= w->max_hits);
     if (items->vectors)
@@ -495,7 +494,8 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
 static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
 {
     enum { SAMPLED_ABOVE = 16 }; /* are enough for a guess */
-    const size_t stride = n / HEAD_SAMPLE + wanted / SAMPLED_ABOVE + 1;
+    const size_t stride =
+        smaller(n / HEAD_SAMPLE, MOST_STRIDE) + wanted / SAMPLED_ABOVE + 1;
     const size_t n_keys = n / stride, rank = wanted / stride + 2;
     if (rank > n_keys) return -INFINITY;
     for (size_t i = 0; i < n_keys; i++) w->keys[i] = falling_key(w->bounds[i * stride]);
@@ -517,14 +517,16 @@ VECTOR_CLONES static void test_bounds(const float *bounds, size_t n_blocks, floa
 
 /* In the order of the items, the floor would rise slowly, and about k log(n / k) of them would be
  * scored. So the first blocks, which are all of a small catalogue, are taken in bands of falling
- * bounds, until a band reaches the floor. */
+ * bounds, until a band reaches the floor. Vectors that are not kept are costly, so all blocks are then taken
+ * in this way. */
 static void scan_head(struct scanning *s, size_t n_blocks)
 {
     struct scan_work *w = s->work;
-    uint16_t passed[HEAD_BLOCKS];
+    uint16_t *passed = w->passed;
     float upper = INFINITY;
     test_blocks(s, 0, n_blocks, passed);
-    for (size_t wanted = most_hits(s->k); upper > s->test.floor; wanted *= 2) {
+    for (size_t wanted = most_hits(s->k); upper > s->test.floor && s->status == ST_OK;
+         wanted *= 2) {
         float lower = s->test.floor;
         if (isinf(lower)) lower = guess_floor(w, n_blocks * SCAN_BLOCK, wanted);
         if (lower >= upper) continue;
@@ -543,11 +545,11 @@ static void scan_head(struct scanning *s, size_t n_blocks)
 static void scan_rest(struct scanning *s, size_t first)
 {
     const struct scan_index *x = s->index;
-    for (; first < x->n_blocks && s->status == ST_OK; first += TILE_BLOCKS) {
+    for (; first < x->n_blocks; first += TILE_BLOCKS) {
         uint16_t passed[TILE_BLOCKS];
         size_t n = smaller(x->n_blocks - first, TILE_BLOCKS);
         test_blocks(s, first, n, passed);
-        if (x->items.vectors || s->n_waiting >= LEAST_COMPUTED) score_waiting(s);
+        score_waiting(s);
         for (size_t b = 0; b < n; b++)
             if (passed[b]) note_passed(s, first + b, passed[b]);
     }
@@ -566,10 +568,13 @@ enum status scan_best(const struct scan_index *index, const struct scan_query *q
                          .err = err};
     w->n_hits = w->n_rescored = 0;
     if (!s.k || !vec_is_moderate(index->items.dim, query->vector)) return ST_OK;
-    size_t room = most_hits(s.k) + MOST_WAITING,
-           n_head = smaller(index->n_blocks, HEAD_BLOCKS);
+    const size_t room = most_hits(s.k) + TILE;
+    const size_t n_head =
+        smaller(index->n_blocks, index->items.vectors ? HEAD_BLOCKS : SIZE_MAX);
+    const size_t n_sampled = HEAD_SAMPLE + n_head * SCAN_BLOCK / MOST_STRIDE;
+    TRY(ARRAY_NEED(w->passed, w->max_passed, n_head, "the best items", err));
     TRY(ARRAY_NEED(w->hits, w->max_hits, room, "the best items", err));
-    TRY(ARRAY_NEED(w->keys, w->max_keys, room + HEAD_SAMPLE, "the best items", err));
+    TRY(ARRAY_NEED(w->keys, w->max_keys, room + n_sampled, "the best items", err));
     TRY(ARRAY_NEED(w->spare, w->max_spare, s.k, "the best items", err));
     TRY(ARRAY_NEED(w->bounds, w->max_bounds, n_head * SCAN_BLOCK, "the best items", err));
     TRY(ARRAY_NEED(w->codes, w->max_codes, index->n_groups * SCAN_GROUP, "a query", err));
@@ -604,6 +609,7 @@ enum status scan_all(const struct scan_index *index, const float *vector,
 void scan_work_close(struct scan_work *w)
 {
     mem_free(w->bounds);
+    mem_free(w->passed);
     mem_free(w->keys);
     mem_free(w->spare);
     mem_free(w->hits);

@@ -90,6 +90,8 @@ struct scan_work {
     size_t max_keys;
     float *bounds;
     size_t max_bounds;
+    uint16_t *passed;
+    size_t max_passed;
     int8_t *codes;
     size_t max_codes;
 };

@@ -232,7 +232,7 @@ static enum status embed_block(void *embedders, size_t thread, size_t block,
 
 /* ---- the whole ---- */
 
-/* Up to a third of the width of the content, the vectors and their index add less than half to it. */
+/* Up to a quarter of the width of the content, the vectors and their index add less than a third to it. */
 static bool would_copy_table(const struct item_index *items)
 {
     const struct mtps_model *m = items->model;
@@ -244,7 +244,7 @@ static bool would_copy_table(const struct item_index *items)
         const struct table_cfg *table = m->schema->tables[f->table];
         if (table->vectors.text) content += table->dim;
     }
-    return content && 3 * d > content && items->n * d * sizeof(float) > ALWAYS_KEPT_BYTES;
+    return content && 4 * d > content && items->n * d * sizeof(float) > ALWAYS_KEPT_BYTES;
 }
 
 static enum status choose_keeping(const struct item_index *items,
