@@ -26,6 +26,7 @@
 #include "data/raw/vectors/vector_reader.h"
 #include "model/train/waves.h"
 #include "ps/table/table.h"
+#include "serve/infer/recommend/item_vectors.h"
 #include "worker/report/decisions_file.h"
 #include "worker/step/dense_sums.h"
 #include "worker/step/staleness.h"
@@ -34,7 +35,11 @@ enum {
     SCAN_ROWS = 4096,
     COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
     BATCH_KEY = 28,                  /* bytes of a key in a batch, with its indices */
-    TRIAL_BYTES = 32 << 20           /* written to measure a disk */
+    /* Measured for an item with a short id: in the catalogue of a training, and beside its vector while
+     * the served lists are measured. */
+    CATALOGUE_ITEM = 220,
+    SERVED_ITEM = 300,
+    TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
 
 /* ---- counting ---- */
@@ -81,6 +86,29 @@ static size_t negatives_of(const struct session *s)
     return s->items ? item_rows_pool_size(s->items) : 0;
 }
 
+/* The batch has the items from place `first` on. */
+static enum status add_drawable(const struct session *s, const struct batch *b,
+                                size_t first, struct table_ids *ids, struct error *err)
+{
+    const bool takes_all = s->items->n_drawable == s->items->store->n;
+    for (size_t i = 0; i < b->n_ids; i++) {
+        const struct batch_id *id = &b->ids[i];
+        const size_t feature = s->schema->plan->ids[i],
+                     t = s->schema->features[feature].table;
+        if (!s->tables->side[SIDE_ITEM][feature]) continue;
+        for (size_t key = 0; key < id->n_distinct; key++) {
+            size_t n = 0;
+            for (size_t k = id->t_off[key]; k < id->t_off[key + 1]; k++)
+                n += takes_all || catalogue_has_rows(s->catalogue, first + id->t_row[k]);
+            ids[t].occurrences += n;
+            if (n &&
+                key_set_add(&ids[t].keys, b->tables[t].keys[id->row[key]]) == SET_NONE)
+                return mem_error(err, "ids", 0);
+        }
+    }
+    return ST_OK;
+}
+
 /* An item that is drawn as a negative gets embedding rows, even if no example has it. */
 static enum status count_catalogue(const struct session *s, struct table_ids *ids,
                                    struct error *err)
@@ -89,9 +117,16 @@ static enum status count_catalogue(const struct session *s, struct table_ids *id
     struct scan *scan;
     TRY(scan_open_stored(items, s->tables->side[SIDE_ITEM], 0, items->n, SCAN_ROWS, &scan,
                          err));
-    TRY(count_scan(scan, items->n, ids, err));
+    const struct batch *b;
+    enum status st = scan_next(scan, &b, err);
+    for (size_t first = 0; st == ST_OK && b; first += SCAN_ROWS) {
+        st = add_drawable(s, b, first, ids, err);
+        if (st == ST_OK) st = scan_next(scan, &b, err);
+    }
+    scan_close(scan);
+    TRY(st);
     for (struct table_ids *t = ids; t < ids + s->schema->n_tables; t++) {
-        t->pool_occurrences = t->occurrences * negatives_of(s) / items->n;
+        t->pool_occurrences = t->occurrences * negatives_of(s) / s->items->n_drawable;
         t->pool_keys = smaller(t->pool_occurrences, t->keys.n);
     }
     return ST_OK;
@@ -264,6 +299,25 @@ static enum status fill_steps(const struct session *s, const struct table_ids *i
     return ST_OK;
 }
 
+/* With data.holdout, both trainings have a catalogue. The servers free their vectors before the leader
+ * measures the served lists. */
+static void add_catalogue(const struct session *s, struct estimate *e)
+{
+    const struct settings *c = s->spec.settings;
+    const size_t n = catalogue_size(s->catalogue),
+                 width = model_retrieval_width(s->model);
+    const size_t number =
+        1 + (item_vectors_are_kept(s->schema, s->tables, n, width) ? sizeof(float) : 0);
+    const uint64_t listed = n * CATALOGUE_ITEM * (c->holdout ? 2 : 1);
+    const uint64_t served =
+        c->holdout || c->data.eval.files.n ? n * (SERVED_ITEM + number * width) : 0;
+    uint64_t freed = 0;
+    for (size_t t = 0; t < e->n; t++)
+        freed += s->tables->is_given[t] ? e->tables[t].memory : 0;
+    e->worker += listed + served;
+    e->alone += listed + served - smaller(served, freed);
+}
+
 /* The catalogue, the histories and the record of learnt rows, as a checkpoint stores them. */
 static uint64_t remembered_bytes(const struct session *s)
 {
@@ -300,6 +354,7 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
         out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;
         out->file += dense + out->counters + remembered_bytes(s);
         st = fill_steps(s, ids, workers, threads, out, err);
+        if (s->catalogue) add_catalogue(s, out);
     }
     for (size_t t = 0; ids && t < n; t++) key_set_close(&ids[t].keys);
     mem_free(ids);

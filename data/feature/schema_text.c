@@ -132,6 +132,7 @@ const char *schema_describe(const struct schema *s)
         if (data->joins[j].keys.n > 1) put_list(&w, "keys", &data->joins[j].keys);
         put_source(&w, &data->joins[j].source);
         if (data->joins[j].source.items.given) put_tally(&w, &data->joins[j].source);
+        if (data->joins[j].replaces) buffer_puts(&w, " replace");
         if (data->joins[j].as_of.text) {
             put_text(&w, "as_of", data->joins[j].as_of.text);
             put_text(&w, "row_time", data->time.text);

@@ -31,6 +31,11 @@ static enum status open_files(struct raw_reader *r, const struct raw_wanted *wan
 {
     size_t n;
     TRY(raw_expand(want->source, &r->files, &n, err));
+    for (size_t i = 0; want->last_file_first && i < n / 2; i++) {
+        const char *earlier = r->files[i];
+        r->files[i] = r->files[n - 1 - i];
+        r->files[n - 1 - i] = earlier;
+    }
     TRY(raw_convert_form(want->source, r->files, n, &r->form, err));
     struct raw_wanted all = *want;
     all.source = &r->form.source;

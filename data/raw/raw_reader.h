@@ -31,6 +31,7 @@ struct raw_wanted {
     size_t n;
     const enum column_use *uses; /* [n]; NULL: all are read as text */
     bool plain;                  /* rows may be plain (raw.h) */
+    bool last_file_first;        /* the files are read in reverse order */
     struct raw_names *collect; /* unless csv: gets every name met; NULL = not wanted */
 };
 

@@ -251,7 +251,8 @@ static enum status update(struct side_parts *p, struct side_job *job, struct err
     TRY(list_files(job, before, err));
     const bool keeps_all = before->n && before->n + job->added.n == job->files.n;
     const bool is_same = keeps_all && !job->added.n;
-    const bool has_grown = keeps_all && side_trial_has_separate_files(&job->cfg);
+    const bool has_grown =
+        keeps_all && !job->cfg.replaces && side_trial_has_separate_files(&job->cfg);
     p->has_only_grown &= is_same || has_grown;
     if (!has_part || (is_same && job->stack->n)) return ST_OK;
     return write_table(job, has_grown, err);

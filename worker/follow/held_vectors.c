@@ -128,7 +128,8 @@ static enum status change_files(const struct vector_fill *whole,
     files.source.files = come.n ? come : go;
     some.files = &files;
     some.is_whole = false;
-    if (held->paths.n && !(come.n && go.n) && side_trial_has_separate_files(&files)) {
+    if (held->paths.n && !(come.n && go.n) && !files.replaces &&
+        side_trial_has_separate_files(&files)) {
         enum status st =
             come.n ? vectors_put(&some, &counts, err) : remove_vectors(&some, err);
         if (st == ST_OK || st == ST_PEER) return st;

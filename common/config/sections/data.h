@@ -114,6 +114,7 @@ struct join_cfg {
     struct list_cfg keys;  /* columns present in the main rows and in the side table */
     struct text_cfg key;   /* filled in: their names with ", " between them */
     struct text_cfg as_of; /* the time from which a row of the side table holds */
+    bool replaces;         /* of several files with one key, the last gives the row */
     struct events_cfg events;
     const char *kept; /* [n_kept] the table that a model brings, which is read in place */
     size_t n_kept;    /* of the files (data/raw/join/stored_stats.h); NULL: none */

@@ -193,6 +193,11 @@ static const struct option join_rows[] = {
          "without a match, the side table's columns are missing."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(join_cfg, source.where),
      .help = "Keeps only the side table's rows for which this is true."},
+    {"replace", OPTION_BOOL, .def = "false", AT(join_cfg, replaces),
+     .unhashed = UNHASHED_ALWAYS, .since = "0.8.0",
+     .help =
+         "Allows a key in several files of the side table. The file whose path sorts last "
+         "then gives its row, so an upload can replace a row (docs/train/joins.md)."},
     {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key",
      AT(join_cfg, as_of), .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help =

@@ -301,6 +301,12 @@ static void print_key(const struct side_row_key *key, char *out, size_t size)
     }
 }
 
+static bool is_of_other_file(const struct loader *l, uint32_t row)
+{
+    uint64_t line;
+    return strcmp(raw_join_place(l->join, row, &line), file_of(l)) != 0;
+}
+
 static enum status twice(struct loader *l, const struct side_row_key *key, uint32_t row,
                          struct error *err)
 {
@@ -322,6 +328,10 @@ static enum status twice(struct loader *l, const struct side_row_key *key, uint3
             err, ST_DATA,
             "the two rows have different features: add a prefix to the keys in one "
             "common_features file and in its sample_skeleton file");
+    if (is_of_other_file(l, row))
+        return error_hint(err, ST_DATA,
+                          "a side table must have one row per key: remove the duplicates, name the column "
+                          "of the rows' times in as_of, or let later files win with `replace: true`");
     return error_hint(err, ST_DATA,
                       "a side table must have one row per key: remove the duplicates or, if "
                       "its rows are of different times, name their column in as_of");
@@ -361,6 +371,7 @@ static enum status add_row(struct loader *l, const struct raw_field *fields, dou
         bytes += id.key.columns[k].n;
     }
     uint32_t there = find_seen(l, &id);
+    if (there != RAW_NO_MATCH && l->spec->cfg->replaces && is_of_other_file(l, there)) return ST_OK;
     if (there != RAW_NO_MATCH)
         return is_repeat(l, fields, there) ? ST_OK : twice(l, &id.key, there, err);
     if (j->rows == l->capacity) TRY(grow_rows(l, err));
@@ -502,7 +513,8 @@ static enum status read_table(struct loader *l, struct error *err)
     struct raw_wanted want = {.source = &l->spec->cfg->source,
                               .names = l->names,
                               .missing = l->missing,
-                              .n = l->n};
+                              .n = l->n,
+                              .last_file_first = l->spec->cfg->replaces};
     TRY(raw_reader_open(&want, l->bad, &l->reader, err));
     return load(l, err);
 }

@@ -37,6 +37,8 @@ struct reading {
     struct text *inputs;
 
     struct key_set seen;
+    const char *file;   /* that is being read */
+    size_t n_of_others; /* the first keys of `seen`, which come from other files */
     struct pending_row *pending; /* [batch.n] in the order of the files */
     float *rows;                 /* that they point to */
     struct vector_batch batch;
@@ -65,6 +67,7 @@ static enum status open_files(struct reading *r, struct error *err)
     r->wanted.names = ARENA_ARRAY(&r->arena, names, n);
     r->wanted.missing = ARENA_ARRAY(&r->arena, missing, n);
     r->wanted.n = n;
+    r->wanted.last_file_first = r->source->files->replaces;
     r->wanted.uses = ARENA_ARRAY(&r->arena, uses, n);
     ARENA_ARRAY(&r->arena, r->inputs, n);
     ARENA_ARRAY(&r->arena, r->pending, VECTOR_BATCH_ROWS);
@@ -113,13 +116,17 @@ static enum status add_vector(struct reading *r, struct text id,
     if (key == VECTOR_MEAN_KEY)
         return error_set(err, ST_DATA, "this id is reserved for the mean of the vectors");
     const size_t n_before = r->seen.n;
-    if (key_set_add(&r->seen, key) == SET_NONE)
-        return mem_error(err, "ids of vectors", n_before * sizeof key);
-    if (r->seen.n == n_before) {
+    if (r->file != raw_reader_file(r->reader)) r->n_of_others = n_before;
+    r->file = raw_reader_file(r->reader);
+    const uint32_t at = key_set_add(&r->seen, key);
+    if (at == SET_NONE) return mem_error(err, "ids of vectors", n_before * sizeof key);
+    if (at < r->n_of_others && s->files->replaces) return ST_OK;
+    if (at < n_before) {
         error_set(err, ST_DATA, "the key appears twice in the side table");
         return error_hint(
             err, ST_DATA,
-            "a side table must have one row per key: remove the duplicates");
+            "a side table must have one row per key: remove the duplicates%s",
+            at < r->n_of_others ? ", or let later files win with `replace: true`" : "");
     }
     float *row = r->rows + r->batch.n * r->cfg->dim;
     TRY(vector_of_field(r->values, r->cfg, field, row, err));

@@ -233,26 +233,29 @@ static enum status embed_block(void *embedders, size_t thread, size_t block,
 /* ---- the whole ---- */
 
 /* Up to a quarter of the width of the content, the vectors and their index add less than a third to it. */
-static bool would_copy_table(const struct item_index *items)
+bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables,
+                           size_t n, size_t width)
 {
-    const struct mtps_model *m = items->model;
-    const size_t d = model_retrieval_width(m->model);
     size_t content = 0;
-    for (size_t i = 0; i < m->schema->n_features; i++) {
-        const struct schema_feature *f = &m->schema->features[i];
-        if (f->kind != FEATURE_ID || !m->kinds->side[SIDE_ITEM][i]) continue;
-        const struct table_cfg *table = m->schema->tables[f->table];
+    for (size_t i = 0; i < s->n_features; i++) {
+        if (s->features[i].kind != FEATURE_ID || !tables->side[SIDE_ITEM][i]) continue;
+        const struct table_cfg *table = s->tables[s->features[i].table];
         if (table->vectors.text) content += table->dim;
     }
-    return content && 4 * d > content && items->n * d * sizeof(float) > ALWAYS_KEPT_BYTES;
+    return !content || 4 * width <= content ||
+           n * width * sizeof(float) <= ALWAYS_KEPT_BYTES;
 }
 
 static enum status choose_keeping(const struct item_index *items,
                                   const struct item_extension *x, bool *keeps,
                                   struct error *err)
 {
+    const struct mtps_model *m = items->model;
+    const size_t d = model_retrieval_width(m->model);
     const char *told = getenv("MTPS_ITEM_VECTORS");
-    if (!told || !*told) told = would_copy_table(items) ? "computed" : "kept";
+    if (!told || !*told)
+        told =
+            item_vectors_are_kept(m->schema, m->kinds, items->n, d) ? "kept" : "computed";
     if (strcmp(told, "kept") != 0 && strcmp(told, "computed") != 0)
         return error_set(err, ST_USAGE,
                          "MTPS_ITEM_VECTORS: expected kept or computed, but got '%.40s'",

@@ -13,6 +13,10 @@
 
 #include "serve/infer/recommend/items.h"
 
+/* Whether such a model keeps the vectors of n items, unless MTPS_ITEM_VECTORS says otherwise. */
+bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables,
+                           size_t n, size_t width);
+
 /* Fills vectors, index, biases, unfit and the hashes of items that have been listed. In an
  * extension, only the items that are due are read. */
 enum status item_vectors_compute(struct item_index *items, const struct items_work *work,

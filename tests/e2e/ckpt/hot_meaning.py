@@ -198,7 +198,7 @@ HARMLESS = {
     "data.backslash data.short_rows data.skip_empty_rows data.command data.slot*",
     "they choose rows": "data.*.files data.*.where data.valid* data.eval* data.holdout data.bad_rows*",
     "they choose the events of a row, as `where` chooses the rows of a side table": "data.joins[].events.* data.time",
-    "it chooses the row of a side table by time": "data.joins[].as_of",
+    "they choose the row of a side table by time or by file": "data.joins[].as_of data.joins[].replace",
     "it changes what is minimised from here on, and not what an output means": "tasks.TASK.loss_expression",
     "they connect blocks, which hot_blocks.py tries": "tasks.TASK.output tasks.TASK.*.of",
     "they choose the negatives, and what a recommendation may have": "*.retrieve.negatives *.retrieve.sampling "

@@ -511,6 +511,8 @@ def repair_needs(c, _):
     for join in data.get("joins", []):
         if join["files"] != ["items.txt"]:
             drop(join, "as_of")
+        if {"as_of", "events", "items"} & set(join):
+            drop(join, "replace")
     if any("events" in join or "as_of" in join for join in data.get("joins", [])):
         data["time"] = "ts"
 

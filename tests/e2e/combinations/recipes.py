@@ -68,6 +68,7 @@ RECIPES = {
     "EVENTS": Recipe({**join(files=["shares"], events={"wait": 20, "flag": "shared", "match": ["user"]}).keys,
                       "tasks.share.label": "shared"}),
     "AS_OF": Recipe({**join(files=["items.txt"], as_of="since").keys, "features.shop.kind": "id"}),
+    "REPLACE": Recipe({**join(files=["items.txt"], replace=True).keys, "features.shop.kind": "id"}),
     "ITEMS": Recipe({**join(files=["users.txt"], items={"of": "watched", "name": "item", "count": "viewers"}).keys,
                      "features.viewers.kind": "dense"}),
     "ALICCP": join(format="aliccp"),

@@ -40,7 +40,7 @@ is_passed() { # SENTENCE WARNING
     next=$((next + 2))
 }
 upload b '201,even,1 0'
-is_passed "with a known id" 'appears twice.*videos/b.csv:2'
+is_passed "with a known id" 'appears twice.*videos/b.csv:2.*replace: true'
 printf 'video,kind,vector\n401,odd,0 1' | put videos/cut.csv
 is_passed "that ends within a line" 'videos/cut.csv: .*within a line'
 gzip <videos/all.csv | head -c 40 | put videos/damaged.csv.gz
@@ -58,4 +58,34 @@ eventually "so is the second row of an id, once the first is gone" scores_like 2
 kill "$job" && wait "$job" || true
 expect_exit 0 "a replay" "$MTPS" train job.yaml --replay job --run-dir again
 same "  has the same bits" "$(digest job)" "$(digest again)"
+
+# ---- an upload replaces a row
+rm -r out job videos/[b-z]*
+sed -i 's/key: video}/key: video, replace: true}/; s/models: "off"/models: warn/' job.yaml
+seq 100 299 | awk '{ print $1 ",even,1 0" }' >>videos/all.csv
+MTPS_VERBOSE=1 "$MTPS" train job.yaml --follow --run-dir job --publish out 2>job.err >/dev/null </dev/null &
+job=$! && children+=("$job")
+until_true grep -q 'version=.* step=16 ' job.err
+upload u1 '200,odd,0 1' '202,odd,0 1' '501,odd,0 1'
+eventually "with replace, an upload gives a known id its columns and its vector" is_odd 200
+eventually "  the log counts the rows of that version, which was compared first" grep -q 'step=16 changed_rows=3 ' job.err
+upload u2 '200,even,1 0'
+eventually "a later one does so again" scores_like 200 0
+check "  and leaves the others" is_odd 202
+rm videos/u2.csv
+eventually "without it, the earlier row is back" is_odd 200
+upload u3 '204,odd,0 1' '204,odd,0 1'
+is_passed "that has an id twice" 'videos/u3.csv:3.*appears twice'
+upload u4 {100..299}',odd,0 1'
+is_passed "from another encoder" '198 of 200 known ids have other vectors'
+rm videos/u[34].csv
+deliver 3
+until_true grep -q 'version=.* step=24 ' job.err
+kill "$job" && wait "$job" || true
+check "a pass keeps the replaced row" is_odd 200
+expect_exit 0 "a replay" "$MTPS" train job.yaml --replay job --run-dir replaced
+same "  has the same bits" "$(digest job)" "$(digest replaced)"
+rm -r out
+expect_exit 0 "an export" "$MTPS" export job -o out --with-joins
+check "  has that row too" is_odd 200
 finish

@@ -54,6 +54,8 @@ like_export() { # VERSION
     rm -rf whole && "$MTPS" export -q job -o whole --with-joins --with-counters >/dev/null
     serve other whole
     same "  its lists are those of an export" "$(answers "$(json url <other.out)")" "$(answers "$url")"
+    url=$computing until_true serves "$1"
+    same "  also if it keeps no item vectors" "$(answers "$url")" "$(answers "$computing")"
     kill "${children[-1]}"
 }
 parts() { head -c 4000 "out/$1/model.mtps" | grep -a '_parts"' | sed 's/.*_parts"//' | grep -aoE '[0-9a-f]{32}' | sort; }
@@ -74,6 +76,8 @@ deliver 1
 expect_exit 0 "a job with 15,000 videos" cron
 serve running out
 url=$(json url <running.out)
+MTPS_ITEM_VECTORS=computed serve computing out
+computing=$(json url <computing.out)
 
 # ---- files are added
 videos z 15000 15002

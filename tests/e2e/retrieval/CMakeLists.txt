@@ -12,3 +12,4 @@ mtps_e2e(retrieval_impressions impressions COST 4 ROOMS data/counters data/prepa
 mtps_e2e(retrieval_growth growth COST 5 ROOMS data/prepared worker)
 mtps_e2e(retrain retrain COST 6)
 mtps_e2e(vector_forms vector_forms COST 1 ROOMS cli/init)
+mtps_e2e(retrieval_wide_items wide_items COST 3 ROOMS serve worker)

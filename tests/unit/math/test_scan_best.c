@@ -50,6 +50,32 @@ static int best_first(const void *a, const void *b)
     return x->item < y->item ? -1 : 1;
 }
 
+static enum status compute_dots(void *items, const float *query, const uint32_t *which,
+                                size_t n, float *out, UNUSED struct error *err)
+{
+    if (!items) return ST_IO;
+    scan_dots(items, query, which, n, out);
+    return ST_OK;
+}
+
+static void compare_without_vectors(struct scan_items items, struct scan_query q,
+                                    const struct scan_hit *best, size_t n)
+{
+    const struct scan_items bare = {items.n, items.dim, .biases = items.biases};
+    struct scan_index *index;
+    struct scan_work w = {0};
+    assert_int_equal(scan_index_begin(NULL, &items, &bare, &index, NULL), ST_OK);
+    for (size_t i = items.n; i-- > 0;) scan_index_put(index, i, scan_vector(&items, i));
+    q.dots = compute_dots;
+    if (n) assert_int_equal(scan_best(index, &q, &w, NULL), ST_IO);
+    q.source = &items;
+    assert_int_equal(scan_best(index, &q, &w, NULL), ST_OK);
+    assert_int_equal(w.n_hits, n);
+    if (n) assert_memory_equal(w.hits, best, n * sizeof *best);
+    scan_work_close(&w);
+    scan_index_destroy(index);
+}
+
 /* Returns how many items the last kernel has scored again. */
 static size_t compare_with_sorting(const struct scan_items *items, struct scan_query q)
 {
@@ -64,6 +90,7 @@ static size_t compare_with_sorting(const struct scan_items *items, struct scan_q
             all[n++] = (struct scan_hit){score, i};
     }
     qsort(all, n, sizeof *all, best_first);
+    compare_without_vectors(*items, q, all, n < q.k ? n : q.k);
     assert_int_equal(scan_index_create(items, &index, NULL), ST_OK);
     for (q.kernel = scan_kernels; q.kernel->run; q.kernel++) {
         if (!q.kernel->is_supported()) continue;

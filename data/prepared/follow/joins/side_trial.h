@@ -29,7 +29,8 @@ struct side_trial {
 enum status side_trial_read(const struct side_trial *spec, struct side_version *v,
                             struct error *err) MUST_USE;
 
-/* Whether the rows of each file of this table stand by themselves, and never replace another's. */
+/* Whether the rows of each file of this table stand by themselves. They replace another file's
+ * only with join->replaces. */
 bool side_trial_has_separate_files(const struct join_cfg *join);
 /* Whether such a table, which has these files now, can gain a file: it is a folder or a pattern. */
 bool side_trial_takes_uploads(const struct join_cfg *join, struct text_list files);

@@ -1,4 +1,5 @@
-/* A key appears only once in a table, so files that stay cannot have a vector that has changed. */
+/* A key appears only once in a table, so files that stay cannot have a vector that has changed. With
+ * `replace` they can, and the new files are compared with all earlier ones. */
 #include "data/prepared/follow/joins/side_vectors.h"
 
 #include "common/base/containers/array.h"
@@ -88,12 +89,16 @@ enum status side_vectors_check(const struct side_trial *spec, struct copy before
     struct join_cfg added, left;
     if (!s || !vector_tables_use_join(s, spec->join)) return ST_OK;
     enum status st = list_own_files(spec, spec->copy, before, &arena, &added, err);
-    if (st == ST_OK) st = list_own_files(spec, before, spec->copy, &arena, &left, err);
+    const bool replaces = added.replaces;
+    const bool is_whole = !replaces && added.source.files.n == spec->copy.files.n;
+    if (st == ST_OK)
+        st = list_own_files(spec, before, replaces ? (struct copy){0} : spec->copy,
+                            &arena, &left, err);
     for (size_t t = 0; st == ST_OK && added.source.files.n && t < s->n_tables; t++) {
         if (vector_table_join(s, t) != spec->join) continue;
         struct comparison c = {.dim = s->tables[t]->dim};
         const struct vector_source source = {.schema = s, .table = t, .files = &added};
-        st = compare(source, &left, added.source.files.n == spec->copy.files.n, &c, err);
+        st = compare(source, &left, is_whole, &c, err);
         key_set_close(&c.keys);
         mem_free(c.sketches);
     }

@@ -244,6 +244,20 @@ static void note_extension(struct side_version *made, const struct side_version 
     made->extended_rows = rows;
 }
 
+/* The files whose vectors an upload may change. */
+static struct copy replaceable(const struct side_watch *w,
+                               const struct side_version *held)
+{
+    return join_of(w)->replaces ? copy_of(w, held) : (struct copy){0};
+}
+
+static bool has_file(const struct side_version *v, const char *path)
+{
+    for (size_t i = 0; i < v->files.n; i++)
+        if (!strcmp(v->files.v[i], path)) return true;
+    return false;
+}
+
 /* Whether a file has none of a version's keys. Otherwise they would appear twice in both together. */
 static bool has_only_new_keys(struct side_trial trial, struct copy held)
 {
@@ -278,8 +292,8 @@ static void report_left_out(struct side_watch *w, struct file_copy file,
     if (key_set_add(&w->left_out, file.state) >= n_reported)
         notice(
             NOTICE_SIDE_TABLE_REFUSED,
-            "a new file of the side table %s is not used: %s; repair or remove that file",
-            join_of(w)->source.files.v[0], why->text);
+            "a new file of the side table %s is not used: %s; repair or remove that file%s%s",
+            join_of(w)->source.files.v[0], why->text, *why->hint ? "; " : "", why->hint);
 }
 
 /* One bad upload must not hold up those after it, so a file with a bad vector is left out of
@@ -295,14 +309,18 @@ static enum status check_uploads(struct side_watch *w, const struct schema *sche
         trial.copy = (struct copy){file.hash, .files = {made->files.v + i, 1}};
         enum status st = find_copy(w, held, file.state, &at)
                              ? ST_OK
-                             : side_vectors_check(&trial, (struct copy){0}, err);
+                             : side_vectors_check(&trial, replaceable(w, held), err);
         if (st == ST_OK) {
             made->files.v[n] = made->files.v[i];
             made->copies.v[n++] = file;
             continue;
         }
         if (st != ST_DATA && st != ST_USAGE) return st;
-        if (!only_adds && !has_only_new_keys(trial, copy_of(w, held))) return st;
+        const bool may_lack =
+            only_adds ||
+            (join_of(w)->replaces ? !has_file(held, made->files.v[i])
+                                  : has_only_new_keys(trial, copy_of(w, held)));
+        if (!may_lack) return st;
         report_left_out(w, file, err);
     }
     if (!n) return ST_DATA;
@@ -339,6 +357,7 @@ struct selection {
     bool *is_taken;            /* [copies.n] */
     bool needs_line_ends;
     struct side_version *made; /* has room for all files, and lists the taken ones */
+    struct copy replaceable;
 };
 
 static int order_uploads(const void *a, const void *b)
@@ -376,7 +395,7 @@ static enum status try_upload(struct side_watch *w, const struct schema *schema,
         return error_set(err, ST_DATA, "%s: it ends within a line and may be cut off",
                          path);
     trial.copy = (struct copy){file.hash, .files = {&path, 1}};
-    TRY(side_vectors_check(&trial, (struct copy){0}, err));
+    TRY(side_vectors_check(&trial, s->replaceable, err));
     s->is_taken[i] = true;
     list_taken(s);
     trial = trial_of(w, schema, s->made);
@@ -394,7 +413,8 @@ static enum status select_uploads(struct side_watch *w, const struct schema *sch
                                   struct file_copies copies, struct side_version *made,
                                   struct error *err)
 {
-    struct selection s = {f, copies, NULL, !held->open_line && !f->marked_done, made};
+    struct selection s = {
+        f, copies, NULL, !held->open_line && !f->marked_done, made, replaceable(w, held)};
     struct upload *uploads;
     size_t n = 0, at = 0;
     ARENA_ARRAY(&f->found.arena, uploads, f->n);
@@ -490,7 +510,8 @@ static enum status make_version(struct side_watch *w, const struct schema *schem
         TRY(check_vectors(w, schema, held, &made, hash, err));
         TRY(check_rows(w, schema, f, current, &made, hash, err));
     }
-    if (only_adds || (held && held->extends && !strcmp(hash, held->hash)))
+    if ((only_adds && !join_of(w)->replaces) ||
+        (held && held->extends && !strcmp(hash, held->hash)))
         note_extension(&made, held, &f->found.arena);
     TRY(arena_status(&f->found.arena, "side table", err));
     *version = codec_clone(&SIDE_VERSION_CODEC, &made);
@@ -542,15 +563,16 @@ static void end_refusal(struct side_watch *w)
 }
 
 /* Every new reason gets a warning, also while another table or state is refused. */
-static void refuse(struct side_watch *w, uint64_t state, const char *why,
+static void refuse(struct side_watch *w, uint64_t state, const struct error *why,
                    bool has_version)
 {
     bool has_begun = notice_count(NOTICE_SIDE_TABLE_REFUSED).since > 0;
     if (atomic_exchange(w->reported, state) != state)
         (has_begun ? notice : notice_begin)(
-            NOTICE_SIDE_TABLE_REFUSED, "side table %s is not used: %s; %s",
-            join_of(w)->source.files.v[0], why,
-            has_version ? "its previous version stays in use" : "the job waits for it");
+            NOTICE_SIDE_TABLE_REFUSED, "side table %s is not used: %s; %s%s%s",
+            join_of(w)->source.files.v[0], why->text,
+            has_version ? "its previous version stays in use" : "the job waits for it",
+            *why->hint ? "; " : "", why->hint);
     w->refused = state;
 }
 
@@ -591,7 +613,7 @@ enum status side_watch_check(struct side_watch *w, const struct schema *schema,
         if (err) *err = why;
         return st;
     }
-    refuse(w, state, why.text, current != NULL);
+    refuse(w, state, &why, current != NULL);
     w->retries = st != ST_DATA && st != ST_USAGE;
     return ST_OK;
 }
