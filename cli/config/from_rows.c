@@ -13,6 +13,7 @@
 #include "common/config/lists.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/config/load/vector_features.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
@@ -273,8 +274,37 @@ static enum status look_at_rows(struct settling *x, struct error *err)
     return st == ST_NOINPUT || (st == ST_USAGE && !x->schema) ? ST_OK : st;
 }
 
+/* Files that cannot be read are reported by whatever reads the data next. */
+static enum status note_own_vectors(struct settings *s, const char *name,
+                                    const struct source_cfg *source, struct error *err)
+{
+    struct data_cfg alone = s->data;
+    struct raw_columns columns;
+    struct error why;
+    enum status st = ST_OK;
+    alone.n_joins = 0;
+    alone.train.files.n = 0;
+    if (!schema_can_read_header(s, source) ||
+        raw_columns_read(&alone, source, &columns, &why) != ST_OK)
+        return ST_OK;
+    for (size_t i = 0; st == ST_OK && i < columns.n; i++)
+        if (vector_feature_is_open(s, columns.names[i]))
+            st = vector_feature_note_column(s, columns.names[i], name, err);
+    raw_columns_close(&columns);
+    return st;
+}
+
+static enum status settle_vectors(struct settings *s, struct error *err)
+{
+    TRY(note_own_vectors(s, "train", &s->data.train, err));
+    TRY(note_own_vectors(s, "valid", &s->data.valid.source, err));
+    TRY(note_own_vectors(s, "eval", &s->data.eval, err));
+    return s->tree->found ? settings_inherit(s, NULL, INHERIT_RUN, err) : ST_OK;
+}
+
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
 {
+    if (vector_features_are_open(s) && !s->retrieve) TRY(settle_vectors(s, err));
     if (!open_keys_exist(s)) return ST_OK;
     TRY(bare_columns_settle(s, err));
     struct settling x = {.s = s, .tells = tells};

@@ -1,5 +1,5 @@
 /* Settles the keys that a short file leaves open (common/config/load/open_keys.h), by a sample
- * of the rows of data.train. */
+ * of the rows of data.train. The headers decide on vector features (vector_features.h there). */
 #ifndef MTPS_CLI_CONFIG_FROM_ROWS_H
 #define MTPS_CLI_CONFIG_FROM_ROWS_H
 

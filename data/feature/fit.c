@@ -2,6 +2,7 @@
  * them, fit_arrays.c stores them. */
 #include <math.h>
 #include <stdatomic.h>
+#include <string.h>
 
 #include "common/base/mem.h"
 #include "common/kinds/loss.h"
@@ -32,7 +33,7 @@ static double log1p_above(double x)
     return fmath_log1p(x > lowest ? x : lowest);
 }
 
-static double apply(const struct transform_cfg *t, const double stat[2], double x)
+ALWAYS_INLINE double apply(const struct transform_cfg *t, const double stat[2], double x)
 {
     switch (t->kind) {
     case TRANSFORM_LOG1P:
@@ -52,6 +53,44 @@ double fit_transform_first(const struct fit_column *c, double raw, size_t n)
     double x = isnan(raw) ? c->default_value : raw;
     for (size_t i = 0; i < n; i++) x = apply(&c->cfg->transform[i], c->stat[i], x);
     return x;
+}
+
+/* With a constant kind and length, the compiler vectorises the loop. */
+enum { STRIP = 16 };
+ALWAYS_INLINE void apply_to_strip(struct transform_cfg t, enum transform_kind kind, const double stat[2], double *restrict x)
+{
+    t.kind = kind;
+    for (size_t k = 0; k < STRIP; k++) x[k] = apply(&t, stat, x[k]);
+}
+
+VECTOR_CLONES
+static void transform_strips(const struct fit_column *c, const float *raw, size_t n, char *to)
+{
+    const double fill = c->default_value;
+    for (; n >= STRIP; n -= STRIP, raw += STRIP, to += STRIP * sizeof *raw) {
+        double x[STRIP];
+        float y[STRIP];
+        for (size_t k = 0; k < STRIP; k++) x[k] = raw[k];
+        for (size_t k = 0; k < STRIP; k++) x[k] = isnan(x[k]) ? fill : x[k];
+        for (size_t i = 0; i < c->cfg->n_transforms; i++) {
+            const struct transform_cfg t = c->cfg->transform[i];
+            if (t.kind == TRANSFORM_STANDARDIZE)
+                apply_to_strip(t, TRANSFORM_STANDARDIZE, c->stat[i], x);
+            else if (t.kind == TRANSFORM_CLIP)
+                apply_to_strip(t, TRANSFORM_CLIP, c->stat[i], x);
+            else
+                apply_to_strip(t, t.kind, c->stat[i], x);
+        }
+        for (size_t k = 0; k < STRIP; k++) y[k] = (float)x[k];
+        memcpy(to, y, sizeof y);
+    }
+}
+
+void fit_transform_many(const struct fit_column *c, const float *raw, size_t n, void *out)
+{
+    transform_strips(c, raw, n, out);
+    for (size_t k = n - n % STRIP; k < n; k++)
+        memcpy((char *)out + k * sizeof *raw, &(float){fit_transform(c, raw[k])}, sizeof *raw);
 }
 
 /* ---- making ---- */

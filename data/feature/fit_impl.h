@@ -55,6 +55,8 @@ static inline float fit_transform(const struct fit_column *c, float raw)
 {
     return (float)fit_transform_first(c, raw, c->cfg->n_transforms);
 }
+/* Writes the bits of fit_transform() for n numbers. */
+void fit_transform_many(const struct fit_column *c, const float *raw, size_t n, void *out);
 
 /* Bucket of a number: how many borders are at or below it. */
 static inline size_t fit_bucket(const float *borders, size_t n, float v)

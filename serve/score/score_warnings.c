@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "data/feature/values/values.h"
 #include "data/feature/vector_tables.h"
+#include "model/assemble/tables.h"
 #include "serve/infer/sent_vectors.h"
 
 enum {
@@ -19,6 +20,7 @@ void score_warnings_init(struct score_warnings *w, const struct mtps_model *mode
     ARENA_ARRAY(arena, w->filled, model->inputs.n + 1);
     ARENA_ARRAY(arena, w->matched, model->settings->data.n_joins + 1);
     ARENA_ARRAY(arena, w->ids, model->schema->n_ids + 1);
+    ARENA_ARRAY(arena, w->vectors, model->schema->n_ids + 1);
     ARENA_ARRAY(arena, w->known, model->schema->n_ids + 1);
 }
 
@@ -46,6 +48,36 @@ void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *
         w->matched[j] += has_join(w->model, j) && scorer->parser.side[j] != SIZE_MAX;
 }
 
+static void compare_vectors(struct score_warnings *w, const struct embeddings *e,
+                            size_t request)
+{
+    const struct lookup_request *r = &e->requests[request];
+    const struct wanted_rows *wanted = &e->wanted[request];
+    struct vector_counts *c = &w->vectors[wanted->id];
+    const size_t dim = r->table->dim;
+    float room[VECTOR_MAX_DIM];
+    if (!wanted->is_sent || !w->model->kinds->is_given[wanted->table]) return;
+    for (size_t i = 0; i < r->n && c->same + c->changed < ENOUGH_IDS; i++) {
+        if (!wanted->is_sent[i] || r->place[i] == SIZE_MAX) continue;
+        const float *stored = lookup_row(r->table, r->keys[i], r->place[i], room);
+        vector_counts_note(
+            c, vector_sketch_of(stored, dim),
+            vector_sketch_of(e->chunk->ids[wanted->id].sent + i * dim, dim));
+    }
+}
+
+static void warn_of_encoder(const struct vector_counts *c, const char *what,
+                            const char *feature)
+{
+    const uint64_t known = c->same + c->changed;
+    if (known < MIN_COUNT || 2 * c->unlike <= known) return;
+    log_line(
+        LOG_WARN, "data",
+        "%s: feature %s: %llu of %llu checked rows were scored with another vector than the bundle has for their id; "
+        "if the encoder has changed, these scores are wrong, so restore the old vectors or train a new model",
+        what, feature, (unsigned long long)c->unlike, (unsigned long long)known);
+}
+
 void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer *scorer)
 {
     uint64_t missing = feature_missing_key();
@@ -58,6 +90,7 @@ void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer
         const struct schema *schema = w->model->schema;
         const bool counts_all =
             vector_table_is_read_by(schema, &schema->features[schema->plan->ids[id]]);
+        compare_vectors(w, &scorer->embeddings, k);
         if (repeated || (!counts_all && w->ids[id] >= ENOUGH_IDS)) continue;
         for (size_t i = 0; i < r->n; i++) {
             if (r->keys[i] == missing) continue;
@@ -82,6 +115,7 @@ void score_warnings_log(const struct score_warnings *w, const char *what)
                          what, w->model->inputs.v[i].name, (unsigned long long)w->rows);
     for (size_t i = 0; i < schema->n_ids; i++) {
         const struct schema_feature *f = &schema->features[schema->plan->ids[i]];
+        warn_of_encoder(&w->vectors[i], what, f->name);
         if (vector_table_is_read_by(schema, f) && w->known[i] < w->ids[i])
             log_line(
                 LOG_WARN, "data",

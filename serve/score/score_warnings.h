@@ -3,6 +3,7 @@
 #ifndef MTPS_SERVE_SCORE_SCORE_WARNINGS_H
 #define MTPS_SERVE_SCORE_SCORE_WARNINGS_H
 
+#include "data/raw/vectors/vector_changes.h"
 #include "serve/infer/scorer.h"
 
 struct score_warnings {
@@ -11,6 +12,8 @@ struct score_warnings {
     bool *filled;          /* [n_inputs] some row has a value */
     uint64_t *matched;     /* [n_joins] rows with a match in a side table of the bundle */
     uint64_t *ids, *known; /* [n_ids] lookups, and those that found an embedding row */
+    struct vector_counts
+        *vectors; /* [n_ids] how the rows' vectors compare with the bundle's */
 };
 
 /* A failed allocation shows in the arena. */

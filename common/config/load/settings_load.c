@@ -173,7 +173,7 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     if (is_file) {
         TRY(let_eval_replace_holdout(s->arena, root, err));
         TRY(short_forms_complete(s->arena, root, err));
-        TRY(vector_features_adapt(s->arena, root, err));
+        TRY(vector_features_adapt(s, root, err));
         TRY(model_sizes_add(s, root, err));
         s->tree->written = node_copy(s->arena, root);
         if (!s->tree->written) return config_no_memory(err);
@@ -292,7 +292,7 @@ static enum status settle_to_measure(struct settings *s, struct node *root, stru
 
 bool settings_can_inherit(const struct settings *s)
 {
-    return s->retrieve || open_keys_exist(s);
+    return s->retrieve || open_keys_exist(s) || vector_features_are_open(s);
 }
 
 static enum status inherit_keys(struct settings *s, const char *config, enum inheritance how,
@@ -305,6 +305,7 @@ static enum status inherit_keys(struct settings *s, const char *config, enum inh
         TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
                        &earlier, err));
     bare_tasks_remove(root, how == INHERIT_RUN ? earlier : NULL);
+    TRY(vector_features_inherit(s, root, earlier, how, err));
     TRY(open_keys_fill(s, root, earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);

@@ -2,8 +2,6 @@
  * all columns of a vector have the same codes. */
 #include "data/prepared/cache/shared_vectors.h"
 
-#include <stdlib.h>
-
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/os/full_io.h"
@@ -11,6 +9,7 @@
 #include "data/prepared/rows/page_format.h"
 
 enum { LEAST_WIDTH = 32 }; /* a shorter vector is not worth a read of its own */
+enum { RECENT_BYTES = 8 << 20 };
 
 static bool is_shared(const struct feature_plan *p)
 {
@@ -30,7 +29,7 @@ void shared_vectors_close(struct shared_vectors *v)
     key_set_close(&v->of_page);
     mem_free(v->offsets);
     buffer_close(&v->vectors);
-    buffer_close(&v->reading);
+    buffer_close(&v->recent);
     buffer_close(&v->page);
     *v = (struct shared_vectors){0};
 }
@@ -63,10 +62,10 @@ static bool pack_feature(struct shared_vectors *v, const struct column *columns,
     const size_t n = v->of_page.n, bytes = width * sizeof(float);
     if (!ARRAY_RESERVE(v->offsets, v->max_offsets, v->stored.n + n + 1)) return false;
     pack_u64(&v->page, n);
-    pack_u64(&v->page, hash_bytes(v->vectors.text, v->vectors.n, 0));
+    pack(&v->page, v->of_page.keys, n * sizeof *v->of_page.keys);
     pack_text(&v->page, codes, columns->n * sizeof *codes);
-    /* The new vectors follow the n offsets and their own length. */
-    const uint64_t first_new = page_offset + v->page.n + (n + 1) * sizeof(uint64_t);
+    /* The new vectors follow the n offsets, their own offset and their length. */
+    const uint64_t first_new = page_offset + v->page.n + (n + 2) * sizeof(uint64_t);
     size_t new_bytes = 0;
     for (size_t i = 0; i < n; i++) {
         const size_t n_before = v->stored.n;
@@ -79,6 +78,7 @@ static bool pack_feature(struct shared_vectors *v, const struct column *columns,
         }
         pack_u64(&v->page, v->offsets[at]);
     }
+    pack_u64(&v->page, first_new);
     pack_text(&v->page, v->vectors.text, new_bytes);
     return true;
 }
@@ -106,41 +106,62 @@ enum status shared_vectors_take_out(struct shared_vectors *v, const struct page 
 
 /* ---- reading ---- */
 
-struct wanted {
-    uint64_t offset;
-    size_t code;
+/* A page's list of its distinct vectors. */
+struct listed {
+    const uint64_t *hashes, *offsets;
+    size_t bytes;      /* of one vector */
+    struct text fresh; /* those that the page stores itself */
+    uint64_t fresh_offset;
 };
 
-static int by_offset(const void *a, const void *b)
+static enum status remember(struct shared_vectors *v, uint64_t hash, const char *vector,
+                            size_t bytes, struct error *err)
 {
-    const struct wanted *x = a, *y = b;
-    return (x->offset > y->offset) - (x->offset < y->offset);
+    if (v->recent.n + bytes > RECENT_BYTES) {
+        key_set_clear(&v->stored);
+        buffer_clear(&v->recent);
+    }
+    char *copy = buffer_extend(&v->recent, bytes);
+    const bool has_room =
+        copy && ARRAY_RESERVE(v->offsets, v->max_offsets, v->stored.n + 1);
+    const uint32_t at = has_room ? key_set_add(&v->stored, hash) : SET_NONE;
+    if (at == SET_NONE) return mem_error(err, "vectors of a page", v->recent.n);
+    v->offsets[at] = v->recent.n - bytes;
+    memcpy(copy, vector, bytes);
+    return ST_OK;
 }
 
-/* Vectors that are near each other in the file are read together, because a system call costs more
- * than copying the gap. */
-static enum status read_vectors(struct shared_vectors *v, int fd, const uint64_t *offsets,
-                                size_t n, size_t bytes, struct error *err)
+static enum status read_vector(struct shared_vectors *v, const struct listed *l, size_t i,
+                               int fd, struct error *err)
 {
-    enum { MOST_GAP = 4096, MOST_SPAN = 128 << 10 };
-    buffer_clear(&v->reading);
-    struct wanted *w =
-        (void *)buffer_extend(&v->reading, n * sizeof *w + MOST_SPAN + bytes);
-    if (!w) return mem_error(err, "vectors of a page", MOST_SPAN + bytes);
-    char *span = (char *)(w + n);
-    for (size_t i = 0; i < n; i++) w[i] = (struct wanted){offsets[i], i};
-    qsort(w, n, sizeof *w, by_offset);
-    for (size_t i = 0, end = 0; i < n;) {
-        const uint64_t from = w[end++].offset;
-        while (end < n && w[end].offset - w[end - 1].offset <= bytes + MOST_GAP &&
-               w[end].offset - from <= MOST_SPAN)
-            end++;
-        const size_t length = w[end - 1].offset - from + bytes;
-        if (full_read(fd, span, length, from) != (ssize_t)length) return ST_DATA;
-        for (; i < end; i++)
-            memcpy(v->vectors.text + w[i].code * bytes, span + (w[i].offset - from),
-                   bytes);
+    char *to = v->vectors.text + i * l->bytes;
+    const uint64_t in_page = l->offsets[i] - l->fresh_offset;
+    if (in_page < l->fresh.n && l->bytes <= l->fresh.n - in_page)
+        memcpy(to, l->fresh.s + in_page, l->bytes);
+    else if (full_read(fd, to, l->bytes, l->offsets[i]) != (ssize_t)l->bytes)
+        return ST_DATA;
+    if (hash_bytes(to, l->bytes, 0) != l->hashes[i]) return ST_DATA;
+    return remember(v, l->hashes[i], to, l->bytes, err);
+}
+
+/* A system call costs more than all else that is done with a vector, so the file comes last. */
+static enum status gather(struct shared_vectors *v, const struct listed *l, size_t n,
+                          int fd, struct error *err)
+{
+    enum { AHEAD = 8, LINE = 64 };
+    const char *known[PAGE_ROWS + AHEAD] = {0};
+    for (size_t i = 0; i < n; i++) {
+        const uint32_t at = key_set_find(&v->stored, l->hashes[i]);
+        if (at != SET_NONE && v->offsets[at] + l->bytes <= v->recent.n)
+            known[i] = v->recent.text + v->offsets[at];
     }
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; known[i + AHEAD] && k < l->bytes; k += LINE)
+            PREFETCH(known[i + AHEAD] + k);
+        if (known[i]) memcpy(v->vectors.text + i * l->bytes, known[i], l->bytes);
+    }
+    for (size_t i = 0; i < n; i++)
+        if (!known[i]) TRY(read_vector(v, l, i, fd, err));
     return ST_OK;
 }
 
@@ -180,17 +201,17 @@ static enum status unpack_feature(struct shared_vectors *v, struct unpacker *u,
                                   size_t width, int fd, struct error *err)
 {
     const uint64_t n = unpack_u64(u);
-    const uint64_t checksum = unpack_u64(u);
-    const struct text codes = unpack_text(u);
-    const uint64_t *offsets = unpack(u, n, sizeof *offsets);
     const size_t bytes = width * sizeof(float);
-    unpack_text(u); /* the offsets lead to the new vectors too */
+    struct listed l = {.hashes = unpack(u, n, sizeof *l.hashes), .bytes = bytes};
+    const struct text codes = unpack_text(u);
+    l.offsets = unpack(u, n, sizeof *l.offsets);
+    l.fresh_offset = unpack_u64(u);
+    l.fresh = unpack_text(u);
     if (u->bad || n > PAGE_ROWS || codes.n > PAGE_ROWS * sizeof(uint16_t)) return ST_DATA;
     buffer_clear(&v->vectors);
     void *read = buffer_extend(&v->vectors, n * bytes);
     TRY(packed_status(&v->vectors, "vectors of a page", err));
-    TRY(read_vectors(v, fd, offsets, n, bytes, err));
-    if (hash_bytes(read, n * bytes, 0) != checksum) return ST_DATA;
+    TRY(gather(v, &l, n, fd, err));
     pack_columns(&v->page, read, n, width, codes);
     return ST_OK;
 }

@@ -3,8 +3,8 @@
  * give its offset in the file.
  *
  *   for each such feature   the page's bytes before its columns; the number of distinct
- *                           vectors and their checksum; a code for each row; an offset for each
- *                           distinct vector; the vectors that are new in the segment
+ *                           vectors and their hashes; a code for each row; an offset for each
+ *                           distinct vector; the offset and the bytes of those that are new
  *   then                    the rest of the page's bytes */
 #ifndef MTPS_DATA_PREPARED_CACHE_SHARED_VECTORS_H
 #define MTPS_DATA_PREPARED_CACHE_SHARED_VECTORS_H
@@ -13,12 +13,13 @@
 
 /* A zeroed struct is ready. It serves either one writer or one reader. */
 struct shared_vectors {
-    struct key_set stored; /* the hashes of the segment's vectors */
-    uint64_t *offsets;     /* [stored.n] */
+    struct key_set
+        stored; /* the hashes of a writer's vectors, or of a reader's recent ones */
+    uint64_t *offsets; /* [stored.n] in the file, or in `recent` */
     size_t max_offsets;
     struct key_set of_page;
     struct buffer vectors; /* the distinct ones of a page */
-    struct buffer reading; /* their sorted offsets, and a piece of the file */
+    struct buffer recent;  /* those that were read lately, from any segment */
     struct buffer page;    /* the result of either function */
 };
 void shared_vectors_close(struct shared_vectors *v);

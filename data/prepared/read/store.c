@@ -407,7 +407,10 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
     }
     for (size_t k = 0; k < r->schema->n_dense; k++) {
         const struct column *c = &p->columns[p->layout->numbers + k];
-        map_numbers(w, p, p->layout->numbers + k, transform_of, k, words);
+        if (page_is_in_writer(p))
+            map_numbers(w, p, p->layout->numbers + k, transform_of, k, words);
+        else
+            fit_transform_many(&r->fit->columns[k], c->numbers, c->n_values, words);
         add_mapped_field(w, c, words, r->dense + k, 1);
         words += c->n_values;
     }

@@ -7,6 +7,7 @@ import json
 import math
 import os
 import random
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -27,9 +28,9 @@ def write(path, rows):
         writer.writerows({k: json.dumps(v) if isinstance(v, list) else v for k, v in row.items()} for row in rows)
 
 
-def mtps(*args, text=None):
+def mtps(*args, text=None, code=0):
     r = subprocess.run([os.environ["MTPS"], *args], input=text, capture_output=True, text=True, check=False)
-    assert r.returncode == 0, (args, r.returncode, r.stderr)
+    assert r.returncode == code, (args, r.returncode, r.stderr)
     return r.stdout
 
 
@@ -90,6 +91,48 @@ def check_settings():
     write("joined.csv", [ROW | row | {"emb": VECTORS[row["video_id"]]} for row in shown(range(400))])
     train("joined", "data.joins=[]", "data.train.files=[joined.csv]", "data.eval.files=[joined.csv]")
     assert mtps("importance", train("held", "data.eval=null", "data.train.where=null", "data.holdout=hash(user_id) % 4 == 0")).splitlines()[2].split()[0] == "emb"
+
+
+def check_hot_start():
+    """A new draft goes on from the run of a draft with a dense feature, also after a stop and on the next day."""
+    dense = f"{{name: emb, kind: dense, width: {DIM}, default: mean, transform: [standardize, {{clip: [-3, 3]}}]}}"
+    text = Path("draft.yaml").read_text().replace("{name: emb, column: video_id}", dense)
+    Path("old.yaml").write_text(re.sub(r"  emb: {vectors.*\n|  blocks:\n(    .*\n)+|, of: all_features", "", text))
+    mtps("train", "old.yaml", "--run-dir=old", *(f"--set={s}" for s in SMALL))
+
+    def assert_continues(name, source, *sets):
+        train(name, f"hot_start={{from: {source}, mode: all}}", "train.max_steps=0", *sets)
+        assert_close(scores(name, "new.csv"), scores(source, "new.csv"))
+
+    assert_continues("hot", "old")
+    assert_continues("hot_dense", "old", "features.emb.default=mean")
+    write("day.csv", shown(DICE.choices(range(200), k=1000)))
+    day = ["hot_start={from: hot, mode: all}", "data.train.files=[day.csv]"]
+    mtps("train", "draft.yaml", "--run-dir=resumed", "--until=2", *(f"--set={s}" for s in [*SMALL, *day]), code=75)
+    assert scores(train("resumed", *day), "new.csv") == scores(train("day", *day), "new.csv")
+    assert_continues("next", "resumed")
+    mtps("eval", "next", "-c", "draft.yaml")
+
+
+def check_side_file():
+    """A bundle without the joins reads the side table as it is now."""
+    mtps("export", "run", "-o", "whole", "--with-joins")
+    write("asked.csv", [ROW, ROW | {"video_id": "new"}])
+    sent, whole, table = scores("run", "sent.csv"), scores("whole", "asked.csv"), Path("videos.csv").read_text()
+    write("videos.csv", [{"video_id": v, "genre": "g1", "emb": VECTORS[of]} for v, of in (("v1", "v2"), ("new", "v1"))])
+    assert_close(scores("bundle", "asked.csv"), [sent[1], sent[3]])
+    assert scores("whole", "asked.csv") == whole
+    Path("videos.csv").write_text(table)
+
+
+def check_own_column():
+    """In training too, a column of the rows hides that of the side table."""
+    write("own.csv", [row | {"emb": VECTORS[f"v{1 - row['click']}"]} for row in shown(DICE.choices(range(200, 400), k=1000))])
+    for part in "eval", "valid":
+        run = train(f"own_{part}", f"data.{part}=null", f"data.{part}.files=[own.csv]")
+        records = map(json.loads, Path(run, "metrics.jsonl").read_text().splitlines())
+        assert [r["tasks"]["click"]["auc"] for r in records if r["kind"] == part][-1] < 0.3
+    assert auc(train("own_train", "data.train.files=[own.csv]"), "log.csv") < 0.3
 
 
 def check_library():

@@ -621,8 +621,9 @@ def add_vectors(c, dice):
     c.setdefault("tables", {})["covers"] = {"vectors": "cover", "dim": 4, "center": dice.random() < 0.5}
     if c["model"]["type"] in ("fm", "deepfm") or "interactions" in c["model"]:
         c["tables"].setdefault("default", {})["dim"] = 4
-    pool = dice.choice([{"mean": None}, {"attention": {"target": "covers", "layers": [3]}}])
-    c["features"] += [{"name": "covers", "column": "item"},
+    name = dice.choice(["covers", "cover"])  # with its column's name, it is a vector feature
+    pool = dice.choice([{"mean": None}, {"attention": {"target": name, "layers": [3]}}])
+    c["features"] += [{"name": name, "column": "item", "table": "covers"},
                       {"name": "seen_covers", "column": "seen", "split": " ", "table": "covers", "pool": pool}]
 
 

@@ -179,6 +179,8 @@ RECIPES = {
     "content": Recipe({"data.joins.covers.files": ["covers.txt"], "features.covers": {"column": "item"},
                        "features.seen_covers": {"column": "seen", "split": " ", "table": "covers"},
                        "tables.covers": {"vectors": "cover", "center": True}}),
+    "vector_feature": Recipe({"data.joins.covers.files": ["covers.txt"], "features.cover": {"column": "item"},
+                              "tables.cover": {"vectors": "cover", "dim": 4, "center": True}}),
     "funnel": Recipe({"model.funnel": ["click", "like"]}),
     "newest_holdout": Recipe({"data.holdout": "newest(ts, 0.2)"}, implies="HOLDOUT"),
     "newest_valid": Recipe({"data.valid.where": "newest(ts, 0.25)", "data.valid.fraction": None}, implies="VALID"),

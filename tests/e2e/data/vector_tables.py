@@ -254,6 +254,28 @@ def check_products():
     assert n_vectors(train("wide_fm", f"tables.default.dim={DIM}", config={"model": {"type": "fm"}})) == len(OLD)
 
 
+def check_kinds():
+    """A checkpoint or the rows make a vector feature dense, while a history reads its table."""
+    named = {"features": [*IDS, CONTENT[0] | {"name": "vector"}, CONTENT[1]]}
+
+    def decided(run):
+        return "features.vector.kind" in Path(run, "decisions.json").read_text()
+
+    old = train("a", config=WITHOUT | {"features": [*IDS, {"name": "vector", "kind": "dense", "width": DIM}]})
+    hot = train("hot", *STEP_0, config=named, ranks=3)
+    assert decided(hot) and distance(scores(hot), scores(old)) < 1e-6 and n_vectors(hot) == len(OLD)
+    assert not decided(train("id", *STEP_0, "features.vector.kind=id", config=named))
+    write("own.csv", [row | {"vector": ALL[row["item"]]} for row in TRAIN])
+    own = train("own", "data.train=own.csv", config=named, says="comes from the log")
+    mtps("eval", own, "-c", "own.yaml")
+    run = train("b", config=named)
+    kept = train("kept", *STEP_0, f"hot_start.from={run}", "data.eval=own.csv", config=named, says="has its own column")
+    assert scores(kept) == scores(run)
+    bundle = export(run, "bundle", "--project")
+    write_items(OTHER)
+    scores(bundle, says="if the encoder has changed")
+
+
 def check_bundles():
     run = train("a")
     want = scores(run)

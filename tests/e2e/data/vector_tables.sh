@@ -5,7 +5,7 @@ need python3
 python=python3
 case $1 in
 training) cases="reference dense_cache layouts limits hot_start new_encoder erasing refusals" ;;
-scoring) cases="products bundles new_items feed retrain" ;;
+scoring) cases="products kinds bundles new_items feed retrain" ;;
 parquet) cases=parquet && python=$(python_with pyarrow numpy) || skip "pyarrow is not installed" ;;
 onnx) cases="onnx prepared" && python=$(python_with onnxruntime numpy) || skip "no Python has onnxruntime (launch/install.sh extended)" ;;
 requests) cases=requests ;;

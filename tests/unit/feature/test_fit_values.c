@@ -59,7 +59,11 @@ static double input_for(struct data_sample *s, const char *even, const char *odd
         "features: [{name: x, kind: dense, %s}]\n",
         keys);
     data_sample_train(s, body, NULL);
-    return fit_transform(&s->fit->columns[0], value);
+    float many[70] = {value, NAN, -0.0f, -1e30f, 1e30f, 0.3f, [69] = value}, got[70];
+    fit_transform_many(&s->fit->columns[0], many, 70, got);
+    for (size_t i = 0; i < 70; i++) many[i] = fit_transform(&s->fit->columns[0], many[i]);
+    assert_memory_equal(got, many, sizeof many);
+    return got[0];
 }
 
 static void test_rounding_noise_is_no_scale(void **state)
