@@ -333,7 +333,8 @@ static void write_model(struct guess *g, struct buffer *b)
         write_dropout(p->expert || p->bottom ? &(struct guess_plan){0} : p, b);
     }
     if (p->bottom) {
-        const char *inputs = p->cross ? NULL : guess_vectors_write_blocks(g, b);
+        /* Cross layers and experts read the features themselves. */
+        const char *inputs = p->cross || p->expert ? NULL : guess_vectors_write_blocks(g, b);
         buffer_printf(b, "  bottom: {layers: [%s]", p->bottom);
         if (inputs) text_entry(b, ", of: ", inputs, "");
         write_dropout(p, b);

@@ -88,6 +88,8 @@ def check_settings():
     assert auc(train("without", "features.emb=null")) < 0.65
     assert auc(train("crossed", "model.cross.layers=1")) > 0.8
     assert scores("crossed", "sent.csv") != scores("run", "sent.csv")
+    two_tasks = mtps("init", "--data=log.csv", "--label=click", "--label=skip=click == 0", "--join=videos.csv:video_id", "--quick")
+    assert "type: mmoe" in two_tasks and "blocks:" not in two_tasks  # no expert would read them
     write("joined.csv", [ROW | row | {"emb": VECTORS[row["video_id"]]} for row in shown(range(400))])
     train("joined", "data.joins=[]", "data.train.files=[joined.csv]", "data.eval.files=[joined.csv]")
     assert mtps("importance", train("held", "data.eval=null", "data.train.where=null", "data.holdout=hash(user_id) % 4 == 0")).splitlines()[2].split()[0] == "emb"
@@ -141,6 +143,7 @@ def check_library():
     model = mtps_infer.Model("bundle")
     assert list(model.inputs) == ["user_id", "video_id", "genre", "emb"], model.inputs
     assert_close([s["click"] for s in model.score(SENT)], scores("run", "sent.csv"))
+    assert [row["emb"]["value"] for row in model.features(SENT[:3])] == [row["emb"] for row in SENT[:3]]
 
 
 def check_onnx():
