@@ -5,7 +5,6 @@
 #include "common/base/log.h"
 #include "data/feature/values/values.h"
 #include "data/feature/vector_tables.h"
-#include "model/assemble/tables.h"
 #include "serve/infer/sent_vectors.h"
 
 enum {
@@ -56,7 +55,8 @@ static void compare_vectors(struct score_warnings *w, const struct embeddings *e
     struct vector_counts *c = &w->vectors[wanted->id];
     const size_t dim = r->table->dim;
     float room[VECTOR_MAX_DIM];
-    if (!wanted->is_sent || !w->model->kinds->is_given[wanted->table]) return;
+    const size_t feature = w->model->schema->plan->ids[wanted->id];
+    if (!wanted->is_sent || r->table != loaded_embeddings(w->model, feature)) return;
     for (size_t i = 0; i < r->n && c->same + c->changed < ENOUGH_IDS; i++) {
         if (!wanted->is_sent[i] || r->place[i] == SIZE_MAX) continue;
         const float *stored = lookup_row(r->table, r->keys[i], r->place[i], room);

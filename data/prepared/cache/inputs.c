@@ -342,7 +342,8 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     TRY(layout_open(in->spec->schema, &u, &in->layout, err));
     in->rules = (struct source_hash){SEGMENT_VERSION, sizeof(struct bad_rows)};
     source_hash_add(&in->rules, &(uint64_t){SEGMENT_EXPRESSIONS}, sizeof(uint64_t));
-    if (shared_vectors_apply(&in->layout)) source_hash_text(&in->rules, "vectors shared by hash");
+    if (shared_vectors_apply(&in->layout))
+        source_hash_text(&in->rules, "vectors shared by hash");
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
     in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
     source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
