@@ -55,7 +55,7 @@ def write_views(n, views, dice):
     """Each viewer keeps to one topic, in which a few videos are popular and most have no view."""
     users = dice.integers(views // VIEWS_OF_USER, size=views)
     ranks = ((n // TOPICS) ** dice.random(views)).astype(int) - 1
-    rows = (f"{u},{r * TOPICS + u % TOPICS},{1700000000 + 60 * i}\n" for i, (u, r) in enumerate(zip(users, ranks)))
+    rows = (f"{u},{ranks[i] * TOPICS + u % TOPICS},{1700000000 + 60 * i}\n" for i, u in enumerate(users))
     Path("log.csv").write_text("user_id,video_id,time\n" + "".join(rows))
     Path("users.csv").write_text("user_id\n" + "".join(f"{u}\n" for u in range(20)))
 
