@@ -39,7 +39,10 @@ struct lengths {
 static struct lengths lengths_of(const struct guess *g)
 {
     if (g->feed->is_short_lived) return (struct lengths){2, 2};
-    return is_projected(g) ? (struct lengths){6, 0.45} : (struct lengths){12, 0.7};
+    if (is_projected(g)) return (struct lengths){6, 0.45};
+    /* Without an order, the user has one mean of ids instead of three. The content must not
+     * outweigh it, or new items crowd out the others. */
+    return (struct lengths){12, g->retrieval->order ? 0.7 : 0.3};
 }
 
 /* Appends a block, and returns its name as a list with room for a second. */
