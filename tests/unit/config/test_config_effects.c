@@ -67,6 +67,7 @@ static const char *const contexts[][3] = {
      "data.counters=[{name: f, of: user, time: t, last: 2, value: item}, "
      "{name: g, of: user, time: t, last: 3, value: item}]"},
     {"tasks.click={retrieve: {item: item}}", "data.joins=[{files: c, key: item}]"},
+    {"tasks.click={retrieve: {item: item, popularity: {of: item}}}"},
     {"data.counters=[{name: n, of: item, time: t, half_life: 1 h}]"},
     {"data.joins=[{files: c, key: user}]", "data.time=t"},
     {"data.joins=[{files: c, key: user, events: {wait: 1}}]", "data.time=t"},
