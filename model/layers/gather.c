@@ -254,6 +254,10 @@ ALWAYS_INLINE void add_direct_rows(size_t width, const struct model_input *in, c
 {
     const struct short_rows s = short_rows_of(width, in->table, f, rows);
     const uint32_t *idx = f->idx + first;
+    if (width == 1 && s.part.width == 1 && s.all && !s.place && !s.row_of) { /* a linear model's inner loop */
+        for (size_t r = 0; r < n; r++) z[r * ldz] += s.all[idx[r]];
+        return;
+    }
     for (size_t r = 0; r < n; r++, z += ldz) {
         const float *row = short_row(&s, idx[r]);
         for (size_t k = 0; k < width; k++) z[k] += row[k];

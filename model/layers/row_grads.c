@@ -84,6 +84,10 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
     size_t ld = s->ld, end = id->t_off[distinct.end];
     if (distinct.end - distinct.first == id->n_distinct) {
         const bool has_all = gather_has_all_rows(id);
+        if (width == 1 && has_all && to.ld == 1) { /* a linear model's inner loop */
+            for (size_t r = 0; r < end; r++) to.rows[idx[r]] += d[r * ld];
+            return;
+        }
         for (size_t r = 0; r < end; r++) {
             if (width > 1) PREFETCH(d + (r + AHEAD) * ld);
             add_row(width, 1, d + r * ld,

@@ -248,6 +248,7 @@ static size_t match_window(const struct index_slot *s, uint32_t hash)
 #ifdef __SSE2__
     const __m128i *pairs = (const void *)s, wanted = _mm_set1_epi64x(hash); /* and row 0 */
     __m128i same[4];
+#pragma GCC unroll 4 /* otherwise -O2 passes the four results through memory */
     for (size_t i = 0; i < 4; i++) same[i] = _mm_cmpeq_epi32(_mm_loadu_si128(pairs + i), wanted);
     __m128i bytes = _mm_packs_epi16(_mm_packs_epi32(same[0], same[1]), _mm_packs_epi32(same[2], same[3]));
     return (size_t)__builtin_ctz((unsigned)_mm_movemask_epi8(bytes) | 1u << 2 * SLOT_WINDOW) / 2;
@@ -295,6 +296,7 @@ struct match {
 static size_t match_slots(const struct table_search *s, const struct sought *sought,
                           struct match *restrict matches)
 {
+    uint32_t rows[TABLE_SEARCH_KEYS];
     size_t n = 0;
     for (size_t i = 0; i < s->n; i++) {
         const struct index_part *p = part_of(s->table, sought[i].hash);
@@ -304,8 +306,12 @@ static size_t match_slots(const struct table_search *s, const struct sought *sou
         if (UNLIKELY(at == SLOT_WINDOW || slot >= p->slots + p->n_slots))
             slot = likely(p, sought[i].home, hash);
         s->rows[i] = NULL;
-        matches[n] = (struct match){(uint32_t)i, slot->row};
-        n += slot->row != 0;
+        rows[i] = slot->row;
+    }
+    /* Where a match goes depends on its slot. In the loop above, that would hold up later loads. */
+    for (size_t i = 0; i < s->n; i++) {
+        matches[n] = (struct match){(uint32_t)i, rows[i]};
+        n += rows[i] != 0;
     }
     return n;
 }
