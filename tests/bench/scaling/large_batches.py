@@ -5,7 +5,8 @@
   drift      the same in the order of time, while the effects of ids change and new items arrive
   deep       the click log of peers/click_log.py, with its network of three layers of 400 units
   tastes     the log of taste_log.py, in which users' tastes multiply with items' styles
-  added      a hot start that adds a task to a model of that log, on its last 25 million rows
+  draft      that log with the configuration of `mtps init --quick`
+  added      a hot start that adds a task to a model of that log, on the later half of its rows
   movielens  MMoE on MovieLens-1M (--movielens DIR): has the user watched this film?
 
 A BATCH above 1,024 gets 8 lanes, and the other settings of auto.
@@ -115,12 +116,20 @@ def tastes_config(args: argparse.Namespace) -> dict:
     }
 
 
+def draft_config(args: argparse.Namespace) -> dict:
+    data, draft = tastes_config(args)["data"], f"drafted-{args.millions}.yaml"
+    command = [args.mtps.resolve(), "init", "-q", "--quick", "--force", "--data", *data["train"], "--eval", data["eval"]]
+    command += ["--label", "click", "share", "--user", "user", "--item", "item", "-o", draft]
+    subprocess.run(command, cwd=args.folder, stdout=subprocess.DEVNULL, check=True)
+    return {"include": draft}
+
+
 def added_config(args: argparse.Namespace) -> dict:
     config, source = tastes_config(args), f"source-{args.millions}"
     path = write_config(args.folder / f"{source}.yaml", config)
     command = [args.mtps.resolve(), "train", "-q", path, "--run-dir", source, "--seed=2", "--set=train.batch_size=1024"]
     subprocess.run(command, cwd=args.folder, stdout=subprocess.DEVNULL, check=True)
-    config["data"]["train"] = config["data"]["train"][-25:]
+    config["data"]["train"] = config["data"]["train"][args.millions // 2 :]
     config["tasks"]["finish"] = {"label": "finish"}
     return config | {"hot_start": {"from": source, "mode": "all"}}
 
@@ -152,7 +161,7 @@ def movielens_config(args: argparse.Namespace) -> dict:
     }
 
 
-CONFIGS = {"tastes": tastes_config, "added": added_config, "movielens": movielens_config}
+CONFIGS = {"tastes": tastes_config, "draft": draft_config, "added": added_config, "movielens": movielens_config}
 CONFIGS |= dict.fromkeys(["rare", "drift", "deep"], generated_config)
 
 
@@ -203,7 +212,7 @@ def main() -> None:
     parser.add_argument("--mtps", type=Path, default=ROOT / "build/release/bin/mtps")
     args = parser.parse_intermixed_args()
     args.folder.mkdir(parents=True, exist_ok=True)
-    if args.log in ("tastes", "added") and args.millions > taste_log.MOST_FILES:
+    if args.log in ("tastes", "draft", "added") and args.millions > taste_log.MOST_FILES:
         parser.error(f"this log has at most {taste_log.MOST_FILES} million rows")
     config = write_config(args.folder / f"{args.log}.yaml", CONFIGS[args.log](args))
     train(args, config, "--dry-run")  # fills the cache, so that no time includes that
