@@ -37,8 +37,8 @@ enum {
     BATCH_KEY = 28,                  /* bytes of a key in a batch, with its indices */
     /* Measured for an item with a short id: in the catalogue of a training, and beside its vector while
      * the served lists are measured. */
-    CATALOGUE_ITEM = 220,
-    SERVED_ITEM = 300,
+    CATALOGUE_ITEM = 200,
+    SERVED_ITEM = 220,
     TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
 
