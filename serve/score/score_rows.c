@@ -17,6 +17,7 @@
 #include "data/feature/vector_tables.h"
 #include "data/raw/join/join_warnings.h"
 #include "serve/infer/sent_vectors.h"
+#include "serve/score/file_vectors.h"
 #include "serve/score/score_columns.h"
 #include "serve/score/score_warnings.h"
 #include "serve/infer/recommend/sides.h"
@@ -50,6 +51,8 @@ struct row_scoring {
     size_t *keep, *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
     size_t *keep_states;   /* [n_keep] from column_of_states(); such a column has no place in `keep` */
     size_t n_values;       /* of a row of the model */
+    struct file_vectors *newer; /* [n_values]; where one has a model, `inputs` has the place of the id */
+    struct error bad_vector;     /* why a column of vectors is joined as text instead */
     struct raw_followed followed;
     struct raw *raw;
     struct threads *threads;
@@ -201,6 +204,24 @@ static size_t column_of_states(const struct row_scoring *s, const char *name)
     return SIZE_MAX;
 }
 
+/* A side table with a bad vector is joined as text, which spoils only the rows that need that vector. */
+static enum status need_input(struct row_scoring *s, size_t place, struct error *err)
+{
+    const char *name = s->model->inputs.v[place].name;
+    s->inputs[place] = SIZE_MAX;
+    if (!is_sent(s, place)) return ST_OK;
+    const size_t feature = can_be_joined(s, name) ? file_vectors_feature(s->model, place) : SIZE_MAX;
+    if (feature != SIZE_MAX) {
+        const struct join_cfg *join = &s->files.data.joins[s->files.columns.owner[name_index_find(&s->files.index, name)]];
+        const enum status st = file_vectors_read(s->model, feature, join, &s->newer[place], &s->bad_vector);
+        if (st == ST_OK) s->inputs[place] = need_column(s, join->keys.v[0], NULL);
+        if (st != ST_OK && st != ST_DATA && err) *err = s->bad_vector;
+        if (st != ST_DATA) return st;
+    }
+    s->inputs[place] = need_column(s, name, &nothing);
+    return ST_OK;
+}
+
 static enum status list_columns(struct row_scoring *s, struct error *err)
 {
     const struct schema_plan *p = s->schema->plan;
@@ -215,6 +236,7 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->keep, most);
     ARENA_ARRAY(&s->arena, s->keep_states, most);
     ARENA_ARRAY(&s->arena, s->inputs, most);
+    ARENA_ARRAY(&s->arena, s->newer, s->n_values + 1);
     TRY(arena_status(&s->arena, "columns", err));
     /* First, so that fields of a row are those of the schema. */
     for (size_t i = 0; i < p->n_columns; i++) {
@@ -228,8 +250,7 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
         s->keep_states[i] = column_of_states(s, s->spec->keep[i]);
         s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, s->spec->keep[i], NULL) : SIZE_MAX;
     }
-    for (size_t i = 0; i < s->n_values; i++)
-        s->inputs[i] = is_sent(s, i) ? need_column(s, s->model->inputs.v[i].name, &nothing) : SIZE_MAX;
+    for (size_t i = 0; i < s->n_values; i++) TRY(need_input(s, i, err));
     return ST_OK;
 }
 
@@ -333,7 +354,12 @@ static enum status open_rows(struct row_scoring *s, struct bad_rows *ledger, str
     if (s->spec->every_row) bad_rows_allow_half(ledger);
     TRY(open_columns(s, err));
     TRY(list_columns(s, err));
-    TRY(score_columns_fault(&s->files, open_reader(s, ledger, err), err));
+    const enum status st = open_reader(s, ledger, err);
+    if (st == ST_NOMEM && *s->bad_vector.text) {
+        if (err) *err = s->bad_vector;
+        return ST_DATA;
+    }
+    TRY(score_columns_fault(&s->files, st, err));
     bool has_states = s->spec->as_requests && s->model->history.n_counters;
     if (!has_states && !s->spec->counts)
         counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
@@ -356,6 +382,7 @@ static void close_work(struct row_scoring *s)
 void score_rows_close(struct row_scoring *s)
 {
     if (!s) return;
+    for (size_t i = 0; s->newer && i < s->n_values; i++) file_vectors_close(&s->newer[i]);
     close_work(s);
     expr_destroy(s->where.expr);
     schema_destroy(s->schema);
@@ -401,12 +428,17 @@ static struct mtps_value value_of(struct text t)
 static enum status fill_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
 {
     size_t n = 0;
-    for (size_t i = 0; i < s->n_values; i++) n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n;
+    for (size_t i = 0; i < s->n_values; i++) n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n + s->newer[i].dim;
     TRY(ARRAY_NEED(s->items, s->max_items, n, "values", err));
     struct mtps_value *next = s->items;
     for (size_t i = 0; i < s->n_values; i++) {
         if (s->inputs[i] == SIZE_MAX) continue;
         const struct raw_field *f = &row->fields[s->inputs[i]];
+        if (s->newer[i].model) {
+            s->row[i] = file_vectors_find(&s->newer[i], raw_field_first(f), next);
+            next += s->newer[i].dim;
+            continue;
+        }
         bool has_items = s->spec->settings->data.train.format == SOURCE_SLOT || f->typed;
         if (!has_items || !s->model->inputs.v[i].is_list) {
             s->row[i] = f->n ? value_of(f->v[0]) : mtps_text(i < s->model->inputs.n ? NULL : "");

@@ -56,9 +56,15 @@ static void compare_vectors(struct score_warnings *w, const struct embeddings *e
     const size_t dim = r->table->dim;
     float room[VECTOR_MAX_DIM];
     const size_t feature = w->model->schema->plan->ids[wanted->id];
-    if (!wanted->is_sent || r->table != loaded_embeddings(w->model, feature)) return;
+    if (w->model->inputs.vector_of[feature] == SIZE_MAX ||
+        r->table != loaded_embeddings(w->model, feature))
+        return;
     for (size_t i = 0; i < r->n && c->same + c->changed < ENOUGH_IDS; i++) {
-        if (!wanted->is_sent[i] || r->place[i] == SIZE_MAX) continue;
+        if (r->place[i] == SIZE_MAX) continue;
+        if (!wanted->is_sent || !wanted->is_sent[i]) {
+            c->same++;
+            continue;
+        }
         const float *stored = lookup_row(r->table, r->keys[i], r->place[i], room);
         vector_counts_note(
             c, vector_sketch_of(stored, dim),

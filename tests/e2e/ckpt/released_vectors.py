@@ -1,6 +1,6 @@
 """What a script does with the draft of a log whose side table has vectors: released_vectors.py CASE...
 
-Release 0.7.0 drafted a dense feature for them, and its program passes these cases too."""
+Release 0.7.0 drafted a dense feature for them, and its program passes these cases too, except `large_table`."""
 
 import csv
 import json
@@ -124,6 +124,23 @@ def check_side_file():
     write("videos.csv", [{"video_id": v, "genre": "g1", "emb": VECTORS[of]} for v, of in (("v1", "v2"), ("new", "v1"))])
     assert_close(scores("bundle", "asked.csv"), [sent[1], sent[3]])
     assert scores("whole", "asked.csv") == whole
+    Path("videos.csv").write_text(table)
+
+
+def check_large_table():
+    """A side table that fits data.join_memory in training also fits when a bundle scores rows."""
+    table, want = Path("videos.csv").read_text(), scores(train("tight", "data.join_memory=200KiB"), "new.csv")
+    assert len(table) > 200 * 1024
+    for rows in "f32", "int8":
+        mtps("export", "tight", "-o", rows, f"--rows={rows}")
+    assert_close(scores("f32", "new.csv"), want)
+    assert auc("int8") > 0.8
+    Path("videos.csv").write_text(table.replace("v200,", "was200,") + f'v200,g2,"{VECTORS["v1"]}"\n')
+    assert_close(scores("f32", "new.csv"), scores("tight", "new.csv"))
+    assert scores("int8", "new.csv")[0] > 0.5 > want[0]
+    Path("videos.csv").write_text(table + 'short,g2,"[0.5]"\n')
+    scores("f32", "new.csv", code=65)
+    assert auc("bundle") > 0.8  # with room for the text, a bad vector spoils only its own rows
     Path("videos.csv").write_text(table)
 
 

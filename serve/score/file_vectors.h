@@ -1,0 +1,31 @@
+/* A bundle without its joins scores rows with the side table as it is now. Joining a column of
+ * vectors would hold all of them as text, although the bundle has most. So the files are read as a
+ * stream, and only the vectors that differ from the bundle's stay in memory. */
+#ifndef MTPS_SERVE_SCORE_FILE_VECTORS_H
+#define MTPS_SERVE_SCORE_FILE_VECTORS_H
+
+#include "common/base/containers/sets.h"
+#include "serve/infer/scorer.h"
+
+/* Those of one input. A zeroed struct has none. Once they are read, any thread may look them up. */
+struct file_vectors {
+    const struct mtps_model *model;
+    size_t feature, dim;
+    struct key_set keys;
+    float *numbers; /* [keys.n, dim] as the files have them */
+    size_t max_numbers;
+};
+
+/* A feature that gets its vectors from this input. SIZE_MAX unless exactly one table reads the input. */
+size_t file_vectors_feature(const struct mtps_model *m, size_t input);
+/* ST_DATA for a bad vector or id. After a failure, *out is zeroed. */
+enum status file_vectors_read(const struct mtps_model *m, size_t feature,
+                              const struct join_cfg *files, struct file_vectors *out,
+                              struct error *err) MUST_USE;
+void file_vectors_close(struct file_vectors *v);
+
+/* The input's value for this id: a list in room[dim], or missing if the bundle's vector holds. */
+struct mtps_value file_vectors_find(const struct file_vectors *v, struct text id,
+                                    struct mtps_value *room);
+
+#endif
