@@ -40,14 +40,14 @@ bool schema_same_expression(const char *a, const char *b)
 
 /* ---- columns that the configuration makes ---- */
 
-static bool same_counter(const struct counter_cfg *a, const struct counter_cfg *b)
+static bool same_but_for_length(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     return same_list(&a->of, &b->of, schema_same_expression) &&
            schema_same_expression(a->time.text, b->time.text) && a->gap == b->gap &&
            a->gives == b->gives && schema_same_expression(a->where.text, b->where.text) &&
            schema_same_expression(a->sum.text, b->sum.text) &&
            schema_same_expression(a->mean.text, b->mean.text) &&
-           schema_same_expression(a->value.text, b->value.text) && a->last == b->last &&
+           schema_same_expression(a->value.text, b->value.text) &&
            schema_same_expression(a->once_per.text, b->once_per.text) &&
            a->smooth == b->smooth && a->prior == b->prior &&
            a->prior_from_log == b->prior_from_log && a->window == b->window &&
@@ -86,15 +86,16 @@ bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b,
 }
 
 /* Two columns with one name. A column that moves between the main files, a side table and
- * a counter is taken to keep its meaning. */
+ * a counter is taken to keep its meaning. A list's length does not count if `reads_same_items`. */
 static const char *other_column(const struct schema *a, size_t i, const struct schema *b,
-                                size_t j)
+                                size_t j, bool reads_same_items)
 {
     const struct schema_column *x = &a->plan->columns[i], *y = &b->plan->columns[j];
     const struct data_cfg *da = &a->settings->data, *db = &b->settings->data;
     const struct counter_cfg *ca = counter_named(da, x->name),
                              *cb = counter_named(db, y->name);
-    if (ca && cb && !same_counter(ca, cb) &&
+    if (ca && cb && ca->last != cb->last && !reads_same_items) return "data.counters";
+    if (ca && cb && !same_but_for_length(ca, cb) &&
         !is_declared_same(a->settings, ca, b->settings))
         return "data.counters";
     if (schema_other_items(&da->train.items, &db->train.items, x->name))
@@ -121,7 +122,7 @@ static const char *other_inputs(const struct schema *a, const struct schema_expr
                                 const struct schema *b, const struct schema_expr *y)
 {
     for (size_t i = 0; i < x->n && i < y->n; i++) {
-        const char *key = other_column(a, x->inputs[i], b, y->inputs[i]);
+        const char *key = other_column(a, x->inputs[i], b, y->inputs[i], false);
         if (key) return key;
         if (expr_column_asks(x->expr, i) && other_date_order(a, b)) return "data.dates";
     }
@@ -138,15 +139,28 @@ static size_t bare_column(const struct feature_plan *p)
                                                                 : SIZE_MAX;
 }
 
+/* How many of the latest items of a counter's list the feature reads; 0 if it reads anything else. */
+static size_t latest_items_read(const struct schema *s, size_t feature, size_t column)
+{
+    const struct feature_cfg *f = s->features[feature].cfg;
+    const struct counter_cfg *c =
+        counter_named(&s->settings->data, s->plan->columns[column].name);
+    if (!c || counter_is_untimed(c)) return 0;
+    if (!f->max_len || f->max_len >= c->last) return c->last;
+    return f->keep == KEEP_LAST ? f->max_len : 0;
+}
+
 static const char *other_value(const struct schema *a, size_t i, const struct schema *b,
                                size_t j)
 {
     const struct feature_plan *x = &a->plan->features[i], *y = &b->plan->features[j];
     size_t u = bare_column(x), v = bare_column(y);
-    if (u != SIZE_MAX && v != SIZE_MAX)
-        return same_text(a->plan->columns[u].name, b->plan->columns[v].name)
-                   ? other_column(a, u, b, v)
-                   : "column";
+    if (u != SIZE_MAX && v != SIZE_MAX) {
+        if (!same_text(a->plan->columns[u].name, b->plan->columns[v].name))
+            return "column";
+        const size_t n = latest_items_read(a, i, u);
+        return other_column(a, u, b, v, n && n == latest_items_read(b, j, v));
+    }
     if (!schema_same_expression(a->features[i].cfg->expr.text,
                                 b->features[j].cfg->expr.text))
         return "expr";

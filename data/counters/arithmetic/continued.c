@@ -22,12 +22,19 @@ static bool same_expressions(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
+/* A list's latest items are also those of a longer list. Aligned lists must keep their lengths. */
+static bool has_grown(const struct counter_cfg *now, const struct counter_cfg *then)
+{
+    return then->last && now->last > then->last && !counter_is_untimed(now) &&
+           !now->beside.n;
+}
+
 /* A key that shapes the states, so that no declaration can save them. `smooth` and `prior` apply only
  * when a value is taken, but a prior that is learnt has a state of its own. */
 static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!same_expressions(&a->of, &b->of)) return "of";
-    if (a->last != b->last) return "last";
+    if (a->last != b->last && !has_grown(a, b)) return "last";
     if (a->kind != b->kind) return a->mean.text || b->mean.text ? "mean" : "sum";
     if (a->gives != b->gives) return "gives";
     if (counter_is_untimed(a) != counter_is_untimed(b)) return "others";

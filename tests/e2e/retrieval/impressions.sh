@@ -41,7 +41,8 @@ data:
     - {name: bag, of: user, value: item, last: 50, others: 4}
 features:
   - {name: item}
-  - {names: [history, bag], table: item, pool: mean}
+  - {name: history, table: item, pool: mean}
+  - {name: bag, table: item, pool: mean}
   - {name: n_clicks, kind: dense}
 tables: {default: {dim: 4}}
 tasks: {next: {retrieve: {item: item, catalogue: table, user_side: {of: [history, bag]}}}, tap: {label: 'item < "i3"'}}
@@ -86,7 +87,7 @@ keeps_all() { # RUN, after its hot start
 
 # ---- a followed job
 expect_exit 0 "a job follows the events" follow events.yaml job
-for copy in undeclared overlapping wrong; do cp -a job $copy; done
+for copy in undeclared overlapping wrong longer; do cp -a job $copy; done
 expect_exit 0 "it goes on with the impressions" follow impressions.yaml job
 keeps_all job
 expect_exit 0 "it is replayed" "$MTPS" train -c impressions.yaml --replay job --run-dir again --set follow.enabled=true \
@@ -105,11 +106,17 @@ expect_error 78 "a counter cannot be renamed" "another name" \
     follow impressions.yaml wrong --set 'hot_start.rename={counter/history: counter/bag}'
 expect_error 78 "matches nothing in data.counters" "a misspelt name" \
     follow impressions.yaml wrong --set 'hot_start.rename={counter/histry: counter/histry}'
-MTPS_VERBOSE=1 expect_exit 0 "a declared list of another length" follow impressions.yaml wrong --set data.counters.history.last=9
+MTPS_VERBOSE=1 expect_exit 0 "a declared list that is shorter" follow impressions.yaml wrong --set data.counters.history.last=9
 check "its states do not fit, so it restarts" has_line 'restarted +counter/history +its definition has changed \(last\)$'
+# A draft has this change once its side table has vectors.
+longer=(--set data.counters.history.last=200 --set features.history.keep=last --set features.history.max_len=50)
+expect_exit 0 "a longer list" follow impressions.yaml longer "${longer[@]}"
+keeps_all longer
 
 # ---- finished runs
 expect_exit 0 "a run on the events" "$MTPS" train -c events.yaml --run-dir first
 expect_exit 0 "a hot start on the impressions" "$MTPS" train -c impressions.yaml --run-dir second --set hot_start.from=first
 keeps_all second
+expect_exit 0 "  with a longer list" "$MTPS" train -c impressions.yaml --run-dir third --set hot_start.from=first "${longer[@]}"
+keeps_all third
 finish
