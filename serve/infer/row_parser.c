@@ -240,16 +240,16 @@ static struct text side_text(const struct row_parser *s, const struct loaded_col
     return side_table_cell(&c->join->table, s->side[c->join->index], c->cell);
 }
 
-/* Leaves SIZE_MAX in s->side for the side tables that the unsent columns do not need. */
+/* Marks the side tables that the unsent columns need. */
 static void choose_sides(struct row_parser *s, size_t n_unsent)
 {
     const struct mtps_model *m = s->model;
     size_t n = m->inputs.joins ? m->settings->data.n_joins : 0;
-    for (size_t j = 0; j < n; j++) s->side[j] = SIZE_MAX;
+    for (size_t j = 0; j < n; j++) s->needs_side[j] = false;
     for (size_t i = 0; i < n_unsent; i++) {
         const struct loaded_join *join = m->inputs.columns[s->unsent[i]].join;
-        if (!join || s->side[join->index] == 0) continue;
-        for (size_t t = 0; t < join->n_chain; t++) s->side[join->chain[t]->index] = 0;
+        if (!join || s->needs_side[join->index]) continue;
+        for (size_t t = 0; t < join->n_chain; t++) s->needs_side[join->chain[t]->index] = true;
     }
 }
 
@@ -283,8 +283,8 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
         const struct loaded_join *join = &m->inputs.joins[j];
         struct text key[JOIN_MAX_KEYS];
         bool is_whole;
-        if (s->side[j] == SIZE_MAX) continue;
         s->side[j] = SIZE_MAX;
+        if (!s->needs_side[j]) continue;
         TRY(read_key(s, values, join, key, &is_whole, err));
         if (!is_whole) continue;
         const struct side_match match = side_table_find(&join->table, join->keys->values, key, join->n_keys, time);
@@ -433,6 +433,7 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, st
     s->width = m->inputs.n;
     ARENA_ARRAY(&s->arena, s->fields, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->side, m->settings->data.n_joins + 1);
+    ARENA_ARRAY(&s->arena, s->needs_side, m->settings->data.n_joins + 1);
     ARENA_ARRAY(&s->arena, s->texts, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->max_texts, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->vectors, n_columns + 1);

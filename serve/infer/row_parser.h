@@ -23,6 +23,7 @@ struct row_parser {
     size_t width;             /* values of a row: inputs.n, or inputs.n_wide */
     struct raw_field *fields; /* [n_columns] */
     size_t *side;             /* [data.n_joins] row of each side table; SIZE_MAX: none */
+    bool *needs_side;         /* [data.n_joins] the last row was looked up there */
     struct feature_scratch
         *scratch; /* names the column at fault, and collects warnings */
     struct row_history history;

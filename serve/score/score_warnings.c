@@ -17,6 +17,7 @@ void score_warnings_init(struct score_warnings *w, const struct mtps_model *mode
 {
     *w = (struct score_warnings){.model = model};
     ARENA_ARRAY(arena, w->filled, model->inputs.n + 1);
+    ARENA_ARRAY(arena, w->asked, model->settings->data.n_joins + 1);
     ARENA_ARRAY(arena, w->matched, model->settings->data.n_joins + 1);
     ARENA_ARRAY(arena, w->ids, model->schema->n_ids + 1);
     ARENA_ARRAY(arena, w->vectors, model->schema->n_ids + 1);
@@ -43,8 +44,11 @@ void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *
     w->rows++;
     for (size_t i = 0; i < w->model->inputs.n; i++)
         if (!w->filled[i]) w->filled[i] = has_value(data, &row[i]);
-    for (size_t j = 0; j < data->n_joins; j++)
-        w->matched[j] += has_join(w->model, j) && scorer->parser.side[j] != SIZE_MAX;
+    for (size_t j = 0; j < data->n_joins; j++) {
+        if (!has_join(w->model, j) || !scorer->parser.needs_side[j]) continue;
+        w->asked[j]++;
+        w->matched[j] += scorer->parser.side[j] != SIZE_MAX;
+    }
 }
 
 static void compare_vectors(struct score_warnings *w, const struct embeddings *e,
@@ -142,12 +146,14 @@ void score_warnings_log(const struct score_warnings *w, const char *what)
 void score_warnings_log_join(const struct score_warnings *w, size_t join,
                              const char *what)
 {
-    if (!has_join(w->model, join) || !is_almost_none(w->matched[join], w->rows)) return;
+    if (!has_join(w->model, join) || !is_almost_none(w->matched[join], w->asked[join]))
+        return;
     log_line(LOG_WARN, "data",
              "%s: only %llu of %llu rows have a matching %s in the bundle's side table; "
              "if the keys are new, export with a newer table; otherwise check "
              "that the key is formatted the same way in both",
-             what, (unsigned long long)w->matched[join], (unsigned long long)w->rows,
+             what, (unsigned long long)w->matched[join],
+             (unsigned long long)w->asked[join],
              w->model->settings->data.joins[join].key.text);
 }
 

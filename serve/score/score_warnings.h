@@ -9,8 +9,9 @@
 struct score_warnings {
     const struct mtps_model *model;
     uint64_t rows;
-    bool *filled;          /* [n_inputs] some row has a value */
-    uint64_t *matched;     /* [n_joins] rows with a match in a side table of the bundle */
+    bool *filled; /* [n_inputs] some row has a value */
+    uint64_t *asked,
+        *matched; /* [n_joins] rows that need a side table of the bundle, and those with a match */
     uint64_t *ids, *known; /* [n_ids] lookups, and those that found an embedding row */
     struct vector_counts
         *vectors; /* [n_ids] how the rows' vectors compare with the bundle's */
