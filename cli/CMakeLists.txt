@@ -2,7 +2,7 @@
 mtps_library(from_rows
   SOURCES config/from_rows.c config/bare_columns.c config/plain_columns.c config/varied_columns.c
   PUBLIC mtps::base mtps::config
-  PRIVATE mtps::init mtps::raw)
+  PRIVATE mtps::init mtps::prepared mtps::feature mtps::raw)
 
 # What commands share, apart from main, so that tests can link it.
 mtps_library(cli

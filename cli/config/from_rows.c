@@ -14,6 +14,8 @@
 #include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/vector_features.h"
+#include "data/feature/vector_tables.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
@@ -275,18 +277,23 @@ static enum status look_at_rows(struct settling *x, struct error *err)
 }
 
 /* Files that cannot be read are reported by whatever reads the data next. */
+static bool read_own_columns(const struct settings *s, const struct source_cfg *source,
+                             struct raw_columns *out)
+{
+    struct data_cfg alone = s->data;
+    struct error why;
+    alone.n_joins = 0;
+    alone.train.files.n = 0;
+    return schema_can_read_header(s, source) &&
+           raw_columns_read(&alone, source, out, &why) == ST_OK;
+}
+
 static enum status note_own_vectors(struct settings *s, const char *name,
                                     const struct source_cfg *source, struct error *err)
 {
-    struct data_cfg alone = s->data;
     struct raw_columns columns;
-    struct error why;
     enum status st = ST_OK;
-    alone.n_joins = 0;
-    alone.train.files.n = 0;
-    if (!schema_can_read_header(s, source) ||
-        raw_columns_read(&alone, source, &columns, &why) != ST_OK)
-        return ST_OK;
+    if (!read_own_columns(s, source, &columns)) return ST_OK;
     for (size_t i = 0; st == ST_OK && i < columns.n; i++)
         if (vector_feature_is_open(s, columns.names[i]))
             st = vector_feature_note_column(s, columns.names[i], name, err);
@@ -300,6 +307,50 @@ static enum status settle_vectors(struct settings *s, struct error *err)
     TRY(note_own_vectors(s, "valid", &s->data.valid.source, err));
     TRY(note_own_vectors(s, "eval", &s->data.eval, err));
     return s->tree->found ? settings_inherit(s, NULL, INHERIT_RUN, err) : ST_OK;
+}
+
+struct one_file {
+    struct source_cfg source;
+    const char *files[1];
+    char pattern[2 * PATH_MAX];
+};
+
+static const struct source_cfg *training_file(const struct settings *s, const char *path,
+                                              struct one_file *room)
+{
+    log_file_pattern(path, room->pattern);
+    room->files[0] = room->pattern;
+    room->source = s->data.train;
+    room->source.files = (struct list_cfg){.v = room->files, .n = 1};
+    room->source.cache = NULL;
+    return &room->source;
+}
+
+bool from_rows_has_own_vectors(const struct settings *s, const char *path)
+{
+    struct one_file file;
+    struct raw_columns columns;
+    bool found = false;
+    if (s->retrieve || !vector_features_are_open(s) ||
+        !read_own_columns(s, training_file(s, path, &file), &columns))
+        return false;
+    for (size_t i = 0; i < columns.n; i++)
+        found |= vector_feature_is_open(s, columns.names[i]) &&
+                 vector_tables_use_column(s, columns.names[i]);
+    raw_columns_close(&columns);
+    return found;
+}
+
+enum status from_rows_settle_vectors(struct settings *s, const char *path,
+                                     struct error *err)
+{
+    struct one_file file;
+    const size_t n_told = settings_warnings(s)->n;
+    TRY(note_own_vectors(s, "train", training_file(s, path, &file), err));
+    TRY(settings_inherit(s, NULL, INHERIT_RUN, err));
+    for (size_t i = n_told; i < settings_warnings(s)->n; i++)
+        log_line(LOG_WARN, "config", "%s", settings_warnings(s)->v[i]);
+    return ST_OK;
 }
 
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err)

@@ -659,6 +659,7 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
         .next_part = is_within_delivery ? last->pass.part + 1 : 0,
         .change = s->changes ? r->change : NULL,
         .new_tasks = s->start.builds_model ? find_new_tasks(s, settings, past) : NULL};
+    if (s->start.state == START_NEW_RUN) spec.first_file = r->first_file;
     TRY(hand_out_passes(s, &spec, err));
     enum status st =
         takes_new_files ? history_files_read(r->settings->run_dir, &files, err) : ST_OK;

@@ -22,6 +22,7 @@ struct follow_request {
     struct postponed_change *change; /* which lasts from stage to stage */
     bool follows;                    /* new files are wanted after the journal's end */
     bool requests_only; /* but the job ends once it has served the requests */
+    struct first_file_check first_file; /* for a run that has learnt nothing */
 };
 
 /* Opens the run's journal. For a replay, a run without one gets a copy. */

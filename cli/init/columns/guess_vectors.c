@@ -388,5 +388,6 @@ void guess_vectors_tell(const struct guess *g)
             log_line(
                 LOG_INFO, "init", "'%s' describes each '%s' by a vector of %zu numbers%s",
                 v->column, v->key, v->width,
-                g->retrieval ? "; the feed recommends only the items of that table" : "");
+                g->retrieval ? "; the feed can recommend an item before its first row"
+                             : "");
 }

@@ -1,13 +1,16 @@
 /* The leader plans each stage, and tells the other ranks what they need as JSON. */
 #include "cli/job/training/follow_job.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "build_id.h"
+#include "cli/config/from_rows.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
+#include "cli/job/inherit.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
 #include "common/base/log.h"
@@ -29,6 +32,7 @@ struct shared_plan {
 /* ... and once the leader has waited for what the model is built from. */
 struct shared_start {
     bool ready, postponed, over; /* none of them: not yet */
+    bool settles; /* it is postponed because the first file changes the settings */
     struct text_list columns;
     uint64_t pass;
     const char *hot;
@@ -44,6 +48,7 @@ static const struct codec START_CODEC = CODEC(struct shared_start,
     FIELD(struct shared_start, ready, OPTIONAL),
     FIELD(struct shared_start, postponed, OPTIONAL),
     FIELD(struct shared_start, over, OPTIONAL),
+    FIELD(struct shared_start, settles, OPTIONAL),
     FIELD_LIST(struct shared_start, columns, TEXT_CODEC, OPTIONAL),
     FIELD(struct shared_start, pass, OPTIONAL),
     FIELD(struct shared_start, hot, OPTIONAL));
@@ -66,6 +71,8 @@ struct following {
     struct prometheus *prometheus;
     struct hot_start_cfg wanted_hot_start; /* a stage may adapt that of `wanted` */
     struct stage stage;
+    char first_file
+        [PATH_MAX]; /* if it changes the settings; the intake writes it before INTAKE_END */
 };
 
 /* Gives every rank the leader's value, as codec_parse() does, or the leader's failure. */
@@ -179,7 +186,7 @@ static enum status await_columns(struct following *g, struct shared_start *out,
     if (!ready && stage_idle_reason(&g->stage, why)) report_idle(g, why);
     if (s->first_item.kind == INTAKE_END ||
         (!ready && stage_yields(s, g->wanted->run_dir)))
-        out->postponed = true;
+        *out = (struct shared_start){.postponed = true, .settles = *g->first_file != 0};
     else if (ready)
         *out = (struct shared_start){.ready = true,
                                      .columns = s->column_texts,
@@ -342,6 +349,30 @@ static void close_stage(struct following *g)
     g->start = NULL;
 }
 
+static bool changes_settings(void *following, const char *path)
+{
+    struct following *g = following;
+    /* A model that was pretrained keeps its features. */
+    if (g->wanted->pretrain.settings || !from_rows_has_own_vectors(g->wanted, path))
+        return false;
+    snprintf(g->first_file, sizeof g->first_file, "%s", path);
+    return true;
+}
+
+/* Gives all ranks the settings that they would have if the file had been there at the start. */
+static enum status settle_by_first_file(struct following *g, struct error *err)
+{
+    struct job *j = g->j;
+    enum status st =
+        j->leader ? from_rows_settle_vectors(g->wanted, g->first_file, err) : ST_OK;
+    if (st == ST_OK && j->leader)
+        st = inherit_from_journal(g->wanted, g->f->replay, g->f->hot, err);
+    g->request.first_file = (struct first_file_check){0};
+    *g->first_file = '\0';
+    TRY(job_agree(j, st, "the configuration", err));
+    return inherit_share(j, g->f->run.mirror, err);
+}
+
 static enum status open_journal(struct following *g, struct error *err)
 {
     const struct job *j = g->j;
@@ -352,6 +383,7 @@ static enum status open_journal(struct following *g, struct error *err)
                             : g->wanted->train.lanes,
         .lanes_auto = lanes_auto,
         .change = &g->change,
+        .first_file = {changes_settings, g},
         .replay = g->f->replay,
         .follows = g->f->follows,
         .requests_only = g->f->requests_only};
@@ -411,7 +443,9 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
         st = run_stage(&g, &again, result, err);
         /* Closing a stage ends its waits, which the next start may have to go on with. */
         if (g.prometheus) prometheus_write(g.prometheus);
+        const bool settles = st == ST_OK && g.start->settles;
         close_stage(&g);
+        if (settles) st = settle_by_first_file(&g, err);
     }
     if (g.journal && (st == ST_OK || st == ST_STOPPED)) record_stop(g.journal);
     st = finish_mirror(&g, st, err);

@@ -417,6 +417,13 @@ static enum status await_file(struct intake *in, struct error *err)
     return begins_delivery ? keep_backfills_apart(in, err) : ST_OK;
 }
 
+static bool changes_settings(const struct intake *in)
+{
+    const struct first_file_check *c = &in->spec.first_file;
+    return c->changes_settings && !pass_maker_can_parse(in->maker) &&
+           c->changes_settings(c->arg, in->file.path);
+}
+
 /* Turns files into passes until the intake is cancelled, or a file needs the other
  * configuration. */
 static enum status follow_folder(struct intake *in, struct error *err)
@@ -426,7 +433,7 @@ static enum status follow_folder(struct intake *in, struct error *err)
         if (!in->file.path) TRY(await_file(in, err));
         /* Without a file there is nothing to do, unless a delivery has just ended. */
         if (!in->file.path && continued == in->continues) continue;
-        if (in->file.path && is_for_other_configuration(in))
+        if (in->file.path && (is_for_other_configuration(in) || changes_settings(in)))
             return hand_over(in, INTAKE_END, NULL, err);
         if (in->file.path) TRY(read_file(in, err));
         if (!in->continues) TRY(pass_maker_end_delivery(in->maker, err));

@@ -24,6 +24,13 @@ struct postponed_change {
     uint64_t rollback; /* the record of the newest one that has postponed it, or 0 */
 };
 
+/* The intake's thread asks this about each new file until one has given the columns. If the file
+ * would change the settings, it stays unread, and the intake gives INTAKE_END. */
+struct first_file_check {
+    bool (*changes_settings)(void *arg, const char *path); /* or NULL */
+    void *arg;
+};
+
 /* Everything that this points to is borrowed, and must not change meanwhile. */
 struct intake_spec {
     const struct settings *settings;
@@ -44,6 +51,7 @@ struct intake_spec {
     struct postponed_change
         *change;           /* or NULL; the thread changes it before INTAKE_END */
     const bool *new_tasks; /* [n_tasks] the first pass must have their labels; or NULL */
+    struct first_file_check first_file;
 };
 
 struct intake;
@@ -55,7 +63,7 @@ enum intake_kind {
     INTAKE_NOTHING,  /* within the time */
     INTAKE_RESTORED, /* the file of the next recorded pass is there */
     INTAKE_MISSING,  /* that pass was set aside, and its rows are gone */
-    INTAKE_END,      /* the next file is for the other configuration of the change */
+    INTAKE_END,      /* the next file is for another configuration */
     INTAKE_PASS,     /* a new pass has its file */
     INTAKE_SKIP      /* a record of something else: a file gives no pass, or rows wait */
 };

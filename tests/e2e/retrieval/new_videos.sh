@@ -40,6 +40,8 @@ check "  draws new videos by score, with the true probabilities" oracle drawn 0.
 "$MTPS" export runs/feed -q -o even --with-counters --counters-before 1709999999 --set tasks.next.retrieve.draw_new=null
 lists even "${explore[@]}" -o drawn.csv
 check "  and evenly without draw_new" oracle drawn inf
+expect_exit 0 "  scores a file with its bundle" "$MTPS" predict even -i later_views.csv -o scored.csv
+same "  and misses no key in a side table that no feature reads" 0 "$(grep -c 'rows have a matching' "$err")"
 
 cp videos.csv frames.csv
 expect_exit 0 "a draft with two tables of the same columns" "$MTPS" init --quick --data views.csv --join videos.csv:video_id --join frames.csv:video_id -o two.yaml
@@ -83,4 +85,20 @@ expect_exit 0 "  trains" ranks 3 "$MTPS" train rank.yaml --set train.epochs=3 --
 check "  reports the AUC on new videos, and that of the cosine" oracle auc runs/rank
 { cat rank.yaml; echo 'hot_start: {from: runs/rank}'; } >again.yaml
 expect_exit 0 "  and can be hot-started" "$MTPS" train again.yaml --set train.max_steps=1 --set cluster.threads=1
+
+awk -F, 'NR == FNR { vector[$1] = substr($0, length($1) + 1); next }
+    FNR == 1 { while ($(++key) != "video_id"); } FNR <= 300 { print $0 vector[$key] }' videos.csv shown.csv >own.csv
+followed=("$MTPS" train rank.yaml --follow --set data.train=arriving --set data.eval=null --set follow.complete=rename --set cluster.threads=1)
+mkdir arriving
+in_background "${followed[@]}" --run-dir waiting
+eventually "  follows an empty folder" grep -q 'the model will be built' "$err"
+mv own.csv arriving
+eventually "  until a file comes that has the vectors itself" grep -qE 'pass 1:|left out' "$err"
+kill "$job"
+wait "$job" || true
+same "  and does not leave it out" 0 "$(grep -c 'left out' "$err")"
+for run in waiting ready; do
+    expect_exit 0 "  and ends as the job $run" "${followed[@]}" --run-dir $run --set follow.stop_when_idle=0
+done
+same "  with the same bits as if the file had been there from the start" "$(digest ready)" "$(digest waiting)"
 finish
