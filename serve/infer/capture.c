@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "serve/infer/sent_vectors.h"
 
 struct captured_feature {
     uint64_t *keys;    /* [n_keys] */
@@ -89,6 +90,7 @@ enum status capture_rows(struct capture *capture, struct row_parser *parser,
         *row = c.row;
         TRY(row_parser_show(parser, rows + c.row * parser->width, append_feature, &c,
                             capture->durations, err));
+        TRY(sent_vectors_check_keys(m, parser->fields, err));
         if (durations)
             loaded_pick_outputs(m, capture->durations, 1,
                                 durations + c.row * m->outputs.n);

@@ -165,6 +165,30 @@ static enum status restore(const struct mtps_model *m, size_t feature, uint64_t 
     return ST_OK;
 }
 
+enum status sent_vectors_check_keys(const struct mtps_model *m,
+                                    const struct raw_field *fields, struct error *err)
+{
+    float vector[VECTOR_MAX_DIM];
+    for (size_t f = 0; f < m->schema->n_features; f++) {
+        const size_t c = m->inputs.vector_of[f];
+        if (c == SIZE_MAX || m->features[f].width || !m->inputs.columns[c].is_only_sent ||
+            !fields[c].n)
+            continue;
+        const struct table_cfg *cfg = table_of(m, f);
+        TRY(vector_of_sent_field(&m->settings->data.values, cfg, &fields[c], vector,
+                                 err));
+        if (vector_is_missing(vector, cfg->dim)) continue;
+        error_set(
+            err, ST_DATA,
+            "%s: prepared keys and ONNX graphs cannot take this vector, because feature %s looks it up by id",
+            cfg->vectors.text, m->schema->features[f].name);
+        return error_hint(err, ST_DATA,
+                          "leave the vector out, or name that feature %s and train again",
+                          cfg->vectors.text);
+    }
+    return ST_OK;
+}
+
 enum status sent_vectors_show(const struct mtps_model *m, size_t feature,
                               const struct raw_field *fields, uint64_t key,
                               float *numbers, struct error *err)

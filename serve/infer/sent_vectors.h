@@ -29,6 +29,10 @@ bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
  * trained table is looked up by the same ones. Otherwise it is the feature itself. */
 size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature);
 
+/* ST_DATA if a row sends a vector for a feature of which these take only the key. */
+enum status sent_vectors_check_keys(const struct mtps_model *m,
+                                    const struct raw_field *fields,
+                                    struct error *err) MUST_USE;
 /* Writes numbers[dim] for a row: the vector that it sends, or else one that gives the row of its key. */
 enum status sent_vectors_show(const struct mtps_model *m, size_t feature,
                               const struct raw_field *fields, uint64_t key,

@@ -327,6 +327,15 @@ def check_prepared():
         score_keys = ctypes.CFUNCTYPE(ctypes.c_int, *[ctypes.c_void_p] * 6)(("mtps_score_keys", model._lib))
         assert score_keys(model._scorer(False, None).pointer, columns.ctypes.data, None, len(rows), got.ctypes.data, None) == 0
         assert distance(got, want) < 1e-6, name
+    export(train("by_id"), "by_id")
+    model = mtps_infer.Model("by_id")
+    assert "vector" not in model.onnx_inputs(rows[:1])
+    try:
+        model.onnx_inputs(rows)
+    except mtps_infer.Error as error:
+        assert "feature content looks it up by id" in str(error), error
+    else:
+        raise AssertionError("the rows' vectors were dropped in silence")
 
 
 def check_new_items():
