@@ -380,9 +380,20 @@ static void warn_of_unlisted(const struct guess *g)
         100 * v->unlisted, v->key, v->join->source.files.v[0], v->column);
 }
 
+bool guess_vectors_are_mostly_unviewed(const struct guess *g)
+{
+    return guess_vector_size(g, g->retrieval->item.column).rows >
+           2 * g->retrieval->log.items;
+}
+
 void guess_vectors_tell(const struct guess *g)
 {
     if (g->retrieval) warn_of_unlisted(g);
+    if (g->retrieval && guess_vectors_are_mostly_unviewed(g))
+        log_line(
+            LOG_WARN, "init",
+            "most items of the side table are not in the inspected rows; an item without a row counts as new, "
+            "and many such items can lower the recall; if they are an archive, leave them out with a `where` in data.joins");
     for (const struct guess_vector *v = g->vectors; v; v = v->next)
         if (is_used(g, v))
             log_line(

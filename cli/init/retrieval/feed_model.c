@@ -174,8 +174,7 @@ static void write_catalogue(const struct guess *g, struct buffer *b)
 {
     const bool is_both = feed_has_content(g);
     /* A trial would spend its time searching items that have no row. */
-    const double listed = guess_vector_size(g, g->retrieval->item.column).rows;
-    if (g->feed->is_trial && listed > 2 * g->retrieval->log.items) return;
+    if (g->feed->is_trial && guess_vectors_are_mostly_unviewed(g)) return;
     text_comment(
         b, 6, "All items of the side table can be found, also before their first row.%s",
         is_both ? " So can the log's other items, which `table` would leave out." : "");

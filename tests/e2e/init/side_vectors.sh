@@ -43,8 +43,10 @@ same "  which is then no table" 0 "$(grep -c 'vectors: emb' draft.yaml)"
 awk 'BEGIN { print "user_id,video_id,time"; for (n = 0; n < 1000; n++) print "u" int(50 * rand()) ",v" n % 100 "," 1700000000 + 900 * n }' >views.csv
 expect_exit 0 "a feed whose table has all videos" init --data views.csv
 same "  gets no warning about them" 0 "$(grep -c 'ids alone' "$err")"
+check "  but one about its 200 videos without a view" grep -q 'warning: most items of the side table' "$err"
 videos 25 8
 expect_exit 0 "a feed whose table lacks most videos" init --data views.csv
+same "  has no archive" 0 "$(grep -c 'most items of the side table' "$err")"
 check "  is warned" grep -q 'warning: 75 % .*ids alone' "$err"
 expect_exit 0 "  trains" train --set train.max_steps=1
 same "  and reaches them" 0 "$(grep -c 'not in the catalogue' "$err")"
