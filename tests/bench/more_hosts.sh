@@ -7,9 +7,9 @@
 #   tests/bench/more_hosts.sh CONFIG [OPTION OF TRAIN...]      from the folder that CONFIG's paths begin in
 #
 # LAYOUTS has numbers of hosts (default: "8 8-slow"); with -slow, the last host has half its share.
-# Each of ROUNDS rounds (3) times the STEPS steps (5) after step WARM (30), a multiple of STEPS. The table has medians.
+# Each of ROUNDS rounds (3) times the STEPS steps (10) after step WARM (30), a multiple of STEPS. The table has medians.
 # Earlier steps are slower, because fewer activations are zero. A job with a slow host resumes ADAPT steps (14)
-# before that, so that its lanes can move. KEEP names a folder that keeps the cache and the checkpoints to resume.
+# before that, so that its lanes can move. KEEP names a folder that keeps the cache, the checkpoints and the last profiles.
 # docs/images/draw.py draws the table. MTPS names the program. The script needs root, iproute2, jq, the cpu
 # controller of cgroup v1, and an idle machine.
 export TOP=${TOP:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)}
@@ -21,7 +21,7 @@ folder=$PWD config=${1:?the configuration of the job}
 . "$TOP/tests/lib/hosts.sh"
 
 read -ra layouts <<<"${LAYOUTS:-8 8-slow}"
-share=${SHARE:-10} warm=${WARM:-30} steps=${STEPS:-5} keep=${keep:-$work}
+share=${SHARE:-10} warm=${WARM:-30} steps=${STEPS:-10} keep=${keep:-$work}
 early=$((warm - ${ADAPT:-14})) late=$((warm - 2)) # the first steps of a process touch fresh memory
 groups=/sys/fs/cgroup/cpu$(awk -F: '$2 ~ /^cpu(,|$)/ { print $3 }' /proc/self/cgroup)/$hosts_prefix
 job=(-c "$config" --set "data.cache=$keep/cache" --set train.batch_size=auto --set train.epochs=100
@@ -73,6 +73,7 @@ measure() { # LAYOUT FIRST_HOST: appends its rows a second to LAYOUT.speeds
     await_step "$run" "$running" $((warm + steps))
     for i in $hosts; do limit "$i" -1; done
     wait "$running" || true
+    [ "$keep" = "$work" ] || cp -r "$run.profile" "$keep"
     jq "select(.kind == \"train\" and .step == $warm + $steps).rows_per_s | round" "$run/metrics.jsonl" >>"$1.speeds"
     echo "$1: $(tail -n 1 "$1.speeds") rows/s" >&2
 }
