@@ -91,11 +91,20 @@ tidy() {
 
 formatted() {
     local file ok=0
+    # Starting the program takes longer than checking a file.
+    if clang-format --dry-run -Werror "$@" </dev/null 2>/dev/null; then return 0; fi
     for file in "$@"; do
         clang-format "$file" | cmp -s - "$file" || { echo "$file: clang-format -i $file" && ok=1; }
     done
     return $ok
 }
+
+# This takes minutes on one core, so it runs beside the checks of C.
+(
+    check shellcheck -x -s bash -S warning -P . -- "${scripts[@]}"
+    exit $verdict
+) &
+shell_check=$!
 
 if ! command -v clang-format >/dev/null; then
     cannot "the format of C files" "clang-format is not installed (launch/install.sh extended)"
@@ -109,7 +118,10 @@ elif ! tidy "${c[@]}"; then
     verdict=1
 fi
 check tests/lint/scraps.py -- "${c[@]}"
-check shellcheck -x -s bash -S warning -P . -- "${scripts[@]}"
+wait "$shell_check" || case $? in
+77) ((verdict)) || verdict=77 ;;
+*) verdict=1 ;;
+esac
 check ruff check --quiet --isolated --no-cache --line-length 120 --select F,E7,E9,B,PLE,PLW -- "${python[@]}"
 check mypy --no-error-summary --disallow-untyped-defs --ignore-missing-imports --follow-imports silent \
     --cache-dir "$build/lint" -- "${typed[@]}"
