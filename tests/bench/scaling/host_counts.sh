@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prints the speed that `mtps plan` estimates for up to eight hosts of 32 cores at 25 Gbit/s.
-# The trials of one plan vary by about a fifth, so the table has medians.
+# The trials of one plan vary widely, so the table has medians.
 #
 #   tests/bench/scaling/host_counts.sh CONFIG [OPTION OF PLAN...]
 #
