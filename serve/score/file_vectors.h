@@ -7,7 +7,8 @@
 #include "common/base/containers/sets.h"
 #include "serve/infer/scorer.h"
 
-/* Those of one input. A zeroed struct has none. Once they are read, any thread may look them up. */
+/* The vectors that the side files give one input of a bundle. A zeroed struct holds no vectors.
+ * After the files have been read, any thread may look a vector up. */
 struct file_vectors {
     const struct mtps_model *model;
     size_t feature, dim;

@@ -17,8 +17,8 @@
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables,
                            size_t n, size_t width);
 
-/* Fills vectors, index, biases, unfit and the hashes of items that have been listed. In an
- * extension, only the items that are due are read. */
+/* Computes the vectors of the listed items, and fills in their index, biases, hashes and `unfit`.
+ * When a catalogue is extended, it reads only the items that the extension marks as due. */
 enum status item_vectors_compute(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x,
                                  struct error *err) MUST_USE;
