@@ -4,6 +4,7 @@
 #
 #   in_own_mounts "$0" "$@"    first of all, before lib.sh: the script again, in a mount namespace
 #   slurm_up N                 node1 ... nodeN with two cores each, as partition `main`
+#   direct_srun ARGUMENT...    srun on node1, outside of a batch job
 # shellcheck shell=bash
 
 in_own_mounts() { # SCRIPT [ARG...]
@@ -64,6 +65,29 @@ CONF
         children+=("$!")
     done
     until_true slurm_idle "$1"
+}
+
+# crashed_in_mpi_init FILE: in these messages of a job, Open MPI reports crashes, and each of them is a
+# segmentation fault below MPI_Init_thread.
+crashed_in_mpi_init() {
+    awk '/\*\*\* Process received signal/ { crashes++ }
+        /Signal: Segmentation fault/ { faults++ }
+        /\(P?MPI_Init_thread\+/ { in_init++ }
+        END { exit !(crashes && faults == crashes && in_init == crashes) }' "$1"
+}
+
+# direct_srun ARGUMENT...: srun on the first node. After Open MPI's rare crash (docs/train/cluster.md), it
+# starts the job once more, as a user would. Any other failure stands, and so does a second crash.
+direct_srun() {
+    local code=0 first=$TMPDIR/first-start
+    on_host 1 srun "$@" 2>"$first" || code=$?
+    if ((code)) && crashed_in_mpi_init "$first"; then
+        echo "Open MPI crashed in MPI_Init, so the job starts again" >&2
+        on_host 1 srun "$@"
+        return
+    fi
+    cat "$first" >&2
+    return "$code"
 }
 
 slurm_idle() { [ "$(on_host 1 sinfo -h -N -t idle -o %N | wc -l)" = "$1" ]; }

@@ -6,6 +6,26 @@
 in_own_mounts "$0" "$@"
 . "$TOP/tests/e2e/lib.sh"
 . "$TOP/tests/lib/hosts.sh"
+
+# ---- only Open MPI's known crash gets a second start
+crash() { # SIGNAL CALLER: the lines of Open MPI's report that matter
+    printf '[node1:9] %s\n' '*** Process received signal ***' "Signal: $1" "[ 3] libmpi.so.40($2+0x99)[0x7f29748c5d19]"
+}
+starts() { # REPORT...: the exit code and the number of starts, if srun fails with these reports in turn
+    local reports=("$@") n=0 code=0
+    on_host() { n=$((n + 1)) && ! grep . <<<"${reports[n - 1]:-}" >&2; }
+    direct_srun 2>/dev/null || code=$?
+    echo "$code $n"
+}
+known=$(crash 'Segmentation fault (11)' PMPI_Init_thread)
+later=$(crash 'Segmentation fault (11)' PMPI_Comm_dup)
+same "a job that crashes in MPI_Init starts again" "0 2" "$(starts "$known")"
+same "but only once" "1 2" "$(starts "$known" "$known")"
+same "a later crash fails" "1 1" "$(starts "$later")"
+same "also beside the known one" "1 1" "$(starts "$known"$'\n'"$later")"
+same "and so does another signal" "1 1" "$(starts "$(crash 'Aborted (6)' PMPI_Init_thread)")"
+same "or a crash before MPI starts" "1 1" "$(starts 'srun: error: node1: task 0: Segmentation fault')"
+
 small_data
 options=(-c small.yaml --set data.eval=null --set 'cluster.deadline=2 s' --set 'log.every=10 steps' --set train.epochs=8)
 expect_exit 0 "(one process)" "$MTPS" train "${options[@]}" --run-dir runs/want
@@ -15,17 +35,17 @@ PATH=$(dirname "$MTPS"):$PATH
 pmi=$(srun_mpi)
 
 expect_exit 0 "ranks that srun starts are one job" \
-    on_host 1 srun "--mpi=$pmi" --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/srun
+    direct_srun "--mpi=$pmi" --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/srun
 same "with the model of one process" "$want" "$(digest runs/srun)"
 expect_exit 0 "a worker and a server that srun binds to a core each" \
-    on_host 1 srun "--mpi=$pmi" --nodes=1 --ntasks=2 --cpu-bind=threads mtps train "${options[@]}" --set train.max_steps=3 --run-dir runs/bound
+    direct_srun "--mpi=$pmi" --nodes=1 --ntasks=2 --cpu-bind=threads mtps train "${options[@]}" --set train.max_steps=3 --run-dir runs/bound
 check "are warned of" grep -q 'CPU binding keeps the workers off 1 .*--cpu-bind=none' "$err"
-run on_host 1 srun --mpi=none --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/strangers
+run direct_srun --mpi=none --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/strangers
 same "three processes that do not know of each other are refused" 64 "$code"
 check "with what to write instead" grep -q "srun --mpi=$pmi" "$err"
 check "and train nothing" test ! -e runs/strangers
 for mpi in none "$pmi"; do
-    run on_host 1 srun "--mpi=$mpi" --nodes=3 --ntasks-per-node=1 mtps launch train "${options[@]}" --run-dir runs/launches
+    run direct_srun "--mpi=$mpi" --nodes=3 --ntasks-per-node=1 mtps launch train "${options[@]}" --run-dir runs/launches
     same "so are three launches, with --mpi=$mpi" 64 "$code"
     same "(one says it)" 1 "$(grep -c '^error: mtps launch was started several times .* starts all ranks itself' "$err")"
 done
