@@ -52,17 +52,25 @@ from_conda() { # NAME PACKAGE...
 # Runs this script for one stack as the user nobody, who may be unable to read the tree or to reach
 # the conda program. The other variables pass, since they may say how to reach conda-forge.
 without_root() { # NAME
-    local program code=0 user=65534
+    local program code=0 user=65534 kept=${XDG_CACHE_HOME:-$HOME/.cache}/mtps/ccache-$1
     program=$(conda_program) || fail "$1: there is no micromamba, mamba or conda" "put one of them on the PATH" 66
     home=$(mktemp -d /tmp/mtps-stack-XXXXXX)
     trap 'rm -rf "$home"' EXIT
     mkdir "$home/mtps" "$home/bin"
     tar -c --exclude=./{.git,build,runs,.cache,samples} . | tar -x -C "$home/mtps"
     if [ "${program##*/}" = micromamba ]; then cp "$program" "$home/bin"; fi
+    # ccache's folder is kept between runs, apart from root's own. The compiler is installed anew
+    # each time, so its version identifies it.
+    cp -r "$kept" "$home/ccache" 2>/dev/null || true
     chown -R "$user:$user" "$home"
     (cd "$home" && setpriv --reuid "$user" --regid "$user" --clear-groups \
         env -u TMPDIR -u MAMBA_ROOT_PREFIX -u CONDA_PKGS_DIRS -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u XDG_DATA_HOME \
+        -u XDG_RUNTIME_DIR CCACHE_DIR="$home/ccache" CCACHE_MAXSIZE=500M CCACHE_COMPILERCHECK='%compiler% --version' \
         HOME="$home" PATH="$home/bin:$PATH" mtps/tests/stacks.sh "${all[@]}" "$1") || code=$?
+    if [ -d "$home/ccache" ]; then
+        rm -rf "$kept"
+        mkdir -p "${kept%/*}" && mv "$home/ccache" "$kept"
+    fi
     cp "$home/mtps/build/stacks/$1.xml" build/stacks 2>/dev/null || true
     if ((code == 0 && hosts)); then
         conda_use "$home/mtps/build/stacks/$1/env"
