@@ -74,21 +74,6 @@ check() {
     fi
 }
 
-# clang-tidy takes seconds a file: files that have not changed since they last passed are left out.
-tidy() {
-    local file stamp
-    for file in "$@"; do
-        stamp=$build/lint/$nodes-${file//\//_}
-        [ "$stamp" -nt "$file" ] && [ "$stamp" -nt .clang-tidy ] && continue
-        [[ $file != *.h ]] || grep -q '^    return' "$file" || continue # declarations alone
-        printf '%s\0%s\0' "$file" "$stamp"
-    done | NODES=$nodes xargs -0 -r -n 2 -P "$(nproc)" bash -c '
-        clang-tidy --quiet -p "$0" --extra-arg=-Wno-unknown-warning-option --extra-arg=-include"$PWD/tests/lint.h" \
-            --extra-arg={-Xclang,-analyzer-config,-Xclang,max-nodes="$NODES"} "$1" 2>"$2.err" && touch "$2" && exit
-        grep -E "error:|Error" "$2.err"
-        exit 1' "$build"
-}
-
 formatted() {
     local file ok=0
     # Starting the program takes longer than checking a file.
@@ -111,11 +96,10 @@ if ! command -v clang-format >/dev/null; then
 elif ! formatted "${c[@]}"; then
     verdict=1
 fi
-mkdir -p "$build/lint"
 if ! command -v clang-tidy >/dev/null || [ ! -f "$build/compile_commands.json" ]; then
     cannot "C files, by clang-tidy" "it is not installed, or $build is not built (tests/extended.sh does both)"
-elif ! tidy "${c[@]}"; then
-    verdict=1
+else
+    check tests/lint/tidy.py "$build" "$nodes" -- "${c[@]}"
 fi
 check tests/lint/scraps.py -- "${c[@]}"
 wait "$shell_check" || case $? in
