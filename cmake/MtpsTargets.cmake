@@ -88,7 +88,8 @@ endfunction()
 #
 # Says how CTest schedules a test. The functions that add tests pass these options on.
 #   LABELS    the kind of the test, and the source folders whose changes it checks
-#   TIMEOUT   the time after which the test counts as hung if it has the machine to itself
+#   TIMEOUT   the time after which the test counts as hung if it has the machine to itself;
+#             by default ten times COST, and at least 180
 #   COST      its usual duration, roughly; long tests start first, so that none is left for the end
 #   ALONE     the reason why no other test may run beside it
 #   EXTENDED  the reason why it belongs to tests/extended.sh instead of tests/full.sh
@@ -101,6 +102,9 @@ function(mtps_test_properties test)
   endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 180)
+    if(ARG_COST GREATER 18)
+      math(EXPR ARG_TIMEOUT "10 * ${ARG_COST}") # room for a slow machine
+    endif()
   elseif(NOT ARG_COST)
     math(EXPR ARG_COST "${ARG_TIMEOUT} / 20") # a test with a limit of its own is a long one
   endif()
@@ -162,7 +166,7 @@ function(mtps_test kind name)
     set_property(SOURCE test_${name}.c APPEND PROPERTY COMPILE_OPTIONS -O0 -U_FORTIFY_SOURCE)
   endif()
   if(kind STREQUAL "unit")
-    add_dependencies(quick_tests ${target})
+    add_dependencies(unit_tests ${target})
   endif()
   add_test(NAME ${kind}.${name} COMMAND ${target} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   mtps_pass_test_options(${kind}.${name} ${kind} ${rooms})

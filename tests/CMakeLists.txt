@@ -1,7 +1,8 @@
 # Tests keep their own assertions beside a release build.
 add_compile_options(-UNDEBUG)
 
-# What tests/run.sh builds. Each unit test adds itself.
+# What tests/run.sh builds. Each unit test adds itself to unit_tests.
+add_custom_target(unit_tests)
 add_custom_target(quick_tests)
 add_dependencies(quick_tests mtps mtps_infer mtps_faults mtps_site)
 
@@ -74,6 +75,8 @@ add_test(NAME lint.comparisons COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/comparis
 mtps_test_properties(lint.comparisons LABELS lint)
 add_test(NAME lint.rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
 mtps_test_properties(lint.rules LABELS lint)
+add_test(NAME lint.tidy_passes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_tidy.py)
+mtps_test_properties(lint.tidy_passes EXTENDED "needs clang-tidy" LABELS lint)
 add_test(NAME lint.headers
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
                  -DGENERATED=${CMAKE_BINARY_DIR}/generated -DMPI_HEADERS=${MPI_C_HEADER_DIR}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The checks before a release, which take hours: the tests with the label thorough, an hour of the
+# The checks before a release, which take hours: the quick set, the tests with the label thorough, an hour of the
 # simulation, the unit tests and a million mutated requests under sanitizers, a step's threads under
 # ThreadSanitizer, every other stack (tests/stacks.sh), the server with slow clients and with too many
 # (needs wrk), and each fuzz target (needs clang).
@@ -11,6 +11,9 @@
 seconds=${1:-3600}
 [[ $seconds =~ ^[0-9]+$ ]] || { printf 'error: thorough: %s: not a number of seconds\nhint: tests/thorough.sh 600\n' "$seconds" >&2; exit 64; }
 provide extended
+
+echo "== the quick set with its unit tests, which continuous integration runs only with assertions"
+tests/run.sh
 
 echo "== thorough tests"
 build_tests

@@ -27,7 +27,7 @@ target_link_libraries(bench_rank_twice PRIVATE mtps_options mtps::infer_core mtp
 if(NOT MTPS_SANITIZE)
   add_test(NAME bench.instructions
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/instructions/check.py --build ${CMAKE_BINARY_DIR})
-  mtps_test_properties(bench.instructions EXTENDED "needs valgrind" TIMEOUT 400 COST 150 LABELS bench)
+  mtps_test_properties(bench.instructions EXTENDED "needs valgrind" COST 150 LABELS bench)
 endif()
 
 # Experiments with a verdict: long, outside of the full set.

@@ -22,6 +22,14 @@ build_tests() {
         -DMTPS_TESTS=ON -DMTPS_WERROR=$strict
 }
 
+# A version manager such as pyenv starts Python through a script, which takes longer than Python itself.
+# This puts the interpreter's own folder before that of the script.
+skip_python_shim() {
+    local shim real
+    shim=$(type -P python3) && real=$(python3 -c 'import sys; print(sys.executable)') || return 0
+    [[ :$PATH: == *":${real%/*}:"* ]] || PATH=${PATH/"${shim%/*}:"/"${real%/*}:${shim%/*}:"}
+}
+
 # run_tests BUILD RESULTS CTEST-ARGUMENT...: runs tests, writes their results to a file (JUnit) and
 # prints the slowest. Returns the exit code of ctest.
 run_tests() {
@@ -34,6 +42,7 @@ run_tests() {
     rm -f "$results"
     local PATH=$PATH
     if conda_is_made build/tools; then PATH=$PWD/build/tools/bin:$PATH; fi
+    skip_python_shim
     # The whole output of a passed test is kept, because it says which cases were skipped.
     ctest --test-dir "$dir" -j "$jobs" --output-on-failure --no-tests=error --no-label-summary \
         --output-junit "$results" --test-output-size-passed 10000000 "$@" </dev/null || code=$?
