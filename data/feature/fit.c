@@ -135,7 +135,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     }
     for (size_t k = 0; k < tasks; k++) {
         f->limits[k].label = f->limits[k].weight = INFINITY;
-        f->weight_caps[k] = 1;
+        f->weight_caps[k] = FIT_NO_CAP;
         f->stored_weights[k] = NAN;
     }
     for (size_t i = 0; i < s->n_features; i++) {

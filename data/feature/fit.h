@@ -27,7 +27,7 @@ struct label_scale fit_label_scale(const struct fit *f, size_t task);
 void fit_set_label_scale(struct fit *f, size_t task, struct label_scale scale);
 /* About the loss of an error of one standard unit; without a scale, loss_unit() or 1. */
 double fit_loss_unit(const struct fit *f, size_t task);
-/* With this weighted loss, a regression has the gradients of a balanced binary task. */
+/* With this weighted loss, a standardised regression has the gradients of a balanced binary task. */
 #define FIT_EVEN_LOSS 0.25
 /* The weight of the task's loss in training: its `weight`, adjusted so that the unit of its label
  * lets it neither drown the other tasks nor starve. */

@@ -94,7 +94,7 @@ static bool list_number(struct fit *f, const char *prefix, size_t task, double v
 
 static bool list_weights(struct fit *f, size_t k)
 {
-    return list_number(f, "weight_cap", k, f->weight_caps[k], 1) &&
+    return list_number(f, "weight_cap", k, f->weight_caps[k], FIT_NO_CAP) &&
            list_number(f, "task_weight", k, fit_task_weight(f, k), label_rules_implied_weight(f, k));
 }
 

@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_values.h"
+#include "data/feature/label_rules.h"
 
 enum {
     FEW_VALUES = 30,    /* statistics of fewer values give way to those of ... */
@@ -424,7 +425,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task)
 {
     now->label_scales[task] = old->label_scales[old_task];
-    if (now->labels[task] == FIT_LABELS_ABSENT &&
+    /* Labels that are missing or all equal say nothing about the size of the loss. */
+    if (now->label_facts[task].distance <= 0 &&
         now->schema->settings->tasks[task].standardize)
         now->weight_caps[task] = old->weight_caps[old_task];
 }

@@ -40,7 +40,7 @@ struct fit_carried {
  * after the last feature. */
 enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *out,
                       struct error *err) MUST_USE;
-/* Gives a task the scale of its old output, and its old cap too if the new rows have no labels. */
+/* Gives a task the scale of its old output, and its old cap too if the new labels do not vary. */
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task);
 enum status fit_relist(struct fit *f, struct error *err) MUST_USE;
 

@@ -21,6 +21,8 @@ struct fit_observed {
 };
 enum { FIT_COUNT_UNKNOWN = -1 }; /* in bundles and in older checkpoints */
 
+#define FIT_NO_CAP 1.0 /* as checkpoints store it */
+
 struct fit {
     const struct schema *schema;
     struct fit_column *columns; /* [n_dense] */
@@ -29,7 +31,7 @@ struct fit {
     uint64_t **levels;          /* [n_one_hot] keys, most frequent first */
     size_t *n_levels;
     double *presence, *base;               /* [n_tasks] */
-    double *weight_caps;                   /* [n_tasks] in (0, 1]: fit_task_weight() */
+    double *weight_caps;                   /* [n_tasks] label_rules.h, or FIT_NO_CAP */
     double *stored_weights;                /* [n_tasks] of loaded statistics; else NaN */
     struct label_facts *label_facts;       /* [n_tasks] label_rules.h; 0 if loaded */
     struct label_scale *label_scales;      /* [n_tasks] */

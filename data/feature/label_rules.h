@@ -1,8 +1,12 @@
 /* How the statistics of a task's labels decide the weight of its loss.
  *
- * The loss of mse or huber has the unit of the label, such as squared seconds. A *unit factor*
- * makes up for that unit, and the task's `weight` multiplies it. A file may also have made up for
- * the unit itself, and `standardize: auto` then leaves the factor out. fit.h declares
+ * The loss of an amount grows with its labels, and would decide alone what the shared layers learn.
+ * A *unit factor* makes up for that, and the task's `weight` multiplies it. It has two parts. The
+ * first takes the unit out of a standardised or Tweedie loss. The second, the *cap*, applies beside
+ * other tasks, and limits the gradients. It is one rule for every loss of amounts, which asks the
+ * loss's entry only for its derivative (docs/internals/formulas.md).
+ *
+ * A file may also have made up for the unit itself, with a small `weight`. fit.h declares
  * fit_task_weight(), which gives the result. */
 #ifndef MTPS_FEATURE_LABEL_RULES_H
 #define MTPS_FEATURE_LABEL_RULES_H
@@ -13,23 +17,42 @@
 
 /* What the training rows showed. Checkpoints do not store it, so loaded statistics have zeros. */
 struct label_facts {
-    struct label_scale measured; /* of mse and huber, whether or not the output gets it */
-    double constant_loss;        /* about their loss when the mean is predicted */
+    /* The mean and the deviation of the targets, whether or not the output gets this scale. It is
+     * not set for a binary task, or for constant labels. */
+    struct label_scale measured;
+    double
+        distance; /* about the targets' mean distance from their mean; 0 without a scale */
+    double labelled; /* the share of the rows that have a label */
     uint64_t n_placeholders;
     /* On how many labels the mean rests: (sum y)^2 / sum y^2. It is about 1 if one label dwarfs all others. */
     double n_effective;
 };
 const struct label_facts *label_rules_facts(const struct fit *f, size_t task);
 
+/* Whether the task's labels are amounts of any sign, rather than classes or items. */
+bool label_rules_apply_to(const struct task_cfg *t);
+
 /* Labels such as ratings are learnt well as they are, and servers of every release can score them. */
 bool label_rules_is_usual_size(struct label_scale s);
 
-/* Whether the weight only partly makes up for labels of this scale. Such a weight suits an unscaled
- * output, whose gradients start small. With a standardised one, the task would drown the others. */
-bool label_rules_needs_raw_output(const struct task_cfg *t, struct label_scale scale);
+/* The factor of the raw loss with which the task learns, and leaves the other tasks alone. It is 0
+ * if the facts do not tell. */
+double label_rules_balanced_factor(const struct fit *f, size_t task);
 
-/* It is 1 for a loss without a unit, for labels of the usual size and with `standardize: false`. */
+/* Sets the scale of the task's output and its cap, from its facts and the bases of all tasks. */
+void label_rules_decide(struct fit *f, size_t task);
+
+/* It is 1 for a binary task, and with `standardize: false`. */
 double label_rules_unit_factor(const struct fit *f, size_t task);
+
+/* The task's weight in training, as a multiple of the one that `weight: 1` would give. */
+double label_rules_relative_weight(const struct fit *f, size_t task);
+
+/* Whether the task's `weight` multiplies neither its scaled loss nor its unscaled one. */
+bool label_rules_limit_weight(const struct fit *f, size_t task);
+
+/* The loss that learnt balancing takes as 1, so that it does not make up for the unit again. */
+double label_rules_usual_loss(const struct fit *f, size_t task);
 
 /* The weight of a task whose checkpoint does not store one. */
 double label_rules_implied_weight(const struct fit *f, size_t task);

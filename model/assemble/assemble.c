@@ -6,6 +6,7 @@
 #include "common/math/target.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_carry.h"
+#include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
 #include "model/assemble/describe.h"
 #include "model/assemble/loss_expression.h"
@@ -126,7 +127,7 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
                                        .loss_parameter = loss_parameter(t),
                                        .weight = fit_task_weight(a->fit, k),
                                        .label_scale = fit_label_scale(a->fit, k),
-                                       .usual_loss = fit_loss_unit(a->fit, k),
+                                       .usual_loss = label_rules_usual_loss(a->fit, k),
                                        .list = list_loss_of(a->settings, k),
                                        .tower = t->tower,
                                        .gate = t->gate,

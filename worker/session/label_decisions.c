@@ -10,11 +10,6 @@
 /* Ratios between the weighted losses of two tasks. */
 enum { DROWNS = 20, STARVES = 2000 };
 
-static bool is_regression(const struct task_cfg *t)
-{
-    return loss_outputs_label(t->loss);
-}
-
 static void record_scale(const struct settings *s, const struct fit *fit, size_t k)
 {
     const struct label_scale used = fit_label_scale(fit, k);
@@ -34,11 +29,6 @@ static void record_scale(const struct settings *s, const struct fit *fit, size_t
     else if (label_rules_is_usual_size(measured))
         decisions_put(s, d, "labels with a standard deviation of %.3g need no scaling",
                       measured.spread);
-    else if (label_rules_needs_raw_output(&s->tasks[k], measured))
-        decisions_put(
-            s, d,
-            "without `standardize: true`, a weight of %g is meant for unscaled labels",
-            s->tasks[k].weight);
     else
         decisions_put(
             s, d, "the model's blocks or its loaded weights fix the unit of the output");
@@ -48,26 +38,34 @@ static void record_weight(const struct settings *s, const struct fit *fit, size_
 {
     const struct task_cfg *t = &s->tasks[k];
     const double weight = fit_task_weight(fit, k);
+    const double relative = label_rules_relative_weight(fit, k);
+    const double factor = label_rules_unit_factor(fit, k);
     const struct decision d = {"tasks.*.weight", DECIDED_NUMBER(weight), .of = t->name,
                                .key = "tasks.*.weight"};
-    if (weight == t->weight) {
+    if (relative != t->weight)
+        decisions_put(
+            s, d,
+            "without `standardize: true`, the task's weight of %g is taken to make up "
+            "for the label's unit, and counts %.3g times as much as a weight of 1",
+            t->weight, relative);
+    else if (factor == 1)
         decisions_put(s, d,
                       "the task's weight multiplies the loss in the label's own unit");
-        return;
-    }
-    decisions_put(
-        s, d,
-        "the task's weight of %g is multiplied by %.3g, which makes up for the label's unit",
-        t->weight, label_rules_unit_factor(fit, k));
-    log_line(LOG_INFO, "data",
-             "task %s has the weight %.2g, which makes up for the unit of its label",
-             t->name, weight);
-    if (label_rules_needs_raw_output(t, fit_label_scale(fit, k)))
+    else
+        decisions_put(
+            s, d,
+            "the task's weight of %g is multiplied by %.3g, which makes up for the label's unit",
+            t->weight, factor);
+    if (label_rules_limit_weight(fit, k))
         log_line(
             LOG_WARN, "data",
-            "task %s: its loaded output is standardised, so its weight of %g multiplies the standardised loss, "
-            "but in a cold start the raw one; write `standardize: true` or false to choose",
-            t->name, t->weight);
+            "task %s: its weight of %g may be meant for the unscaled loss, and would then count too %s, "
+            "so it counts like a weight of 1; write `standardize: true` to get %g times that",
+            t->name, t->weight, t->weight < 1 ? "much" : "little", t->weight);
+    else if (factor != 1 && relative == t->weight)
+        log_line(LOG_INFO, "data",
+                 "task %s has the weight %.2g, which makes up for the unit of its label",
+                 t->name, weight);
 }
 
 static void record_placeholders(const struct settings *s, const struct fit *fit, size_t k)
@@ -82,32 +80,31 @@ static void record_placeholders(const struct settings *s, const struct fit *fit,
             (double)fit_limits(fit, k)->label);
 }
 
-/* The task's weighted loss at the start, where that of a balanced binary task is 1. */
+/* The task's weight in training, where 1 is a weight that suits its labels. */
 static double strength(const struct settings *s, const struct fit *fit, size_t k)
 {
-    const struct task_cfg *t = &s->tasks[k];
-    if (!is_regression(t)) return t->weight;
-    const double even = t->loss_expression.text ? 1 : FIT_EVEN_LOSS;
-    return fit_task_weight(fit, k) * label_rules_facts(fit, k)->constant_loss / even;
+    const double balanced = label_rules_balanced_factor(fit, k);
+    return balanced > 0 ? fit_task_weight(fit, k) / balanced : s->tasks[k].weight;
 }
 
 static void warn_of_balance(const struct settings *s, const struct fit *fit, size_t k)
 {
     const struct task_cfg *t = &s->tasks[k];
     const double own = strength(s, fit, k);
-    if (own == 0 || label_rules_is_usual_size(label_rules_facts(fit, k)->measured))
-        return;
+    if (own == 0 || label_rules_balanced_factor(fit, k) == 0) return;
+    /* Another weight would not help a loss that is small only because its labels are rare. */
+    const bool is_rare = !loss_outputs_label(t->loss) && t->weight >= 1;
     /* Another raw loss may be as large as this one, so each other task counts as its weight at most. */
     double other = 0;
     for (size_t i = 0; i < s->n_tasks; i++)
         if (i != k)
             other = fmax(other, fmin(strength(s, fit, i), fmax(s->tasks[i].weight, 1)));
     const bool drowns = own > DROWNS * other;
-    if (other == 0 || (!drowns && STARVES * own >= other)) return;
+    if (other == 0 || (!drowns && (is_rare || STARVES * own >= other))) return;
     log_line(
         LOG_WARN, "data",
-        "task %s: with weight %g, its loss counts %.3g times as much as that of a binary task, so %s; "
-        "with `standardize: true` and `weight: 1`, both count alike",
+        "task %s: with weight %g, its loss counts %.3g times as much as suits its labels, so %s; "
+        "write `standardize: true` and `weight: 1` to balance it",
         t->name, t->weight, own,
         drowns ? "it may drown the other tasks" : "it may learn little");
 }
@@ -116,9 +113,8 @@ void label_decisions_record(const struct settings *s, const struct fit *fit)
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
         record_placeholders(s, fit, k);
-        if (loss_entries[s->tasks[k].loss]->unit) record_weight(s, fit, k);
-        if (!is_regression(&s->tasks[k])) continue;
-        record_scale(s, fit, k);
+        if (!label_rules_apply_to(&s->tasks[k])) continue;
+        if (loss_outputs_label(s->tasks[k].loss)) record_scale(s, fit, k);
         record_weight(s, fit, k);
         warn_of_balance(s, fit, k);
     }

@@ -344,8 +344,8 @@ static const struct option task_rows[] = {
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
      .shapes = SHAPES_TRAINING,
      .help =
-         "Weight of the task's loss. For mse and huber, `standardize` says whether it "
-         "multiplies the standardised or the raw loss."},
+         "Weight of the task's loss. For an amount, `standardize` says whether it "
+         "multiplies the scaled or the raw loss."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce",
@@ -379,11 +379,11 @@ static const struct option task_rows[] = {
      FLAG(task_cfg, standardize_is_auto), .shapes = SHAPES_TRAINING, .since = "0.7.0",
      .unhashed = UNHASHED_ALWAYS,
      .help =
-         "Lets mse and huber learn large or small labels in standard units. Predictions "
-         "keep the label's unit. With true, `weight` multiplies the standardised loss, and "
-         "with false the raw loss. auto is like true, but a weight below 1 for large labels, "
-         "or above 1 for small ones, multiplies the raw loss (docs/reference/values.md#labels). "
-         "Unless it is false, tweedie is scaled as if the mean label were 1."},
+         "Scales the loss of an amount, so that it does not drown the other tasks, and lets "
+         "mse and huber learn large or small labels in standard units. Predictions keep the "
+         "label's unit. With true, `weight` multiplies the scaled loss, and with false the raw "
+         "loss. auto is like true, but also accepts a weight that was chosen for the raw loss "
+         "(docs/reference/values.md#the-weight-of-a-regression)."},
     {"list_weight", OPTION_REAL, .def = "0", .min = 0, .max = 1000,
      AT(task_cfg, list_weight), .shapes = SHAPES_MODEL, .since = "0.6.0", .unhashed = "0",
      .help =

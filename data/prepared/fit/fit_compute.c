@@ -229,32 +229,27 @@ static void warn_of_far_labels(const struct fitting *g, size_t k, const struct l
                  task, (unsigned long long)n_kept, n_kept == 1 ? " has" : "s have", (double)limit);
 }
 
-/* It is not set for a loss with a link function, or for constant labels. */
+/* It is not set for a binary task, or for constant labels. */
 static struct label_scale scale_of(const struct task_cfg *t, const struct label_summary *l)
 {
     const double weight = exact_sum_value(&l->weight);
-    if (!loss_outputs_label(t->loss) || !(weight > 0) || l->low == l->high)
+    if (!label_rules_apply_to(t) || !(weight > 0) || l->low == l->high)
         return (struct label_scale){0};
     const double mean = exact_sum_value(&l->target) / weight;
     const double variance = exact_sum_value(&l->squares) / weight - mean * mean;
     return variance > 0 ? (struct label_scale){mean, sqrt(variance)} : (struct label_scale){0};
 }
 
-/* About the loss of predicting the mean. It is at least 1, which stands for any loss without a unit. */
-static double usual_loss(const struct task_cfg *t, const struct label_summary *l)
+/* An upper bound of the targets' mean distance from their mean. Half of that distance lies on each
+ * side, so the bound is tight for a rare amount, which the standard deviation would overstate. */
+static double mean_distance(const struct task_cfg *t, const struct label_summary *l)
 {
-    return t->loss_expression.text ? 1 : fmax(1, fit_loss_of_error(t, scale_of(t, l).spread));
-}
-
-/* The unit factor of an output that cannot be standardised. A loss in squared seconds would decide
- * the shared layers alone, so it may be at most twice that of a task without a unit. */
-static double weight_cap(const struct fitting *g, const struct summary *s, size_t task)
-{
-    const struct settings *settings = g->schema->settings;
-    for (size_t k = 0; k < settings->n_tasks; k++)
-        if (k != task && settings->tasks[k].weight > 0)
-            return fmin(1, 2 / usual_loss(&settings->tasks[task], &s->labels[task]));
-    return 1;
+    const struct label_scale scale = scale_of(t, l);
+    const bool is_share = loss_has_duration(t->loss);
+    const double low = is_share ? 0 : target_of_label(t->loss, l->low, 0);
+    const double high = is_share ? 1 : target_of_label(t->loss, l->high, 0);
+    if (!label_scale_is_set(scale)) return 0;
+    return fmin(scale.spread, 2 * fmin(scale.mean - low, high - scale.mean));
 }
 
 static double effective_labels(const struct label_summary *l)
@@ -263,16 +258,16 @@ static double effective_labels(const struct label_summary *l)
     return squares > 0 ? (double)l->n * (sum / exact_sum_value(&l->weight)) * (sum / squares) : 0;
 }
 
-static void fit_unit(struct fitting *g, const struct summary *s, size_t k)
+static void fit_unit(struct fitting *g, size_t k, const struct label_summary *l)
 {
     const struct task_cfg *t = &g->schema->settings->tasks[k];
-    const struct label_scale scale = scale_of(t, &s->labels[k]);
-    g->fit->label_facts[k] = (struct label_facts){scale, fit_loss_of_error(t, scale.spread),
-                                                  s->labels[k].n_placeholders,
-                                                  effective_labels(&s->labels[k])};
-    if (!t->standardize || label_rules_is_usual_size(scale)) return;
-    if (!label_rules_needs_raw_output(t, scale)) g->fit->label_scales[k] = scale;
-    g->fit->weight_caps[k] = weight_cap(g, s, k);
+    g->fit->label_facts[k] = (struct label_facts){
+        .measured = scale_of(t, l),
+        .distance = mean_distance(t, l),
+        .labelled = t->row_weight.text ? (double)l->n / (double)dataset_rows(g->d) : g->fit->presence[k],
+        .n_placeholders = l->n_placeholders,
+        .n_effective = effective_labels(l)};
+    label_rules_decide(g->fit, k);
 }
 
 static enum status take_labels(struct fitting *g, const struct summary *s, struct error *err)
@@ -287,8 +282,8 @@ static enum status take_labels(struct fitting *g, const struct summary *s, struc
     for (size_t k = 0; k < n_tasks; k++) {
         warn_of_far_labels(g, k, &s->labels[k]);
         TRY(fit_task(g, k, &s->labels[k], err));
-        fit_unit(g, s, k);
     }
+    for (size_t k = 0; k < n_tasks; k++) fit_unit(g, k, &s->labels[k]);
     return ST_OK;
 }
 

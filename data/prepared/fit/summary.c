@@ -5,11 +5,12 @@
 
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
+#include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 5, /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 6, /* raise this when the same rows give another summary */
     LEAST_LEVELS =
         1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
@@ -155,7 +156,7 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
         exact_sum_add(&t->weight, weight, 1);
         const double target = target_of_label(settings->tasks[k].loss, y, duration);
         exact_sum_add(&t->target, weight * target, 1);
-        if (loss_grows_with_label(settings->tasks[k].loss))
+        if (label_rules_apply_to(&settings->tasks[k]))
             exact_sum_add(&t->squares, weight * target * target, 1);
     }
 }

@@ -4,14 +4,14 @@
     released_anew.py scripts           runs SCRIPTS, and compares with released/outcomes.jsonl
     released_anew.py record RELEASE    rewrites that release's lines of the file; MTPS must be its program
 
-Exit codes, tasks, rows, steps and the steps of checkpoints must be equal. Weights must agree in two digits.
-A new training need not have the old bits, so a metric may be a little worse, and any amount better.
+Exit codes, tasks, rows, steps and the steps of checkpoints must equal those of the newest release. Each metric is
+compared with the best of all releases that trained on the same rows. A new training need not have the old bits, so a
+metric may be a little worse, and any amount better.
 """
 
 import json
 import os
 import random
-import re
 import shlex
 import subprocess
 import sys
@@ -22,7 +22,8 @@ MTPS = os.environ["MTPS"]
 OUTCOMES = Path(__file__).resolve().parent / "released" / "outcomes.jsonl"
 # By how much a metric may fall, and by what share an error may grow.
 MAY_FALL = {"auc": 0.02, "recall@20": 0.02}
-MAY_GROW = {"logloss": 0.02, "rmse": 0.03}
+# The best error of an amount is often that of a release in which it drowned the other task.
+MAY_GROW = {"logloss": 0.02, "rmse": 0.05}
 
 # The options of `mtps train` behind the stored runs. Archives 2 and 3 list theirs in variants.txt.
 STORED = {
@@ -44,41 +45,44 @@ tasks:
 TRAIN = "train -c m.yaml --run-dir run"
 HOT = "train -c m.yaml --run-dir next --set 'hot_start={from: run, mode: all}'"
 DRAFT = "init --data clicks.csv --label click --quick -o draft.yaml"
-SIX, SEVEN = ["0.6.0"], ["0.7.0"]
-BOTH = SIX + SEVEN
+RELEASES = ["0.6.0", "0.7.0", "0.8.0"]
 
 
 def watch(keys):
     return f"  watch: {{{keys}}}\n"
 
 
-# A name: the releases whose outcomes hold, the end of m.yaml, and commands. Where the releases disagree,
-# that one holds which did what the file says.
+# A name: the end of m.yaml, and commands.
 SCRIPTS = {
-    "a weight that makes up for seconds": (SIX, watch("label: seconds, loss: mse, weight: 0.001"), [TRAIN]),
-    "a larger weight": (SIX, watch("label: seconds, loss: mse, weight: 0.01"), [TRAIN]),
-    "a smaller weight": (BOTH, watch("label: seconds, loss: mse, weight: 0.0001"), [TRAIN]),
-    "a weight for huber": (SIX, watch("label: seconds, loss: huber, weight: 0.1"), [TRAIN]),
+    "a weight that makes up for seconds": (watch("label: seconds, loss: mse, weight: 0.001"), [TRAIN]),
+    "a larger weight": (watch("label: seconds, loss: mse, weight: 0.01"), [TRAIN]),
+    "a smaller weight": (watch("label: seconds, loss: mse, weight: 0.0001"), [TRAIN]),
+    "a weight for huber": (watch("label: seconds, loss: huber, weight: 0.1"), [TRAIN]),
     "a weight for a formula": (
-        SIX, watch("label: seconds, loss: mse, weight: 0.02, loss_expression: abs(label - prediction)"), [TRAIN]),
-    "a weight for small labels": (BOTH, watch("label: seconds / 1000, loss: mse, weight: 1000"), [TRAIN]),
-    "labels of the usual size": (SIX, watch("label: seconds / 20, loss: mse"), [TRAIN]),
-    "no weight": (SEVEN, watch("label: 1000 * seconds, loss: mse"), [TRAIN]),
-    "a weight above 1": (SEVEN, watch("label: seconds, loss: mse, weight: 3"), [TRAIN]),
+        watch("label: seconds, loss: mse, weight: 0.02, loss_expression: abs(label - prediction)"), [TRAIN]),
+    "a weight for small labels": (watch("label: seconds / 1000, loss: mse, weight: 1000"), [TRAIN]),
+    "labels of the usual size": (watch("label: seconds / 20, loss: mse"), [TRAIN]),
+    "no weight": (watch("label: 1000 * seconds, loss: mse"), [TRAIN]),
+    "a weight above 1": (watch("label: seconds, loss: mse, weight: 3"), [TRAIN]),
+    "half the weight": (watch("label: seconds, loss: mse, weight: 0.5"), [TRAIN]),
+    "log_mse": (watch("label: seconds, loss: log_mse"), [TRAIN]),
+    "a weight for log_mse": (watch("label: seconds, loss: log_mse, weight: 0.1"), [TRAIN]),
+    "weighted_logistic": (watch("label: seconds, loss: weighted_logistic"), [TRAIN]),
+    "a weight for tweedie": (watch("label: seconds, loss: tweedie, weight: 0.2"), [TRAIN]),
     "a task that is commented out": (
-        SIX, "  share:\n    # label: is_share\n",
+        "  share:\n    # label: is_share\n",
         [f"{TRAIN} --until 50", TRAIN, "eval run -c m.yaml", "export run -o bundle", "eval bundle -c m.yaml"]),
-    "a bare task": (SEVEN, "  like:\n", [TRAIN]),
+    "a bare task": ("  like:\n", [TRAIN]),
     "periods of checkpoints": (
-        BOTH, "checkpoint: {every: 50 steps}\n",
+        "checkpoint: {every: 50 steps}\n",
         [f"{TRAIN} --until 70", TRAIN, f"{TRAIN} --set train.epochs=2", f"{TRAIN} --set tables.default.dim=8"]),
-    "the next day": (BOTH, "", [TRAIN, f"{HOT} --set data.train.files=[day2.csv]"]),
-    "the same day again": (BOTH, "", [TRAIN, HOT]),
-    "a growing log": (SEVEN, "", [TRAIN, f"{HOT} --set data.train.files=[day1.csv,day2.csv]"]),
-    "an added task": (BOTH, "", [TRAIN, f"{HOT} --set data.train.files=[day2.csv] --set tasks.like.label=like"]),
+    "the next day": ("", [TRAIN, f"{HOT} --set data.train.files=[day2.csv]"]),
+    "the same day again": ("", [TRAIN, HOT]),
+    "a growing log": ("", [TRAIN, f"{HOT} --set data.train.files=[day1.csv,day2.csv]"]),
+    "an added task": ("", [TRAIN, f"{HOT} --set data.train.files=[day2.csv] --set tasks.like.label=like"]),
     # A newer draft is another model, so it has no --run-dir, and only exit codes are compared.
     "a draft": (
-        SIX, "",
+        "",
         [DRAFT, "train -c draft.yaml", "eval runs/draft", "predict runs/draft -o a.csv", "importance runs/draft",
          "export runs/draft -o bundle", "eval bundle", "predict --bundle bundle -o b.csv",
          "verify-export runs/draft --bundle bundle", "ckpt merge runs/draft -o merged", "eval merged",
@@ -99,19 +103,6 @@ def write_logs(folder):
             lines.append(f"{time},u{user},v{video},{click:d},{like:d},{seconds:.1f}")
         (folder / f"{name}.csv").write_text("\n".join(lines) + "\n")
     (folder / "clicks.csv").write_text("".join(line.rsplit(",", 2)[0] + "\n" for line in lines))
-
-
-def weights_of(run, tasks):
-    """Release 0.7.0 logs a weight that differs from the written one, and later releases store it."""
-    config = (run / "config.yaml").read_text().split("\ntasks:\n")[1]
-    weights = dict(re.findall(r"^  (\w+):\n(?:    .*\n)*?    weight: (.*)", config, re.M))
-    if (run / "decisions.json").exists():
-        decided = json.loads((run / "decisions.json").read_text())["decisions"]
-        weights |= {task: decided[key]["value"] for task in tasks if (key := f"tasks.{task}.weight") in decided}
-    else:
-        for log in run.glob("logs/*"):
-            weights |= re.findall(r"task (\w+) has the weight (\S+),", log.read_text())
-    return {task: float(f"{float(weights[task]):.2g}") for task in tasks}
 
 
 def outcome_of(run):
@@ -148,7 +139,6 @@ def run_script(ending, commands):
             if "--run-dir" in words and outcome["exit"] in (0, 75):
                 run = folder / words[words.index("--run-dir") + 1]
                 outcome |= outcome_of(run)
-                outcome["weights"] = weights_of(run, outcome.get("tasks", []))
             outcomes.append(outcome)
     return outcomes
 
@@ -179,22 +169,30 @@ def recorded():
     return {(release, name): outcomes for release, name, outcomes in lines}
 
 
+def best_of(outcomes):
+    """The newest outcome, with the best value of each metric among the outcomes of the same work."""
+    newest = outcomes[-1]
+    rivals = [o["quality"] for o in outcomes if "quality" in o and o["rows"] == newest.get("rows")]
+    quality = {
+        name: (max if name.split()[-1] in MAY_FALL else min)(rival[name] for rival in rivals if name in rival)
+        for name in newest.get("quality", {})
+    }
+    return newest | {"quality": quality}
+
+
 def check_scripts():
     known = recorded()
-    for name, (releases, ending, commands) in SCRIPTS.items():
-        outcomes = run_script(ending, commands)
-        for release in releases:
-            for command, then, now in zip(commands, known[release, name], outcomes, strict=True):
-                yield from differences(f"{release}, {name}, mtps {command}", then, now)
+    for name, (ending, commands) in SCRIPTS.items():
+        released = (known[release, name] for release in RELEASES)
+        for command, now, *then in zip(commands, run_script(ending, commands), *released, strict=True):
+            yield from differences(f"{name}, mtps {command}", best_of(then), now)
 
 
 def record(release):
     if release not in subprocess.check_output([MTPS, "version"], text=True).splitlines()[0]:
         sys.exit(f"MTPS is not release {release}")
     known = {key: outcomes for key, outcomes in recorded().items() if key[0] != release}
-    for name, (releases, ending, commands) in SCRIPTS.items():
-        if release in releases:
-            known[release, name] = run_script(ending, commands)
+    known |= {(release, name): run_script(*script) for name, script in SCRIPTS.items()}
     OUTCOMES.write_text("".join(json.dumps([*key, known[key]]) + "\n" for key in sorted(known)))
     return []
 

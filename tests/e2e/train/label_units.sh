@@ -82,7 +82,7 @@ same_bytes "  keeps the scores without labels" first.csv <(scores run)
 
 train raw tasks.y.standardize=false
 check "  warns of its raw loss" grep -q 'task y: .*may drown the other tasks' "$err"
-holds "  which drowns the click" "$(figure raw click.auc) < $(figure alone click.auc) - 0.05"
+train run tasks.y.weight=0.5 && learns run && spares_click run
 hot run raw && learns run
 
 # The unit changes in the files, where no key shows it.

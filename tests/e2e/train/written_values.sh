@@ -35,19 +35,21 @@ warnings() { grep -cE -e "$1" "$err" || true; }
 # ---- weights ----
 
 # Half of a batch has the id a, with an error of 20. One step of SGD so moves its prediction by 2 w, where w is the
-# weight of the raw loss. A standardised output moves 400 times as far.
+# weight of the raw loss. A standardised output moves 400 times as far. With the weight `even`, the amount has the
+# gradients of the click, which is 1 in 214 of the 640 rows.
+even='sqrt(214*426)/640/(2*400)'
 while read -r standardize weight used gain warning; do
     train train.max_steps=1 "tasks.y.standardize=$standardize" "tasks.y.weight=$weight"
-    same "  warns of: $warning" "$warning" "$(grep -oE 'drown|little' "$err" || echo nothing)"
+    same "  warns of: $warning" "$warning" "$(grep -oE 'drown|little|like a weight of 1' "$err" || echo nothing)"
     near "  trains with the weight $used" "$(score_of_a) - 100" "2 * $gain * $used"
     near "  and records it" "$(jq '.decisions["tasks.y.weight"].value' run/decisions.json)" "$used"
 done <<CASES
-null 1 0.25/400 400 nothing
-null 3 3*0.25/400 400 nothing
-null 0.1 0.1 1 drown
-null 0.01 0.01 1 nothing
+null 1 $even 400 nothing
+null 3 3*$even 400 nothing
+null 0.1 $even 400 like a weight of 1
 null 0.0001 0.0001 400 nothing
-true 0.1 0.1*0.25/400 400 nothing
+true 0.1 0.1*$even 400 nothing
+false 0.01 0.01 1 nothing
 false 1 1 1 drown
 CASES
 train tasks.y.standardize=true tasks.y.weight=0.00001
@@ -59,9 +61,8 @@ expect_exit 75 "a stopped run" "${light[@]}" --until 3
 expect_error 78 'standardize: auto .* true' "  refuses another meaning of its weight" "${light[@]}" --set tasks.y.standardize=true
 expect_exit 0 "  and resumes" "${light[@]}"
 same "  with its weight" "$(digest run)" "$(digest parts)"
-train tasks.y.weight=0.5 train.max_steps=1 'hot_start={from: weighted, mode: all}'
-same "  warns that its output is standardised" 1 "$(warnings 'task y: its loaded output is standardised')"
-near "  and halves that loss" "$(score_of_a) - 100.5" "19.5 * 0.025 / 2"
+train tasks.y.weight=0.5 tasks.y.standardize=true train.max_steps=1 'hot_start={from: weighted, mode: all}'
+near "  halves the scaled loss" "$(score_of_a) - 100.5" "19.5 * 0.1 * 400 * $even / 2"
 for step in 2 3; do
     expect_exit 75 "a run of 0.7.0 resumes" "$MTPS" train m.yaml --run-dir weighted --set tasks.y.weight=0.5 --until $step
     near "  with the weight that it began with" "$(score_of_a weighted) - 100" "20 * (1 - 0.975 ^ $step)"

@@ -464,7 +464,7 @@ static enum status compare_task(struct comparing *g, size_t k)
                                    same_string(key, "standardize"));
     if (t->other_output && fit_labels(g->fit, k) != FIT_LABELS_GIVEN)
         return no_labels(g, k, key ? key : label);
-    if (!t->other_output && loss_outputs_label(now->loss)) carry_scale(g, k, t);
+    if (!t->other_output && label_rules_apply_to(now)) carry_scale(g, k, t);
     if (key)
         say(g, &t->note, "restarted", true, "`%s` changed", key);
     else if (out_of_reach)
