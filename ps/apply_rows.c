@@ -2,6 +2,7 @@
  * some dozens, so that their cache misses overlap and the optimiser runs one loop for all. */
 #include <string.h>
 
+#include "common/math/tiny.h"
 #include "ps/server_impl.h"
 
 enum { ROWS_AHEAD = 3 };   /* between the prefetch of a wide row and its update */
@@ -179,7 +180,7 @@ static void learn_row(const struct update *u, struct row *r, const float *grad,
     if (u->rate.kind != RATE_FROZEN) optim_row(&step, info->dim, grad, w, state);
     if (u->rate.kind == RATE_SCALED)
         for (size_t j = 0; j < info->dim; j++)
-            w[j] = h->before[j] + u->rate.x * (w[j] - h->before[j]);
+            w[j] = tiny_flush(h->before[j] + u->rate.x * (w[j] - h->before[j]));
     table_changed(u->table, r, w);
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
+#include "common/math/tiny.h"
 #include "common/net/key_order.h"
 #include "ps/server_impl.h"
 
@@ -71,10 +72,9 @@ static enum status handle_dense_put(struct server *s, struct wire_reader *r,
                          "received %zu dense parameters with %zu optimiser state arrays, but this "
                          "server has %zu and %zu",
                          d.n, d.n_slots, s->n_dense, s->n_slots);
-    memcpy(s->params, d.params, d.n * sizeof *s->params);
+    tiny_flush_values(d.n, d.params, s->params);
     if (d.n_slots == 0) server_fresh_slots(s);
-    for (size_t i = 0; i < d.n_slots; i++)
-        memcpy(s->slots[i], d.slots[i], d.n * sizeof *s->slots[i]);
+    for (size_t i = 0; i < d.n_slots; i++) tiny_flush_states(d.n, d.slots[i], s->slots[i]);
     TRY(set_decay(s, d.decay, err));
     s->step = d.step;
     s->updates = d.updates;

@@ -10,6 +10,7 @@
 #include "common/math/optim_convert.h"
 #include "common/math/perturb.h"
 #include "common/base/smaller.h"
+#include "common/math/tiny.h"
 #include "common/store/ckpt/ckpt.h"
 #include "ps/server_impl.h"
 
@@ -23,7 +24,8 @@ struct sink {
     const struct wire_load *how; /* NULL: as it is */
     struct rng noise;
     float *row;                 /* [dim] a row on its way */
-    float *slot;                /* [saved->dim] a converted slot; it follows `row` */
+    float *flushed;             /* [dim] its weights without tiny values; they follow `row` */
+    float *slot;                /* [saved->dim] a converted slot; it follows `flushed` */
     atomic_uint_fast64_t *rows; /* of all shards so far */
 };
 
@@ -158,7 +160,12 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
                            size_t i, struct row *older, struct error *err)
 {
     struct table *table = sink->into;
+    const struct server_table *info = &sink->server->tables[sink->table];
     const float *weights = make_weights(sink, table, rows, i);
+    if (!info->is_given) {
+        tiny_flush_values(info->dim, weights, sink->flushed);
+        weights = sink->flushed;
+    }
     struct row *r = older;
     if (!older) TRY(table_insert(table, rows->keys[i], weights, &r, err));
     TRY(table_set_usage(table, r, (struct row_usage){rows->last_step[i], rows->count[i]}, err));
@@ -169,6 +176,7 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
     }
     if (!sink->how || sink->how->keep_state) fill_state(sink, rows, i, state);
     if (sink->how && sink->how->anchors) anchor(sink, w, state);
+    tiny_flush_states(info->layout.floats, state, state);
     return ST_OK;
 }
 
@@ -314,9 +322,10 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     sink->noise = rng_named(s->spec.seed, RNG_HOT_NOISE, s->tables[sink->table].name);
     TRY(reserve(sink, ckpt_table_rows(c, from), err));
     const size_t dim = s->tables[sink->table].dim;
-    sink->row = mem_array(dim + sink->saved->dim, sizeof *sink->row);
+    sink->row = mem_array(2 * dim + sink->saved->dim, sizeof *sink->row);
     if (!sink->row) return mem_error(err, "a row", dim * sizeof(float));
-    sink->slot = sink->row + dim;
+    sink->flushed = sink->row + dim;
+    sink->slot = sink->flushed + dim;
     /* Rules for rows look at their newest version alone. */
     const struct ckpt_replay replay = {sink_rows, drop_rows, change_rows, sink};
     enum status st =

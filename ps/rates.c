@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/kinds/optimizer.h"
 #include "common/math/fmath.h"
+#include "common/math/tiny.h"
 #include "ps/server_impl.h"
 
 enum status rates_set(struct server *s, const struct wire_rates *r, struct error *err)
@@ -81,7 +82,7 @@ void rates_after(struct server *s, size_t first, size_t n, const struct rates_bl
         float *w = &s->params[first + i];
         if (rate.kind == RATE_PLAIN) continue;
         if (rate.kind == RATE_SCALED) {
-            *w = b->params[i] + rate.x * (*w - b->params[i]);
+            *w = tiny_flush(b->params[i] + rate.x * (*w - b->params[i]));
             continue;
         }
         *w = rate.kind == RATE_SET ? rate.x : b->params[i];

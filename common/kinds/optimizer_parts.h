@@ -5,6 +5,7 @@
 #include "common/base/compiler.h"
 #include "common/config/table/option_rows.h"
 #include "common/kinds/optimizer.h"
+#include "common/math/tiny.h"
 
 #define LR(default)                                                                      \
     {                                                                                    \
@@ -32,7 +33,8 @@
     }
 
 /* Defines update() and update_rows() for each instruction set, from an ALWAYS_INLINE function with
- * the parameters of update(). That function must give the same bits in a vector and in its tail.
+ * the parameters of update(). That function must give the same bits in a vector and in its tail,
+ * and must flush the gradient, the weight and any state that can shrink (common/math/tiny.h).
  * The usual narrow widths are constants, so that a row costs no loop of its own. The entry points
  * to plain functions, so that the loader need not choose a clone to relocate data. */
 #define OPTIMIZER_KERNELS(loop)                                                          \

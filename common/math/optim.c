@@ -5,6 +5,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/fmath.h"
+#include "common/math/tiny.h"
 
 struct optim_layout optim_layout(enum optimizer_kind kind, size_t dim)
 {
@@ -21,13 +22,16 @@ struct optim_layout optim_layout(enum optimizer_kind kind, size_t dim)
 
 float optim_initial_state(const struct optimizer_cfg *cfg)
 {
-    return optimizer_entry(cfg)->has_accumulator ? (float)cfg->initial_accumulator : 0.0f;
+    return optimizer_entry(cfg)->has_accumulator ? tiny_flush_state((float)cfg->initial_accumulator) : 0.0f;
 }
 
 struct optim optim_make(const struct optimizer_cfg *cfg, double lr, uint64_t t)
 {
     const double k = optimizer_batches(cfg), shrink = lr * cfg->weight_decay;
     struct optim o = {.kind = cfg->kind, .lr = (float)lr, .eps = (float)cfg->eps, .batches = (float)k};
+    /* With eps 0, a flushed gradient and its state would give 0 / 0. This is too little to change
+     * the root of any state that is kept. */
+    o.eps = fmaxf(o.eps, TINY_VALUE * TINY_VALUE);
     o.shrink = (float)(k == 1 ? shrink : 1 - optimizer_compound(1 - shrink, k));
     if (optimizer_entry(cfg)->prepare) optimizer_entry(cfg)->prepare(&o, cfg, lr, t);
     return o;

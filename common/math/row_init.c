@@ -4,6 +4,7 @@
 
 #include "common/base/bfloat16.h"
 #include "common/math/fmath.h"
+#include "common/math/tiny.h"
 
 enum { PIECE = 256 }; /* values */
 
@@ -21,13 +22,13 @@ static void draw(const struct init_cfg *init, const struct rng *rng, const struc
     size_t n = p->n;
     rng_uniforms(rng, n, p->key, p->column, u);
     if (init->kind == INIT_UNIFORM) {
-        for (size_t i = 0; i < n; i++) w[i] = (float)(scale * (2.0 * u[i] - 1.0));
+        for (size_t i = 0; i < n; i++) w[i] = tiny_flush((float)(scale * (2.0 * u[i] - 1.0)));
         return;
     }
     /* Half a unit up keeps the argument inside (0, 1). */
     for (size_t i = 0; i < n; i++) u[i] += 0x1p-54;
     fmath_normal_quantiles(n, u, x);
-    for (size_t i = 0; i < n; i++) w[i] = (float)(scale * x[i]);
+    for (size_t i = 0; i < n; i++) w[i] = tiny_flush((float)(scale * x[i]));
 }
 
 VECTOR_CLONES
@@ -59,7 +60,7 @@ void row_init_many(const struct init_cfg *init, const struct rng *rng, size_t n,
     if (init->kind == INIT_UNIFORM || init->kind == INIT_NORMAL) {
         draw_rows(init, rng, n, keys, dim, w);
     } else {
-        float value = init->kind == INIT_CONSTANT ? (float)init->scale : 0.0f;
+        float value = init->kind == INIT_CONSTANT ? tiny_flush((float)init->scale) : 0.0f;
         for (size_t i = 0; i < n * dim; i++) w[i] = value;
     }
     if (init->dtype == ROWS_BF16) bfloat16_round(n * dim, w);

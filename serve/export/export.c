@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/config/presets/presets.h"
+#include "common/math/tiny.h"
 #include "data/feature/fit.h"
 #include "data/feature/schema_index.h"
 #include "common/config/tree/flow.h"
@@ -432,6 +433,10 @@ static enum status write_file(struct export *e, const char *path, struct stored_
     if (e->counters.n) c.counters_until = &e->counters.states.until;
     c.dense.state = ckpt_state(e->ckpt, &c.dense.n_state);
     TRY(ckpt_read_dense(e->ckpt, &c.dense.tensors, &c.dense.n_tensors, err));
+    for (size_t i = 0; i < c.dense.n_tensors; i++) {
+        const struct named_array *t = &c.dense.tensors[i];
+        if (t->type == DTYPE_F32) tiny_flush_values(t->rows * (t->cols ? t->cols : 1), t->data, t->data);
+    }
     return export_write_bundle(e, c, path, out, err);
 }
 

@@ -12,6 +12,7 @@
 #include "common/base/containers/key_sort.h"
 #include "common/base/partition.h"
 #include "common/base/row_filter.h"
+#include "common/math/tiny.h"
 #include "common/store/ckpt/ckpt.h"
 #include "serve/export/newer_vectors.h"
 #include "serve/infer/lookup.h"
@@ -35,6 +36,7 @@ struct table_writer {
     const struct export *e;
     struct table_output *out; /* NULL: rows are only counted */
     const char *name;
+    bool is_given; /* its rows are vectors from a file, which are written as they are */
     struct row_filter filter;
     uint64_t frequent_count; /* the least of a frequent row; 0: there are none */
     size_t dim, width;     /* floats, bytes of a row that is written */
@@ -211,7 +213,9 @@ static enum status add_item(struct table_writer *t, uint64_t key, const float *r
 {
     if (t->n_items && partition_bucket(key) != partition_bucket(t->items[0].key)) TRY(end_bucket(t, err));
     if (!make_room(t)) return no_memory(t, err);
-    if (row) memcpy(t->rows + t->n_items * t->dim, row, t->dim * sizeof(float));
+    float *to = t->rows + t->n_items * t->dim;
+    if (row && t->is_given) memcpy(to, row, t->dim * sizeof *to);
+    else if (row) tiny_flush_values(t->dim, row, to);
     t->items[t->n_items] = (struct item){hash_mix(key), key, t->n_items, !row, count >= t->frequent_count};
     t->n_items++;
     return ST_OK;
@@ -308,10 +312,11 @@ static enum status go_over_table(const struct export *e, size_t i, struct table_
     t->e = e;
     t->out = out;
     t->name = e->shape.name[i];
+    t->is_given = e->kinds->is_given[i];
     t->dim = e->shape.dim[i];
     t->newer = &e->newer_vectors[i];
     /* The base may have other vectors than its checkpoint. */
-    t->reads_changes = e->since && !e->kinds->is_given[i];
+    t->reads_changes = e->since && !t->is_given;
     t->filter = export_filter(e, i);
     t->frequent_count = out ? e->frequent_count[i] : 0;
     t->width = t->dim * section_type_bytes(e->spec->rows);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/math/tiny.h"
 #include "model/assemble/tables.h"
 #include "serve/infer/embeddings.h"
 
@@ -103,6 +104,16 @@ static void request_rows(struct embeddings *e, const bool *is_small)
     }
 }
 
+/* Older releases have stored tiny values. Their files may be mapped, so the rows are copied. */
+static void flush_rows(size_t n, size_t dim, const float **at, float *room)
+{
+    if (!tiny_in_rows(n, dim, at)) return;
+    for (size_t j = 0; j < n; j++, room += dim) {
+        tiny_flush_values(dim, at[j], room);
+        at[j] = room;
+    }
+}
+
 static void point_at_rows(struct embeddings *e, const struct lookup_request *r,
                           const struct wanted_rows *w)
 {
@@ -111,9 +122,12 @@ static void point_at_rows(struct embeddings *e, const struct lookup_request *r,
     float *room = e->rows[w->table] + w->slot * dim;
     for (size_t j = 0; j < r->n; j++)
         at[j] = lookup_row(r->table, r->keys[j], r->place[j], room + j * dim);
+    if (!e->model->kinds->is_given[w->table]) {
+        flush_rows(r->n, dim, at, room);
+        return;
+    }
     const struct chunk_ids *ids = &e->chunk->ids[w->id];
-    if (!ids->has_sent || !e->model->kinds->is_given[w->table]) return;
-    for (size_t j = 0; j < r->n; j++)
+    for (size_t j = 0; ids->has_sent && j < r->n; j++)
         if (ids->is_sent[j]) at[j] = ids->sent + j * dim;
 }
 
@@ -133,13 +147,13 @@ static bool is_projected(const struct wanted_rows *w)
     return w->slot == SIZE_MAX;
 }
 
-/* Room for projected rows of ids that are not there. */
+/* Room for projected rows of ids that are not there, and for flushed copies. */
 static bool grow_born(struct embeddings *e)
 {
     size_t n = 0, width = e->model->tables.projected_width;
     for (size_t k = 0; k < e->n_requests; k++)
         for (size_t j = 0; is_projected(&e->wanted[k]) && j < e->requests[k].n; j++)
-            n += is_born(e->model, &e->requests[k], j);
+            n += e->model->tables.had_tiny_weights || is_born(e->model, &e->requests[k], j);
     return ARRAY_RESERVE(e->born, e->max_born, n * width);
 }
 
@@ -163,8 +177,12 @@ static void point_at_projected(struct embeddings *e, const struct lookup_request
     for (size_t j = 0; j < r->n; j++) {
         ids->projected[j] = r->place[j] != SIZE_MAX ? rows + r->place[j] * width
                                                     : m->tables.missing[feature];
-        if (!is_born(m, r, j)) continue;
-        project_initial_row(e, feature, r->table, r->keys[j], *born);
+        if (is_born(m, r, j))
+            project_initial_row(e, feature, r->table, r->keys[j], *born);
+        else if (m->tables.had_tiny_weights)
+            tiny_flush_values(width, ids->projected[j], *born);
+        else
+            continue;
         ids->projected[j] = *born;
         *born += width;
     }

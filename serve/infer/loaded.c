@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/os/address.h"
+#include "common/math/tiny.h"
 #include "data/feature/feature.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
@@ -196,6 +197,10 @@ enum status loaded_params(struct mtps_model *m, float **out, struct error *err)
     float *flat = *out = mem_zeroed(model_n_params(m->model), sizeof *flat);
     if (!flat) return mem_error(err, "parameters", model_n_params(m->model) * sizeof *flat);
     for (size_t i = 0; i < n; i++) place_tensor(&t[i], from[i]->data, flat);
+    if (tiny_in_rows(1, model_n_params(m->model), (const float *const *)out)) {
+        m->tables.had_tiny_weights = true;
+        tiny_flush_values(model_n_params(m->model), flat, flat);
+    }
     return ST_OK;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/parallel.h"
+#include "common/math/tiny.h"
 #include "model/assemble/tables.h"
 #include "serve/infer/loaded_impl.h"
 
@@ -99,6 +100,7 @@ void loaded_project(const struct mtps_model *m, size_t feature, const float *row
 {
     assert(m->kinds->deep[feature]);
     infer_project(m->infer, m->kinds->deep_input[feature], row, out);
+    tiny_flush_values(infer_projected_width(m->infer), out, out);
 }
 
 static enum status project_missing(struct mtps_model *m, size_t feature,

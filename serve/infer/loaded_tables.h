@@ -19,6 +19,9 @@ struct loaded_tables {
         *missing; /* [n_features] the same of a missing value's initial row, which is
                                 wanted often */
     uint64_t missing_key;
+    /* The network of an older release had tiny weights (common/math/tiny.h). Rows that it has
+     * projected then have tiny values too, and scoring reads flushed copies of them. */
+    bool had_tiny_weights;
 };
 
 /* Fills m->tables, once the model's network and its base are open. check: look into the rows, too. */

@@ -14,9 +14,9 @@ ALWAYS_INLINE void adagrad(const struct optim *o, size_t n, const float *restric
 {
     const struct optim c = *o;
     for (size_t i = 0; i < n; i++) {
-        float sum = c.batches * g[i];
+        float sum = tiny_flush(c.batches * g[i]);
         a[i] += sum * sum;
-        w[i] -= c.lr * sum / (sqrtf(a[i]) + c.eps);
+        w[i] = tiny_flush(w[i] - c.lr * sum / (sqrtf(a[i]) + c.eps));
     }
 }
 

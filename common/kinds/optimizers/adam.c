@@ -30,9 +30,10 @@ ALWAYS_INLINE void adam(const struct optim *o, size_t n, const float *restrict g
 {
     const struct optim c = *o;
     for (size_t i = 0; i < n; i++) {
-        m[i] = c.beta1 * m[i] + c.one_minus_beta1 * g[i];
-        v[i] = c.beta2 * v[i] + c.one_minus_beta2 * (g[i] * g[i]);
-        w[i] -= c.lr * m[i] / (sqrtf(v[i]) * c.root_scale + c.eps);
+        const float x = tiny_flush(g[i]);
+        m[i] = tiny_flush(c.beta1 * m[i] + c.one_minus_beta1 * x);
+        v[i] = tiny_flush_state(c.beta2 * v[i] + c.one_minus_beta2 * (x * x));
+        w[i] = tiny_flush(w[i] - c.lr * m[i] / (sqrtf(v[i]) * c.root_scale + c.eps));
     }
 }
 

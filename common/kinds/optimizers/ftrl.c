@@ -39,15 +39,15 @@ ALWAYS_INLINE void ftrl(const struct optim *o, size_t n, const float *restrict g
 {
     const struct optim c = *o;
     for (size_t i = 0; i < n; i++) {
-        float before = sqrtf(a[i]), sum = c.batches * g[i];
+        float before = sqrtf(a[i]), sum = tiny_flush(c.batches * g[i]);
         bool fresh = (a[i] == 0.0f) & (z[i] == 0.0f);
         a[i] += sum * sum;
         float root = sqrtf(a[i]);
         float stand = fresh ? -c.beta * w[i] : z[i];
-        z[i] = stand + (c.lr * sum - (root - before) * w[i]);
+        z[i] = tiny_flush_state(stand + (c.lr * sum - (root - before) * w[i]));
         float excess = fabsf(z[i]) - c.l1;
         excess = excess > 0.0f ? excess : 0.0f;
-        w[i] = -copysignf(excess, z[i]) / (c.beta + root + c.l2);
+        w[i] = tiny_flush(-copysignf(excess, z[i]) / (c.beta + root + c.l2));
     }
 }
 

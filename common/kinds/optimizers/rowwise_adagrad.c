@@ -16,11 +16,15 @@ ALWAYS_INLINE float mean_square(size_t n, const float *g)
     typedef float v8 LOOSE_VECTOR_OF(32);
     v8 sums = {0};
     size_t whole = n / 8 * 8;
-    for (size_t i = 0; i < whole; i += 8)
-        sums += *(const v8 *)(g + i) * *(const v8 *)(g + i);
+    for (size_t i = 0; i < whole; i += 8) {
+        float x[8];
+#pragma GCC unroll 1 /* a loop becomes one vector instruction; unrolled it does not */
+        for (size_t j = 0; j < 8; j++) x[j] = tiny_flush(g[i + j]);
+        sums += *(const v8 *)x * *(const v8 *)x;
+    }
     float s[8];
     memcpy(s, &sums, sizeof s);
-    for (size_t i = whole; i < n; i++) s[i - whole] += g[i] * g[i];
+    for (size_t i = whole; i < n; i++) s[i - whole] += tiny_flush(g[i]) * tiny_flush(g[i]);
     for (size_t half = 4; half; half /= 2)
         for (size_t i = 0; i < half; i++) s[i] += s[i + half];
     return s[0] / (float)n;
@@ -30,9 +34,9 @@ ALWAYS_INLINE void rowwise_adagrad(const struct optim *o, size_t n,
                                    const float *restrict g, float *restrict w, float *a,
                                    UNUSED const float *second)
 {
-    *a += o->batches * o->batches * mean_square(n, g);
+    *a = tiny_flush_state(*a + o->batches * o->batches * mean_square(n, g));
     const float lr = o->batches * o->lr / (sqrtf(*a) + o->eps);
-    for (size_t i = 0; i < n; i++) w[i] -= lr * g[i];
+    for (size_t i = 0; i < n; i++) w[i] = tiny_flush(w[i] - lr * tiny_flush(g[i]));
 }
 
 OPTIMIZER_KERNELS(rowwise_adagrad)

@@ -1,4 +1,6 @@
 /* What every loss, optimiser and metric must satisfy. The tests walk the tables. */
+#include <fenv.h>
+#include <float.h>
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -181,6 +183,79 @@ static void test_updates(UNUSED void **state)
         }
 }
 
+enum shrinking { BY_WEIGHT_DECAY, BY_L2, BY_FADING_GRADIENTS, N_SHRINKINGS };
+
+static void shrink(const struct optim *o, enum shrinking by, size_t dim, float gradient,
+                   struct row *r)
+{
+    float g[WIDEST], mask[WIDEST];
+    for (size_t i = 0; i < dim; i++) {
+        g[i] = gradient;
+        mask[i] = 1;
+    }
+    if (by == BY_L2) optim_add_l2(1, dim, g, r->v, g);
+    if (by == BY_WEIGHT_DECAY)
+        optim_dense(o, dim, g, r->v, (float *[]){r->v + dim, r->v + 2 * dim}, mask);
+    else
+        optim_rows(o, 1, dim, g, (float *[]){r->v});
+}
+
+/* The processor's flag of underflow shows subnormal products and squares, which are never stored. */
+static void check_shrinking(const struct optimizer_cfg *cfg, enum shrinking by,
+                            size_t dim)
+{
+    enum { LONG_RUN = 2500 };
+    struct row r = fresh_row(cfg, dim);
+    size_t bad = 0, underflows = 0;
+    double gradient = 1;
+    for (uint64_t t = 1; t <= LONG_RUN; t++) {
+        const struct optim o = optim_make(cfg, cfg->lr, t);
+        gradient *= by == BY_FADING_GRADIENTS && gradient > (double)FLT_MIN ? 0.9 : 0;
+        const volatile float g = t == 1 ? 1 : (float)gradient;
+        feclearexcept(FE_UNDERFLOW);
+        shrink(&o, by, dim, g, &r);
+        underflows += fetestexcept(FE_UNDERFLOW) != 0;
+        for (size_t i = 0; i < COUNT(r.v); i++) bad += r.v[i] != 0 && !isnormal(r.v[i]);
+    }
+    if (bad || underflows)
+        fail_msg(
+            "%s, case %d, %zu wide: %zu values are not normal, and %zu steps underflow",
+            optimizer_names[cfg->kind], (int)by, dim, bad, underflows);
+}
+
+/* No step of a long run computes with subnormal numbers, which are slow on many processors. */
+static void test_long_runs(UNUSED void **state)
+{
+    static const size_t dims[] = {1, 8, WIDEST};
+    for (size_t kind = 0; optimizer_entries[kind]; kind++)
+        for (enum shrinking by = 0; by < N_SHRINKINGS; by++)
+            for (size_t d = 0; d < COUNT(dims); d++) {
+                struct optimizer_cfg cfg = default_optimizer(kind);
+                cfg.lr = 0.1;
+                cfg.weight_decay = 1;
+                cfg.beta1 = 0.7;
+                cfg.beta2 = 0.9;
+                check_shrinking(&cfg, by, dims[d]);
+                cfg.eps = cfg.initial_accumulator = 0;
+                check_shrinking(&cfg, by, dims[d]);
+            }
+}
+
+/* A gradient far below any usual eps is still learnt, and one of 0 leaves the weight without eps. */
+static void test_small_gradients(UNUSED void **state)
+{
+    for (size_t kind = 0; optimizer_entries[kind]; kind++) {
+        struct optimizer_cfg cfg = default_optimizer(kind);
+        cfg.eps = cfg.initial_accumulator = 0;
+        const struct optim o = optim_make(&cfg, cfg.lr, 1);
+        float w = 0, slots[OPTIM_MAX_SLOTS] = {0};
+        optim_row(&o, 1, &(float){0}, &w, slots);
+        assert_true(w == 0);
+        optim_row(&o, 1, &(float){1e-12F}, &w, slots);
+        assert_true(w < 0 && isfinite(w));
+    }
+}
+
 /* A hot start converts a state to the one that larger gradients would have given. */
 static void test_conversions(UNUSED void **state)
 {
@@ -286,6 +361,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_numbers),     cmocka_unit_test(test_gradients),
         cmocka_unit_test(test_tweedie),     cmocka_unit_test(test_updates),
+        cmocka_unit_test(test_long_runs),   cmocka_unit_test(test_small_gradients),
         cmocka_unit_test(test_conversions), cmocka_unit_test(test_metrics),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
