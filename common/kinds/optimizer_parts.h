@@ -32,6 +32,9 @@
                                              "subtracts lr * weight_decay * weight."     \
     }
 
+/* Before a loop over a row. Unrolled for a narrow width, it would not become vector code. */
+#define AS_VECTORS _Pragma("GCC unroll 1")
+
 /* Defines update() and update_rows() for each instruction set, from an ALWAYS_INLINE function with
  * the parameters of update(). That function must give the same bits in a vector and in its tail,
  * and must flush the gradient, the weight and any state that can shrink (common/math/tiny.h).

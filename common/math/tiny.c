@@ -1,5 +1,8 @@
 #include "common/math/tiny.h"
 
+#include <stdint.h>
+#include <string.h>
+
 #include "common/math/vec_impl.h"
 
 VECTOR_CLONES void tiny_flush_values(size_t n, const float *x, float *y)
@@ -14,20 +17,24 @@ VECTOR_CLONES void tiny_flush_states(size_t n, const float *x, float *y)
     for (size_t i = 0; i < n; i++) y[i] = tiny_flush_state(x[i]);
 }
 
-/* Scoring asks this of every row that it reads. So the lanes of a vector are joined only once, after
- * the last row. */
+/* Scoring asks this of every row that it reads, so the lanes of a vector are joined only after the
+ * last row. A shift compares, because it becomes vector code at any width. */
 VECTOR_CLONES bool tiny_in_rows(size_t n, size_t dim, const float *const *rows)
 {
     enum { LANES = 8 };
+    typedef int32_t lanes LOOSE_VECTOR_OF(LANES * sizeof(int32_t));
     const size_t whole = dim / LANES * LANES;
-    uint32_t found[LANES] = {0}, any = 0;
+    int32_t least;
+    memcpy(&least, &(float){TINY_VALUE}, sizeof least);
+    lanes found = {0};
     for (size_t at = 0; at < whole; at += LANES)
-        for (size_t i = 0; i < n; i++)
-#pragma GCC unroll 1 /* a loop becomes one vector instruction; unrolled it does not */
-            for (size_t j = 0; j < LANES; j++)
-                found[j] |= tiny_bits(rows[i][at + j], TINY_VALUE);
-    for (size_t at = whole; at < dim; at++)
-        for (size_t i = 0; i < n; i++) any |= tiny_bits(rows[i][at], TINY_VALUE);
+        for (size_t i = 0; i < n; i++) {
+            const lanes size = *(const lanes *)(rows[i] + at) & INT32_MAX;
+            found |= size & ((size - least) >> 31);
+        }
+    int32_t any = 0;
     for (size_t j = 0; j < LANES; j++) any |= found[j];
+    for (size_t at = whole; at < dim; at++)
+        for (size_t i = 0; i < n; i++) any |= tiny_flush(rows[i][at]) != rows[i][at];
     return any != 0;
 }

@@ -21,21 +21,14 @@
  * the square of every gradient that is kept. */
 #define TINY_STATE (TINY_VALUE * TINY_VALUE * 0x1p-20F)
 
-/* The bits of |x| if that is below the limit, else 0. */
-ALWAYS_INLINE uint32_t tiny_bits(float x, float limit)
-{
-    int32_t size, least;
-    memcpy(&size, &x, sizeof size);
-    memcpy(&least, &limit, sizeof least);
-    size &= INT32_MAX;
-    return size < least ? (uint32_t)size : 0;
-}
-
+/* It masks bits, because with a choice between floats a compiler may square x before it chooses. */
 ALWAYS_INLINE float tiny_flush_below(float x, float limit)
 {
-    uint32_t bits;
+    int32_t bits, least;
     memcpy(&bits, &x, sizeof bits);
-    bits ^= tiny_bits(x, limit);
+    memcpy(&least, &limit, sizeof least);
+    const int32_t size = bits & INT32_MAX;
+    bits ^= size & -(int32_t)(size < least);
     memcpy(&x, &bits, sizeof x);
     return x;
 }

@@ -1,7 +1,9 @@
 #include "model/layers/layers.h"
 
+#include <math.h>
 #include <string.h>
 
+#include "common/math/tiny.h"
 #include "common/math/vec.h"
 
 /* ---- product ---- */
@@ -38,6 +40,18 @@ void layers_product(enum product kind, size_t rows, size_t in, size_t out, const
     layers_dense_forward(&d, kind, false, y, ldy);
 }
 
+/* Whether the layer as a whole is on its way to 0, judged by some weights along its diagonal. */
+static bool has_decayed(const struct matrix *w, const float *params)
+{
+    enum { SAMPLES = 16 };
+    static const float SMALL = 0x1p-12F;
+    for (size_t s = 0; s < SAMPLES; s++) {
+        const size_t i = s * w->in / SAMPLES, j = s * w->out / SAMPLES;
+        if (fabsf(params[w->w + (w->rows ? w->rows[i] : i) * w->ldw + j]) >= SMALL) return false;
+    }
+    return true;
+}
+
 void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g)
 {
     const struct gemm dx = {.m = d->rows, .a = {g->dy, g->ldy, false},
@@ -51,6 +65,10 @@ void layers_dense_backward(const struct layers_dense *d, const struct layers_gra
     } else {
         matrix_backward(&d->w, d->params, dx, narrow);
     }
+    /* A few such layers in a row would make the gradient subnormal. Others are spared this pass. */
+    if (g->dx16 != NULL || d->w.in == 0 || d->w.out == 0 || !has_decayed(&d->w, d->params)) return;
+    for (size_t r = 0; r < d->rows; r++)
+        tiny_flush_values(d->w.in, g->dx + r * g->lddx, g->dx + r * g->lddx);
 }
 
 /* ---- activation ---- */

@@ -13,6 +13,7 @@ ALWAYS_INLINE void adagrad(const struct optim *o, size_t n, const float *restric
                            UNUSED const float *second)
 {
     const struct optim c = *o;
+    AS_VECTORS
     for (size_t i = 0; i < n; i++) {
         float sum = tiny_flush(c.batches * g[i]);
         a[i] += sum * sum;

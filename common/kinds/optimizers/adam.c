@@ -29,6 +29,7 @@ ALWAYS_INLINE void adam(const struct optim *o, size_t n, const float *restrict g
                         float *restrict w, float *restrict m, float *restrict v)
 {
     const struct optim c = *o;
+    AS_VECTORS
     for (size_t i = 0; i < n; i++) {
         const float x = tiny_flush(g[i]);
         m[i] = tiny_flush(c.beta1 * m[i] + c.one_minus_beta1 * x);

@@ -38,6 +38,7 @@ ALWAYS_INLINE void ftrl(const struct optim *o, size_t n, const float *restrict g
                         float *restrict w, float *restrict z, float *restrict a)
 {
     const struct optim c = *o;
+    AS_VECTORS
     for (size_t i = 0; i < n; i++) {
         float before = sqrtf(a[i]), sum = tiny_flush(c.batches * g[i]);
         bool fresh = (a[i] == 0.0f) & (z[i] == 0.0f);

@@ -18,12 +18,13 @@ ALWAYS_INLINE float mean_square(size_t n, const float *g)
     size_t whole = n / 8 * 8;
     for (size_t i = 0; i < whole; i += 8) {
         float x[8];
-#pragma GCC unroll 1 /* a loop becomes one vector instruction; unrolled it does not */
+        AS_VECTORS
         for (size_t j = 0; j < 8; j++) x[j] = tiny_flush(g[i + j]);
         sums += *(const v8 *)x * *(const v8 *)x;
     }
     float s[8];
     memcpy(s, &sums, sizeof s);
+    AS_VECTORS
     for (size_t i = whole; i < n; i++) s[i - whole] += tiny_flush(g[i]) * tiny_flush(g[i]);
     for (size_t half = 4; half; half /= 2)
         for (size_t i = 0; i < half; i++) s[i] += s[i + half];
@@ -36,6 +37,7 @@ ALWAYS_INLINE void rowwise_adagrad(const struct optim *o, size_t n,
 {
     *a = tiny_flush_state(*a + o->batches * o->batches * mean_square(n, g));
     const float lr = o->batches * o->lr / (sqrtf(*a) + o->eps);
+    AS_VECTORS
     for (size_t i = 0; i < n; i++) w[i] = tiny_flush(w[i] - lr * tiny_flush(g[i]));
 }
 

@@ -9,6 +9,7 @@ ALWAYS_INLINE void sgd(const struct optim *o, size_t n, const float *restrict g,
                        UNUSED const float *second)
 {
     const float lr = o->batches * o->lr;
+    AS_VECTORS
     for (size_t i = 0; i < n; i++) w[i] = tiny_flush(w[i] - lr * tiny_flush(g[i]));
 }
 
