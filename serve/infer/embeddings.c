@@ -153,7 +153,8 @@ static bool grow_born(struct embeddings *e)
     size_t n = 0, width = e->model->tables.projected_width;
     for (size_t k = 0; k < e->n_requests; k++)
         for (size_t j = 0; is_projected(&e->wanted[k]) && j < e->requests[k].n; j++)
-            n += e->model->tables.had_tiny_weights || is_born(e->model, &e->requests[k], j);
+            n += e->model->tables.had_tiny_weights ||
+                 is_born(e->model, &e->requests[k], j);
     return ARRAY_RESERVE(e->born, e->max_born, n * width);
 }
 

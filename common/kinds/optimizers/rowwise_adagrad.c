@@ -25,7 +25,8 @@ ALWAYS_INLINE float mean_square(size_t n, const float *g)
     float s[8];
     memcpy(s, &sums, sizeof s);
     AS_VECTORS
-    for (size_t i = whole; i < n; i++) s[i - whole] += tiny_flush(g[i]) * tiny_flush(g[i]);
+    for (size_t i = whole; i < n; i++)
+        s[i - whole] += tiny_flush(g[i]) * tiny_flush(g[i]);
     for (size_t half = 4; half; half /= 2)
         for (size_t i = 0; i < half; i++) s[i] += s[i + half];
     return s[0] / (float)n;

@@ -44,7 +44,7 @@ probe=("$python" "$TOP/tests/e2e/ckpt/decayed.py")
 
 for bundle in plain projected; do
     different "the $bundle bundle of 0.8.0 has subnormal numbers" 0 "$("${probe[@]}" count "$bundle")"
-    expect_exit 0 "  and gives its scores without an underflow" "${probe[@]}" score "$bundle"
+    expect_exit 0 "  and gives its scores without computing with them" "${probe[@]}" score "$bundle"
 done
 expect_exit 0 "its checkpoint is exported" "$MTPS" export old --project -o again
 same "  without subnormal numbers" 0 "$("${probe[@]}" count again)"
