@@ -14,6 +14,9 @@ struct step_shape {
     uint64_t batch_size, lanes, window_rows;
     uint64_t staleness, network_staleness;
     bool bf16; /* on the wire */
+    /* How the windows are mixed (data/prepared/stream/mixing.h): a power of two, or 0. It is
+     * chosen when the cut changes, so of several shapes with one cut only the first has a say. */
+    uint16_t sweeps;
 };
 
 /* The first shape begins at step 0, and each other one after the one before it. */
@@ -23,7 +26,7 @@ struct step_shapes {
     struct step_shape now;
 };
 
-/* Whether two shapes differ at most in their first step. */
+/* Whether two shapes differ at most in their first step and their sweeps. */
 bool step_shapes_equal(const struct step_shape *a, const struct step_shape *b);
 const struct step_shape *step_shapes_at(const struct step_shapes *s, uint64_t step);
 /* The step since which the rows have been cut as they are now. */

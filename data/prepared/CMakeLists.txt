@@ -10,7 +10,7 @@ mtps_library(prepared
     items/seen_places.c
     cache/cache_file.c cache/catalog.c cache/contents.c cache/inputs.c cache/prepare.c cache/segment.c
     cache/shared_vectors.c
-    read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
+    read/block_order.c read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
     read/loader.c read/newest.c read/scan.c
     read/select.c read/store.c read/survey.c
     fit/carried.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
@@ -29,7 +29,7 @@ mtps_library(prepared
     learnt/census.c learnt/changed.c learnt/copies.c learnt/fingerprint.c learnt/match.c learnt/overlap.c
     learnt/replaced.c learnt/stand_in.c
     learnt/passes.c learnt/record.c learnt/sample.c learnt/slots.c learnt/tally.c learnt/verdict.c
-    stream/ahead.c stream/deal.c stream/passes.c stream/shuffle.c stream/stream.c stream/windows.c
+    stream/ahead.c stream/deal.c stream/mixing.c stream/passes.c stream/shuffle.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)
 # Their loops become vector code.

@@ -48,6 +48,10 @@ struct dataset {
     char path[PATH_MAX];
     int lock;
     struct cursor *kept, *skipped; /* opened on demand */
+    /* [n_counted_tasks, n_blocks] selected rows with a label above 0. They are counted only for
+     * training rows that may fill several shuffle windows (stream/mixing.h). */
+    uint16_t *positives;
+    size_t n_counted_tasks;
 };
 
 /* ST_STOPPED once the spec asks for it. */

@@ -83,6 +83,8 @@ struct session {
     bool repeats_rows;    /* a hot start has no training row that is new to its checkpoint */
     struct held_out *held_out; /* whether valid and eval are new to it (worker/learnt), or NULL */
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
+    bool keeps_shape;     /* a resumed run goes on in the shape of its checkpoint, ... */
+    uint16_t kept_sweeps; /* ... which has these */
 };
 
 static inline bool session_follows(const struct session *s)

@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "common/config/shape.h"
+#include "data/prepared/stream/mixing.h"
 #include "worker/state/epochs.h"
 #include "worker/state/part_functions.h"
 
@@ -20,8 +21,12 @@ static struct step_shape shape_from(const struct settings *s, uint64_t first_ste
 
 struct step_shapes shape_history(const struct session *s)
 {
-    return (struct step_shapes){s->earlier_shapes, s->n_earlier_shapes,
-                                shape_from(s->spec.settings, s->shape_step)};
+    struct step_shape now = shape_from(s->spec.settings, s->shape_step);
+    if (s->keeps_shape)
+        now.sweeps = s->kept_sweeps;
+    else if (s->train && s->model)
+        now.sweeps = mixing_sweeps(s->train, &now, model_n_params(s->model));
+    return (struct step_shapes){s->earlier_shapes, s->n_earlier_shapes, now};
 }
 
 int64_t shape_history_shift(const struct session *s)
@@ -59,7 +64,9 @@ bool shape_history_is_stored(const struct session *s)
 {
     const struct settings *cfg = s->spec.settings;
     if (s->n_earlier_shapes) return true;
-    return !session_follows(s) && cfg->train.window_rows != shape_shared_window(cfg);
+    if (session_follows(s)) return false;
+    return shape_history(s).now.sweeps ||
+           cfg->train.window_rows != shape_shared_window(cfg);
 }
 
 static enum status stored_shapes(const struct ckpt *from, struct step_shapes *out,
@@ -90,8 +97,10 @@ enum status load_layout(struct run_parts *state, struct ckpt *from, struct error
     if (!v) return mem_error(err, "the shapes of the run", (n + 1) * sizeof *v);
     if (n) memcpy(v, stored.earlier, n * sizeof *v);
     s->shape_step = stored.now.first_step;
+    s->keeps_shape = step_shapes_equal(&stored.now, &wanted);
+    s->kept_sweeps = stored.now.sweeps;
     /* A shape without a step is simply replaced. */
-    if (!step_shapes_equal(&stored.now, &wanted) && s->shape_step < wanted.first_step) {
+    if (!s->keeps_shape && s->shape_step < wanted.first_step) {
         v[n++] = stored.now;
         s->shape_step = wanted.first_step;
     }

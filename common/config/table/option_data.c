@@ -475,8 +475,8 @@ static const struct option data_rows[] = {
     {"shuffle_window", OPTION_COUNT, .def = "65536", .min = 1, .max = 1e9, .unit = "rows",
      AT(data_cfg, shuffle_window),
      .help =
-         "Size of the shuffle buffer. Blocks of 4,096 rows are first shuffled over "
-         "the whole epoch, and then the rows within each buffer. With shuffle: "
+         "Size of the shuffle buffer. Each buffer is filled from all over the log, "
+         "with its share of each task's positive labels. With shuffle: "
          "false, it is the number of rows that are read at once. Each lane has a buffer. Only at the "
          "default size, and with a batch other than the base batch, do more than 8 lanes "
          "share the rows of 8 buffers."},

@@ -11,11 +11,12 @@ static const char *wire_name(const struct step_shape *s)
 
 static json_t *shape_json(const struct step_shape *s)
 {
-    return json_pack(
-        "{s:I, s:I, s:I, s:I, s:I, s:I, s:s}", "first_step", (json_int_t)s->first_step,
-        "batch_size", (json_int_t)s->batch_size, "lanes", (json_int_t)s->lanes,
-        "window_rows", (json_int_t)s->window_rows, "staleness", (json_int_t)s->staleness,
-        "network_staleness", (json_int_t)s->network_staleness, "wire", wire_name(s));
+    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:s, s:i}", "first_step",
+                     (json_int_t)s->first_step, "batch_size", (json_int_t)s->batch_size,
+                     "lanes", (json_int_t)s->lanes, "window_rows",
+                     (json_int_t)s->window_rows, "staleness", (json_int_t)s->staleness,
+                     "network_staleness", (json_int_t)s->network_staleness, "wire",
+                     wire_name(s), "sweeps", (int)s->sweeps);
 }
 
 json_t *ckpt_shapes_json(const struct step_shapes *shapes)
@@ -37,11 +38,22 @@ static bool read_count(const json_t *o, const char *key, uint64_t least, uint64_
     return json_is_integer(v) && *out >= least && *out <= most;
 }
 
+/* Releases up to 0.8.0 wrote none. */
+static bool read_sweeps(const json_t *o, struct step_shape *s)
+{
+    enum { MOST = 1024 };
+    uint64_t n = 0;
+    if (json_object_get(o, "sweeps") && !read_count(o, "sweeps", 0, MOST, &n))
+        return false;
+    s->sweeps = (uint16_t)n;
+    return !(n & (n - 1));
+}
+
 static bool read_shape(const json_t *o, struct step_shape *s)
 {
     const char *wire = json_string_value(json_object_get(o, "wire"));
     s->bf16 = wire && !strcmp(wire, "bf16");
-    return wire && !strcmp(wire, wire_name(s)) &&
+    return wire && !strcmp(wire, wire_name(s)) && read_sweeps(o, s) &&
            read_count(o, "first_step", 0, INT64_MAX, &s->first_step) &&
            read_count(o, "batch_size", 1, INT32_MAX, &s->batch_size) &&
            read_count(o, "lanes", 1, s->batch_size, &s->lanes) &&

@@ -141,80 +141,6 @@ enum status cursor_walk_all(struct cursor *c, uint64_t first, uint64_t end,
 
 /* ---- blocks ---- */
 
-void block_order_allocate(const struct dataset *d, struct arena *arena,
-                          struct block_order *o)
-{
-    ARENA_WITH(mem_array, arena, o->blocks, d->n_blocks);
-    ARENA_ARRAY(arena, o->before, d->n_blocks + 1);
-}
-
-void block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch,
-                         struct block_order *o)
-{
-    struct rng r = rng_make(seed, RNG_BLOCK_ORDER, epoch);
-    o->left = NULL;
-    rng_permutation(&r, (uint32_t)d->n_blocks, o->blocks);
-    for (size_t i = 0; i < d->n_blocks; i++)
-        o->before[i + 1] =
-            o->before[i] + d->before[o->blocks[i] + 1] - d->before[o->blocks[i]];
-}
-
-static const uint16_t *left_in(const struct block_order *o, size_t b)
-{
-    return o && o->left ? o->left[b] : NULL;
-}
-
-/* The index, among the block's selected rows, of the i-th that is left. */
-static uint64_t index_in_block(const uint16_t *left, uint64_t i)
-{
-    return left ? left[i] : i;
-}
-
-enum status block_order_remove(const struct dataset *d, struct block_order *o,
-                               struct range positions, const bool *which,
-                               struct arena *arena, struct error *err)
-{
-    _Static_assert(BLOCK_ROWS <= UINT16_MAX, "an index in a block has 16 bits");
-    if (!o->left) ARENA_ARRAY(arena, o->left, d->n_blocks);
-    TRY(arena_status(arena, "row order", err));
-    size_t b = block_order_find(d, o, positions.first);
-    for (uint64_t first = o->before[b], end; b < d->n_blocks; first = end, b++) {
-        end = o->before[b + 1];
-        bool is_gone = !which && first >= positions.first && end <= positions.end;
-        uint64_t n = is_gone ? 0 : end - first;
-        if (n && first < positions.end) {
-            const uint16_t *old = o->left[b];
-            if (!old) ARENA_WITH(mem_array, arena, o->left[b], n);
-            TRY(arena_status(arena, "row order", err));
-            n = 0;
-            for (uint64_t at = first; at < end; at++) {
-                bool is_inside = at >= positions.first && at < positions.end;
-                if (is_inside && (!which || which[at - positions.first])) continue;
-                o->left[b][n++] = (uint16_t)index_in_block(old, at - first);
-            }
-        }
-        o->before[b + 1] = o->before[b] + n;
-    }
-    return ST_OK;
-}
-
-size_t block_order_find(const struct dataset *d, const struct block_order *o,
-                        uint64_t position)
-{
-    return last_at_most(o ? o->before : d->before, sizeof *d->before, d->n_blocks,
-                        position);
-}
-
-void block_order_positions(const struct dataset *d, const struct block_order *o,
-                           uint64_t first, uint64_t end, uint32_t *out)
-{
-    size_t b = block_order_find(d, o, first);
-    for (uint64_t at = first; at < end; b++)
-        for (; at < end && at < o->before[b + 1]; at++)
-            *out++ = (uint32_t)(d->before[o->blocks[b]] +
-                                index_in_block(left_in(o, b), at - o->before[b]));
-}
-
 /* Visits n selected rows from the accepted row `row` on, after skipping `skip` of them. */
 static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint64_t n,
                              take_slice *take, void *arg, struct error *err)
@@ -241,9 +167,9 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
     return ST_OK;
 }
 
-/* Passes on the rows that are left of a block. */
+/* Passes on some rows of a block. */
 struct sieve {
-    const uint16_t *next, *end;
+    const uint32_t *next, *end;
     uint64_t index; /* of the next row that comes */
     take_slice *take;
     void *arg;
@@ -261,23 +187,32 @@ static enum status sift(void *sieve, const struct page_slice *s, struct error *e
     return kept.n ? v->take(v->arg, &kept, err) : ST_OK;
 }
 
+static enum status walk_part(struct cursor *c, const struct block_order *o, size_t p,
+                             struct range positions, take_slice *take, void *arg,
+                             struct error *err)
+{
+    uint32_t indexes[BLOCK_ROWS];
+    if (positions.first == positions.end) return ST_OK;
+    block_order_indexes(c->d, o, p, positions, indexes);
+    struct sieve v = {indexes, indexes + (positions.end - positions.first), indexes[0],
+                      take, arg};
+    return walk_rows(c, (uint64_t)o->pieces[p].block * BLOCK_ROWS, v.index,
+                     v.end[-1] + 1 - v.index, sift, &v, err);
+}
+
 enum status cursor_walk(struct cursor *c, const struct block_order *o, uint64_t first,
                         uint64_t end, take_slice *take, void *arg, struct error *err)
 {
     const uint64_t *before = o ? o->before : c->d->before;
-    size_t b = block_order_find(c->d, o, first);
-    for (uint64_t at = first, stop; at < end; at = stop, b++) {
-        uint64_t block = o ? o->blocks[b] : b;
-        stop = before[b + 1] < end ? before[b + 1] : end;
-        const uint16_t *left = left_in(o, b);
-        uint64_t skip = at - before[b], n = stop - at;
-        if (left && n) {
-            struct sieve v = {left + skip, left + skip + n, left[skip], take, arg};
-            TRY(walk_rows(c, block * BLOCK_ROWS, v.index, v.end[-1] + 1 - v.index, sift,
-                          &v, err));
-        } else {
-            TRY(walk_rows(c, block * BLOCK_ROWS, skip, n, take, arg, err));
-        }
+    size_t p = block_order_find(c->d, o, first);
+    for (uint64_t at = first, stop; at < end; at = stop, p++) {
+        uint64_t block = o ? o->pieces[p].block : p;
+        stop = before[p + 1] < end ? before[p + 1] : end;
+        if (o && !block_order_is_whole(o, p))
+            TRY(walk_part(c, o, p, (struct range){at, stop}, take, arg, err));
+        else
+            TRY(walk_rows(c, block * BLOCK_ROWS, at - before[p], stop - at, take, arg,
+                          err));
     }
     return ST_OK;
 }

@@ -5,6 +5,7 @@
 #include "common/base/partition.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/prepared/read/block_order.h"
 #include "data/prepared/rows/filter.h"
 
 struct cursor {
@@ -35,31 +36,6 @@ enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *ta
 /* Visits the accepted rows [first, end), whether they are selected or not. */
 enum status cursor_walk_all(struct cursor *c, uint64_t first, uint64_t end,
                             take_slice *take, void *arg, struct error *err) MUST_USE;
-
-/* A sequence of all selected rows, in which the blocks are permuted. */
-struct block_order {
-    uint32_t *blocks; /* [n_blocks] */
-    uint64_t *before; /* [n_blocks + 1] selected rows in the blocks that come earlier */
-    /* NULL until rows are removed. Then [n_blocks]: the indexes of the rows that are left, among the
-     * block's selected ones; or NULL if these are all or none. */
-    uint16_t **left;
-};
-/* Takes the arrays from the arena. */
-void block_order_allocate(const struct dataset *d, struct arena *arena,
-                          struct block_order *o);
-void block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch,
-                         struct block_order *o);
-/* Removes these positions, or only those of them that `which` marks, until the next shuffle. Later
- * rows move up. */
-enum status block_order_remove(const struct dataset *d, struct block_order *o,
-                               struct range positions, const bool *which,
-                               struct arena *arena, struct error *err) MUST_USE;
-/* The index in the sequence of the block that has this position; with o NULL, in the files. */
-size_t block_order_find(const struct dataset *d, const struct block_order *o,
-                        uint64_t position);
-/* out[i] is the position in file order of the sequence's row first + i. */
-void block_order_positions(const struct dataset *d, const struct block_order *o,
-                           uint64_t first, uint64_t end, uint32_t *out);
 
 /* Visits positions [first, end) of the sequence; with o NULL, of the files' order. */
 enum status cursor_walk(struct cursor *c, const struct block_order *o, uint64_t first,

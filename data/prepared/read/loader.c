@@ -11,7 +11,7 @@
 /* So few blocks are read sooner than a thread is started. */
 enum { FEW_BLOCKS = 2 };
 
-/* The rows that a load takes from one block. */
+/* The rows that a load takes from one piece of the sequence. */
 struct piece {
     struct range positions;
     size_t first_row; /* in the store */

@@ -34,14 +34,10 @@ static enum status fill(struct scan *s, const struct fit *fit, struct error *err
     TRY(builder_create(&s->record, s->batch_rows, &s->builder, err));
     TRY(batch_buffer_create(&s->record, s->batch_rows, &s->buffer, err));
     ARENA_WITH(mem_array, &s->arena, s->order, s->window_rows);
-    if (s->what) {
-        ARENA_WITH(mem_array, &s->arena, s->donor, s->window_rows);
-        block_order_allocate(s->d, &s->arena, &s->blocks);
-    }
+    if (s->what) ARENA_WITH(mem_array, &s->arena, s->donor, s->window_rows);
     TRY(arena_status(&s->arena, "scan", err));
     for (size_t i = 0; i < s->window_rows; i++) s->order[i] = (uint32_t)i;
-    if (s->what) block_order_shuffle(s->d, s->what->seed, 0, &s->blocks);
-    return ST_OK;
+    return s->what ? block_order_shuffle(s->d, s->what->seed, 0, &s->blocks, err) : ST_OK;
 }
 
 enum status scan_open_exchanged(struct dataset *d, const struct fit *fit, uint64_t first,
@@ -114,6 +110,7 @@ void scan_close(struct scan *s)
     store_destroy(s->store);
     loader_close(s->loader);
     record_close(&s->record);
+    block_order_close(&s->blocks);
     arena_close(&s->arena);
     mem_free(s);
 }

@@ -1,4 +1,5 @@
-/* Counts the selected rows of each block. Each worker counts those of its segments. */
+/* Counts the selected rows of each block, and their positive labels. Each worker counts those of
+ * its segments. */
 #include <assert.h>
 #include <stdio.h>
 
@@ -6,10 +7,12 @@
 #include "data/prepared/read/survey.h"
 
 /* A segment's result has a bit for each row, since its blocks depend on the files before
- * it. Readers run the filter again, so only the counts are kept in memory. */
+ * it. Such bits follow for each counted task. Readers run the filter again, so only the counts are
+ * kept in memory. */
 struct selection {
     struct dataset *d;
     uint64_t *bits, first_row; /* of the segment that one thread computes */
+    size_t n_words;            /* of its bits of one kind */
     char warning[FILTER_WARNING];
 };
 
@@ -17,19 +20,30 @@ static enum status set_bits(void *arg, const struct page_slice *s,
                             UNUSED struct error *err)
 {
     const struct selection *own = arg;
-    for (size_t i = 0; i < s->n; i++) {
-        uint64_t row = s->first_row + s->rows[i] - own->first_row;
-        own->bits[row / 64] |= UINT64_C(1) << row % 64;
+    const uint64_t first = s->first_row - own->first_row;
+    for (size_t k = 0; k <= own->d->n_counted_tasks; k++) {
+        const struct column *columns = s->page->columns + s->page->layout->labels;
+        const struct column labels = k ? columns[k - 1] : (struct column){0};
+        uint64_t *bits = own->bits + k * own->n_words;
+        for (size_t i = 0; i < s->n; i++) {
+            uint64_t row = first + s->rows[i];
+            uint64_t is_set = !k || column_number(&labels, s->rows[i]) > 0;
+            bits[row / 64] |= is_set << row % 64;
+        }
     }
     return ST_OK;
 }
 
-static enum status select_segment(UNUSED void *arg, struct cursor *c, size_t segment,
+static enum status select_segment(void *arg, struct cursor *c, size_t segment,
                                   struct buffer *out, struct error *err)
 {
-    size_t bytes = (c->d->segments[segment].n_rows + 63) / 64 * sizeof(uint64_t);
-    struct selection own = {.bits = pack_space(out, bytes),
-                            .first_row = c->d->segments[segment].first_row};
+    struct dataset *d = ((struct selection *)arg)->d;
+    size_t n_words = (d->segments[segment].n_rows + 63) / 64;
+    size_t bytes = (1 + d->n_counted_tasks) * n_words * sizeof(uint64_t);
+    struct selection own = {.d = d,
+                            .bits = pack_space(out, bytes),
+                            .first_row = d->segments[segment].first_row,
+                            .n_words = n_words};
     if (!own.bits) return mem_error(err, "selected rows", bytes);
     memset(own.bits, 0, bytes);
     filter_clear_warning(&c->filter);
@@ -46,12 +60,9 @@ static void take_warning(struct selection *s, struct unpacker *u)
 
 /* Counts the bits a word at a time, but never across the end of a block. For now, each entry
  * of `before` has the count of one block; count_selected() adds these up. */
-static enum status count_segment(void *arg, size_t segment, struct unpacker *u,
-                                 UNUSED struct error *err)
+static void count_bits(struct dataset *d, size_t segment, size_t kind, struct unpacker *u)
 {
-    struct selection *s = arg;
-    uint64_t first = s->d->segments[segment].first_row,
-             n = s->d->segments[segment].n_rows;
+    uint64_t first = d->segments[segment].first_row, n = d->segments[segment].n_rows;
     const uint64_t *bits = unpack(u, (n + 63) / 64, sizeof *bits);
     for (uint64_t row = 0, end; bits && row < n; row = end) {
         uint64_t block = (first + row) / BLOCK_ROWS, word = bits[row / 64] >> row % 64;
@@ -61,10 +72,27 @@ static enum status count_segment(void *arg, size_t segment, struct unpacker *u,
             end = block_end;
             word &= (UINT64_C(1) << (end - row)) - 1;
         }
-        s->d->before[block + 1] += (uint64_t)__builtin_popcountll(word);
+        const uint16_t count = (uint16_t)__builtin_popcountll(word);
+        if (kind)
+            d->positives[(kind - 1) * d->n_blocks + block] += count;
+        else
+            d->before[block + 1] += count;
     }
+}
+
+static enum status count_segment(void *arg, size_t segment, struct unpacker *u,
+                                 UNUSED struct error *err)
+{
+    struct selection *s = arg;
+    for (size_t kind = 0; kind <= s->d->n_counted_tasks; kind++)
+        count_bits(s->d, segment, kind, u);
     take_warning(s, u);
     return ST_OK;
+}
+
+static size_t n_positives(const struct dataset *d)
+{
+    return d->n_counted_tasks * d->n_blocks;
 }
 
 static void pack_counts(const struct selection *s, struct buffer *out)
@@ -72,6 +100,7 @@ static void pack_counts(const struct selection *s, struct buffer *out)
     buffer_clear(out);
     pack_string(out, s->warning);
     pack(out, s->d->before, (s->d->n_blocks + 1) * sizeof *s->d->before);
+    pack(out, s->d->positives, n_positives(s->d) * sizeof *s->d->positives);
 }
 
 static enum status add_counts(void *arg, size_t from, struct text bytes,
@@ -82,13 +111,17 @@ static enum status add_counts(void *arg, size_t from, struct text bytes,
     take_warning(s, &u);
     if (from == 0) return ST_OK; /* the leader's own counts are there already */
     for (size_t b = 0; b <= s->d->n_blocks; b++) s->d->before[b] += unpack_u64(&u);
+    const uint16_t *positives = unpack(&u, n_positives(s->d), sizeof *positives);
+    for (size_t i = 0; positives && i < n_positives(s->d); i++)
+        s->d->positives[i] += positives[i];
     return ST_OK;
 }
 
 static enum status count_selected(struct dataset *d, struct buffer *message,
                                   struct error *err)
 {
-    static const struct source_hash key = {1, 0}; /* the version of the results */
+    const struct source_hash key = {1,
+                                    d->n_counted_tasks}; /* 1 is the results' version */
     const struct team *team = d->spec.team;
     struct selection s = {.d = d};
     TRY(survey_run(d, &(struct survey){&key, select_segment, count_segment, &s}, err));
@@ -101,19 +134,33 @@ static enum status count_selected(struct dataset *d, struct buffer *message,
     if (s.warning[0] && !team_self(team)) log_line(LOG_WARN, "data", "%s", s.warning);
     for (size_t b = 0; b <= d->n_blocks; b++)
         d->before[b] = unpack_u64(&u) + (b ? d->before[b - 1] : 0);
+    const uint16_t *positives = unpack(&u, n_positives(d), sizeof *positives);
+    if (positives) memcpy(d->positives, positives, n_positives(d) * sizeof *positives);
     return ST_OK;
 }
 
-static enum status begin_selection(struct dataset *d, bool *all, struct error *err)
+/* The batch and the lanes are not known yet, but rounding to whole batches at most halves a
+ * window. */
+static bool may_fill_windows(const struct dataset *d)
+{
+    const struct data_cfg *data = &d->spec.schema->settings->data;
+    return d->spec.use == USE_TRAIN && data->shuffle && !d->spec.one_pass &&
+           d->n_blocks > 1 && dataset_rows_all(d) > data->shuffle_window / 2;
+}
+
+static enum status begin_selection(struct dataset *d, bool *is_known, struct error *err)
 {
     struct cursor *c;
     d->n_blocks = (dataset_rows_all(d) + BLOCK_ROWS - 1) / BLOCK_ROWS;
     mem_free(d->before);
     d->before = mem_zeroed(d->n_blocks + 1, sizeof *d->before);
-    if (!d->before)
+    d->n_counted_tasks = may_fill_windows(d) ? d->spec.schema->settings->n_tasks : 0;
+    mem_free(d->positives);
+    d->positives = mem_zeroed(n_positives(d) + 1, sizeof *d->positives);
+    if (!d->before || !d->positives)
         return mem_error(err, "blocks of rows", d->n_blocks * sizeof *d->before);
     TRY(cursor_open(d, &c, err));
-    *all = filter_selects_all(&c->filter);
+    *is_known = filter_selects_all(&c->filter) && !d->n_counted_tasks;
     cursor_close(c);
     return ST_OK;
 }
@@ -121,12 +168,12 @@ static enum status begin_selection(struct dataset *d, bool *all, struct error *e
 enum status dataset_select(struct dataset *d, struct error *err)
 {
     struct buffer message = {0};
-    bool all = false;
-    TRY(team_agree(d->spec.team, begin_selection(d, &all, err), err));
-    if (all)
+    bool is_known = false;
+    TRY(team_agree(d->spec.team, begin_selection(d, &is_known, err), err));
+    if (is_known)
         for (size_t b = 1; b <= d->n_blocks; b++)
             d->before[b] = b < d->n_blocks ? b * BLOCK_ROWS : dataset_rows_all(d);
-    enum status st = all ? ST_OK : count_selected(d, &message, err);
+    enum status st = is_known ? ST_OK : count_selected(d, &message, err);
     buffer_close(&message);
     return st;
 }

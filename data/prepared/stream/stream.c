@@ -53,8 +53,10 @@ enum status stream_open(struct dataset *train, const struct fit *fit,
     if (!s) return mem_error(err, "stream", sizeof *s);
     s->spec = *spec;
     if (!spec->n_slots) s->spec.n_slots = STREAM_SLOTS;
-    if (!spec->shapes.n_earlier)
+    if (!spec->shapes.n_earlier) {
         s->spec.shapes = feed_shapes(train, spec->batch_size, spec->n_lanes);
+        s->spec.shapes.now.sweeps = spec->shapes.now.sweeps;
+    }
     assert(s->spec.shapes.now.batch_size == spec->batch_size);
     assert(s->spec.shapes.now.lanes == spec->n_lanes);
     assert(s->spec.shapes.now.first_step <= spec->start_step);

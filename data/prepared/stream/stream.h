@@ -21,7 +21,8 @@ struct stream_spec {
     size_t n_lanes, lane_first, lane_end;
     size_t batch_size; /* of all lanes */
     uint64_t start_step, end_step;
-    /* Of a run that had other shapes before start_step. If it lists no earlier one, it is ignored. */
+    /* Of a run that had other shapes before start_step. If it lists no earlier one, only its sweeps
+     * count. */
     struct step_shapes shapes;
     size_t n_slots; /* steps whose batches are valid at the same time; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source

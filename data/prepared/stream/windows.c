@@ -11,6 +11,7 @@
 #include "common/base/parallel.h"
 #include "common/config/lists.h"
 #include "data/prepared/read/loader.h"
+#include "data/prepared/stream/mixing.h"
 #include "data/prepared/stream/shuffle.h"
 
 /* Fewer rows are shuffled sooner than a thread is started. */
@@ -36,6 +37,7 @@ struct windows {
     const struct window *in_use; /* belongs to the caller; NULL before its first batch */
     /* These belong to the reading thread. */
     struct loader *loader;
+    struct mixer mixer;
     struct block_order order;
     uint64_t order_step; /* the first of the part whose sequence that is */
     struct store *all;   /* every selected row in file order, or NULL */
@@ -63,21 +65,54 @@ static uint64_t lane_rows_of(const struct step_shape *cut)
     return cut->batch_size / cut->lanes;
 }
 
-/* A window holds a whole number of batches, so no batch spans two windows. */
-static uint64_t window_steps(const struct step_shape *cut)
+/* The steps until the end of the epoch, if the shape stayed. */
+static uint64_t steps_left(const struct epoch_part *p)
 {
-    uint64_t steps = cut->window_rows / lane_rows_of(cut);
-    return steps ? steps : 1;
+    return (p->rows + p->cut.batch_size - 1) / p->cut.batch_size;
+}
+
+static uint64_t n_windows(const struct epoch_part *p)
+{
+    const uint64_t most = mixing_window_steps(&p->cut);
+    return (steps_left(p) + most - 1) / most;
+}
+
+/* The steps of a window, counted from the part's first. With sweeps, the windows are equally
+ * long, because a short last one would end the training on a poor sample. */
+static struct range window_steps(const struct epoch_part *p, uint64_t number)
+{
+    const uint64_t most = mixing_window_steps(&p->cut);
+    if (p->cut.sweeps) return partition_part(steps_left(p), number, n_windows(p));
+    return (struct range){number * most, (number + 1) * most};
+}
+
+/* This inverts window_steps(), for a step of the run. */
+static uint64_t window_number(const struct epoch_part *p, uint64_t step)
+{
+    step -= p->first_step;
+    if (!p->cut.sweeps) return step / mixing_window_steps(&p->cut);
+    return (uint64_t)((((__uint128_t)step + 1) * n_windows(p) - 1) / steps_left(p));
+}
+
+/* The rows that these steps take from a range, at so many in each step. */
+static struct range rows_of_steps(struct range all, struct range steps, uint64_t rows)
+{
+    return (struct range){smaller(all.first + steps.first * rows, all.end),
+                          smaller(all.first + steps.end * rows, all.end)};
 }
 
 /* A shorter lane may have no rows in the last window of an epoch. */
 static struct range window_positions(const struct epoch_part *p, size_t lane,
                                      uint64_t number)
 {
-    const struct range own = partition_part(p->rows, lane, p->cut.lanes);
-    uint64_t rows = window_steps(&p->cut) * lane_rows_of(&p->cut);
-    uint64_t first = smaller(own.first + number * rows, own.end);
-    return (struct range){first, smaller(first + rows, own.end)};
+    const struct range steps = window_steps(p, number);
+    if (!p->cut.sweeps)
+        return rows_of_steps(partition_part(p->rows, lane, p->cut.lanes), steps,
+                             lane_rows_of(&p->cut));
+    const struct range all =
+        rows_of_steps((struct range){0, p->rows}, steps, p->cut.batch_size);
+    const struct range own = partition_part(all.end - all.first, lane, p->cut.lanes);
+    return (struct range){all.first + own.first, all.first + own.end};
 }
 
 /* It does not depend on who has the lane, so every layout of workers gets the same order. */
@@ -112,7 +147,7 @@ static enum status remove_shuffled(struct windows *s, struct range window,
     if (st == ST_OK) st = shuffle_order(&rows, r, order, err);
     for (size_t i = 0; st == ST_OK && i < n; i++) is_learnt[order[i]] = true;
     if (st == ST_OK)
-        st = block_order_remove(s->d, &s->order, window, is_learnt, &s->arena, err);
+        st = block_order_remove(&s->order, window, is_learnt, &s->arena, err);
     arena_close(&arena);
     return st == ST_OK ? store_begin(scratch, 0, err) : st;
 }
@@ -122,14 +157,17 @@ static enum status remove_shuffled(struct windows *s, struct range window,
 static enum status remove_part(struct windows *s, const struct epoch_part *p,
                                struct error *err)
 {
-    uint64_t steps = p->end_step - p->first_step, number = steps / window_steps(&p->cut);
-    size_t begun = steps % window_steps(&p->cut) * lane_rows_of(&p->cut);
+    const uint64_t number = window_number(p, p->end_step);
+    const uint64_t steps = p->end_step - p->first_step - window_steps(p, number).first;
+    const size_t begun = steps * lane_rows_of(&p->cut);
     for (size_t lane = p->cut.lanes; lane--;) {
         const struct range last = window_positions(p, lane, number);
         const struct range whole = {window_positions(p, lane, 0).first, last.first};
         const struct rng r = window_rng(s, p, lane, number);
         if (begun) TRY(remove_shuffled(s, last, &r, begun, err));
-        TRY(block_order_remove(s->d, &s->order, whole, NULL, &s->arena, err));
+        /* With sweeps, the earlier windows of all lanes lie before that of lane 0. */
+        if (!p->cut.sweeps || !lane)
+            TRY(block_order_remove(&s->order, whole, NULL, &s->arena, err));
     }
     return ST_OK;
 }
@@ -139,13 +177,14 @@ static enum status make_sequence(struct windows *s, const struct epoch_part *p,
 {
     if (s->order_step == p->first_step) return ST_OK;
     s->order_step = p->first_step;
-    block_order_shuffle(s->d, s->spec->seed, p->epoch, &s->order);
+    const struct epoch_part first = part_of(s, p->epoch_step);
+    TRY(mixer_order(&s->mixer, &first.cut, p->epoch, &s->order, err));
     for (uint64_t step = p->epoch_step; step < p->first_step;) {
         const struct epoch_part earlier = part_of(s, step);
         TRY(remove_part(s, &earlier, err));
         step = earlier.end_step;
     }
-    assert(s->order.before[s->d->n_blocks] == p->rows);
+    assert(s->order.before[s->order.n] == p->rows);
     return ST_OK;
 }
 
@@ -172,8 +211,8 @@ static enum status read_window(struct windows *s, uint64_t step, struct window *
                                struct error *err)
 {
     w->part = part_of(s, step);
-    w->number = (step - w->part.first_step) / window_steps(&w->part.cut);
-    w->first_step = w->part.first_step + w->number * window_steps(&w->part.cut);
+    w->number = window_number(&w->part, step);
+    w->first_step = w->part.first_step + window_steps(&w->part, w->number).first;
     w->end_step = windows_end(s, step);
     for (size_t i = 0; i < s->n_lanes; i++) {
         w->positions[i] = window_positions(&w->part, s->spec->lane_first + i, w->number);
@@ -227,14 +266,14 @@ static enum status start_reading(struct windows *s, const struct record *record,
 {
     const struct step_shape *cut = &s->spec->shapes.now;
     uint64_t n = dataset_rows(s->d), longest = (n + cut->lanes - 1) / cut->lanes;
-    uint64_t most = s->n_lanes * smaller(longest, window_steps(cut) * s->lane_rows);
+    uint64_t most =
+        s->n_lanes * smaller(longest, mixing_window_steps(cut) * s->lane_rows);
     if (most > UINT32_MAX) {
         error_set(err, ST_USAGE,
                   "data.shuffle_window: a worker cannot shuffle %llu rows at once",
                   (unsigned long long)most);
         return error_hint(err, ST_USAGE, "lower data.shuffle_window");
     }
-    block_order_allocate(s->d, &s->arena, &s->order);
     s->n_threads = parallel_threads(s->d->spec.threads, s->d->n_blocks);
     TRY(loader_open(s->d, s->n_threads, &s->loader, err));
     /* If the windows of the lanes would hold all rows anyway, these are read once, and a
@@ -263,6 +302,7 @@ enum status windows_open(const struct dataset *d, const struct record *record,
     if (!s) return mem_error(err, "stream", sizeof *s);
     s->d = d;
     s->spec = spec;
+    s->mixer = (struct mixer){.d = d, .seed = spec->seed};
     s->n_lanes = spec->lane_end - spec->lane_first;
     s->lane_rows = lane_rows_of(&spec->shapes.now);
     s->order_step = UINT64_MAX;
@@ -287,6 +327,8 @@ void windows_close(struct windows *s)
     for (struct window *w = s->window; w < s->window + 2; w++) store_destroy(w->store);
     store_destroy(s->all);
     loader_close(s->loader);
+    mixer_close(&s->mixer);
+    block_order_close(&s->order);
     arena_close(&s->arena);
     pthread_mutex_destroy(&s->lock);
     pthread_cond_destroy(&s->changed);
@@ -335,8 +377,8 @@ uint64_t windows_end(const struct windows *s, uint64_t step)
 {
     /* The rows in memory end with the step's window, and the last window ends with the epoch. */
     const struct epoch_part p = part_of(s, step);
-    uint64_t steps = window_steps(&p.cut);
-    return smaller(step + steps - (step - p.first_step) % steps, p.end_step);
+    const struct range steps = window_steps(&p, window_number(&p, step));
+    return smaller(p.first_step + steps.end, p.end_step);
 }
 
 double windows_wait_s(const struct windows *s)

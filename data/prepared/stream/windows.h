@@ -1,10 +1,13 @@
 /* The shuffled order of prepared rows:
  *
- *   epoch     blocks of 4,096 accepted rows in permuted order; their selected rows are the
- *             epoch's sequence of N rows
- *   lane      positions [l N / L, (l + 1) N / L) of it
- *   window    window_rows rows of the lane's part, rounded down to whole batches, and
- *             shuffled (shuffle.h)
+ *   epoch     a sequence of all selected rows, in pieces of blocks of 4,096 accepted rows
+ *             (mixing.h)
+ *   windows   the rows of some consecutive steps are the next stretch of it, and each lane has an
+ *             equal part of that stretch
+ *   window    such a part: at most window_rows rows in whole batches, and shuffled (shuffle.h)
+ *
+ * In a shape without sweeps, each lane has a contiguous part of the whole sequence, and cuts it into
+ * windows. That is the same if one window has the epoch, and runs of releases up to 0.8.0 need it.
  *
  * If the batch or the lanes change within an epoch, the learnt rows are removed from its sequence, and
  * the new lanes divide the rest in the same way.

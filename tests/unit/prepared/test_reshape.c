@@ -1,4 +1,4 @@
-/* A stream whose batch size and lanes change at random steps gives each row once in each epoch, and
+/* A stream whose batch size, lanes and sweeps change at random steps gives each row once in each epoch, and
  * the same batches on any team and after any resume. */
 #include "common/base/hash.h"
 #include "common/base/log.h"
@@ -96,7 +96,8 @@ static void draw_shapes(struct run *r, uint64_t seed)
             .first_step = step,
             .lanes = lanes,
             .batch_size = lanes * ((100 + (h >> 8) % 600) / lanes),
-            .window_rows = i ? 100 + (h >> 24) % 900 : r->s->settings->train.window_rows};
+            .window_rows = i ? 100 + (h >> 24) % 900 : r->s->settings->train.window_rows,
+            .sweeps = (uint16_t)((1U << (h >> 56) % 5) / 2)};
         step += 1 + (h >> 40) % MOST_STEPS;
     }
 }

@@ -1,4 +1,5 @@
 /* stream.c: the order of training rows. */
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "data/prepared/stream/stream.h"
 #include "tests/unit/prepared/data_sample.h"
@@ -236,6 +237,70 @@ static void test_each_epoch_has_its_order_of_blocks(void **state)
     assert_int_equal(blocks, (UINT64_C(1) << (ROWS + 4095) / 4096) - 1);
 }
 
+enum { SORTED_ROWS = 400000, SORTED_BATCH = 32768 };
+
+/* The fewest and the most positives of a full batch, which is a whole window. */
+static struct range positives_in_batches(struct data_sample *s, bool (*is_positive)(size_t),
+                                         size_t lanes, uint16_t sweeps)
+{
+    static bool seen[SORTED_ROWS];
+    struct buffer text = {0};
+    struct range counts = {SORTED_BATCH, 0};
+    const uint64_t steps = SORTED_ROWS / SORTED_BATCH + 1;
+    size_t n_seen = 0;
+    memset(seen, 0, sizeof seen);
+    buffer_puts(&text, "user,click\n");
+    for (size_t i = 0; i < SORTED_ROWS; i++) buffer_printf(&text, "u,%d\n", is_positive(i));
+    data_sample_file(s, "a.csv", text.text);
+    buffer_close(&text);
+    data_sample_train(s, "data: {train: \"${dir}/a.csv\", shuffle_window: 1}\n"
+                         "features: [{name: user}]\ntasks: {click: {label: click}}\n", NULL);
+    struct stream *stream = open_stream(
+        s, (struct stream_spec){.seed = 5, .n_lanes = lanes, .lane_end = lanes, .batch_size = SORTED_BATCH, .end_step = steps, .shapes.now.sweeps = sweeps});
+    for (uint64_t step = 0; step < steps; step++) {
+        size_t n = 0;
+        for (size_t l = 0; l < lanes; l++) {
+            const struct batch *b = batch_at(s, stream, step, l);
+            for (size_t r = 0; r < b->n_rows; r++, n_seen++) {
+                assert_false(seen[b->row[r]]);
+                seen[b->row[r]] = true;
+                n += is_positive(b->row[r]);
+            }
+        }
+        if (step + 1 < steps && n < counts.first) counts.first = n;
+        if (step + 1 < steps && n > counts.end) counts.end = n;
+    }
+    stream_close(stream);
+    assert_int_equal(n_seen, SORTED_ROWS);
+    return counts;
+}
+
+static bool is_first(size_t row)
+{
+    return row < SORTED_ROWS / 16;
+}
+
+static bool begins_day(size_t row)
+{
+    return row % 40000 < 2500;
+}
+
+static bool is_sixteenth(size_t row)
+{
+    return row % 16 == 0;
+}
+
+/* A sixteenth of the rows are positive, so a batch of shuffled rows has 2,048 +- 44 of them. */
+static void test_each_window_has_its_share_of_positives(void **state)
+{
+    bool (*const logs[])(size_t) = {is_first, begins_day, is_sixteenth};
+    for (size_t i = 0; i < 6; i++) {
+        struct range n = positives_in_batches(*state, logs[i / 2], i % 2 ? 8 : 1, i % 2 ? 16 : 1);
+        assert_in_range(n.first, 1800, 2048);
+        assert_in_range(n.end, 2048, 2300);
+    }
+}
+
 /* Fewer rows than lanes: some lanes are empty, and that is all. */
 static void test_fewer_rows_than_lanes(void **state)
 {
@@ -415,6 +480,7 @@ int main(void)
         TEST(test_each_window_has_its_order),
         TEST(test_file_order),
         TEST(test_each_epoch_has_its_order_of_blocks),
+        TEST(test_each_window_has_its_share_of_positives),
         TEST(test_fewer_rows_than_lanes),
         TEST(test_short_ends),
         TEST(test_slots),

@@ -1,0 +1,63 @@
+/* A sequence of all selected rows of a data set, in *pieces*. A piece is a block, or one of its 2,
+ * 4, 8 ... parts. The parts of a block are interleaved: each has one row out of every 2, 4, 8 ...
+ * neighbours. Which one is random, since the labels of a log may have such a period too. */
+#ifndef MTPS_DATA_PREPARED_READ_BLOCK_ORDER_H
+#define MTPS_DATA_PREPARED_READ_BLOCK_ORDER_H
+
+#include "common/base/partition.h"
+#include "data/prepared/dataset_impl.h"
+
+struct block_piece {
+    uint32_t block;
+    uint16_t part, log2_parts;
+};
+
+/* A zeroed one is empty. */
+struct block_order {
+    size_t n;
+    struct block_piece *pieces; /* [n] */
+    uint64_t *before;           /* [n + 1] rows in the pieces that come earlier */
+    uint64_t salt;              /* decides which rows each part has */
+    /* NULL until rows are removed. Then [n]: the indexes of the rows that are left, among the
+     * piece's own; or NULL if these are all or none. */
+    uint16_t **left;
+    uint32_t *blocks; /* scratch */
+    size_t max_pieces, max_before, max_blocks;
+};
+void block_order_close(struct block_order *o);
+
+/* Empties the sequence, and makes room for n pieces. */
+enum status block_order_begin(struct block_order *o, size_t n, uint64_t salt,
+                              struct error *err) MUST_USE;
+void block_order_add(const struct dataset *d, struct block_order *o,
+                     struct block_piece piece);
+/* Makes it a random permutation of the whole blocks. */
+enum status block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch,
+                                struct block_order *o, struct error *err) MUST_USE;
+/* Removes these positions, or only those of them that `which` marks. Later rows move up. */
+enum status block_order_remove(struct block_order *o, struct range positions,
+                               const bool *which, struct arena *arena,
+                               struct error *err) MUST_USE;
+
+/* The index of the piece that has this position; with o NULL, of the block in the files. */
+size_t block_order_find(const struct dataset *d, const struct block_order *o,
+                        uint64_t position);
+/* Whether piece p has all selected rows of its block. */
+static inline bool block_order_is_whole(const struct block_order *o, size_t p)
+{
+    return !o->pieces[p].log2_parts && !(o->left && o->left[p]);
+}
+/* For positions within piece p, gives the ascending indexes of their rows among the selected ones
+ * of the block. */
+void block_order_indexes(const struct dataset *d, const struct block_order *o, size_t p,
+                         struct range positions, uint32_t *out);
+/* out[i] is the position in file order of the sequence's row first + i. */
+void block_order_positions(const struct dataset *d, const struct block_order *o,
+                           uint64_t first, uint64_t end, uint32_t *out);
+
+static inline uint64_t block_rows(const struct dataset *d, size_t block)
+{
+    return d->before[block + 1] - d->before[block];
+}
+
+#endif

@@ -1,0 +1,216 @@
+/* Each piece gets a time between 0 and 1, and the pieces are sorted by it. The parts of a block are
+ * equally far apart. The blocks with equally many parts form a group, and share that distance in
+ * proportion to their rows. So every group gives rows at a constant rate. */
+#include "data/prepared/stream/mixing.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "common/base/rng.h"
+#include "common/config/lists.h"
+
+/* The rates of the labels in a window are right to about one part in so many. */
+enum { LABEL_PRECISION = 16 };
+
+struct mixed_block {
+    uint64_t kind; /* a bit for each task of whose rarer label it has a large excess */
+    uint64_t turn; /* its place in the group */
+    uint32_t block;
+    uint16_t log2_parts;
+};
+
+struct timed_piece {
+    double time;
+    struct block_piece piece;
+};
+
+static uint64_t window_rows(const struct step_shape *cut)
+{
+    return mixing_window_steps(cut) * cut->batch_size;
+}
+
+static bool has_lists(const struct dataset *d)
+{
+    return lists_are_learnt(d->spec.schema->settings);
+}
+
+/* ---- the number of sweeps ---- */
+
+/* What a row costs to read, in ids. */
+static double cells_of_row(const struct dataset *d)
+{
+    enum { OF_LIST = 32, OF_BUCKETS = 4, OF_FILTER = 8 };
+    const struct schema *s = d->spec.schema;
+    size_t cells = s->n_one_hot + s->n_dense + s->settings->n_tasks;
+    for (size_t id = 0; id < s->n_ids; id++) {
+        const struct schema_feature *f = &s->features[s->plan->ids[id]];
+        cells += f->multi ? OF_LIST : f->cfg->bucketize ? OF_BUCKETS : 1;
+    }
+    return (double)(cells + (dataset_rows(d) < dataset_rows_all(d) ? OF_FILTER : 0));
+}
+
+/* What a row costs to train on, in dense parameters. */
+static double work_of_row(const struct dataset *d, size_t n_params)
+{
+    enum { OF_ROW = 2500, OF_ID = 200 };
+    return (double)(n_params + OF_ROW + OF_ID * d->spec.schema->n_ids);
+}
+
+/* The further sweeps may take about 3 % of the time (tests/bench/studies.md). */
+uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut,
+                       size_t n_params)
+{
+    enum {
+        MOST_SWEEPS = 32,
+        WORK_PER_CELL = 400, /* takes over 30 times as long as reading a cell */
+        MOST_CELLS =
+            1 << 28 /* about 1 GB; more may have to come from the disk each time */
+    };
+    const uint64_t rows = dataset_rows(d);
+    if (d->spec.one_pass || !d->spec.schema->settings->data.shuffle) return 0;
+    if (rows <= window_rows(cut)) return 0;
+    const double cells = cells_of_row(d) * (double)dataset_rows_all(d);
+    if (has_lists(d) || cells > MOST_CELLS) return 1;
+    const double work = work_of_row(d, n_params) * (double)rows;
+    const double most = 1 + work / (WORK_PER_CELL * cells);
+    uint16_t sweeps = 1;
+    /* More are of no use once every window has a part of every block. */
+    while (sweeps < MOST_SWEEPS && 2 * sweeps <= most && sweeps * window_rows(cut) < rows)
+        sweeps *= 2;
+    return sweeps;
+}
+
+/* ---- the parts of each block ---- */
+
+static void split_into(struct mixed_block *b, double parts)
+{
+    while (1 << b->log2_parts < BLOCK_ROWS && 1 << b->log2_parts < parts) b->log2_parts++;
+}
+
+/* Splits the blocks until no piece changes a window's count of the task's rarer label by much. A
+ * difference that chance explains needs no split, because shuffled rows have it too. */
+static void split_by_label(struct mixer *m, size_t task, const struct step_shape *cut)
+{
+    const struct dataset *d = m->d;
+    const uint16_t *positives = d->positives + task * d->n_blocks;
+    uint64_t total = 0;
+    for (size_t b = 0; b < d->n_blocks; b++) total += positives[b];
+    const double rate = (double)total / (double)dataset_rows(d);
+    const double rare = fmin(rate, 1 - rate);
+    /* Tiny windows would make the reading many times as slow as the training. */
+    const double in_window = rare * fmax((double)window_rows(cut), BLOCK_ROWS);
+    for (size_t b = 0; rare > 0 && b < d->n_blocks; b++) {
+        const double n = (double)block_rows(d, b), excess = positives[b] - rate * n;
+        const double beyond_chance = fabs(excess) - 4 * sqrt(rare * n) - 4;
+        split_into(&m->blocks[b], LABEL_PRECISION * beyond_chance / in_window);
+        if (beyond_chance > rare * n / 2 && (excess > 0) == (rate < 0.5))
+            m->blocks[b].kind |= UINT64_C(1) << task % 64;
+    }
+}
+
+/* Gives the number of pieces. A list must stay in one of them. */
+static size_t split_blocks(struct mixer *m, const struct step_shape *cut)
+{
+    const struct dataset *d = m->d;
+    size_t n_pieces = 0;
+    for (size_t b = 0; b < d->n_blocks; b++) {
+        m->blocks[b] = (struct mixed_block){.block = (uint32_t)b};
+        split_into(&m->blocks[b], cut->sweeps);
+    }
+    for (size_t k = 0; k < d->n_counted_tasks && !has_lists(d); k++)
+        split_by_label(m, k, cut);
+    for (size_t b = 0; b < d->n_blocks; b++)
+        n_pieces += (size_t)1 << m->blocks[b].log2_parts;
+    return n_pieces;
+}
+
+/* ---- their times ---- */
+
+#define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
+
+static int compare_places(const void *a, const void *b)
+{
+    const struct mixed_block *x = a, *y = b;
+    if (x->log2_parts != y->log2_parts) return COMPARE(x->log2_parts, y->log2_parts);
+    return x->kind != y->kind ? COMPARE(x->kind, y->kind) : COMPARE(x->block, y->block);
+}
+
+static int compare_turns(const void *a, const void *b)
+{
+    const struct mixed_block *x = a, *y = b;
+    return COMPARE(x->turn, y->turn);
+}
+
+static int compare_times(const void *a, const void *b)
+{
+    const struct timed_piece *x = a, *y = b;
+    return x->time != y->time ? COMPARE(x->time, y->time)
+                              : COMPARE(x->piece.block, y->piece.block);
+}
+
+/* Reverses the bits of i, and flips each one at random, depending on the bits above it (Owen's
+ * scrambling). Of two neighbours, one then has its turn in each half; of four, one in each quarter;
+ * and so on. No two numbers have the same turn. */
+static uint64_t turn_of(uint64_t i, uint64_t salt)
+{
+    uint64_t turn = 0;
+    for (uint64_t bit = 0; bit < 32; bit++, i >>= 1)
+        turn = turn << 1 | ((i ^ hash_pair(salt + bit, i >> 1)) & 1);
+    return turn;
+}
+
+/* Writes the pieces of a group, and gives their end. */
+static struct timed_piece *time_group(const struct dataset *d, struct mixed_block *group,
+                                      size_t n, const struct rng *r,
+                                      struct timed_piece *out)
+{
+    const uint16_t log2_parts = group->log2_parts, parts = (uint16_t)(1U << log2_parts);
+    const uint64_t salt = rng_u64(r, log2_parts, 1);
+    const double offset = rng_uniform(r, log2_parts, 2);
+    double rows = 0, before = 0;
+    for (size_t i = 0; i < n; i++) {
+        group[i].turn = turn_of(i, salt);
+        rows += (double)block_rows(d, group[i].block);
+    }
+    qsort(group, n, sizeof *group, compare_turns);
+    for (const struct mixed_block *b = group; b < group + n; b++) {
+        const double own = (double)block_rows(d, b->block);
+        for (uint16_t part = 0; own > 0 && part < parts; part++)
+            *out++ = (struct timed_piece){(part + (before + offset * own) / rows) / parts,
+                                          {b->block, part, log2_parts}};
+        before += own;
+    }
+    return out;
+}
+
+enum status mixer_order(struct mixer *m, const struct step_shape *cut, uint64_t epoch,
+                        struct block_order *out, struct error *err)
+{
+    const struct dataset *d = m->d;
+    const struct rng r = rng_make(m->seed, RNG_BLOCK_ORDER, epoch);
+    if (!cut->sweeps) return block_order_shuffle(d, m->seed, epoch, out, err);
+    TRY(ARRAY_NEED(m->blocks, m->max_blocks, d->n_blocks, "row order", err));
+    const size_t most = split_blocks(m, cut);
+    TRY(ARRAY_NEED(m->pieces, m->max_pieces, most, "row order", err));
+    TRY(block_order_begin(out, most, rng_u64(&r, 0, 0), err));
+    qsort(m->blocks, d->n_blocks, sizeof *m->blocks, compare_places);
+    struct timed_piece *end = m->pieces;
+    for (size_t first = 0, b = 1; b <= d->n_blocks; b++) {
+        if (b < d->n_blocks && m->blocks[b].log2_parts == m->blocks[first].log2_parts)
+            continue;
+        end = time_group(d, m->blocks + first, b - first, &r, end);
+        first = b;
+    }
+    qsort(m->pieces, (size_t)(end - m->pieces), sizeof *m->pieces, compare_times);
+    for (const struct timed_piece *p = m->pieces; p < end; p++)
+        block_order_add(d, out, p->piece);
+    return ST_OK;
+}
+
+void mixer_close(struct mixer *m)
+{
+    mem_free(m->blocks);
+    mem_free(m->pieces);
+}

@@ -1,0 +1,44 @@
+/* Orders the pieces of an epoch so that each window of them is a fair sample of the whole log,
+ * however the log is sorted. Whole blocks in random order are not: a window has only 16 of them.
+ *
+ * - The blocks of a window lie evenly all over the log, as in stratified sampling.
+ * - An epoch may *sweep* the log several times, and take one part of each block each time. This
+ *   spreads the neighbouring rows of one user or item over the epoch.
+ * - A block with far more or fewer positive labels than the log has more parts than that, so that
+ *   each window gets its share of them.
+ *
+ * Every part costs the reading of its whole block. Checkpoints resume in this order, so it can
+ * change only with a new value in struct step_shape. */
+#ifndef MTPS_DATA_PREPARED_STREAM_MIXING_H
+#define MTPS_DATA_PREPARED_STREAM_MIXING_H
+
+#include "common/base/step_shapes.h"
+#include "data/prepared/read/block_order.h"
+
+/* The steps that a window has at most. It holds whole batches, so no batch spans two. */
+static inline uint64_t mixing_window_steps(const struct step_shape *cut)
+{
+    uint64_t steps = cut->window_rows / (cut->batch_size / cut->lanes);
+    return steps ? steps : 1;
+}
+
+/* The sweeps for a new shape: as many as cost little beside the training of a model with so many
+ * dense parameters. It is 0 if no windows are read, or if one has the whole epoch. */
+uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut,
+                       size_t n_params);
+
+/* Keeps its memory from epoch to epoch. A zeroed one with `d` and `seed` is ready. */
+struct mixer {
+    const struct dataset *d;
+    uint64_t seed;
+    struct mixed_block *blocks;
+    struct timed_piece *pieces;
+    size_t max_blocks, max_pieces;
+};
+void mixer_close(struct mixer *m);
+/* Makes the sequence of an epoch that begins in this shape. Without sweeps, it is a random
+ * permutation of the blocks. */
+enum status mixer_order(struct mixer *m, const struct step_shape *cut, uint64_t epoch,
+                        struct block_order *out, struct error *err) MUST_USE;
+
+#endif
