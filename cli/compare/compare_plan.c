@@ -582,21 +582,23 @@ static enum status settle_beta2(struct planner *p, struct compare_cell *cell, st
     return shape.rescales_beta2 ? add_set(p, cell, "train.rescale_beta2=true") : ST_OK;
 }
 
-/* A batch that auto raises becomes part of the cell, so that its name and its steps show it. */
+/* A batch that auto raises or lowers becomes part of the cell, so that its name and its steps show it. */
 static enum status settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s)
 {
     struct arena *a = p->c->arena;
     struct length length;
     if (!shape_batch_is_auto(s)) return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
     TRY(session_shape(p->session, s, 1, &length.shape, p->err));
+    length.shape = session_shape_lowered(p->session, s, 1, length.shape);
     if (s->split_by || may_skip_rows(s)) TRY(decide_length(p, cell, true, &length));
     const struct run_shape shape = length.shape;
     if (shape.batch == s->train.batch_size) return ST_OK;
+    TRY(add_set(p, cell, arena_printf(a, "train.batch_size=%zu", shape.batch)));
+    if (shape.batch == shape.base) return ST_OK;
     if (!shape_batch_is_named(s)) {
         TRY(settle_period(p, cell, "checkpoint.every", s->checkpoint.every, shape));
         TRY(settle_period(p, cell, "log.every", s->log.every, shape));
     }
-    TRY(add_set(p, cell, arena_printf(a, "train.batch_size=%zu", shape.batch)));
     TRY(add_set(p, cell, arena_printf(a, "train.base_batch_size=%zu", shape.base)));
     TRY(add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
     TRY(add_set(p, cell, arena_printf(a, "train.staleness=%llu", (unsigned long long)shape.staleness)));

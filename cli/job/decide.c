@@ -207,7 +207,7 @@ static enum status shape_new_run(struct job *j, const struct run_start *start,
     if (s->holdout && start->in_place)
         TRY(holdout_find_checkpoint(s, &start->hot, &first, err));
     enum status st = first ? job_shape_resume(s, first, &asks_for_auto, err)
-                           : job_shape_choose(j, err);
+                           : job_shape_choose(j, start->stops_at_step, err);
     if (st == ST_OK && asks_for_auto) st = job_shape_choose_again(j, err);
     decide_record_shape(
         s,

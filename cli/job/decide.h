@@ -25,6 +25,7 @@ struct run_start {
         in_place; /* the caller holds the run directory, so a first training there counts */
     bool checks_hashes;    /* of the hot start's checkpoint, in advance */
     bool skips_test_files; /* they decide nothing, and a preview may not have them yet */
+    bool stops_at_step;    /* --until counts steps, so auto does not lower the batch */
 
     struct hot_start hot;
     struct ckpt *ckpt; /* at `resume`; on workers */

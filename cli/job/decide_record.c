@@ -33,6 +33,13 @@ static const char *why_batch(const struct settings *s)
                             "this batch leaves %zu steps or more; "
                             "a larger one would leave too few, or exceed a size limit",
                             shape_least_steps(t->batch_size / t->base_batch_size));
+    else if (t->batch_size < SHAPE_BASE_BATCH &&
+             !config_given(s, "train.base_batch_size"))
+        text =
+            arena_printf(s->arena,
+                         "a small log learns more in more steps, so the batch is halved "
+                         "until it leaves %d of them or has %d rows",
+                         SHAPE_SMALL_STEPS, SHAPE_LEAST_BATCH);
     else if (key && !shape_batch_is_named(s))
         text = arena_printf(
             s->arena,

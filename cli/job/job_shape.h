@@ -16,7 +16,8 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
 /* Collective: gives all ranks the leader's shape. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
 /* Leader, between job_data() and the model: for a new run, and for a resumed one that asks for auto. */
-enum status job_shape_choose(struct job *j, struct error *err) MUST_USE;
+enum status job_shape_choose(struct job *j, bool stops_at_step,
+                             struct error *err) MUST_USE;
 enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
 /* For a followed job that has no journal yet. */
 enum status job_shape_begin_followed(struct settings *s, struct error *err) MUST_USE;

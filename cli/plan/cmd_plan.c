@@ -140,7 +140,7 @@ static enum status decide(struct planner *p, struct run_start *start, struct err
     enum status st = decide_steps(&j, start, err);
     p->session = j.session;
     TRY(st);
-    p->lanes_follow_hosts = p->lanes_are_auto && s->train.batch_size == written_batch;
+    p->lanes_follow_hosts = p->lanes_are_auto && s->train.batch_size <= written_batch;
     st = decide_model(&j, start, err);
     TRY(p->session->model ? excuse_hot_start(st, err) : st);
     return find_auto_batch(p, err);

@@ -7,6 +7,7 @@
 
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
+#include "common/config/lists.h"
 #include "common/kinds/optimizer.h"
 
 enum {
@@ -368,6 +369,41 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts,
     /* Only the embeddings: a stale network oscillates at Adam's raised rate. */
     shape.staleness = 1;
     if (is_open(s, "train.network_staleness")) shape.network_staleness = 0;
+    return shape;
+}
+
+/* These act once in each step, so more steps would make them stronger. */
+static bool has_penalty(const struct settings *s)
+{
+    const struct optimizer_cfg *wide = &s->model.wide_optimizer;
+    for (const struct table_cfg *t = s->tables; t < s->tables + s->n_tables; t++)
+        if (t->l2 > 0 || t->optimizer.l1 > 0 || t->optimizer.l2 > 0) return true;
+    return s->train.optimizer.weight_decay > 0 || wide->l1 > 0 || wide->l2 > 0;
+}
+
+/* A small batch overfits sooner in a second epoch, and has not been measured with staleness, lists or
+ * other optimisers (tests/bench/studies.md). */
+static bool may_lower(const struct settings *s)
+{
+    const bool counts_steps = shape_key_in_steps(s) || s->log.every.steps ||
+                              s->checkpoint.every.steps || s->publish.max_age;
+    if (counts_steps || config_given(s, "train.base_batch_size")) return false;
+    return shape_batch_is_auto(s) && s->train.epochs <= 1 && !has_penalty(s) &&
+           !s->train.staleness && !lists_are_learnt(s) && !shape_why_fixed(s);
+}
+
+struct run_shape shape_lowered(const struct settings *s, struct shape_facts facts,
+                               size_t workers, struct run_shape shape)
+{
+    if (!may_lower(s) || !facts.rows || facts.continues_model) return shape;
+    struct settings lowered = *s;
+    size_t *batch = &lowered.train.batch_size;
+    while (*batch > SHAPE_LEAST_BATCH && *batch > s->train.lanes &&
+           facts.rows < SHAPE_SMALL_STEPS * *batch)
+        *batch /= 2;
+    if (*batch == s->train.batch_size) return shape;
+    shape.batch = shape.base = *batch;
+    if (settings_lanes_auto(s)) shape.lanes = settings_lanes_for(&lowered, workers);
     return shape;
 }
 

@@ -15,7 +15,9 @@
 enum {
     SHAPE_BASE_BATCH = 1024,
     SHAPE_LEAST_FACTOR = 8, /* of a larger batch over the base; also its fewest lanes */
-    SHAPE_MOST_FACTOR = 128
+    SHAPE_MOST_FACTOR = 128,
+    SHAPE_LEAST_BATCH = 128, /* that auto chooses for a small log, ... */
+    SHAPE_SMALL_STEPS = 300  /* ... in order to give its epoch so many steps */
 };
 
 struct run_shape {
@@ -59,6 +61,11 @@ const char *shape_key_in_steps(const struct settings *s);
 /* The shape of a new run. `workers` counts only for the lanes of a batch that auto does not raise. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts,
                            size_t workers);
+/* Gives a new run on a small log a smaller batch than shape_for() has, and so more steps. That is
+ * also its base batch, since rescaled optimisers would learn no more than before. A run that has
+ * begun never gets it. */
+struct run_shape shape_lowered(const struct settings *s, struct shape_facts facts,
+                               size_t workers, struct run_shape shape);
 /* Gives a new run the default of train.rescale_beta2, as shape_for() does. Loading cannot, because a
  * stored configuration without that key was trained without it. */
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape);

@@ -45,12 +45,24 @@ static enum status count_params(const struct settings *settings,
     return st;
 }
 
+static struct shape_facts facts_of_rows(const struct session *s)
+{
+    return (struct shape_facts){.rows = s->is_idle ? 0 : dataset_expected_rows(s->train),
+                                .continues_model = s->continues_model};
+}
+
+struct run_shape session_shape_lowered(const struct session *s,
+                                       const struct settings *settings, size_t workers,
+                                       struct run_shape shape)
+{
+    return shape_lowered(settings, facts_of_rows(s), workers, shape);
+}
+
 enum status session_shape(const struct session *s, const struct settings *settings,
                           size_t workers, struct run_shape *out, struct error *err)
 {
-    struct shape_facts facts = {.rows = s->is_idle ? 0 : dataset_expected_rows(s->train),
-                                .continues_model = s->continues_model,
-                                .row_floats = count_row_floats(settings, s->schema)};
+    struct shape_facts facts = facts_of_rows(s);
+    facts.row_floats = count_row_floats(settings, s->schema);
     *out = shape_for(settings, facts, workers);
     if (out->batch == settings->train.batch_size) return ST_OK;
     TRY(count_params(settings, s->schema, &facts.params, err));

@@ -10,5 +10,9 @@
 enum status session_shape(const struct session *s, const struct settings *settings,
                           size_t workers, struct run_shape *out,
                           struct error *err) MUST_USE;
+/* shape_lowered() for the session's rows. */
+struct run_shape session_shape_lowered(const struct session *s,
+                                       const struct settings *settings, size_t workers,
+                                       struct run_shape shape);
 
 #endif

@@ -75,6 +75,39 @@ static void test_the_batch_leaves_enough_steps(void **state)
                "160/10 lanes 16 stale 1,0 bf16");
 }
 
+static void expect_lowered(const char *lines, struct shape_facts facts, const char *want)
+{
+    struct settings *s = config_more(lines);
+    expect_shape(s, shape_lowered(s, facts, 2, shape_for(s, facts, 2)), want);
+}
+
+static void test_a_small_log_gets_more_steps(void **state)
+{
+    (void)state;
+    static const char *const keep_base[] = {
+        "train: {batch_size: 1024}\n",
+        "train: {base_batch_size: 1024}\n",
+        "train: {batch_size: auto, max_steps: 5}\n",
+        "log: {every: 5 steps}\n",
+        "checkpoint: {every: 5 steps}\n",
+        "train: {epochs: 2}\n",
+        "train: {optimizer: {adam: {weight_decay: 0.001}}}\n",
+        "tables: {default: {l2: 0.001}}\n",
+        "train: {optimizer: adagrad}\n",
+        "follow: {enabled: true}\n"};
+    for (size_t i = 0; i < sizeof keep_base / sizeof *keep_base; i++)
+        expect_lowered(keep_base[i], rows(14000), SHORT);
+    expect_lowered("", rows(307200), SHORT);
+    expect_lowered("", large, LONG);
+    expect_lowered("", (struct shape_facts){.rows = 14000, .continues_model = true},
+                   SHORT);
+    expect_lowered("", rows(307199), "512/512 lanes 2 stale 0,0 f32");
+    expect_lowered("", rows(76800), "256/256 lanes 2 stale 0,0 f32");
+    expect_lowered("train: {batch_size: auto}\n", rows(10),
+                   "128/128 lanes 2 stale 0,0 f32");
+    expect_lowered("train: {lanes: 256}\n", rows(10), "256/256 lanes 256 stale 0,0 f32");
+}
+
 static void test_some_runs_count_one_epoch(void **state)
 {
     (void)state;
@@ -174,6 +207,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_batch_leaves_enough_steps),
+        cmocka_unit_test(test_a_small_log_gets_more_steps),
         cmocka_unit_test(test_some_runs_count_one_epoch),
         cmocka_unit_test(test_the_model_limits_batch_and_lanes),
         cmocka_unit_test(test_the_file_decides_what_it_names),

@@ -1,0 +1,1 @@
+mtps_e2e(order order COST 5)
