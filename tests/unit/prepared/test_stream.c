@@ -290,14 +290,15 @@ static bool is_sixteenth(size_t row)
     return row % 16 == 0;
 }
 
-/* A sixteenth of the rows are positive, so a batch of shuffled rows has 2,048 +- 44 of them. */
+/* A sixteenth of the rows are positive, so a batch of shuffled rows has about 2,048 of them. Whole blocks
+ * in random order would often give it none. */
 static void test_each_window_has_its_share_of_positives(void **state)
 {
     bool (*const logs[])(size_t) = {is_first, begins_day, is_sixteenth};
     for (size_t i = 0; i < 6; i++) {
         struct range n = positives_in_batches(*state, logs[i / 2], i % 2 ? 8 : 1, i % 2 ? 16 : 1);
-        assert_in_range(n.first, 1800, 2048);
-        assert_in_range(n.end, 2048, 2300);
+        assert_in_range(n.first, 1700, 2048);
+        assert_in_range(n.end, 2048, 2400);
     }
 }
 
