@@ -18,6 +18,8 @@
 #   drafts for a log of impressions and for a blended feed, the latter also as a followed job.
 # released/7.tar.zst, by 0.7.0: paused runs with the automatic batch and with a changed one; a hot start that adds
 #   a task with its own embeddings and a standardised regression; a short file; a draft with newest().
+# released/8.tar.zst, by 0.8.0: two nights of `mtps retrain`; drafts with tables of vectors, one of them also as a
+#   followed job whose version has layers; and a bundle with packed counters.
 # released/stateless.tar.zst, by 0.7.0: a checkpoint without the states of its counters, for hot_counter_changes.sh.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
@@ -221,8 +223,44 @@ shaped 16 43 train.batch_size=128
 RUNS
 same "0.7.0, auto: the run keeps its stale network and its beta2" "1 false" \
     "$(sed -nE 's/.*"train.(network_staleness|rescale_beta2)": \{"value": ([^,]*),.*/\2/p' runs/auto/decisions.json | xargs)"
+newer_keys_marked 0.7.0
 
-# ---- flags, keys and C functions. The lists of 0.7.0 include those of all earlier releases.
+unpack 8
+tar -xmf bundles/packed.tar.zst -C bundles
+ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
+for name in feed rank retrain stream; do
+    same "0.8.0, $name: the digest is the same to the bit" "$(digest "runs/${name/retrain/retrain/run-2}")" "$(cat "scores/$name.digest")"
+done
+scores "0.8.0, rank: the checkpoint gives the scores that it gave" scores/rank.csv --ckpt runs/rank --input test.csv
+scores "0.8.0, retrain: so does that of the second night" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
+for name in night rank; do
+    scores "0.8.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
+        --bundle "bundles/$name" --input test.csv
+done
+scores "0.8.0: packed counters give the scores that they gave" scores/bundle-packed.csv --bundle bundles/packed --input packed-test.csv
+lists "0.8.0, feed: the bundle gives the lists that it gave" scores/lists-feed.csv bundles/feed --top-k 65
+lists "0.8.0, stream: so do its layers" scores/lists-stream.csv bundles/stream --top-k 65 --filter "author_id == 'a7'"
+expect_exit 0 "0.8.0, feed: a bundle is exported from the checkpoint" "$MTPS" export runs/feed -o feed.again
+lists "  and gives the same lists" scores/lists-feed.csv feed.again --top-k 65
+for name in feed rank; do
+    expect_exit 0 "0.8.0, $name: the finished run is started again" "$MTPS" train "$name.yaml" --set cluster.threads=1
+    same "  and has its digest" "$(cat "scores/$name.digest")" "$(digest "runs/$name")"
+done
+night=("$MTPS" retrain night.yaml --hot --publish bundles/night --json)
+expect_exit 0 "0.8.0: the second night is repeated" "${night[@]}" --test later/day-5.csv
+same "  and finds its run" "unchanged runs/retrain/run-2" "$(json outcome <"$out") $(json run <"$out")"
+mv later/day-5.csv log
+expect_exit 0 "0.8.0: a third night" "${night[@]}" --test later/day-6.csv
+same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
+check "  and trains the new day alone" grep -q '"rows.trained": {"value": 600,' runs/retrain/run-3/decisions.json
+mv later/events-2.csv events && mv later-videos/upload-2.csv stream-videos
+expect_exit 0 "0.8.0: a followed job goes on" "$MTPS" train stream.yaml --follow --publish bundles/stream \
+    --set follow.stop_when_idle=0 --set cluster.threads=1
+same "  to pass 2" "2 learnt" "$(outcomes)"
+expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream -i users.csv --top-k 80
+check "  the new upload too" grep -q ',v65,' "$out"
+
+# ---- flags, keys and C functions. The lists of 0.8.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -238,12 +276,12 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-offered 0.7.0
-newer_keys_marked 0.7.0
+offered 0.8.0
+newer_keys_marked 0.8.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.7.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.8.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"

@@ -25,7 +25,7 @@ scores() { # SENTENCE EXPECTED.csv predict-option...
 
 lists() { # SENTENCE EXPECTED.csv BUNDLE [OPTION...]
     rm -f got.csv
-    run "$MTPS" recommend "${@:3}" -i users.csv --top-k 5 -o got.csv
+    run "$MTPS" recommend --top-k 5 "${@:3}" -i users.csv -o got.csv
     check "$1" close got.csv "$2"
 }
 
