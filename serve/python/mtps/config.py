@@ -16,6 +16,7 @@ _FOLDER = os.path.join(".cache", "mtps", "configs")
 # A stored frame is recognized by its contents. As in JSON Lines, it may lack members that some training rows lack.
 _FORMATS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl", frames.SUFFIX: "jsonl"}
 _COMPRESSED = (".gz", ".zst", ".lz4", ".xz", ".bz2")
+OPERATIONAL = ("log", "cluster", "checkpoint")  # sections that do not tell one train() call from another
 
 Data = Any  # a table of pandas, polars or pyarrow, a path or pattern, or a list of them
 Texts = Union[str, Iterable[str]]
@@ -168,6 +169,10 @@ def source(key: str, data: Data) -> list[str]:
     return words + (assign(f"{key}.format", known) if known else [])
 
 
+def _hash(text: str) -> str:
+    return hashlib.blake2b(text.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
+
+
 class Setup:
     """The command-line arguments for a configuration, its data and its overridden keys."""
 
@@ -179,20 +184,22 @@ class Setup:
             self.words += assign(key, value)
         self._yaml = json.loads(call(["config", "show", "--json", *self.words]))["text"]
         self._written = json.loads(call(["config", "get", "--written", *self.words]))
-        if any(frames.is_table(data) for data in sources.values()) and self._has_default("data", "values"):
+        if any(frames.is_table(data) for data in sources.values()) and self.has_default("data", "values"):
             self.words += assign("data.values", "normalized")
         found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*)$', self._yaml, re.M)
         text = found[1] if found else "model"
         self.name: str = json.loads(text) if text.startswith('"') else text
 
-    def id(self) -> str:
-        """A hash of the settings that affect the model, which excludes log, cluster and checkpoint."""
-        values = re.sub(r"^(log|cluster|checkpoint):\n(  .*\n)*", "", self._yaml, flags=re.M)
-        return hashlib.blake2b(values.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
+    def ids(self) -> tuple[str, str]:
+        """Two hashes of the settings that affect the model. The first covers all keys, so a written default does
+        not change it. The second covers only the written ones, so a new key or default does not."""
+        every = re.sub(rf"^({'|'.join(OPERATIONAL)}):\n(  .*\n)*", "", self._yaml, flags=re.M)
+        written = {key: value for key, value in self._written.items() if key not in OPERATIONAL}
+        return _hash(every), _hash(json.dumps(written))
 
-    def _has_default(self, group: str, key: str) -> bool:
+    def has_default(self, group: str, key: str) -> bool:
         return key not in self._written.get(group, {})
 
     def frequent_logs(self) -> list[str]:
         """Logs every second unless log.every is set, for live progress and for the curves of short runs."""
-        return assign("log.every", "1 s") if self._has_default("log", "every") else []
+        return assign("log.every", "1 s") if self.has_default("log", "every") else []

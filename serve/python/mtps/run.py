@@ -13,14 +13,13 @@ import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import frames
+from mtps import calls, frames
 from mtps.config import ConfigLike, Data, Setup, Texts, listed, paths, source, texts
 from mtps.program import Error, absolute, call, is_address
 
 if TYPE_CHECKING:
     import pandas
 
-_ID = "call.id"  # file in a run directory that identifies the settings of its train() call
 _PAGE = "report.html"
 _MISSING = 66  # exit code: an input is not there
 _EXISTS = 73  # exit code: a file or folder is there already
@@ -55,46 +54,29 @@ def train(
         except Error as error:
             raise Error(error.text, _as_arguments(error.hint), error.code) from None
         return Run(run_dir)
-    number = 1
+    folders = calls.folders(setup)
     while True:
-        folder = os.path.join("runs", setup.name + (f"-{number}" if number > 1 else ""))
-        number += 1
+        folder = next(folders)
         taken = os.path.exists(folder)
-        if taken and _id_of(folder) != setup.id():
-            continue
         os.makedirs(folder, exist_ok=True)
-        _write_id(folder, setup)
+        calls.write_id(folder, setup)
         try:
             call([*words, f"--run-dir={folder}"], progress)
             return Run(folder)
         except Error as error:
-            if os.listdir(folder) == [_ID]:  # it failed before writing anything
+            if os.listdir(folder) == [calls.ID]:  # it failed before writing anything
                 shutil.rmtree(folder)
             if error.code != _OTHER_MODEL or not taken:
                 raise
         finally:
             if fresh and os.path.isdir(folder):  # the file has moved with the old run
-                _write_id(folder, setup)
+                calls.write_id(folder, setup)
 
 
 def _as_arguments(hint: str) -> str:
     """A hint of `mtps train`, with the arguments of train() in place of its options."""
     hint = re.sub(r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}', hint)
     return hint.replace("--fresh", "fresh=True").replace("--run-dir NEW", "another run_dir")
-
-
-def _write_id(folder: str, setup: Setup) -> None:
-    with open(os.path.join(folder, _ID), "w", encoding="ascii") as file:
-        file.write(setup.id())
-
-
-def _id_of(folder: str) -> str:
-    """The id of the train() call that made the folder, or "" if the command line made it."""
-    try:
-        with open(os.path.join(folder, _ID), encoding="ascii") as file:
-            return file.read()
-    except OSError:
-        return ""
 
 
 class Run:

@@ -1,0 +1,99 @@
+"""Finds the run directory of a train() call that names none, also if an earlier release made the run."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator
+from typing import Any
+
+from mtps.config import OPERATIONAL, Setup
+from mtps.program import Error, call
+
+ID = "call.id"  # file in a run directory that identifies the settings of its train() call
+_BASE_BATCH = 1024  # what a run without a batch size had up to release 0.8.0, unless it stored a base batch
+# A run puts its own choice in place of these, unless they are set.
+_DECIDED = {"batch_size", "base_batch_size", "lanes", "staleness", "network_staleness", "rescale_beta2"}
+
+Path = tuple[str, ...]
+
+
+def folders(setup: Setup) -> Iterator[str]:
+    """Those of runs/NAME, runs/NAME-2, ... that are unused or have a run of this call."""
+    number = 0
+    while True:
+        number += 1
+        folder = os.path.join("runs", setup.name + (f"-{number}" if number > 1 else ""))
+        if not os.path.exists(folder) or _is_of_call(folder, setup):
+            yield folder
+
+
+def write_id(folder: str, setup: Setup) -> None:
+    """A run keeps the id of the call that made it, unless that is of the older kind."""
+    if len(_ids_of(folder)) < 2:
+        with open(os.path.join(folder, ID), "w", encoding="ascii") as file:
+            file.write(" ".join(setup.ids()))
+
+
+def _ids_of(folder: str) -> list[str]:
+    """Empty if the command line has made the folder."""
+    try:
+        with open(os.path.join(folder, ID), encoding="ascii") as file:
+            return file.read().split()
+    except OSError:
+        return []
+
+
+def _is_of_call(folder: str, setup: Setup) -> bool:
+    ids = _ids_of(folder)
+    if set(ids) & set(setup.ids()):
+        return True
+    # Up to release 0.8.0 there is only the hash of all keys, which no other release can compute.
+    return len(ids) == 1 and _has_settings(folder, setup)
+
+
+def _has_settings(folder: str, setup: Setup) -> bool:
+    """Whether the run's config.yaml, as this release reads it, is what the call asks for."""
+    try:
+        stored = json.loads(call(["config", "get", "-c", os.path.join(folder, "config.yaml")], False))
+    except Error:
+        return False
+    wanted = json.loads(call(["config", "get", *setup.words], False))
+    then, now = dict(_leaves(stored)), dict(_leaves(wanted))
+    were_set = _set_keys(folder, stored)
+    return all(
+        then.get(path) == now.get(path) or _is_decided(path, then.get(path), now.get(path), setup, were_set)
+        for path in then.keys() | now.keys()
+        if path[0] not in (*OPERATIONAL, "run_dir")
+    )
+
+
+def _leaves(tree: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    if isinstance(tree, (dict, list)):
+        for key, value in tree.items() if isinstance(tree, dict) else enumerate(tree):
+            yield from _leaves(value, (*path, str(key)))
+    elif isinstance(tree, str):
+        yield path, tree.split(" #= ")[0]  # a condition with newest() is followed by its limit
+    else:
+        yield path, tree
+
+
+def _set_keys(folder: str, stored: dict[str, Any]) -> set[str]:
+    """The keys of _DECIDED that the run's call had set."""
+    try:
+        with open(os.path.join(folder, "decisions.json"), encoding="utf-8") as file:
+            decisions = json.load(file)["decisions"]
+    except (OSError, ValueError):
+        train = stored["train"]
+        return set() if "base_batch_size" in train or train["batch_size"] == _BASE_BATCH else {"batch_size"}
+    return {key for key in _DECIDED if decisions.get(f"train.{key}", {}).get("reason") == "the configuration sets it"}
+
+
+def _is_decided(path: Path, then: Any, now: Any, setup: Setup, were_set: set[str]) -> bool:
+    """Whether the call leaves the key to the run, which has chosen `then`."""
+    if path[0] == "train" and path[1] in _DECIDED:
+        return path[1] not in were_set and (now == "auto" or setup.has_default("train", path[1]))
+    if path[0] == "tasks" and now == "auto":
+        # A hot start gives an added task one dimension, and release 0.7.0 stored an open standardize as true.
+        return (path[-1], then) in (("own_dim", 1), ("standardize", True))
+    return False
