@@ -19,6 +19,7 @@ add_dependencies(mtps_cli mtps_build_id)
 # The ranks of a job, and what a run decides.
 mtps_library(job
   SOURCES job/decide.c job/decide_record.c job/holdout.c job/inherit.c job/job.c job/job_shape.c job/layout.c
+    job/own_files.c job/run_files.c
   PUBLIC mtps::base mtps::config mtps::worker mtps::ps
   PRIVATE mtps::cli mtps::launch mtps::math)
 add_dependencies(mtps_job mtps_build_id)
@@ -39,7 +40,7 @@ add_executable(mtps
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c plan/whole_job.c
   predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
   recommend/cmd_recommend.c recommend/list_file.c
-  retrain/candidate.c retrain/cmd_retrain.c retrain/promotion.c retrain/retrain_options.c retrain/runs.c
+  retrain/candidate.c retrain/cmd_retrain.c retrain/older_run.c retrain/promotion.c retrain/retrain_options.c retrain/runs.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/feed.c weights/stored_scores.c)

@@ -11,6 +11,9 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/config/config.h"
+#include "common/config/load/yaml.h"
+#include "common/config/print/diff.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/earlier_run.h"
 #include "worker/ckpt/saver.h"
@@ -104,20 +107,80 @@ static enum status read_facts(const struct settings *then, const struct settings
     TRY(train_state_read(ckpt, &state, err));
     early_stop_resume(then, now, &state);
     const uint64_t last = resume_last_step(now, ckpt);
-    const char *from = now->hot_start.from, *began = then->hot_start.from;
-    const bool never_had = state.step > last ||
-                           then->train.precision != now->train.precision ||
-                           then->train.products != now->train.products ||
-                           (from && (!began || strcmp(from, began) != 0));
     out->shape = shape_of(then);
     out->is_finished = state.step && (state.step >= last || state.stopped_early ||
                                       (now->data.one_pass && state.epoch >= 1));
+    char *idle = NULL;
+    size_t n_idle = 0;
+    if (out->is_finished)
+        TRY(settings_diff_part(then, now, DIFF_NEEDS_STEPS, &idle, &n_idle, err));
+    /* The run has said this for the trainings before its own. */
+    if (n_idle && !now->split_by && !now->made_of)
+        log_line(LOG_WARN, "train",
+                 "the run has finished, so this change has no effect: %s; "
+                 "add --fresh to train with it",
+                 idle);
+    else if (!out->is_finished && then->train.precision != now->train.precision)
+        log_line(LOG_WARN, "train",
+                 "training continues with train.precision %s, but the "
+                 "checkpoint was trained with %s",
+                 precision_name(now), precision_name(then));
+    mem_free(idle);
     /* The config.yaml of a first training says for which settings its figures were asked. */
-    out->keeps_settings = out->is_finished && never_had && !now->split_by;
+    out->keeps_settings =
+        out->is_finished && (state.step > last || n_idle) && !now->split_by;
     return ST_OK;
 }
 
-enum status resume_check_settings(const struct settings *now, const char *path,
+static void warn_of_hot_start(const struct hot_start_cfg *had,
+                              const struct hot_start_cfg *wanted, const char *diff,
+                              size_t n)
+{
+    const bool has_other_source =
+        wanted->from && (!had->from || strcmp(wanted->from, had->from) != 0);
+    if (has_other_source)
+        log_line(
+            LOG_WARN, "train",
+            "hot_start.from is ignored, because the run resumes from its own checkpoint; "
+            "add --fresh to start from %s",
+            wanted->from);
+    if (has_other_source && n == 1) return;
+    log_line(LOG_WARN, "train",
+             "the run keeps the start that it had, so this change has no effect: %s; "
+             "add --fresh to start anew with it",
+             n ? diff : "hot_start.relearn");
+}
+
+/* config.yaml and later checkpoints are printed from the tree, and must say how the run began. */
+static enum status restore_hot_start(struct settings *now, const char *config,
+                                     struct error *err)
+{
+    struct node *root = now->tree->root, *stored;
+    TRY(yaml_parse(now->arena, config, strlen(config), "default", true, &stored, err));
+    struct node *had = node_get(stored, "hot_start");
+    if (!had) node_take(root, "hot_start");
+    return !had || node_put(now->arena, root, "hot_start", had->at, had)
+               ? ST_OK
+               : config_no_memory(err);
+}
+
+static enum status keep_hot_start(const struct settings *then, struct settings *now,
+                                  const char *config, struct error *err)
+{
+    const struct hot_start_cfg *had = &then->hot_start, *wanted = &now->hot_start;
+    char *diff;
+    size_t n;
+    TRY(settings_diff_part(then, now, DIFF_HOT_START, &diff, &n, err));
+    /* An unwritten relearn is compared as false, but means something else. */
+    const bool differs = n || wanted->has_relearn != had->has_relearn;
+    /* Leaving all keys out asks for no other start. */
+    if (differs && wanted->given && !now->split_by)
+        warn_of_hot_start(had, wanted, diff, n);
+    mem_free(diff);
+    return differs ? restore_hot_start(now, config, err) : ST_OK;
+}
+
+enum status resume_check_settings(struct settings *now, const char *path,
                                   struct resume_facts *out, struct error *err)
 {
     struct ckpt *ckpt;
@@ -126,12 +189,8 @@ enum status resume_check_settings(const struct settings *now, const char *path,
     size_t n_diff = 0;
     TRY(ckpt_open(path, false, &ckpt, err));
     enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, err);
-    if (st == ST_OK) st = settings_diff_resume(then, now, &diff, &n_diff, err);
-    if (st == ST_OK && then->train.precision != now->train.precision)
-        log_line(LOG_WARN, "train",
-                 "training continues with train.precision %s, but the "
-                 "checkpoint was trained with %s",
-                 precision_name(now), precision_name(then));
+    if (st == ST_OK)
+        st = settings_diff_part(then, now, DIFF_BESIDE_FILES, &diff, &n_diff, err);
     if (st == ST_OK && n_diff) {
         st = refuse_differences(path, diff, n_diff, err);
         char remedy[256] = "undo the change";
@@ -142,6 +201,7 @@ enum status resume_check_settings(const struct settings *now, const char *path,
         earlier_run_hint(err, st, remedy, now->run_dir);
     }
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
+    if (st == ST_OK) st = keep_hot_start(then, now, ckpt_meta(ckpt)->config, err);
     mem_free(diff);
     settings_destroy(then);
     ckpt_close(ckpt);

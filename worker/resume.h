@@ -18,11 +18,12 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
 struct resume_facts {
     struct run_shape shape; /* the checkpoint's */
     bool is_finished;       /* the settings leave it no step to take */
-    bool
-        keeps_settings; /* they then also name a length, a start or an arithmetic that it never had */
+    bool keeps_settings;    /* they then also say something that its steps never had */
 };
-/* ST_MISMATCH, with each difference, if the checkpoint has another configuration. */
-enum status resume_check_settings(const struct settings *now, const char *path,
+/* ST_MISMATCH, with each difference, if the checkpoint has another configuration. Its lists of files
+ * are left to the data's digest. Warns of each change that has no effect, and gives the printed
+ * configuration the checkpoint's hot_start. */
+enum status resume_check_settings(struct settings *now, const char *path,
                                   struct resume_facts *out, struct error *err) MUST_USE;
 
 /* Everything that this points to is borrowed. At most one of *ckpt and hot->plan is set. */

@@ -99,15 +99,8 @@ static void log_changes(const struct train_run *r, const struct settings *then,
                         const struct train_state *stored)
 {
     const struct settings *now = r->settings;
-    const char *from = now->hot_start.from;
     log_shape(r);
     log_length(r, then);
-    if (from && (!then->hot_start.from || strcmp(from, then->hot_start.from) != 0))
-        log_line(
-            LOG_WARN, "train",
-            "hot_start.from is ignored, because the run resumes from its own checkpoint; "
-            "add --fresh to start from %s",
-            from);
     if (stored->has_best && stored->best_step != stored->step && !now->train.early_stop)
         log_line(LOG_WARN, "train",
                  "early stopping is now off, so the best checkpoint, of step %" PRIu64

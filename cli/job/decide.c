@@ -7,6 +7,7 @@
 #include "cli/job/holdout.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job_shape.h"
+#include "cli/job/own_files.h"
 #include "common/base/mem.h"
 #include "common/config/decisions.h"
 #include "common/config/load/open_keys.h"
@@ -14,6 +15,7 @@
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
 #include "worker/learnt/held_out.h"
+#include "worker/report/report.h"
 
 void decide_close(struct run_start *start)
 {
@@ -50,7 +52,8 @@ static enum status open_origin(struct job *j, struct run_start *start,
 {
     struct settings *s = j->settings;
     if (j->is_server) return ST_OK;
-    if (start->resume) TRY(ckpt_open(start->resume, false, &start->ckpt, err));
+    if (start->resume && !start->ckpt)
+        TRY(ckpt_open(start->resume, false, &start->ckpt, err));
     TRY(carried_create(&s->data, s->arena, carried, err));
     if (!j->leader) return ST_OK;
     struct run_parts state = {.settings = s, .carried = *carried};
@@ -60,10 +63,12 @@ static enum status open_origin(struct job *j, struct run_start *start,
 
 /* ---- the data ---- */
 
-/* Opens the data, and compares it with the checkpoint to resume if there is one. */
-static enum status open_data_once(struct job *j, const struct run_start *start,
-                                  struct carried *carried, struct error *err)
+static enum status open_listed(struct job *j, void *run_start, struct error *err)
 {
+    struct run_start *start = run_start;
+    struct carried *carried = NULL;
+    TRY(job_agree(j, open_origin(j, start, &carried, err), "opening the checkpoint",
+                  err));
     const struct data_cfg *cfg = &j->settings->data;
     struct session_spec data = {.settings = j->settings,
                                 .net = j->net,
@@ -74,10 +79,7 @@ static enum status open_data_once(struct job *j, const struct run_start *start,
     if (!start->skips_test_files && cfg->eval.files.n) data.uses |= SESSION_EVAL;
     session_close(j->session);
     j->session = NULL;
-    TRY(job_data(j, &data, err));
-    enum status st =
-        start->ckpt ? session_same_data(j->session, start->ckpt, err) : ST_OK;
-    return job_agree(j, st, "opening the checkpoint", err);
+    return job_data(j, &data, err);
 }
 
 static bool is_at_remote(const struct source_cfg *source)
@@ -94,18 +96,60 @@ static bool reads_remote(const struct data_cfg *data)
     return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
 }
 
+/* A result that leaves out a new file would look like that of all files. A run that was killed after
+ * its last step has none yet. */
+static bool has_result(const struct settings *s, const struct run_start *start)
+{
+    if (!start->then.is_finished || s->split_by || s->made_of) return false;
+    json_t *result = report_last_result(s->run_dir);
+    const bool has = result != NULL;
+    json_decref(result);
+    return has;
+}
+
+/* Leader. Until a run has a checkpoint, that of its first training has the digest of its files. */
+static enum status open_checkpoint(const struct settings *s, struct run_start *start,
+                                   struct ckpt **of_first, struct error *err)
+{
+    char *path = NULL;
+    if (start->resume) return ckpt_open(start->resume, false, &start->ckpt, err);
+    if (s->holdout && start->in_place)
+        TRY(holdout_find_checkpoint(s, &start->hot, &path, err));
+    enum status st = path ? ckpt_open(path, false, of_first, err) : ST_OK;
+    mem_free(path);
+    return st;
+}
+
 /* An older checkpoint may name the same files at a remote by other checksums, which are costly. They are
  * computed only if the usual ones do not match. */
+static enum status open_own_files(struct job *j, struct run_start *start,
+                                  struct ckpt *ckpt, struct error *err)
+{
+    const struct own_files_spec spec = {.ckpt = ckpt,
+                                        .refuses_new = start->needs_all_files ||
+                                                       has_result(j->settings, start),
+                                        .open_data = open_listed,
+                                        .arg = start};
+    enum status st = own_files_open(j, &spec, err);
+    if (st != ST_MISMATCH || !reads_remote(&j->settings->data)) return st;
+    remote_use_all_checksums();
+    return own_files_open(j, &spec, err);
+}
+
 static enum status open_data(struct job *j, struct run_start *start, struct error *err)
 {
-    struct carried *carried = NULL;
-    TRY(job_agree(j, open_origin(j, start, &carried, err), "opening the checkpoint",
-                  err));
-    enum status st = open_data_once(j, start, carried, err);
-    if (st != ST_MISMATCH || !start->resume || !reads_remote(&j->settings->data))
-        return st;
-    remote_use_all_checksums();
-    return open_data_once(j, start, carried, err);
+    struct ckpt *of_first = NULL;
+    enum status st =
+        j->leader ? open_checkpoint(j->settings, start, &of_first, err) : ST_OK;
+    bool has_begun = start->resume || of_first;
+    st = job_agree(j, st, "opening the checkpoint", err);
+    if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
+    if (st == ST_OK && has_begun)
+        st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
+    ckpt_close(of_first);
+    /* A first training that cannot resume says why itself, since its settings may be the cause. */
+    const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
+    return opens_all ? open_listed(j, start, err) : st;
 }
 
 /* Gives every rank the checkpoint that a first training should start from in place of the hot start's own, which

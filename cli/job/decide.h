@@ -23,6 +23,7 @@ struct run_start {
     bool run_resumes;
     bool
         in_place; /* the caller holds the run directory, so a first training there counts */
+    bool needs_all_files;  /* a new file is a mismatch, also for a stopped run */
     bool checks_hashes;    /* of the hot start's checkpoint, in advance */
     bool skips_test_files; /* they decide nothing, and a preview may not have them yet */
 

@@ -11,6 +11,7 @@
 #include "common/base/os/file.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/check/splits.h"
+#include "common/config/print/diff.h"
 #include "common/config/print/flat.h"
 #include "common/config/shape.h"
 #include "common/config/table/options.h"
@@ -108,30 +109,28 @@ struct reached {
     bool has_stopped_early;
 };
 
-static bool start_alike(const struct hot_start_cfg *a, const struct hot_start_cfg *b)
-{
-    if (!a->from || !b->from) return a->from == b->from;
-    return !strcmp(a->from, b->from) && a->mode == b->mode;
-}
-
 static enum status read_reached(const struct settings *now, struct ckpt *ckpt,
                                 struct reached *out, struct error *err)
 {
     struct train_state state;
     struct settings *then;
-    char *differences = NULL;
-    size_t n = 0;
+    char *differences = NULL, *of_hot_start = NULL;
+    size_t n = 0, n_of_hot_start = 0;
     TRY(train_state_read(ckpt, &state, err));
     TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
-    enum status st = settings_diff_resume(then, now, &differences, &n, err);
+    enum status st =
+        settings_diff_part(then, now, DIFF_BESIDE_FILES, &differences, &n, err);
+    if (st == ST_OK)
+        st = settings_diff_part(then, now, DIFF_HOT_START, &of_hot_start, &n_of_hot_start,
+                                err);
     *out = (struct reached){.step = state.step,
                             .planned = resume_last_step(then, ckpt),
                             .last = resume_last_step(now, ckpt),
                             .can_resume = n == 0,
-                            .has_other_hot_start =
-                                !start_alike(&then->hot_start, &now->hot_start),
+                            .has_other_hot_start = n_of_hot_start > 0,
                             .has_stopped_early = state.stopped_early};
     mem_free(differences);
+    mem_free(of_hot_start);
     settings_destroy(then);
     return st;
 }

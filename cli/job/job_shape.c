@@ -20,6 +20,13 @@ static enum status continue_from(struct settings *s, struct run_shape then,
     return error_hint(err, ST_MISMATCH, "set train.batch_size to a multiple of it");
 }
 
+static bool was_lowered(const struct ckpt *ckpt)
+{
+    const struct step_shapes *shapes = ckpt_meta(ckpt)->shapes;
+    return shapes && shapes->n_earlier &&
+           shapes->earlier[shapes->n_earlier - 1].batch_size > shapes->now.batch_size;
+}
+
 enum status job_shape_resume(struct settings *s, const char *checkpoint,
                              bool *asks_for_auto, struct error *err)
 {
@@ -28,7 +35,7 @@ enum status job_shape_resume(struct settings *s, const char *checkpoint,
     TRY(ckpt_open(checkpoint, false, &ckpt, err));
     enum status st =
         settings_parse(ckpt_meta(ckpt)->config, checkpoint, NULL, 0, &then, err);
-    *asks_for_auto = st == ST_OK && shape_asks_for_auto(s, then);
+    *asks_for_auto = st == ST_OK && shape_asks_for_auto(s, then, was_lowered(ckpt));
     if (st == ST_OK) st = continue_from(s, shape_of(then), err);
     settings_destroy(then);
     ckpt_close(ckpt);
@@ -107,7 +114,11 @@ enum status job_shape_choose_again(struct job *j, struct error *err)
     struct run_shape shape;
     TRY(shape_reopen(s, err));
     TRY(session_shape(j->session, s, kept.lanes, &shape, err));
-    bool changes = shape.batch != kept.batch && shape.batch % shape.lanes == 0;
+    /* Only a batch that the user has raised is ever lowered, and not below the base. */
+    const size_t least =
+        shape_may_be_automatic(kept) && kept.batch > kept.base ? kept.batch : kept.base;
+    const bool changes = shape.batch != kept.batch && shape.batch >= least &&
+                         shape.batch % shape.lanes == 0;
     if (!changes)
         log_line(LOG_INFO, "train", "train.batch_size: auto keeps the run's %zu rows",
                  kept.batch);

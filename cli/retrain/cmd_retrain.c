@@ -62,7 +62,7 @@ static enum status train_current(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
     const struct retrain_options *o = &r->config.options;
-    struct place place = {0};
+    struct place place = {.start.needs_all_files = true};
     char source[PATH_MAX] = "";
     if (j->leader) find_source(&r->runs, source);
     TRY(share_path(j, r->runs.current, err));

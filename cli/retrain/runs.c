@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/retrain/older_run.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
@@ -201,14 +202,21 @@ bool runs_served_is_unchanged(const struct run_series *r)
 
 /* ---- what --hot starts from ---- */
 
-/* The number of the version that the run has published at today's --publish, or 0. */
-static uint64_t version_of_run(const struct run_series *r, const char *run)
+/* Whether the run was meant for today's --publish. */
+static bool is_published_here(const struct run_series *r, const char *run)
 {
-    char *settings = read_note(run, "settings"), *version = read_note(run, "version");
+    char *settings = read_note(run, "settings");
     const char *place = settings ? strchr(settings, ' ') : NULL;
     const bool is_here = place && !strcmp(place + 1, r->settings + SHA256_HEX);
-    const uint64_t number = is_here && version ? strtoull(version, NULL, 10) : 0;
     mem_free(settings);
+    return is_here;
+}
+
+/* The number of the version that the run has published there, or 0. */
+static uint64_t version_of_run(const struct run_series *r, const char *run)
+{
+    char *version = is_published_here(r, run) ? read_note(run, "version") : NULL;
+    const uint64_t number = version ? strtoull(version, NULL, 10) : 0;
     mem_free(version);
     return number;
 }
@@ -304,8 +312,27 @@ static void measure_files(struct run_series *r, const struct source_cfg *source)
     snprintf(r->train_bytes, sizeof r->train_bytes, "%" PRIu64 " in %zu\n", sum, n);
 }
 
-enum status runs_open(struct run_series *r, const struct retrain_config *c,
-                      struct error *err)
+static enum status renew_note(const struct run_series *r, const char *run,
+                              struct retrain_config *c, struct error *err)
+{
+    const bool is_stale = is_published_here(r, run) &&
+                          !note_begins_with(run, "settings", r->settings) &&
+                          older_run_has_settings(run, c);
+    return is_stale ? write_note(run, "settings", r->settings, err) : ST_OK;
+}
+
+/* After an upgrade, the same command must still find the newest run and the served one. */
+static enum status renew_notes(const struct run_series *r, struct retrain_config *c,
+                               struct error *err)
+{
+    char newest[PATH_MAX];
+    uint64_t number = UINT64_MAX;
+    TRY(step_back(r, &number, err));
+    if (number) TRY(renew_note(r, path_of_run(newest, r, number), c, err));
+    return *r->served ? renew_note(r, r->served, c, err) : ST_OK;
+}
+
+enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err)
 {
     const struct retrain_options *o = r->options = &c->options;
     char *config, hash[SHA256_HEX];
@@ -322,6 +349,7 @@ enum status runs_open(struct run_series *r, const struct retrain_config *c,
     bytes_sha256(config, strlen(config), hash);
     mem_free(config);
     snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
+    TRY(renew_notes(r, c, err));
     measure_files(r, &c->written->data.train);
     r->has_own_source = !c->lacks_source && c->written->hot_start.from;
     return choose_source(r, err);

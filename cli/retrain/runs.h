@@ -42,7 +42,7 @@ struct run_series {
 };
 
 /* ST_BUSY if another command has the folder. *r is zeroed before, and is closed also after a failure. */
-enum status runs_open(struct run_series *r, const struct retrain_config *c,
+enum status runs_open(struct run_series *r, struct retrain_config *c,
                       struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 

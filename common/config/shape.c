@@ -197,11 +197,23 @@ enum status shape_reopen(struct settings *s, struct error *err)
     return shape_reopen_lanes(s, err);
 }
 
-bool shape_asks_for_auto(const struct settings *s, const struct settings *then)
+/* Releases have had other thresholds, but only these factors. */
+bool shape_may_be_automatic(struct run_shape shape)
+{
+    const size_t k = shape.batch / shape.base;
+    if (shape.batch <= shape.base) return true;
+    return k * shape.base == shape.batch && k >= SHAPE_LEAST_FACTOR &&
+           k <= SHAPE_MOST_FACTOR && !(k & (k - 1));
+}
+
+bool shape_asks_for_auto(const struct settings *s, const struct settings *then,
+                         bool was_lowered)
 {
     if (!names_auto(s)) return false;
-    return !config_node(then, "train.base_batch_size") ||
-           strcmp(config_node(s, "train.batch_size")->at.file, "--set") == 0;
+    if (!config_node(then, "train.base_batch_size")) return true;
+    if (strcmp(config_node(s, "train.batch_size")->at.file, "--set") != 0) return false;
+    return was_lowered || !shape_may_be_automatic(shape_of(then)) ||
+           s->train.epochs > then->train.epochs;
 }
 
 /* ---- loading ---- */

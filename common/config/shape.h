@@ -78,9 +78,14 @@ enum status shape_set_base(struct settings *s, size_t base, struct error *err) M
 /* Undoes shape_set() for the lanes, or for all keys, as far as the file has left them open. */
 enum status shape_reopen_lanes(struct settings *s, struct error *err) MUST_USE;
 enum status shape_reopen(struct settings *s, struct error *err) MUST_USE;
+/* Whether the auto of some release could have chosen this batch. */
+bool shape_may_be_automatic(struct run_shape shape);
 /* Whether a resume asks for an automatic batch in place of the run's. `auto` in the file does so only if
- * the run has neither had it nor changed its batch, so that a later resume keeps the shape. */
-bool shape_asks_for_auto(const struct settings *s, const struct settings *then);
+ * the run has neither had it nor changed its batch, so that a later resume keeps the shape. On the
+ * command line it does so unless auto may have chosen the run's batch for as many epochs: a repeated
+ * command must keep it, even if the rules have changed since. */
+bool shape_asks_for_auto(const struct settings *s, const struct settings *then,
+                         bool was_lowered);
 
 /* What this shape may cost in quality, and the remedy, as a sentence; or NULL. `rows` are those of
  * the whole run. */

@@ -11,9 +11,6 @@
 #include "data/prepared/read/cursor.h"
 #include "data/prepared/rows/parser.h"
 
-/* Digests begin with a letter that is no hexadecimal digit, unlike the released ones. */
-#define DIGEST_MARK "s"
-
 enum status dataset_check_stop(const struct dataset_spec *spec, struct error *err)
 {
     if (!spec->stop || !spec->stop(spec->arg)) return ST_OK;
@@ -34,17 +31,6 @@ enum status dataset_add_segment(struct dataset *d, struct data_segment s,
     end[1] = (struct data_segment){.first_row = s.first_row + s.n_rows,
                                    .first_skipped = s.first_skipped + s.n_skipped};
     return ST_OK;
-}
-
-void dataset_set_digest(struct dataset *d, struct source_hash hash)
-{
-    snprintf(d->digest, sizeof d->digest, DIGEST_MARK "%015" PRIx64 "%016" PRIx64,
-             hash.a >> 4, hash.b);
-}
-
-bool dataset_digest_is_released(const char *digest)
-{
-    return digest[0] != DIGEST_MARK[0];
 }
 
 static enum status make_arrays(struct dataset *d, struct error *err)

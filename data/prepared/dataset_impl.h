@@ -13,6 +13,7 @@ enum { BLOCK_ROWS = 4096 };
 
 struct data_segment {
     struct source_hash name;
+    struct source_hash contents;       /* of its raw range; 0 unless it is in the cache */
     struct text memory;                /* its bytes, if it is not in the cache */
     uint64_t n_rows, n_skipped;        /* accepted and bad ones */
     uint64_t first_row, first_skipped; /* those of earlier segments */
@@ -57,7 +58,6 @@ enum status dataset_check_stop(const struct dataset_spec *spec,
 enum status dataset_add_segment(struct dataset *d, struct data_segment s,
                                 struct text report, uint64_t first_line,
                                 struct error *err) MUST_USE;
-void dataset_set_digest(struct dataset *d, struct source_hash hash);
 
 /* The steps of dataset_open(), all collective. The first two are alternatives, and fill in
  * the segments, the report and the digest. */

@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/installed.h"
+#include "data/raw/listing/left_out.h"
 #include "data/raw/listing/listing.h"
 #include "data/raw/raw.h"
 
@@ -112,6 +113,19 @@ static enum status sort_once(struct found_files *list, struct error *err)
     return st;
 }
 
+static enum status drop_left_out(const struct source_cfg *source, struct found_files *list,
+                                 struct error *err)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < list->n; i++)
+        if (!left_out_has(source, list->v[i].path)) list->v[kept++] = list->v[i];
+    if (list->n && !kept)
+        return error_set(err, ST_NOINPUT, "%s: all of its files were added after the run began",
+                         source->files.v[0]);
+    list->n = kept;
+    return ST_OK;
+}
+
 enum status listing_find(const struct source_cfg *source, const struct list_cfg *done_files,
                          double reused_seconds, struct found_files *out, struct error *err)
 {
@@ -119,6 +133,7 @@ enum status listing_find(const struct source_cfg *source, const struct list_cfg 
         .done_files = done_files, .visit = add, .arg = out, .reused_seconds = reused_seconds};
     if (source->files.n == 0) return error_set(err, ST_NOINPUT, "no input files are given");
     for (size_t i = 0; i < source->files.n; i++) TRY(add_pattern(&l, source->files.v[i], err));
+    TRY(drop_left_out(source, out, err));
     return source->as_listed ? ST_OK : sort_once(out, err);
 }
 

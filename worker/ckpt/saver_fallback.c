@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/print/diff.h"
 #include "common/store/ckpt/state_parts.h"
 #include "worker/ckpt/saver.h"
 
@@ -41,7 +42,8 @@ static enum status count_differences(const struct ckpt *a, const struct ckpt *b,
         settings_parse(ckpt_meta(a)->config, ckpt_path(a), NULL, 0, &older, err);
     if (st == ST_OK)
         st = settings_parse(ckpt_meta(b)->config, ckpt_path(b), NULL, 0, &newer, err);
-    if (st == ST_OK) st = settings_diff_resume(older, newer, &diff, n, err);
+    if (st == ST_OK)
+        st = settings_diff_part(older, newer, DIFF_BESIDE_FILES, &diff, n, err);
     mem_free(diff);
     settings_destroy(older);
     settings_destroy(newer);

@@ -17,6 +17,51 @@ static bool compared_for_resume(const struct flat_line *line)
     return !line->effect.resumable;
 }
 
+/* The data's digest has the names and the contents of these files. */
+static bool lists_files(const struct flat_line *line)
+{
+    const char *last = strrchr(line->key, '.');
+    return compared_for_resume(line) && !strncmp(line->key, "data.", 5) && !strcmp(last, ".files");
+}
+
+static bool compared_beside_files(const struct flat_line *line)
+{
+    return compared_for_resume(line) && !lists_files(line);
+}
+
+static bool is_under(const char *key, const char *section)
+{
+    const size_t n = strlen(section);
+    return !strncmp(key, section, n) && (!key[n] || key[n] == '.');
+}
+
+static bool is_of_hot_start(const struct flat_line *line)
+{
+    return is_under(line->key, "hot_start");
+}
+
+/* A new key that shapes training and may change on resume counts here, unless it joins this list. */
+static bool needs_steps(const struct flat_line *line)
+{
+    static const char *const others[] = {
+        /* A finished run obeys these, or says why it does not. */
+        "data.holdout", "train.early_stop", "train.epochs", "train.max_steps", "hot_start",
+        /* It refuses other batch settings. */
+        "train.batch_size", "train.lanes", "train.staleness", "train.network_staleness",
+        "train.rescale_beta2", "cluster.wire",
+        /* These are meant for a followed job, which has no end. */
+        "data.joins", "follow", "guard"};
+    if (!line->effect.resumable || line->effect.shapes != SHAPES_TRAINING) return false;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        if (is_under(line->key, others[i])) return false;
+    return true;
+}
+
+static bool shapes_outcome(const struct flat_line *line)
+{
+    return line->effect.shapes & SHAPES_RESULT || is_under(line->key, "publish");
+}
+
 static bool compared_for_model(const struct flat_line *line)
 {
     return line->effect.shapes & SHAPES_MODEL;
@@ -176,7 +221,7 @@ static enum status diff(const struct settings *checkpoint, const struct settings
     *n_diff = compare(&old, &new, false, compared, &features_differ, out);
     *n_diff += compare(&new, &old, true, compared, &features_differ, out);
     if (!features_differ) *n_diff += compare_order(&old, &new, compared, out);
-    if (differs_by_version(checkpoint, now, &old, &new))
+    if (*n_diff && differs_by_version(checkpoint, now, &old, &new))
         buffer_printf(out, "; the checkpoint has the defaults of configuration version %zu: add "
                            "--set version=%zu to keep them",
                       checkpoint->version, checkpoint->version);
@@ -202,6 +247,17 @@ enum status settings_diff_resume(const struct settings *checkpoint, const struct
                                  char **out, size_t *n_diff, struct error *err)
 {
     return settings_diff(checkpoint, now, compared_for_resume, out, n_diff, err);
+}
+
+enum status settings_diff_part(const struct settings *checkpoint, const struct settings *now,
+                               enum diff_part part, char **out, size_t *n_diff, struct error *err)
+{
+    static const compared_fn compared[] = {[DIFF_FILES] = lists_files,
+                                           [DIFF_BESIDE_FILES] = compared_beside_files,
+                                           [DIFF_HOT_START] = is_of_hot_start,
+                                           [DIFF_NEEDS_STEPS] = needs_steps,
+                                           [DIFF_OUTCOME] = shapes_outcome};
+    return settings_diff(checkpoint, now, compared[part], out, n_diff, err);
 }
 
 enum status settings_diff_model(const struct settings *checkpoint, const struct settings *now,

@@ -9,4 +9,18 @@ enum status settings_keep_model(const struct settings *checkpoint,
                                 const struct settings *now, bool *out,
                                 struct error *err) MUST_USE;
 
+enum diff_part {
+    /* These two make up settings_diff_resume(). A resume accepts other lists of files if they give
+     * the digest of its data. */
+    DIFF_FILES,
+    DIFF_BESIDE_FILES,
+    DIFF_HOT_START,
+    DIFF_NEEDS_STEPS, /* keys that may change on resume, but act only on later steps */
+    DIFF_OUTCOME      /* all that shape the model, its metrics or its published version */
+};
+/* Like settings_diff_resume(), for these keys. */
+enum status settings_diff_part(const struct settings *checkpoint,
+                               const struct settings *now, enum diff_part part,
+                               char **out, size_t *n_diff, struct error *err) MUST_USE;
+
 #endif

@@ -366,7 +366,7 @@ static const struct option root_rows[] = {
      FLAG(settings, hot_start.given), .def_text = "train from scratch",
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Initialises the model from a checkpoint of an earlier run (docs/train/hot-start.md). "
-             "These keys are ignored when a run resumes from its own checkpoint."},
+             "A run that resumes keeps its own values, and warns of others."},
     {"guard", OPTION_GROUP, .group = &option_guard, AT(settings, guard),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "With --follow: the checks of each pass and of each new model (docs/serve/follow.md)."},

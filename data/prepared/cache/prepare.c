@@ -21,6 +21,7 @@
 #include "common/config/config.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/cache/contents.h"
+#include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/segment.h"
 #include "data/raw/io/source_input.h"
 #include "data/prepared/dataset_impl.h"
@@ -486,21 +487,19 @@ static void log_reuse(const struct preparation *p)
 static enum status add_segments(struct preparation *p, struct error *err)
 {
     const struct inputs *in = p->in;
-    struct source_hash digest = in->meaning;
     uint64_t line = 1;
     for (size_t i = 0; i < in->n_ranges; i++) {
         const struct range_result *r = &p->results[i];
         const struct data_segment segment = {.name = r->outcome.name,
+                                             .contents = summary_of(r)->hash,
                                              .n_rows = summary_of(r)->rows,
                                              .n_skipped = summary_of(r)->skipped,
                                              .owner = r->outcome.owner};
         if (!in->ranges[i].begin) line = 1;
         TRY(dataset_add_segment(p->d, segment, r->report, line, err));
         line += summary_of(r)->lines;
-        source_hash_text(&digest, in->files[in->ranges[i].file].path);
-        source_hash_add(&digest, &summary_of(r)->hash, sizeof summary_of(r)->hash);
     }
-    dataset_set_digest(p->d, digest);
+    TRY(digest_set(p->d, err));
     if (team_self(p->spec->team)) return ST_OK;
     log_reuse(p);
     /* Two ranges of a file may have been read before and after a change. */

@@ -9,6 +9,7 @@
 #include "common/base/parallel.h"
 #include "common/base/partition.h"
 #include "common/config/config.h"
+#include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/pass/feed.h"
@@ -236,33 +237,6 @@ static int compare_ranges(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Hashing all contents would take as long as reading them, so the digest has the names and sizes
- * of all files, and some bytes of evenly spaced ones. Only the leader reads these. */
-static enum status make_digest(struct dataset *d, struct error *err)
-{
-    const struct inputs *in = &d->inputs;
-    struct source_hash digest = in->meaning;
-    for (const struct input_file *f = in->files; f < in->files + in->n_files; f++) {
-        source_hash_text(&digest, f->path);
-        source_hash_add(&digest, &f->guard.bytes, sizeof f->guard.bytes);
-    }
-    for (size_t i = 0; i < N_STRETCHES; i++) {
-        struct range files = partition_part(in->n_files, i, N_STRETCHES);
-        if (files.first == files.end) continue;
-        const struct input_file *f = &in->files[files.end - 1];
-        const struct raw_range whole = {.file = files.end - 1, .end = UINT64_MAX};
-        struct source_hash contents = {0};
-        /* Converted text has been hashed while it was made. */
-        if (!f->guard.bytes || raw_range_is_converted(d->spec.source))
-            TRY(raw_range_hash(d->spec.source, f->path, &whole, &contents, err));
-        else if (!source_sample(f->path, &contents.a))
-            return source_guard_error(f->path, err);
-        source_hash_add(&digest, &contents, sizeof contents);
-    }
-    dataset_set_digest(d, digest);
-    return ST_OK;
-}
-
 static enum status add_segments(struct dataset *d, struct sampled_segment *v, size_t n,
                                 struct error *err)
 {
@@ -283,7 +257,7 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
     if (team_self(d->spec.team)) return ST_OK;
     if (d->overrides.ranges) return ST_OK; /* the first sample has done the rest */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
-    return make_digest(d, err);
+    return digest_set(d, err);
 }
 
 enum status dataset_sample(struct dataset *d, struct error *err)

@@ -218,7 +218,7 @@ while read -r name first last setting; do
     same "  and ends where it would have ended" "$last" "$(json steps <"$out")"
 done <<RUNS
 grown 76 114 train.epochs=3
-auto 200 1520
+auto 200 1520 train.batch_size=auto
 shaped 16 43 train.batch_size=128
 RUNS
 same "0.7.0, auto: the run keeps its stale network and its beta2" "1 false" \
@@ -242,11 +242,15 @@ lists "0.8.0, feed: the bundle gives the lists that it gave" scores/lists-feed.c
 lists "0.8.0, stream: so do its layers" scores/lists-stream.csv bundles/stream --top-k 65 --filter "author_id == 'a7'"
 expect_exit 0 "0.8.0, feed: a bundle is exported from the checkpoint" "$MTPS" export runs/feed -o feed.again
 lists "  and gives the same lists" scores/lists-feed.csv feed.again --top-k 65
-for name in feed rank; do
-    expect_exit 0 "0.8.0, $name: the finished run is started again" "$MTPS" train "$name.yaml" --set cluster.threads=1
+while read -r name setting; do
+    expect_exit 0 "0.8.0, $name: the finished run is started again" "$MTPS" train "$name.yaml" --set cluster.threads=1 ${setting:+--set "$setting"}
     same "  and has its digest" "$(cat "scores/$name.digest")" "$(digest "runs/$name")"
-done
+done <<RUNS
+feed
+rank train.epochs=3
+RUNS
 night=("$MTPS" retrain night.yaml --hot --publish bundles/night --json)
+sed -i 's/^./0/' runs/retrain/run-2/settings # any new key changes this hash
 expect_exit 0 "0.8.0: the second night is repeated" "${night[@]}" --test later/day-5.csv
 same "  and finds its run" "unchanged runs/retrain/run-2" "$(json outcome <"$out") $(json run <"$out")"
 mv later/day-5.csv log
@@ -257,7 +261,8 @@ mv later/events-2.csv events && mv later-videos/upload-2.csv stream-videos
 expect_exit 0 "0.8.0: a followed job goes on" "$MTPS" train stream.yaml --follow --publish bundles/stream \
     --set follow.stop_when_idle=0 --set cluster.threads=1
 same "  to pass 2" "2 learnt" "$(outcomes)"
-expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream -i users.csv --top-k 80
+expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream -i users.csv --top-k 65 \
+    --filter "author_id == 'a2'"
 check "  the new upload too" grep -q ',v65,' "$out"
 
 # ---- flags, keys and C functions. The lists of 0.8.0 include those of all earlier releases.

@@ -53,7 +53,8 @@ expect_exit 75 "(a stopped run)" "${train[@]}" --run-dir other --until 20
 expect_error 78 'one_pass' "does not resume with prepared data" "${train[@]}" --run-dir other --set data.one_pass=false
 expect_error 78 'shuffle_window' "nor with other passes" "${train[@]}" --run-dir other --set data.shuffle_window=512
 cp later.csv logs/e.csv
-expect_error 78 'the files have changed' "nor with a new file" "${train[@]}" --run-dir other
+expect_exit 0 "but leaves a new file out" "${train[@]}" --run-dir other --json
+ends_alike other
 rm logs/e.csv
 
 train+=(--set data.shuffle=false)

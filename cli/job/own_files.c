@@ -1,0 +1,317 @@
+#include "cli/job/own_files.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/job/run_files.h"
+#include "common/config/print/diff.h"
+#include "common/store/earlier_run.h"
+#include "data/prepared/cache/digest.h"
+#include "data/raw/listing/left_out.h"
+
+/* Each guess lists the sources again, so a refusal must not try them all. */
+enum { MOST_GUESSES = 16 };
+
+/* The data is opened without the files of each of these, until the digest fits. */
+enum attempt {
+    WITHOUT_LIKELY, /* training files of an unknown size, and files that cannot be read */
+    WITHOUT_NONE, /* a file without rows is the run's own, although its size is unknown */
+    WITHOUT_FOUND, /* those that the digest has confirmed */
+    NO_ATTEMPT
+};
+
+struct search {
+    const struct own_files_spec *spec;
+    struct run_files files;
+    const char *earlier; /* the list of an earlier training of this job */
+    enum attempt attempt;
+    size_t n_unreadable;
+    bool is_found; /* the files with is_left_out are the new ones */
+};
+
+/* ---- guessing ---- */
+
+static enum status leave_out(const struct search *s, struct error *err)
+{
+    struct buffer list = {0};
+    buffer_puts(&list, s->earlier);
+    run_files_list_left_out(&s->files, &list);
+    enum status st =
+        list.failed ? mem_error(err, "new files", list.n) : left_out_set(list.text, err);
+    buffer_close(&list);
+    return st;
+}
+
+static bool is_suspect(const struct run_file *f)
+{
+    return f->may_be_new && f->origin != FILE_OF_RUN;
+}
+
+static void mark_other_sizes(struct search *s)
+{
+    for (struct run_file *f = s->files.v; f < s->files.v + s->files.n; f++)
+        f->is_left_out = is_suspect(f) && f->origin == FILE_OF_OTHER_SIZE;
+}
+
+/* A new file may be incomplete, or repeat the keys of a side table. The error then names it, perhaps
+ * beside an older one. */
+static bool mark_unreadable(struct search *s, const struct error *why)
+{
+    struct run_file *newest = NULL;
+    for (struct run_file *f = s->files.v; f < s->files.v + s->files.n; f++)
+        if (is_suspect(f) && !f->is_left_out && strstr(why->text, f->path) &&
+            (!newest || f->state.changed_ns >= newest->state.changed_ns))
+            newest = f;
+    if (!newest || s->n_unreadable++ == MOST_GUESSES) return false;
+    newest->is_left_out = true;
+    return true;
+}
+
+/* False if none was marked. */
+static bool unmark_all(struct search *s)
+{
+    bool had_any = false;
+    for (struct run_file *f = s->files.v; f < s->files.v + s->files.n; f++) {
+        had_any |= f->is_left_out;
+        f->is_left_out = false;
+    }
+    return had_any;
+}
+
+/* Whether the data would have the checkpoint's digest without the marked files. */
+static bool fits(const struct search *s, const struct session *session)
+{
+    const char *then = ckpt_meta(s->spec->ckpt)->data_digest, *valid = strchr(then, '+');
+    char digest[DATASET_DIGEST];
+    struct error ignored;
+    if (leave_out(s, &ignored) != ST_OK) return false;
+    if (digest_of_listed(session->train, digest, &ignored) != ST_OK) return false;
+    if (strncmp(digest, then, strlen(digest)) != 0) return false;
+    if (!valid) return !session->spec.settings->data.valid.source.files.n;
+    return session->valid &&
+           digest_of_listed(session->valid, digest, &ignored) == ST_OK &&
+           !strcmp(digest, valid + 1);
+}
+
+/* Copying a folder loses the times of arrival, and often those of modification too. */
+enum clock { BY_ARRIVAL, BY_MODIFICATION, BY_NAME, N_CLOCKS };
+
+static int64_t time_of(const struct run_file *f, enum clock clock)
+{
+    if (clock == BY_NAME) return -(int64_t)f->n_behind;
+    return clock == BY_ARRIVAL ? f->state.changed_ns : f->state.modified_ns;
+}
+
+struct suspect {
+    struct run_file *file;
+    int64_t time;
+    double gap; /* to the next older one, as a share of that one's age */
+};
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct suspect *x = a, *y = b;
+    return (x->time < y->time) - (x->time > y->time);
+}
+
+static void sort_suspects(struct suspect *v, size_t n, enum clock clock)
+{
+    for (size_t i = 0; i < n; i++) v[i].time = time_of(v[i].file, clock);
+    qsort(v, n, sizeof *v, newest_first);
+    for (size_t i = 0; i + 1 < n; i++) {
+        const double older = (double)v[i + 1].time, gap = (double)v[i].time - older;
+        v[i].gap = gap > 0 ? gap / ((double)v[0].time - older) : 0;
+    }
+    v[n - 1].gap = 1;
+}
+
+static bool fits_without(const struct search *s, const struct session *session,
+                         const struct suspect *v, size_t n)
+{
+    for (size_t i = 0; i < n; i++) v[i].file->is_left_out = true;
+    if (fits(s, session)) return true;
+    for (size_t i = 0; i < n; i++) v[i].file->is_left_out = false;
+    return false;
+}
+
+/* Files arrive in bursts, so the new ones probably begin after a long gap. */
+static bool find_newest(const struct search *s, const struct session *session,
+                        struct suspect *v, size_t n)
+{
+    for (size_t guess = 0; guess < MOST_GUESSES; guess++) {
+        size_t last = 0;
+        for (size_t i = 1; i < n; i++)
+            if (v[i].gap > v[last].gap) last = i;
+        if (v[last].gap == 0) return false;
+        v[last].gap = 0;
+        if (fits_without(s, session, v, last + 1)) return true;
+    }
+    return false;
+}
+
+static bool find_among(const struct search *s, const struct session *session,
+                       struct suspect *v, size_t n)
+{
+    for (enum clock clock = 0; clock < N_CLOCKS; clock++) {
+        sort_suspects(v, n, clock);
+        if (find_newest(s, session, v, n)) return true;
+    }
+    sort_suspects(v, n, BY_ARRIVAL);
+    for (size_t i = 0; i < n && i < MOST_GUESSES; i++)
+        if (fits_without(s, session, v + i, 1)) return true;
+    return false;
+}
+
+/* Looks for more new files among those that the session has opened. */
+static enum status find_more(struct search *s, const struct session *session,
+                             struct error *err)
+{
+    struct suspect *v = mem_array(s->files.n + 1, sizeof *v);
+    size_t n = 0;
+    if (!v) return mem_error(err, "new files", s->files.n * sizeof *v);
+    for (struct run_file *f = s->files.v; f < s->files.v + s->files.n; f++)
+        if (is_suspect(f) && !f->is_left_out) v[n++].file = f;
+    s->is_found = n && find_among(s, session, v, n);
+    mem_free(v);
+    return ST_OK;
+}
+
+/* ---- messages ---- */
+
+static void warn_of_new(const struct search *s)
+{
+    struct buffer names = {0};
+    if (run_files_name_left_out(&s->files, &names) && !names.failed)
+        log_line(LOG_WARN, "data",
+                 "%s, so the run finishes on its own files; "
+                 "a hot start from it, or --fresh, learns the new ones too",
+                 names.text);
+    buffer_close(&names);
+}
+
+/* *err has the mismatch of the digests, which stays if nothing more is known. */
+static enum status refuse(const struct search *s, struct error *err)
+{
+    const struct ckpt_meta *meta = ckpt_meta(s->spec->ckpt);
+    const struct settings *now = s->files.now;
+    struct buffer why = {0};
+    const struct source_cfg *source = s->is_found
+                                          ? run_files_name_left_out(&s->files, &why)
+                                          : run_files_explain(&s->files, &why);
+    if (source && !why.failed) {
+        error_set(err, ST_MISMATCH,
+                  "%s: the files have changed since the checkpoint at step %" PRIu64
+                  ": %s",
+                  source == &now->data.train ? settings_train_key(now) : source->key,
+                  meta->step, why.text);
+        earlier_run_hint(err, ST_MISMATCH,
+                         s->is_found ? "the run has finished: list only its own files"
+                                     : "restore the old files",
+                         now->run_dir);
+    }
+    buffer_close(&why);
+    return ST_MISMATCH;
+}
+
+/* Other lists of files are no change if they give the run's files. Otherwise they are the cause. */
+static enum status blame_lists(const struct search *s, enum status st, struct error *err)
+{
+    const struct settings *now = s->files.now;
+    char *lists;
+    size_t n = 0;
+    TRY(settings_diff_part(s->files.then, now, DIFF_FILES, &lists, &n, err));
+    if (n) {
+        error_set(err, ST_MISMATCH, "%s does not match the configuration: %s",
+                  ckpt_path(s->spec->ckpt), lists);
+        st = earlier_run_hint(err, ST_MISMATCH, "undo the change", now->run_dir);
+    }
+    mem_free(lists);
+    return st;
+}
+
+/* ---- the attempts ---- */
+
+static enum status begin(struct search *s, const struct settings *now, struct error *err)
+{
+    TRY(run_files_open(now, s->spec->ckpt, &s->files, err));
+    /* The files of an unrelated training are not prepared only to be refused. */
+    if (s->files.lacks_size && !s->files.has_same_training_patterns)
+        TRY(blame_lists(s, ST_OK, err));
+    const bool guesses = !s->spec->refuses_new && !s->files.lacks_size;
+    s->attempt = guesses ? WITHOUT_LIKELY : WITHOUT_NONE;
+    if (guesses) mark_other_sizes(s);
+    return ST_OK;
+}
+
+/* Chooses what follows an attempt that has failed with `st`. */
+static enum attempt next_attempt(struct search *s, enum attempt last, enum status st,
+                                 const struct error *why)
+{
+    if (s->is_found) return s->spec->refuses_new ? NO_ATTEMPT : WITHOUT_FOUND;
+    if (last != WITHOUT_LIKELY) return NO_ATTEMPT;
+    if (st != ST_MISMATCH && mark_unreadable(s, why)) return WITHOUT_LIKELY;
+    return unmark_all(s) ? WITHOUT_NONE : NO_ATTEMPT;
+}
+
+/* Gives the outcome of an attempt whose data has been opened with `st`. After a failure,
+ * s->attempt says whether another one follows. */
+static enum status judge(struct search *s, const struct session *session, enum status st,
+                         struct error *err)
+{
+    const enum attempt attempt = s->attempt;
+    s->attempt = NO_ATTEMPT;
+    if (st == ST_OK) st = session_same_data(session, s->spec->ckpt, err);
+    if (st == ST_OK) warn_of_new(s);
+    if (st != ST_MISMATCH && st != ST_DATA && st != ST_NOINPUT && st != ST_USAGE)
+        return st;
+    const bool has_other_digest = st == ST_MISMATCH && session && session->train;
+    s->is_found = false;
+    if (has_other_digest && attempt != WITHOUT_FOUND) TRY(find_more(s, session, err));
+    s->attempt = next_attempt(s, attempt, st, err);
+    if (s->attempt != NO_ATTEMPT) return st;
+    return blame_lists(s, has_other_digest ? refuse(s, err) : st, err);
+}
+
+/* Collective. */
+static enum status share_left_out(struct job *j, const struct search *s,
+                                  struct error *err)
+{
+    TRY(job_agree(j, j->leader ? leave_out(s, err) : ST_OK, "listing the files", err));
+    char *list = j->leader ? (char *)left_out_list() : NULL;
+    TRY(job_tell(j, &list, err));
+    enum status st = j->leader ? ST_OK : left_out_set(list, err);
+    if (!j->leader) mem_free(list);
+    return job_agree(j, st, "listing the files", err);
+}
+
+static enum status try_all(struct job *j, struct search *s, struct error *err)
+{
+    TRY(job_agree(j, j->leader ? begin(s, j->settings, err) : ST_OK, "listing the files",
+                  err));
+    for (;;) {
+        TRY(share_left_out(j, s, err));
+        enum status st = s->spec->open_data(j, s->spec->arg, err);
+        if (st == ST_PEER || st == ST_STOPPED) return st;
+        st = j->leader ? judge(s, j->session, st, err) : ST_OK;
+        bool tries_again = j->leader && s->attempt != NO_ATTEMPT;
+        TRY(job_tell_flag(j, &tries_again, err));
+        if (!tries_again) return job_agree(j, st, "opening the checkpoint", err);
+    }
+}
+
+enum status own_files_open(struct job *j, const struct own_files_spec *spec,
+                           struct error *err)
+{
+    char *before = mem_strdup(left_out_list());
+    struct search s = {.spec = spec, .earlier = before};
+    enum status st =
+        before ? ST_OK : mem_error(err, "new files", strlen(left_out_list()));
+    st = job_agree(j, st, "listing the files", err);
+    if (st == ST_OK) st = try_all(j, &s, err);
+    /* The job may go on with another run, which gets all files. */
+    if (st != ST_OK && before && left_out_set(before, NULL) != ST_OK) st = ST_NOMEM;
+    run_files_close(&s.files);
+    mem_free(before);
+    return st;
+}

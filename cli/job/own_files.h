@@ -1,0 +1,26 @@
+/* Lets a stopped run finish on its own files, after others have arrived in its folders.
+ *
+ * The rows of a step follow from the data, so the run needs exactly the files that it began with.
+ * Its checkpoint has their digest but not their names. So the leader guesses which files are new,
+ * from their sizes and times, and all ranks leave those out (data/raw/listing/left_out.h). A guess
+ * counts only if it gives the checkpoint's digest. */
+#ifndef MTPS_CLI_JOB_OWN_FILES_H
+#define MTPS_CLI_JOB_OWN_FILES_H
+
+#include "cli/job/job.h"
+
+struct own_files_spec {
+    /* At the leader. */
+    struct ckpt *ckpt;
+    bool refuses_new; /* a new file is a mismatch too */
+    /* Collective. Gives the job a session with the files that are listed now. */
+    enum status (*open_data)(struct job *j, void *arg, struct error *err);
+    void *arg;
+};
+
+/* Collective. Opens the data of the checkpoint, and warns of the files that it leaves out. If that
+ * data is no longer there, it gives ST_MISMATCH and names a file that differs. */
+enum status own_files_open(struct job *j, const struct own_files_spec *spec,
+                           struct error *err) MUST_USE;
+
+#endif

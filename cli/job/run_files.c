@@ -1,0 +1,267 @@
+#include "cli/job/run_files.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/containers/sets.h"
+#include "common/store/ckpt/manifest.h"
+#include "data/raw/listing/left_out.h"
+#include "data/raw/raw.h"
+
+#define WHAT "the run's files"
+
+/* ---- the sources ---- */
+
+/* The sources that the digest covers, and then data.eval. Gives NULL behind the last. */
+static const struct source_cfg *source_at(const struct data_cfg *data, size_t i)
+{
+    if (i == 0) return &data->train;
+    if (i == 1) return &data->valid.source;
+    if (i - 2 < data->n_joins) return &data->joins[i - 2].source;
+    return i - 2 == data->n_joins ? &data->eval : NULL;
+}
+
+static bool names(const struct source_cfg *source, const char *path)
+{
+    for (size_t i = 0; i < source->files.n; i++)
+        if (!strcmp(source->files.v[i], path)) return true;
+    return false;
+}
+
+/* With data.holdout, the test rows come from the training files. */
+static bool has_same_patterns(const struct run_files *f, size_t i)
+{
+    const struct source_cfg *now = source_at(&f->now->data, i);
+    if (now == &f->now->data.eval && f->now->holdout) {
+        i = 0;
+        now = &f->now->data.train;
+    }
+    const struct source_cfg *then = source_at(&f->then->data, i);
+    if (!then || then->files.n != now->files.n) return false;
+    for (size_t k = 0; k < now->files.n; k++)
+        if (strcmp(now->files.v[k], then->files.v[k]) != 0) return false;
+    return true;
+}
+
+static enum status add_source(struct run_files *f, size_t i, struct error *err)
+{
+    const struct source_cfg *source = source_at(&f->now->data, i);
+    const bool is_same = has_same_patterns(f, i);
+    const char **paths;
+    size_t n;
+    if (!source->files.n || raw_expand(source, &paths, &n, NULL) != ST_OK) return ST_OK;
+    if (!arena_own(&f->arena, (void *)paths, n, sizeof *paths))
+        return arena_status(&f->arena, WHAT, err);
+    TRY(ARRAY_NEED(f->v, f->capacity, f->n + n, WHAT, err));
+    for (size_t k = 0; k < n; k++) {
+        struct run_file file = {.path = paths[k],
+                                .source = source,
+                                .n_behind = n - 1 - k,
+                                .may_be_new = is_same && !names(source, paths[k])};
+        if (source_guard_of_file(file.path, &file.state)) f->v[f->n++] = file;
+    }
+    return ST_OK;
+}
+
+/* ---- the record ---- */
+
+static const struct learnt_file *first_entry(const struct run_files *f)
+{
+    return f->record->files + f->record->n_earlier;
+}
+
+/* A full record may lack some of the run's files, and is of no use. */
+static size_t count_entries(const struct run_files *f)
+{
+    const size_t n = f->record->n_files - f->record->n_earlier;
+    return n < LEARNT_MOST_FILES ? n : 0;
+}
+
+/* `spare` gets for each size how many more files than entries have it. */
+static enum status count_sizes(struct run_files *f, struct key_set *sizes, long *spare,
+                               struct error *err)
+{
+    for (size_t i = 0; i < count_entries(f); i++) {
+        const uint32_t size = key_set_add(sizes, first_entry(f)[i].bytes);
+        if (size == SET_NONE) return mem_error(err, WHAT, i * sizeof(uint64_t));
+        spare[size]--;
+    }
+    for (size_t i = 0; i < f->n_train; i++) {
+        const uint32_t size = key_set_find(sizes, f->v[i].state.bytes);
+        if (size != SET_NONE) spare[size]++;
+    }
+    return ST_OK;
+}
+
+/* This reads no file, so an ordinary resume pays nothing for it. The record has no empty files. */
+static enum status compare_sizes(struct run_files *f, struct error *err)
+{
+    const size_t n = count_entries(f);
+    struct key_set sizes = {0};
+    long *spare;
+    if (!n) return ST_OK;
+    ARENA_ARRAY(&f->arena, spare, n);
+    TRY(arena_status(&f->arena, WHAT, err));
+    enum status st = count_sizes(f, &sizes, spare, err);
+    for (struct run_file *file = f->v; st == ST_OK && file < f->v + f->n_train; file++) {
+        const uint32_t size = key_set_find(&sizes, file->state.bytes);
+        if (size == SET_NONE && file->state.bytes) file->origin = FILE_OF_OTHER_SIZE;
+        if (size != SET_NONE && spare[size] <= 0) file->origin = FILE_OF_RUN;
+    }
+    for (size_t i = 0; i < n; i++) f->lacks_size |= spare[i] < 0;
+    key_set_close(&sizes);
+    return st;
+}
+
+enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
+                           struct run_files *out, struct error *err)
+{
+    char manifest[PATH_MAX];
+    struct source_guard written;
+    *out = (struct run_files){.now = now};
+    snprintf(manifest, sizeof manifest, "%s/" MANIFEST_NAME, ckpt_path(ckpt));
+    TRY(source_guard_take(manifest, &written, err));
+    out->written_ns = written.modified_ns;
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &out->then,
+                       err));
+    TRY(learnt_create(&out->record, err));
+    TRY(learnt_read(out->record, ckpt, LEARNT_ARRAY, err));
+    TRY(add_source(out, 0, err));
+    out->n_train = out->n;
+    out->has_same_training_patterns = has_same_patterns(out, 0);
+    for (size_t i = 1; source_at(&now->data, i) != &now->data.eval; i++)
+        TRY(add_source(out, i, err));
+    return compare_sizes(out, err);
+}
+
+void run_files_close(struct run_files *f)
+{
+    mem_free(f->v);
+    settings_destroy(f->then);
+    learnt_destroy(f->record);
+    arena_close(&f->arena);
+}
+
+void run_files_list_left_out(const struct run_files *f, struct buffer *list)
+{
+    const struct settings *s = f->now;
+    const struct source_cfg *source;
+    for (size_t i = 0; (source = source_at(&s->data, i)); i++) {
+        if (!has_same_patterns(f, i)) continue;
+        if (source == &s->data.eval && s->holdout) source = &s->holdout->data.eval;
+        for (const struct run_file *file = f->v; file < f->v + f->n; file++)
+            if (file->is_left_out && source->files.n && !names(source, file->path))
+                left_out_append(list, source, file->path);
+    }
+}
+
+/* ---- what has changed ---- */
+
+static bool is_file_of(const struct run_file *file, const struct learnt_file *e)
+{
+    bool is_same = false;
+    return file->state.bytes == e->bytes &&
+           learnt_file_continues(e, file->path, e->bytes, &is_same, NULL) == ST_OK &&
+           is_same;
+}
+
+static bool is_recorded(const struct run_files *f, const struct run_file *file)
+{
+    for (size_t i = 0; i < count_entries(f); i++)
+        if (is_file_of(file, first_entry(f) + i)) return true;
+    return false;
+}
+
+/* The files and the entries have one order, so a lost entry's place is at `at`. */
+static void explain_lost(const struct run_files *f, const struct learnt_file *e,
+                         size_t at, struct buffer *out)
+{
+    size_t next = at;
+    while (next < f->n_train && !is_recorded(f, &f->v[next])) next++;
+    const struct run_file *suspect = NULL;
+    for (const struct run_file *file = f->v + at; file < f->v + next; file++) {
+        bool has_grown = false;
+        if (learnt_file_continues(e, file->path, file->state.bytes, &has_grown, NULL) !=
+            ST_OK)
+            has_grown = false;
+        if (!suspect || has_grown || file->state.bytes == e->bytes) suspect = file;
+    }
+    if (suspect) {
+        buffer_printf(
+            out, "%s is not the file of %" PRIu64 " bytes that the run read in its place",
+            suspect->path, e->bytes);
+        return;
+    }
+    buffer_printf(out, "a file of %" PRIu64 " bytes is gone, which came", e->bytes);
+    if (at) buffer_printf(out, " after %s", f->v[at - 1].path);
+    if (at < f->n_train)
+        buffer_printf(out, "%s before %s", at ? " and" : "", f->v[at].path);
+}
+
+static bool explain_by_record(const struct run_files *f, struct buffer *out)
+{
+    for (size_t i = 0, at = 0; f->n_train && i < count_entries(f); i++) {
+        const struct learnt_file *e = first_entry(f) + i;
+        size_t k = 0;
+        while (k < f->n_train && !is_file_of(&f->v[(at + k) % f->n_train], e)) k++;
+        if (k == f->n_train) {
+            explain_lost(f, e, at, out);
+            return true;
+        }
+        at = (at + k) % f->n_train + 1;
+    }
+    return false;
+}
+
+static bool is_written_later(const struct run_files *f, const struct run_file *file)
+{
+    return file->origin != FILE_OF_OTHER_SIZE && file->state.modified_ns > f->written_ns;
+}
+
+static bool is_unrecorded(UNUSED const struct run_files *f, const struct run_file *file)
+{
+    return file->origin == FILE_OF_OTHER_SIZE;
+}
+
+static bool is_left_out(UNUSED const struct run_files *f, const struct run_file *file)
+{
+    return file->is_left_out;
+}
+
+typedef bool file_test(const struct run_files *f, const struct run_file *file);
+
+static const struct source_cfg *name_all(const struct run_files *f, file_test *holds,
+                                         const char *what, struct buffer *out)
+{
+    enum { MOST_NAMED = 3 };
+    const struct source_cfg *source = NULL;
+    size_t n = 0;
+    struct text_set named = {0}; /* two sources may have one file */
+    for (const struct run_file *file = f->v; file < f->v + f->n; file++) {
+        const struct text path = {file->path, strlen(file->path)};
+        if (!holds(f, file) || text_set_add(&named, path) != n) continue;
+        if (!source) source = file->source;
+        if (n++ < MOST_NAMED) buffer_printf(out, "%s%s", n > 1 ? ", " : "", file->path);
+    }
+    text_set_close(&named);
+    if (n > MOST_NAMED) buffer_printf(out, " and %zu more", n - MOST_NAMED);
+    if (n) buffer_printf(out, " %s %s", n == 1 ? "was" : "were", what);
+    return source;
+}
+
+const struct source_cfg *run_files_name_left_out(const struct run_files *f,
+                                                 struct buffer *out)
+{
+    return name_all(f, is_left_out, "added after the run began", out);
+}
+
+const struct source_cfg *run_files_explain(const struct run_files *f, struct buffer *out)
+{
+    if (explain_by_record(f, out)) return &f->now->data.train;
+    const struct source_cfg *source =
+        name_all(f, is_written_later, "written after it", out);
+    return source ? source : name_all(f, is_unrecorded, "not among the run's files", out);
+}

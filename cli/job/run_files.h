@@ -1,0 +1,54 @@
+/* Compares the files that a run's sources have now with what one of its checkpoints says about
+ * them. That is little: the sizes and samples of the training files, but no names
+ * (data/prepared/learnt/record.h). Only the checkpoint's digest can confirm a guess. */
+#ifndef MTPS_CLI_JOB_RUN_FILES_H
+#define MTPS_CLI_JOB_RUN_FILES_H
+
+#include "common/base/containers/buffer.h"
+#include "data/prepared/learnt/record.h"
+#include "data/raw/io/source_guard.h"
+
+/* What the sizes in the checkpoint's record say about a file. */
+enum file_origin { FILE_IN_DOUBT, FILE_OF_RUN, FILE_OF_OTHER_SIZE };
+
+struct run_file {
+    const char *path;
+    const struct source_cfg *source;
+    struct source_guard state;
+    size_t n_behind; /* the files that follow it in its source */
+    enum file_origin origin;
+    /* A folder or a pattern has brought it, which the checkpoint's configuration has too. */
+    bool may_be_new;
+    bool is_left_out; /* for the caller */
+};
+
+struct run_files {
+    struct run_file
+        *v; /* [n] the n_train training files, then those of data.valid and data.joins */
+    size_t n, n_train, capacity;
+    bool has_same_training_patterns;
+    bool lacks_size;    /* no file has the size of one of the run's training files */
+    int64_t written_ns; /* of the checkpoint */
+    const struct settings *now;
+    struct settings *then;
+    struct learnt *record;
+    struct arena arena;
+};
+
+/* A source that cannot be listed has no files here. `now` is borrowed. Close the result also after
+ * a failure. */
+enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
+                           struct run_files *out, struct error *err) MUST_USE;
+void run_files_close(struct run_files *f);
+
+/* Appends the files with is_left_out to a list of left_out.h. They also leave data.eval, if it is
+ * the run's own and reads the same folder. */
+void run_files_list_left_out(const struct run_files *f, struct buffer *list);
+
+/* Both append a clause that names files, and give the source of the first, or NULL if there is none.
+ * The second one names what differs from the run's files, as far as that can be told. */
+const struct source_cfg *run_files_name_left_out(const struct run_files *f,
+                                                 struct buffer *out);
+const struct source_cfg *run_files_explain(const struct run_files *f, struct buffer *out);
+
+#endif

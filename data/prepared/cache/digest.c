@@ -1,0 +1,85 @@
+/* Checkpoints hold these digests, so the functions must keep their results. */
+#include "data/prepared/cache/digest.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/base/partition.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/raw/listing/left_out.h"
+
+/* Digests begin with a letter that is no hexadecimal digit, unlike the released ones. */
+#define DIGEST_MARK "s"
+
+enum { SAMPLED_FILES = 64 };
+
+bool dataset_digest_is_released(const char *digest)
+{
+    return digest[0] != DIGEST_MARK[0];
+}
+
+static void add_segments(const struct dataset *d, struct source_hash *h)
+{
+    const struct inputs *in = &d->inputs;
+    for (size_t i = 0; i < in->n_ranges; i++) {
+        const char *path = in->files[in->ranges[i].file].path;
+        if (left_out_has(d->spec.source, path)) continue;
+        source_hash_text(h, path);
+        source_hash_add(h, &d->segments[i].contents, sizeof d->segments[i].contents);
+    }
+}
+
+/* Hashing all contents would take as long as one pass, so its digest has the names and sizes
+ * of all files, and some bytes of evenly spaced ones. */
+static enum status add_samples(const struct inputs *in, struct source_hash *h,
+                               struct error *err)
+{
+    const struct source_cfg *source = in->spec->source;
+    for (const struct input_file *f = in->files; f < in->files + in->n_files; f++) {
+        source_hash_text(h, f->path);
+        source_hash_add(h, &f->guard.bytes, sizeof f->guard.bytes);
+    }
+    for (size_t i = 0; i < SAMPLED_FILES; i++) {
+        struct range files = partition_part(in->n_files, i, SAMPLED_FILES);
+        if (files.first == files.end) continue;
+        const struct input_file *f = &in->files[files.end - 1];
+        const struct raw_range whole = {.file = files.end - 1, .end = UINT64_MAX};
+        struct source_hash contents = {0};
+        /* Converted text has been hashed while it was made. */
+        if (!f->guard.bytes || raw_range_is_converted(source))
+            TRY(raw_range_hash(source, f->path, &whole, &contents, err));
+        else if (!source_sample(f->path, &contents.a))
+            return source_guard_error(f->path, err);
+        source_hash_add(h, &contents, sizeof contents);
+    }
+    return ST_OK;
+}
+
+static enum status make(const struct dataset *d, const struct inputs *listed,
+                        char out[DATASET_DIGEST], struct error *err)
+{
+    struct source_hash h = listed->meaning;
+    if (d->spec.one_pass)
+        TRY(add_samples(listed, &h, err));
+    else
+        add_segments(d, &h);
+    snprintf(out, DATASET_DIGEST, DIGEST_MARK "%015" PRIx64 "%016" PRIx64, h.a >> 4, h.b);
+    return ST_OK;
+}
+
+enum status digest_set(struct dataset *d, struct error *err)
+{
+    return make(d, &d->inputs, d->digest, err);
+}
+
+enum status digest_of_listed(const struct dataset *d, char out[DATASET_DIGEST],
+                             struct error *err)
+{
+    struct dataset_spec alone = d->spec;
+    struct inputs listed;
+    alone.team = NULL;
+    enum status st = inputs_open(&alone, &listed, err);
+    if (st == ST_OK) st = make(d, &listed, out, err);
+    inputs_close(&listed);
+    return st;
+}

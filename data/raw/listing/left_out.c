@@ -1,0 +1,55 @@
+/* The list has 16 hexadecimal digits for each entry: a hash of the source's key and the path. */
+#include "data/raw/listing/left_out.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+
+enum { DIGITS = 16 };
+
+static char *current;
+static struct key_set entries;
+
+static uint64_t entry_of(const struct source_cfg *source, const char *path)
+{
+    const char *key = source->key ? source->key : "";
+    return hash_bytes(path, strlen(path), hash_bytes(key, strlen(key), 0));
+}
+
+void left_out_append(struct buffer *list, const struct source_cfg *source,
+                     const char *path)
+{
+    buffer_printf(list, "%016" PRIx64, entry_of(source, path));
+}
+
+enum status left_out_set(const char *list, struct error *err)
+{
+    const size_t n = list ? strlen(list) : 0;
+    char *copy = n ? mem_strdup(list) : NULL;
+    if (n && !copy) return mem_error(err, "new files", n);
+    mem_free(current);
+    key_set_close(&entries);
+    entries = (struct key_set){0};
+    current = copy;
+    for (size_t at = 0; at + DIGITS <= n; at += DIGITS) {
+        char digits[DIGITS + 1] = "";
+        memcpy(digits, current + at, DIGITS);
+        if (key_set_add(&entries, strtoull(digits, NULL, 16)) == SET_NONE)
+            return mem_error(err, "new files", n);
+    }
+    return ST_OK;
+}
+
+const char *left_out_list(void)
+{
+    return current ? current : "";
+}
+
+bool left_out_has(const struct source_cfg *source, const char *path)
+{
+    return current && key_set_find(&entries, entry_of(source, path)) != SET_NONE;
+}

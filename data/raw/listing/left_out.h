@@ -1,0 +1,21 @@
+/* Files that the listing of a finished source passes over, because they have arrived after the run
+ * began (cli/job/own_files.h). The list belongs to the process, so that all readers of a source
+ * agree on its files. It must not change while another thread lists files. */
+#ifndef MTPS_DATA_RAW_LISTING_LEFT_OUT_H
+#define MTPS_DATA_RAW_LISTING_LEFT_OUT_H
+
+#include "common/base/containers/buffer.h"
+#include "common/config/settings.h"
+
+/* A list is a text, so ranks can send it and two lists can be joined. "" is the empty one. */
+void left_out_append(struct buffer *list, const struct source_cfg *source,
+                     const char *path);
+
+/* Replaces the list with a copy of this one. NULL is empty too. */
+enum status left_out_set(const char *list, struct error *err) MUST_USE;
+/* Valid until the next left_out_set(). */
+const char *left_out_list(void);
+
+bool left_out_has(const struct source_cfg *source, const char *path);
+
+#endif
