@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/compare/compare.h"
+#include "cli/compare/compare_older.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
 #include "cli/job/decide.h"
@@ -185,7 +186,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
 {
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
-    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 7; /* the shape, two periods */
+    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 11; /* the shape, its lanes, the periods */
     *cell = (struct compare_cell){.file = args->files[0],
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
@@ -582,16 +583,10 @@ static enum status settle_beta2(struct planner *p, struct compare_cell *cell, st
     return shape.rescales_beta2 ? add_set(p, cell, "train.rescale_beta2=true") : ST_OK;
 }
 
-/* A batch that auto raises becomes part of the cell, so that its name and its steps show it. */
-static enum status settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s)
+static enum status settle_shape(struct planner *p, struct compare_cell *cell, const struct settings *s,
+                                struct run_shape shape, bool names_network)
 {
     struct arena *a = p->c->arena;
-    struct length length;
-    if (!shape_batch_is_auto(s)) return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
-    TRY(session_shape(p->session, s, 1, &length.shape, p->err));
-    if (s->split_by || may_skip_rows(s)) TRY(decide_length(p, cell, true, &length));
-    const struct run_shape shape = length.shape;
-    if (shape.batch == s->train.batch_size) return ST_OK;
     if (!shape_batch_is_named(s)) {
         TRY(settle_period(p, cell, "checkpoint.every", s->checkpoint.every, shape));
         TRY(settle_period(p, cell, "log.every", s->log.every, shape));
@@ -600,9 +595,64 @@ static enum status settle_batch(struct planner *p, struct compare_cell *cell, co
     TRY(add_set(p, cell, arena_printf(a, "train.base_batch_size=%zu", shape.base)));
     TRY(add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
     TRY(add_set(p, cell, arena_printf(a, "train.staleness=%llu", (unsigned long long)shape.staleness)));
-    TRY(add_set(p, cell, arena_printf(a, "train.network_staleness=%llu", (unsigned long long)shape.network_staleness)));
+    if (names_network)
+        TRY(add_set(p, cell, arena_printf(a, "train.network_staleness=%llu", (unsigned long long)shape.network_staleness)));
     TRY(settle_beta2(p, cell, shape));
     return add_set(p, cell, shape.wire == WIRE_FORMAT_BF16 ? "cluster.wire=bf16" : "cluster.wire=f32");
+}
+
+/* A batch that auto raises becomes part of the cell, so that its name and its steps show it. */
+static enum status settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s)
+{
+    struct length length;
+    if (!shape_batch_is_auto(s)) return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
+    TRY(session_shape(p->session, s, 1, &length.shape, p->err));
+    if (s->split_by || may_skip_rows(s)) TRY(decide_length(p, cell, true, &length));
+    return length.shape.batch == s->train.batch_size ? ST_OK : settle_shape(p, cell, s, length.shape, true);
+}
+
+/* Names the cell with today's batch, or with that of `older` if it is not NULL. */
+static enum status name_with_batch(struct planner *p, struct compare_cell *cell, const struct settings *s,
+                                   const struct older_cell *older, struct settings **final)
+{
+    settings_destroy(*final);
+    *final = NULL;
+    if (!older)
+        TRY(settle_batch(p, cell, s));
+    else if (older->shape.batch == s->train.batch_size)
+        TRY(add_set(p, cell, arena_printf(p->c->arena, "train.batch_size=%zu", older->shape.batch)));
+    else
+        TRY(settle_shape(p, cell, s, older->shape, older->names_network));
+    TRY(load_cell(p, cell, final));
+    return name_cell(p, cell, *final);
+}
+
+/* Like a run that resumes, a cell keeps the automatic batch that an earlier release gave its runs. */
+static enum status name_and_settle(struct planner *p, struct compare_cell *cell, const struct settings *s,
+                                   struct settings **final)
+{
+    const size_t n_sets = cell->n_sets;
+    struct older_cell *older;
+    size_t n = 0;
+    TRY(name_with_batch(p, cell, s, NULL, final));
+    const size_t today = (*final)->train.batch_size;
+    if (shape_batch_is_auto(s)) TRY(compare_older_cells(p->c, cell->id, &older, &n, p->err));
+    for (size_t i = 0; i < n; i++) {
+        if (older[i].shape.base != s->train.base_batch_size || !shape_may_be_automatic(older[i].shape)) continue;
+        cell->n_sets = n_sets;
+        TRY(name_with_batch(p, cell, s, &older[i], final));
+        bool differs = strcmp(cell->id, older[i].id) != 0;
+        for (size_t k = 0; k < p->c->n_seeds && !differs; k++) TRY(check_run(p, cell, p->c->first_seed + k, &differs));
+        if (differs) continue;
+        log_line(LOG_WARN, "compare",
+                 "%s keeps the batch of %zu rows that its runs have, although a new variant may get %zu; "
+                 "to train all with one rule, name another folder with -o",
+                 cell->label, older[i].shape.batch, today);
+        return ST_OK;
+    }
+    if (!n) return ST_OK;
+    cell->n_sets = n_sets;
+    return name_with_batch(p, cell, s, NULL, final);
 }
 
 static enum status describe_cell(struct planner *p, struct compare_cell *cell)
@@ -612,9 +662,7 @@ static enum status describe_cell(struct planner *p, struct compare_cell *cell)
     enum status st = check_rows(p, s);
     if (st == ST_OK) st = need_data(p, cell, s);
     if (st == ST_OK) st = count_params(p, cell, s);
-    if (st == ST_OK) st = settle_batch(p, cell, s);
-    if (st == ST_OK) st = load_cell(p, cell, &final);
-    if (st == ST_OK) st = name_cell(p, cell, final);
+    if (st == ST_OK) st = name_and_settle(p, cell, s, &final);
     if (st == ST_OK) st = describe_training(p, cell, final);
     if (st == ST_OK) st = name_scores(p, cell, final);
     if (st == ST_OK) st = set_progress(p, cell, final);
