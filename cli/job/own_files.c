@@ -287,14 +287,15 @@ static enum status share_left_out(struct job *j, const struct search *s,
 
 static enum status try_all(struct job *j, struct search *s, struct error *err)
 {
-    TRY(job_agree(j, j->leader ? begin(s, j->settings, err) : ST_OK, "listing the files",
+    const bool leads = j->leader;
+    TRY(job_agree(j, leads ? begin(s, j->settings, err) : ST_OK, "listing the files",
                   err));
     for (;;) {
         TRY(share_left_out(j, s, err));
         enum status st = s->spec->open_data(j, s->spec->arg, err);
         if (st == ST_PEER || st == ST_STOPPED) return st;
-        st = j->leader ? judge(s, j->session, st, err) : ST_OK;
-        bool tries_again = j->leader && s->attempt != NO_ATTEMPT;
+        st = leads ? judge(s, j->session, st, err) : ST_OK;
+        bool tries_again = leads && s->attempt != NO_ATTEMPT;
         TRY(job_tell_flag(j, &tries_again, err));
         if (!tries_again) return job_agree(j, st, "opening the checkpoint", err);
     }

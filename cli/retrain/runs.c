@@ -207,6 +207,8 @@ static bool is_published_here(const struct run_series *r, const char *run)
 {
     char *settings = read_note(run, "settings");
     const char *place = settings ? strchr(settings, ' ') : NULL;
+    /* The script of release 0.7.0 wrote the two numbers of cksum in place of the hash. */
+    if (place && place - settings < SHA256_HEX - 1) place = strchr(place + 1, ' ');
     const bool is_here = place && !strcmp(place + 1, r->settings + SHA256_HEX);
     mem_free(settings);
     return is_here;
@@ -318,7 +320,12 @@ static enum status renew_note(const struct run_series *r, const char *run,
     const bool is_stale = is_published_here(r, run) &&
                           !note_begins_with(run, "settings", r->settings) &&
                           older_run_has_settings(run, c);
-    return is_stale ? write_note(run, "settings", r->settings, err) : ST_OK;
+    char path[PATH_MAX];
+    if (!is_stale) return ST_OK;
+    /* The script of release 0.7.0 wrote no such note, so only the training can compare the files. */
+    if (!file_exists(runs_path(path, run, "train_bytes")))
+        TRY(write_note(run, "train_bytes", r->train_bytes, err));
+    return write_note(run, "settings", r->settings, err);
 }
 
 /* After an upgrade, the same command must still find the newest run and the served one. */
@@ -349,8 +356,8 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     bytes_sha256(config, strlen(config), hash);
     mem_free(config);
     snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
-    TRY(renew_notes(r, c, err));
     measure_files(r, &c->written->data.train);
+    TRY(renew_notes(r, c, err));
     r->has_own_source = !c->lacks_source && c->written->hot_start.from;
     return choose_source(r, err);
 }
