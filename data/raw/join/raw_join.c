@@ -9,6 +9,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
+#include "data/raw/join/dropped_keys.h"
 #include "data/raw/join/side_index.h"
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/raw_reader.h"
@@ -132,6 +133,7 @@ struct loader {
     bool first_only; /* read no further than the first row */
     size_t capacity, capacity_bytes; /* rows and text that the table has room for */
     struct seen_key *seen;           /* [2 * capacity] */
+    struct dropped_keys dropped;
     bool is_dated;
     double *times; /* [capacity] of the rows, if the table is dated */
 };
@@ -358,9 +360,10 @@ static void append_cell(struct raw_join *j, size_t cell, struct text t)
     set_offset(j, j->rows * j->table.stride + cell + 1, j->table.n_bytes);
 }
 
-/* The fields are the key's columns, and then the wanted ones. */
+/* The fields are the key's columns, and then the wanted ones. A row that `where` does not want only
+ * replaces those of earlier files. */
 static enum status add_row(struct loader *l, const struct raw_field *fields, double time,
-                           struct error *err)
+                           bool wanted, struct error *err)
 {
     struct raw_join *j = l->join;
     char buf[JOIN_MAX_KEYS][VALUES_ID];
@@ -370,6 +373,9 @@ static enum status add_row(struct loader *l, const struct raw_field *fields, dou
         id.key.columns[k] = side_key(j->values, fields[k].v[0], buf[k]);
         bytes += id.key.columns[k].n;
     }
+    if (!wanted) return dropped_keys_add(&l->dropped, file_of(l), hash_identity(l, &id), err);
+    if (l->dropped.hashes.n && dropped_keys_hide(&l->dropped, file_of(l), hash_identity(l, &id)))
+        return ST_OK;
     uint32_t there = find_seen(l, &id);
     if (there != RAW_NO_MATCH && l->spec->cfg->replaces && is_of_other_file(l, there)) return ST_OK;
     if (there != RAW_NO_MATCH)
@@ -410,7 +416,7 @@ static enum status evaluate(struct loader *l, const struct expr *e, const struct
 
 /* A row without a time is a bad one, since nothing says from when on it was known. */
 static enum status add_dated_row(struct loader *l, const struct raw_field *fields,
-                                 struct error *err)
+                                 bool wanted, struct error *err)
 {
     struct value v;
     struct error why;
@@ -418,7 +424,8 @@ static enum status add_dated_row(struct loader *l, const struct raw_field *field
     enum status st = evaluate(l, l->as_of, fields + l->n - expr_n_columns(l->as_of), &v, &why);
     if (st == ST_OK) st = counter_time(l->join->values, &v, &time, &why);
     if (st == ST_OK && isnan(time)) st = error_set(&why, ST_DATA, "the row has no time");
-    if (st == ST_OK) return add_row(l, fields, time, err);
+    if (st == ST_OK) return add_row(l, fields, time, wanted, err);
+    if (st == ST_DATA && !wanted) return ST_OK;
     error_wrap(&why, st, "as_of");
     return st == ST_DATA ? reject_row(l, why.text, err) : error_set(err, st, "%s", why.text);
 }
@@ -455,14 +462,15 @@ static enum status load(struct loader *l, struct error *err)
         const struct raw_field *fields = raw_reader_fields(l->reader);
         TRY(is_wanted(l, fields, &wanted, err));
         /* A row without a key can never be asked for. */
-        if (!wanted || !has_whole_key(l->join, fields)) continue;
+        if (!has_whole_key(l->join, fields)) continue;
+        if (!wanted && (l->tally || !l->spec->cfg->replaces)) continue;
         TRY(l->tally      ? list_stats_add(l->tally, fields, err)
-            : l->is_dated ? add_dated_row(l, fields, err)
-                          : add_row(l, fields, 0, err));
+            : l->is_dated ? add_dated_row(l, fields, wanted, err)
+                          : add_row(l, fields, 0, wanted, err));
         if (l->first_only && (l->tally || l->join->rows)) break;
     }
     for (size_t i = 0; l->tally && i < list_stats_rows(l->tally); i++)
-        TRY(add_row(l, list_stats_row(l->tally, i), 0, err));
+        TRY(add_row(l, list_stats_row(l->tally, i), 0, true, err));
     return ST_OK;
 }
 
@@ -535,7 +543,7 @@ static enum status read_kept(struct loader *l, struct error *err)
     }
     for (size_t r = 0; r < kept.n_rows; r++) {
         stored_stats_row(&kept, l->names, n, l->inputs);
-        TRY(add_row(l, fields, 0, err));
+        TRY(add_row(l, fields, 0, true, err));
         if (l->first_only) break;
     }
     return ST_OK;
@@ -549,6 +557,7 @@ static void close_loader(struct loader *l)
     expr_destroy(l->as_of);
     expr_scratch_destroy(l->scratch);
     mem_free(l->seen);
+    key_set_close(&l->dropped.hashes);
     arena_close(&l->arena);
 }
 

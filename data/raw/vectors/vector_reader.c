@@ -12,6 +12,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
 #include "data/feature/values/values.h"
+#include "data/raw/join/dropped_keys.h"
 #include "data/raw/raw_reader.h"
 
 enum { KEY_FIELD, VECTOR_FIELD, WHERE_FIELDS };
@@ -36,6 +37,7 @@ struct reading {
     struct expr_scratch *scratch;
     struct text *inputs;
 
+    struct dropped_keys dropped;
     struct key_set seen;
     const char *file;   /* that is being read */
     size_t n_of_others; /* the first keys of `seen`, which come from other files */
@@ -135,15 +137,18 @@ static enum status add_vector(struct reading *r, struct text id,
     return ST_OK;
 }
 
-static enum status add_row(struct reading *r, const struct raw_field *fields,
+static enum status add_row(struct reading *r, const struct raw_field *fields, bool wanted,
                            struct error *err)
 {
     char room[VALUES_ID], shown[160];
     const struct text id = values_id_by(r->values, fields[KEY_FIELD].v[0], room);
+    const char *file = raw_reader_file(r->reader);
+    if (!wanted) return dropped_keys_add(&r->dropped, file, hash_id(id.s, id.n), err);
+    if (dropped_keys_hide(&r->dropped, file, hash_id(id.s, id.n))) return ST_OK;
     const enum status st = add_vector(r, id, &fields[VECTOR_FIELD], err);
     if (st != ST_DATA) return st;
     raw_text_print(id, 40, shown, sizeof shown);
-    return error_wrap(err, st, "%s:%llu: %s '%s'", raw_reader_file(r->reader),
+    return error_wrap(err, st, "%s:%llu: %s '%s'", file,
                       (unsigned long long)raw_reader_line(r->reader),
                       r->wanted.names[KEY_FIELD], shown);
 }
@@ -177,7 +182,8 @@ static enum status read_all(struct reading *r, struct error *err)
         if (!got) break;
         const struct raw_field *fields = raw_reader_fields(r->reader);
         TRY(is_wanted(r, fields, &wanted, err));
-        if (wanted) TRY(add_row(r, fields, err));
+        const bool replaces = r->source->files->replaces && fields[KEY_FIELD].n;
+        if (wanted || replaces) TRY(add_row(r, fields, wanted, err));
         if (r->batch.n == VECTOR_BATCH_ROWS) TRY(hand_over(r, err));
     }
     TRY(bad_rows_check(&r->bad, true, err));
@@ -199,6 +205,7 @@ enum status vector_read(const struct vector_source *source, vector_visitor *visi
     expr_destroy(r.where);
     expr_scratch_destroy(r.scratch);
     key_set_close(&r.seen);
+    key_set_close(&r.dropped.hashes);
     arena_close(&r.arena);
     return st;
 }

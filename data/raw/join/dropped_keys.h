@@ -1,0 +1,33 @@
+/* With `replace`, the last file gives a key's row, and `where` judges that row. The files are read from the
+ * last to the first, so a key that `where` has dropped must not be taken from a file that is read later. */
+#ifndef MTPS_DATA_RAW_JOIN_DROPPED_KEYS_H
+#define MTPS_DATA_RAW_JOIN_DROPPED_KEYS_H
+
+#include "common/base/containers/sets.h"
+#include "common/base/mem.h"
+
+/* It starts zeroed. A `file` is that of raw_reader_file(). */
+struct dropped_keys {
+    struct key_set hashes;
+    const char *file;   /* of the last one */
+    size_t n_of_others; /* the first hashes, which come from other files than that */
+};
+
+static inline enum status dropped_keys_add(struct dropped_keys *d, const char *file,
+                                           uint64_t hash, struct error *err)
+{
+    if (file != d->file) d->n_of_others = d->hashes.n;
+    d->file = file;
+    if (key_set_add(&d->hashes, hash) != SET_NONE) return ST_OK;
+    return mem_error(err, "keys of a side table", d->hashes.n * sizeof hash);
+}
+
+/* Within one file, `where` may choose among the rows of a key. */
+static inline bool dropped_keys_hide(const struct dropped_keys *d, const char *file,
+                                     uint64_t hash)
+{
+    const uint32_t at = key_set_find(&d->hashes, hash);
+    return at != SET_NONE && (file != d->file || at < d->n_of_others);
+}
+
+#endif
