@@ -11,7 +11,7 @@ mtps_library(worker
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     counters/fates.c counters/inherit.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c
-    erase/erasure.c
+    erase/erasure.c erase/old_rows.c
     eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
     eval/item_content.c eval/item_rate.c eval/new_items_ranked.c eval/new_items_recall.c eval/shown_rows.c
     eval/recall_warnings.c eval/row_cache.c eval/scorer.c eval/slices.c eval/top_items.c eval/unseen_ids.c

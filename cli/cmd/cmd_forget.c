@@ -8,6 +8,7 @@
 #include "cli/cli.h"
 #include "cli/job/holdout.h"
 #include "cli/passes/pass_request.h"
+#include "cli/retrain/runs.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
@@ -88,6 +89,7 @@ static const struct cli_syntax command_line = {
 
 struct forgetting {
     const struct args *args;
+    bool is_other; /* than the named run, but of the same `mtps retrain` */
     struct erasure_model model;
     uint64_t *hashes;
     size_t n, capacity;
@@ -388,31 +390,47 @@ static enum status run(struct forgetting *f, struct error *err)
 {
     const char *run_dir = f->args->request.run_dir;
     struct ckpt *c = NULL;
-    TRY(open_newest(run_dir, &c, err));
-    enum status st = erasure_model_open(c, &f->model, err);
+    enum status st = open_newest(run_dir, &c, err);
+    if (st == ST_NOINPUT && f->is_other) {
+        log_line(LOG_WARN, "forget", "%s is damaged and may keep the ids; delete it",
+                 run_dir);
+        return ST_OK;
+    }
+    if (st == ST_OK) st = erasure_model_open(c, &f->model, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);
     ckpt_close(c);
     TRY(st);
-    TRY(erasure_check(&f->model, f->args->column, err));
+    if (!f->is_other) TRY(erasure_check(&f->model, f->args->column, err));
     TRY(read_ids(f, err));
     warn_of_earlier_training(run_dir, "pretrain");
     warn_of_moved_run(run_dir);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
     TRY(holdout_drop_checkpoints(run_dir, err));
+    if (f->is_other) return ST_OK;
     warn_of_no_match(f);
     return print_outcome(f, err);
+}
+
+/* After a rollback or with --force, a later night may go on from any run of its series. */
+static enum status forget_in(void *args, const char *run_dir, bool is_other,
+                             struct error *err)
+{
+    struct args *a = args;
+    struct forgetting f = {.args = a, .is_other = is_other};
+    a->request.run_dir = run_dir;
+    enum status st = run(&f, err);
+    erasure_model_close(&f.model);
+    mem_free(f.hashes);
+    buffer_close(&f.unquoted);
+    return st;
 }
 
 int cmd_forget(int argc, char **argv)
 {
     static struct args a = {.request.timeout_s = 600};
-    struct forgetting f = {.args = &a};
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     a.request.verbose = a.common.verbosity > 0;
-    if (st == ST_OK) st = run(&f, &err);
-    erasure_model_close(&f.model);
-    mem_free(f.hashes);
-    buffer_close(&f.unquoted);
+    if (st == ST_OK) st = runs_visit_with_others(a.request.run_dir, forget_in, &a, &err);
     return cli_finish(st, &err);
 }

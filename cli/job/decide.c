@@ -14,6 +14,7 @@
 #include "common/kinds/loss.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
+#include "worker/counters/inherit.h"
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
 
@@ -58,7 +59,9 @@ static enum status open_origin(struct job *j, struct run_start *start,
     if (!j->leader) return ST_OK;
     struct run_parts state = {.settings = s, .carried = *carried};
     const struct state_origin origin = {.resumed = start->ckpt, .hot = start->hot.ckpt};
-    return state_start(STATE_BEFORE_DATA, &state, origin, err);
+    TRY(state_start(STATE_BEFORE_DATA, &state, origin, err));
+    if (start->ckpt || !start->erasures_from) return ST_OK;
+    return inherit_erased_ids(s, start->erasures_from, start->known_until, *carried, err);
 }
 
 /* ---- the data ---- */

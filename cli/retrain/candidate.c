@@ -9,11 +9,10 @@
 #include "common/store/ckpt/ckpt_attach.h"
 #include "serve/versions/version_folder.h"
 
-static enum status link_or_copy(const char *from, const char *to, struct error *err)
+enum status candidate_copy_file(const char *from, const char *to, struct error *err)
 {
     struct atomic_file copy;
     uint64_t bytes;
-    if (link(from, to) == 0) return ST_OK;
     TRY(file_size(from, &bytes, err));
     TRY(atomic_file_open(to, 0666, &copy, err));
     const int fd = open(from, O_RDONLY | O_CLOEXEC);
@@ -21,6 +20,11 @@ static enum status link_or_copy(const char *from, const char *to, struct error *
                             : ckpt_copy_file(fd, bytes, copy.fd, to, err);
     if (fd >= 0) close(fd);
     return atomic_file_close(&copy, st, ATOMIC_SYNC_CONTENTS, err);
+}
+
+static enum status link_or_copy(const char *from, const char *to, struct error *err)
+{
+    return link(from, to) == 0 ? ST_OK : candidate_copy_file(from, to, err);
 }
 
 static enum status keep_parts(const struct staged_version *staged,

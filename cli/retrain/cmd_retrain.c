@@ -6,7 +6,11 @@
 #include "cli/eval/against.h"
 #include "cli/job/training/training.h"
 #include "cli/retrain/promotion.h"
+#include "cli/retrain/reissue.h"
 #include "worker/session/signals.h"
+
+#define REISSUED                                                                         \
+    "%s is published again without its erased ids and unlisted items, as version %llu"
 
 struct retraining {
     struct retrain_config config;
@@ -15,6 +19,7 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* of the current run */
     struct promotion promotion;
+    uint64_t reissue; /* the version, or 0 */
 };
 
 /* ---- training ---- */
@@ -65,6 +70,10 @@ static enum status train_current(struct retraining *r, struct error *err)
     struct place place = {.start.needs_all_files = true};
     char source[PATH_MAX] = "";
     if (j->leader) find_source(&r->runs, source);
+    if (*r->runs.source) {
+        place.start.erasures_from = r->runs.source;
+        place.start.known_until = runs_tested_until(&r->runs);
+    }
     TRY(share_path(j, r->runs.current, err));
     TRY(share_path(j, source, err));
     TRY(job_agree(j, load_settings(r, *source ? source : NULL, err), "configuration",
@@ -103,6 +112,34 @@ static enum status train(struct retraining *r, struct error *err)
     return train_current(r, err);
 }
 
+/* ---- removals ---- */
+
+/* Leader. The night's own failure stays the one that is reported. */
+static enum status reissue(struct retraining *r, enum status night, struct error *err)
+{
+    struct promotion *p = &r->promotion;
+    struct error why = {0};
+    const bool has_published = night == ST_OK && p->outcome == PROMOTION_PUBLISHED;
+    if (has_published || night == ST_STOPPED || night == ST_BUSY) return night;
+    struct served_version newest;
+    enum status st = *r->runs.live ? runs_find_version(&r->runs, &newest, &why) : ST_OK;
+    if (st == ST_OK && *r->runs.live && newest.number == r->runs.version)
+        st = reissue_if_due(&r->runs, &r->reissue, &why);
+    if (r->reissue) p->version = r->reissue;
+    if (r->reissue && night != ST_OK)
+        log_line(LOG_WARN, "retrain", REISSUED, r->runs.live,
+                 (unsigned long long)r->reissue);
+    if (st == ST_OK) return night;
+    error_wrap(&why, st,
+               "removing erased ids and unlisted items from the served version");
+    if (night == ST_OK && p->outcome == PROMOTION_UNCHANGED) {
+        *err = why;
+        return st;
+    }
+    log_line(LOG_WARN, "retrain", "%s%s%s", why.text, *why.hint ? "; " : "", why.hint);
+    return night;
+}
+
 /* ---- the result ---- */
 
 static void print_json(const struct retraining *r)
@@ -111,18 +148,21 @@ static void print_json(const struct retraining *r)
                                            [PROMOTION_UNCHANGED] = "unchanged",
                                            [PROMOTION_WORSE] = "worse"};
     const struct promotion *p = &r->promotion;
-    cli_print_json(json_pack("{s:s, s:o?, s:I, s:O*, s:O*}", "outcome",
-                             outcomes[p->outcome], "run", json_string(r->runs.current),
-                             "version", (json_int_t)p->version, "test", p->test,
-                             "comparison", p->comparison),
-                   JSON_REAL_PRECISION(12), NULL);
+    const bool only_reissues = r->reissue && p->outcome == PROMOTION_UNCHANGED;
+    cli_print_json(
+        json_pack("{s:s, s:o?, s:I, s:O*, s:O*}", "outcome",
+                  outcomes[only_reissues ? PROMOTION_PUBLISHED : p->outcome], "run",
+                  json_string(only_reissues ? r->runs.live : r->runs.current), "version",
+                  (json_int_t)p->version, "test", p->test, "comparison", p->comparison),
+        JSON_REAL_PRECISION(12), NULL);
 }
 
 static void print_text(const struct retraining *r)
 {
     const struct promotion *p = &r->promotion;
     if (p->comparison) against_print(p->comparison, p->options->publish);
-    if (p->outcome == PROMOTION_UNCHANGED)
+    if (r->reissue) printf(REISSUED ".\n", r->runs.live, (unsigned long long)r->reissue);
+    if (!r->reissue && p->outcome == PROMOTION_UNCHANGED)
         printf("Nothing is new since %s was published.\n", r->runs.served);
     if (p->outcome == PROMOTION_PUBLISHED)
         printf("%s is published in %s.\n", r->runs.current, p->options->publish);
@@ -149,10 +189,12 @@ static enum status retrain(struct retraining *r, bool *is_worse, struct error *e
             LOG_WARN, "retrain",
             "follow.enabled: this command learns the files that are there now in an ordinary training, "
             "and not pass by pass; add --set follow.enabled=false to confirm that");
-    TRY(job_reset(j, train(r, err), err));
+    enum status st = job_reset(j, train(r, err), err);
+    if (st != ST_OK) return j->leader ? reissue(r, st, err) : st;
     if (r->promotion.test) runs_trim_cache(&r->runs);
     *err = r->promotion.err;
-    TRY(job_agree(j, r->promotion.status, "testing and publishing", err));
+    st = j->leader ? reissue(r, r->promotion.status, err) : r->promotion.status;
+    TRY(job_agree(j, st, "testing and publishing", err));
     if (j->leader) print_result(r);
     *is_worse = r->promotion.outcome == PROMOTION_WORSE;
     return job_tell_flag(j, is_worse, err);

@@ -9,8 +9,11 @@
 #include "cli/eval/measure.h"
 #include "cli/job/scoring.h"
 #include "cli/retrain/candidate.h"
+#include "cli/retrain/counted.h"
 #include "common/base/os/shared_file.h"
 #include "common/config/config.h"
+#include "data/prepared/items/collect.h"
+#include "data/prepared/read/times.h"
 #include "serve/publish/version_writer.h"
 #include "worker/learnt/held_out.h"
 #include "worker/session/signals.h"
@@ -127,6 +130,10 @@ static enum status measure_test(struct work *w, struct error *err)
 {
     enum status st = session_open_eval(w->session, err);
     if (st != ST_OK) return error_wrap(err, st, "--test");
+    struct row_times times;
+    TRY(times_of_rows(w->session->eval, &times, err));
+    TRY(agree(w, leads(w->run) ? runs_note_test(w->p->runs, times.last, err) : ST_OK,
+              err));
     TRY(held_out_check(w->session, err));
     const struct measure_spec spec = {.data = w->session->eval,
                                       .name = "eval",
@@ -145,6 +152,20 @@ static enum status test(struct work *w, struct error *err)
     TRY(begin_phase(w, "testing the new model", err));
     attach_test(w, !config_given(w->settings, "data.eval_counters"));
     enum status st = measure_test(w, err);
+    detach_test(w);
+    return st;
+}
+
+/* Collective. The seen items and the catalogue get the test rows here, and the other counters in stage(). */
+static enum status collect_test_rows(const struct work *w, struct error *err)
+{
+    struct session *s = w->session;
+    const struct collection into = {.catalogue = s->catalogue,
+                                    .histories = &s->histories};
+    if (!w->p->options->counts_test || !s->catalogue) return ST_OK;
+    attach_test(w, !config_given(w->settings, "data.eval_counters"));
+    enum status st = session_open_eval(s, err);
+    if (st == ST_OK) st = collect_test(s->eval, &into, err);
     detach_test(w);
     return st;
 }
@@ -192,7 +213,9 @@ static void keep_for_inspection(const struct work *w)
 static enum status publish(struct work *w, struct error *err)
 {
     const struct retrain_options *o = w->p->options;
-    if (o->counts_test && !o->force && w->settings->data.n_counters) {
+    const bool counts =
+        o->counts_test && (w->settings->data.n_counters || w->session->catalogue);
+    if (counts && !o->force) {
         publisher_discard(w->publisher);
         TRY(stage(w, true, err));
     }
@@ -200,6 +223,7 @@ static enum status publish(struct work *w, struct error *err)
         return error_set(err, ST_BUSY,
                          "%s: another job has taken this run directory over",
                          w->settings->run_dir);
+    TRY(counted_keep(w->settings->run_dir, counts ? &w->test : NULL, err));
     TRY(runs_announce(w->p->runs, &publisher_staged(w->publisher)->version, err));
     TRY(publisher_commit(w->publisher, err));
     w->p->version = publisher_newest(w->publisher);
@@ -309,12 +333,14 @@ static enum status promote(struct work *w, struct error *err)
     if (w->p->outcome == PROMOTION_UNCHANGED) return ST_OK;
     TRY(test(w, err));
     TRY(begin_phase(w, "exporting the new version", err));
+    if (w->p->options->force) TRY(collect_test_rows(w, err));
     TRY(agree(w, is_leader ? stage_first(w, err) : ST_OK, err));
     if (!w->p->options->force) {
         TRY(begin_phase(w, "comparing the new version with the served one", err));
         enum status st = compare(w, err);
         TRY(share_outcome(w, is_leader ? store_verdict(w, st, err) : st, err));
         if (w->p->outcome == PROMOTION_WORSE) return ST_OK;
+        TRY(collect_test_rows(w, err));
     }
     TRY(begin_phase(w, "publishing the version", err));
     return agree(w, is_leader ? publish(w, err) : ST_OK, err);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
 #include "common/base/os/shared_file.h"
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/lock.h"
 #include "common/store/sha256.h"
 #include "data/prepared/cache/catalog.h"
@@ -61,6 +63,12 @@ static char *read_note(const char *dir, const char *name)
     size_t n;
     runs_path(path, dir, name);
     return file_read_all(path, &note, &n, 1 << 16, NULL) == ST_OK ? note : NULL;
+}
+
+/* Gives the numbers of a note, which may be NULL, one by one, and then 0. */
+static uint64_t next_number(char **at)
+{
+    return *at ? strtoull(*at, at, 10) : 0;
 }
 
 static bool note_begins_with(const char *dir, const char *name, const char *text)
@@ -194,10 +202,27 @@ static enum status settle_announcement(const struct run_series *r, struct error 
 
 bool runs_served_is_unchanged(const struct run_series *r)
 {
-    char link[PATH_MAX];
-    runs_path(link, r->options->runs, "served");
-    return *r->served && note_begins_with(r->served, "settings", r->settings) &&
-           checkpoints_changed_at(r->served) <= changed_at(link);
+    return *r->served && !*r->damaged &&
+           note_begins_with(r->served, "settings", r->settings);
+}
+
+enum status runs_note_test(const struct run_series *r, double last, struct error *err)
+{
+    char note[NOTE_SIZE];
+    snprintf(note, sizeof note, "%.17g\n", last);
+    return isfinite(last) ? write_note(r->current, "tested_until", note, err) : ST_OK;
+}
+
+double runs_tested_until(const struct run_series *r)
+{
+    char run[PATH_MAX];
+    double latest = NAN;
+    for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;) {
+        char *note = read_note(path_of_run(run, r, number), "tested_until");
+        if (note) latest = fmax(latest, strtod(note, NULL));
+        mem_free(note);
+    }
+    return latest;
 }
 
 /* ---- what --hot starts from ---- */
@@ -223,45 +248,116 @@ static uint64_t version_of_run(const struct run_series *r, const char *run)
     return number;
 }
 
+static bool has_reissued(const char *run, const struct served_version *v)
+{
+    if (*v->id && !v->is_exported) return false;
+    char *note = read_note(run, "reissues"), *at = note;
+    uint64_t number = next_number(&at);
+    while (number && number != v->number) number = next_number(&at);
+    mem_free(note);
+    return number;
+}
+
+static bool has_published(const struct run_series *r, const char *run,
+                          const struct served_version *v)
+{
+    char note[NOTE_SIZE];
+    return version_of_run(r, run) &&
+           (note_begins_with(run, "version", name_version(note, v)) ||
+            has_reissued(run, v));
+}
+
+/* A version that was rolled back keeps its number to itself, since at an address only that tells its run. */
+enum status runs_announce_reissue(const struct run_series *r, uint64_t *version,
+                                  struct error *err)
+{
+    const uint64_t of_served = *r->served ? version_of_run(r, r->served) : 0;
+    char *before = read_note(r->live, "reissues"), *note;
+    struct buffer text = {0};
+    *version = (of_served > r->version ? of_served : r->version) + 1;
+    buffer_printf(&text, "%s%" PRIu64 "\n", before ? before : "", *version);
+    mem_free(before);
+    TRY(buffer_take(&text, &note, err));
+    enum status st = write_note(r->live, "reissues", note, err);
+    mem_free(note);
+    return st;
+}
+
+static enum status find_live(struct run_series *r, const struct served_version *newest,
+                             struct error *err)
+{
+    memcpy(r->live, r->served, PATH_MAX);
+    for (uint64_t number = UINT64_MAX; !*r->live || !has_published(r, r->live, newest);) {
+        TRY(step_back(r, &number, err));
+        *r->live = '\0';
+        if (!number) break;
+        path_of_run(r->live, r, number);
+    }
+    return ST_OK;
+}
+
+static bool is_whole(const char *run)
+{
+    char *path = NULL;
+    struct error why;
+    const bool has_checkpoint = ckpt_resolve(run, NULL, NULL, &path, &why) == ST_OK;
+    mem_free(path);
+    return has_checkpoint;
+}
+
+/* The source becomes the newest published run before it that is whole, if there is one. */
+static enum status avoid_damaged(struct run_series *r, struct error *err)
+{
+    if (!*r->source || is_whole(r->source)) return ST_OK;
+    const uint64_t of_damaged = version_of_run(r, r->source);
+    memcpy(r->damaged, r->source, PATH_MAX);
+    *r->live = '\0';
+    for (uint64_t number = UINT64_MAX;;) {
+        TRY(step_back(r, &number, err));
+        *r->source = '\0';
+        if (!number) return ST_OK;
+        const uint64_t version = version_of_run(r, path_of_run(r->source, r, number));
+        if (version && version < of_damaged && is_whole(r->source)) return ST_OK;
+    }
+}
+
 /* Users roll back by removing the newest version, and its run must then not live on in later
  * models. The link `served` stays, so that the same files do not publish that run again. */
 static enum status choose_source(struct run_series *r, struct error *err)
 {
-    char run[PATH_MAX], note[NOTE_SIZE];
     struct served_version newest;
-    memcpy(r->source, r->served, PATH_MAX);
-    if (!r->options->hot) return ST_OK;
     TRY(runs_find_version(r, &newest, err));
     r->version = newest.number;
-    if (!r->version) return ST_OK;
-    r->is_rolled_back = *r->served && version_of_run(r, r->served) > r->version;
-    if (*r->served && !r->is_rolled_back) return ST_OK;
-    name_version(note, &newest);
-    for (uint64_t number = UINT64_MAX;;) {
-        TRY(step_back(r, &number, err));
-        if (!number) return ST_OK;
-        path_of_run(run, r, number);
-        if (version_of_run(r, run) && note_begins_with(run, "version", note)) break;
-    }
-    memcpy(r->source, run, PATH_MAX);
-    return ST_OK;
+    if (r->version) TRY(find_live(r, &newest, err));
+    const bool has_earlier_reissue =
+        *r->live && strcmp(r->live, r->served) != 0 && has_reissued(r->live, &newest);
+    r->is_rolled_back =
+        r->version && *r->served &&
+        (version_of_run(r, r->served) > r->version || has_earlier_reissue);
+    const bool takes_live = *r->live && (r->is_rolled_back || !*r->served);
+    memcpy(r->source, takes_live ? r->live : r->served, PATH_MAX);
+    return avoid_damaged(r, err);
 }
 
 static void warn_of_source(const struct run_series *r)
 {
-    if (r->is_rolled_back && strcmp(r->source, r->served) != 0)
-        log_line(
-            LOG_WARN, "retrain",
-            "the version of %s has been removed, so --hot starts from %s, "
-            "which lacks the rows that were learnt and the erasures that were made after it",
-            r->served, r->source);
+    if (*r->damaged)
+        log_line(LOG_WARN, "retrain",
+                 "%s has no whole checkpoint, so --hot starts from %s; "
+                 "the model lacks any later rows that data.train no longer has",
+                 r->damaged, *r->source ? r->source : "no earlier run");
+    else if (r->is_rolled_back && strcmp(r->source, r->served) != 0)
+        log_line(LOG_WARN, "retrain",
+                 "the version of %s has been removed, so --hot starts from %s, "
+                 "which lacks the rows that were learnt after it",
+                 r->served, r->source);
     else if (r->is_rolled_back)
         log_line(
             LOG_WARN, "retrain",
             "--hot starts from %s although its version has been removed, because the run "
             "of version %llu is gone; if that model is bad, train once without --hot",
             r->served, (unsigned long long)r->version);
-    else if (r->version && !*r->source && !r->has_own_source)
+    else if (r->version && !*r->source && !*r->own_source)
         log_line(
             LOG_WARN, "retrain",
             "--hot finds no run of the served version %llu in %s, so the new model "
@@ -358,7 +454,8 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
     measure_files(r, &c->written->data.train);
     TRY(renew_notes(r, c, err));
-    r->has_own_source = !c->lacks_source && c->written->hot_start.from;
+    const char *from = c->written->hot_start.from;
+    r->own_source = from && !c->lacks_source ? from : "";
     return choose_source(r, err);
 }
 
@@ -370,6 +467,24 @@ void runs_close(struct run_series *r)
 
 /* ---- choosing a run ---- */
 
+/* publish.keep spares exported versions, and these may have users who were erased later. */
+static enum status remove_reissues(const struct run_series *r, const char *run,
+                                   struct error *err)
+{
+    char folder[PATH_MAX], name[NOTE_SIZE], sums[PATH_MAX];
+    if (address_is(r->options->publish) || !version_of_run(r, run)) return ST_OK;
+    char *note = read_note(run, "reissues"), *at = note;
+    enum status st = ST_OK;
+    for (uint64_t number; st == ST_OK && (number = next_number(&at));) {
+        snprintf(name, sizeof name, "%" PRIu64, number);
+        runs_path(folder, r->options->publish, name);
+        const bool is_exported = file_exists(runs_path(sums, folder, "SHA256SUMS"));
+        if (is_exported && number < r->version) st = file_remove_tree(folder, err);
+    }
+    mem_free(note);
+    return st;
+}
+
 /* The run that is about to begin counts among those that are kept. */
 static enum status remove_old(const struct run_series *r, struct error *err)
 {
@@ -378,6 +493,7 @@ static enum status remove_old(const struct run_series *r, struct error *err)
         path_of_run(run, r, number);
         bool stays = n_newer < r->options->keep || file_is_same(run, r->served) ||
                      file_is_same(run, r->source);
+        if (!stays) TRY(remove_reissues(r, run, err));
         TRY(file_remove_tree(stays ? runs_path(candidate, run, RUNS_CANDIDATE) : run,
                              err));
         TRY(step_back(r, &number, err));
@@ -389,8 +505,7 @@ enum status runs_begin(struct run_series *r, struct error *err)
 {
     TRY(remove_old(r, err));
     TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
-    warn_of_source(r);
-    if (r->is_rolled_back) TRY(write_note(r->current, "source", r->source, err));
+    if (r->options->hot) warn_of_source(r);
     TRY(write_note(r->current, "train_bytes", r->train_bytes, err));
     TRY(write_note(r->current, "settings", r->settings, err));
     return link_to_current(r, RUNS_CURRENT, err);
@@ -403,14 +518,46 @@ static bool is_abandoned(const struct run_series *r)
            !lock_is_held(r->current);
 }
 
-/* Whether the unpublished current run has started from a model that was rolled back since. */
-static bool has_withdrawn_source(const struct run_series *r)
+/* Whether the current run began otherwise than a new one would: hot although --hot is not given, or, unless it
+ * is published, from another run than today's source. */
+static bool has_other_source(const struct run_series *r)
 {
-    if (!r->is_rolled_back || file_is_same(r->current, r->served)) return false;
-    char *source = read_note(r->current, "source");
-    const bool is_same = source && file_is_same(source, r->source);
-    mem_free(source);
+    char path[PATH_MAX];
+    struct settings *then;
+    struct error why;
+    const bool is_hot = r->options->hot;
+    if (is_hot &&
+        (file_is_same(r->current, r->served) || file_is_same(r->current, r->source)))
+        return false;
+    if (settings_load(runs_path(path, r->current, "config.yaml"), NULL, 0, &then, &why) !=
+        ST_OK)
+        return false;
+    const char *from = then->hot_start.from ? then->hot_start.from : "";
+    const char *slash = strrchr(from, '/');
+    snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
+    const bool began_hot =
+        file_is_same(path, r->options->runs) && strcmp(from, r->own_source) != 0;
+    const bool is_same =
+        is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
+    settings_destroy(then);
     return !is_same;
+}
+
+/* A damaged run cannot resume. One that was stopped before an erasure would go on to learn those ids again. */
+static bool cannot_go_on(const struct run_series *r)
+{
+    char result[PATH_MAX], *path;
+    struct ckpt *c = NULL;
+    struct error why;
+    if (file_is_same(r->current, r->damaged)) return true;
+    if (!checkpoints_changed_at(r->current)) return false;
+    if (ckpt_resolve_to_load(r->current, NULL, NULL, &path, &why) != ST_OK) return true;
+    const bool is_erased = !file_exists(runs_path(result, r->current, "result.json")) &&
+                           ckpt_open_to_load(path, &c, &why) == ST_OK &&
+                           ckpt_read_state(c, &why) == ST_OK && ckpt_last_erasure(c).mark;
+    ckpt_close(c);
+    mem_free(path);
+    return is_erased;
 }
 
 enum status runs_choose(struct run_series *r, bool *is_new, struct error *err)
@@ -420,11 +567,42 @@ enum status runs_choose(struct run_series *r, bool *is_new, struct error *err)
         path_of_run(r->current, r, r->number);
         *is_new = !note_begins_with(r->current, "settings", r->settings) ||
                   !note_begins_with(r->current, "train_bytes", r->train_bytes) ||
-                  has_withdrawn_source(r);
+                  has_other_source(r) || cannot_go_on(r);
         if (!*is_new) return link_to_current(r, RUNS_CURRENT, err);
         if (!r->number || !is_abandoned(r)) return runs_begin(r, err);
         TRY(file_remove_tree(r->current, err));
     }
+}
+
+/* ---- for other commands ---- */
+
+/* `series` gets the folder above the run. */
+static bool is_in_series(const char *run, char series[PATH_MAX])
+{
+    char path[PATH_MAX];
+    return realpath(runs_path(path, run, ".."), series) &&
+           file_exists(runs_path(path, run, "train_bytes")) &&
+           file_exists(runs_path(path, series, "lock"));
+}
+
+enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg,
+                                   struct error *err)
+{
+    char series[PATH_MAX], other[PATH_MAX], candidate[PATH_MAX];
+    if (!is_in_series(run, series)) return visit(arg, run, false, err);
+    struct run_series r = {.options = &(struct retrain_options){.runs = series}};
+    enum status st = take_lock(&r, err);
+    if (st == ST_OK) st = visit(arg, run, false, err);
+    for (uint64_t number = UINT64_MAX; st == ST_OK;) {
+        st = step_back(&r, &number, err);
+        if (st != ST_OK || !number) break;
+        path_of_run(other, &r, number);
+        st = file_remove_tree(runs_path(candidate, other, RUNS_CANDIDATE), err);
+        if (st == ST_OK && checkpoints_changed_at(other) && !file_is_same(other, run))
+            st = visit(arg, other, true, err);
+    }
+    runs_close(&r);
+    return st;
 }
 
 /* A cache elsewhere may serve other jobs, so it is left alone. */

@@ -4,8 +4,10 @@
  *   run-N/             a run directory, which also has these files:
  *     settings           a hash of the configuration, and the place of the versions
  *     train_bytes        the size and the number of the training files
- *     source             after a rollback, the run that --hot has started from
+ *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
+ *     reissues           the numbers of its later versions, and `removals` (reissue.h)
+ *     counted/           the test files that its version has counted (counted.h)
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
  *   next -> run-N      exists only while that run's version is being published
@@ -24,19 +26,23 @@
 #define RUNS_CURRENT "current"
 #define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
 
-/* Callers may read the first three members. */
+/* Callers may read the first five members. */
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* likewise; empty if no run has been published */
-    char source
-        [PATH_MAX]; /* what --hot starts from: that run, or an earlier one after a rollback */
+    char live[PATH_MAX]; /* the run of the newest version, if that is whole; or empty */
+    /* What a new run takes its erasures from, and with --hot its model. It is an earlier run than
+     * `served` after a rollback, or if that is damaged. */
+    char source[PATH_MAX];
+    uint64_t version; /* the newest at --publish */
 
     const struct retrain_options *options;         /* borrowed */
     uint64_t number;                               /* of the current run */
     char settings[PATH_MAX + 80], train_bytes[48]; /* today's contents of those files */
-    uint64_t version;    /* the newest at --publish; only read for --hot */
-    bool is_rolled_back; /* the version of the run `served` has been removed */
-    bool has_own_source; /* the configuration names a model for the first day */
+    char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
+    bool is_rolled_back;    /* the version of the run `served` has been removed */
+    const char
+        *own_source; /* the model that the configuration names for the first day, or "" */
     double began;
     int lock; /* 0: it is not open */
 };
@@ -52,7 +58,7 @@ enum status runs_choose(struct run_series *r, bool *is_new, struct error *err) M
 /* Removes old runs, and begins the next one. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
 
-/* Whether the served run has today's settings, and no ids were erased from it since it was published. */
+/* Whether the served run is whole, and has today's settings. */
 bool runs_served_is_unchanged(const struct run_series *r);
 /* The newest version at --publish. Its number is 0 if there is none, and at an address it has no id. */
 enum status runs_find_version(const struct run_series *r, struct served_version *out,
@@ -63,6 +69,23 @@ enum status runs_announce(const struct run_series *r,
                           const struct served_version *version,
                           struct error *err) MUST_USE;
 enum status runs_mark_served(const struct run_series *r, struct error *err) MUST_USE;
+
+/* Chooses the number of the live run's next version, before that is written. */
+enum status runs_announce_reissue(const struct run_series *r, uint64_t *version,
+                                  struct error *err) MUST_USE;
+
+/* An erasure also covers the rows that were only tested before it, which a later night will learn. These
+ * note the time of the current run's latest test row, and give the latest of all runs, or NaN. */
+enum status runs_note_test(const struct run_series *r, double last,
+                           struct error *err) MUST_USE;
+double runs_tested_until(const struct run_series *r);
+
+/* Calls `visit` for `run`. If that is one of a series, it does so under the series' lock, and then also for each
+ * other run that has a checkpoint, after removing any refused version. ST_BUSY if a night is running. */
+typedef enum status runs_visitor(void *arg, const char *run, bool is_other,
+                                 struct error *err);
+enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg,
+                                   struct error *err) MUST_USE;
 
 /* Removes the prepared data that this command has not used. Trouble is a warning. */
 void runs_trim_cache(const struct run_series *r);

@@ -24,6 +24,20 @@
 #include "serve/export/newer_vectors.h"
 #include "serve/infer/damage.h"
 
+struct export_spec export_spec_of_published(const struct settings *s)
+{
+    static const enum section_type row_types[] = {
+        [PUBLISH_F32] = SECTION_F32, [PUBLISH_F16] = SECTION_F16, [PUBLISH_INT8] = SECTION_I8};
+    const struct publish_cfg *cfg = &s->publish;
+    return (struct export_spec){.rows = row_types[cfg->rows],
+                                .with_joins = cfg->with_joins && s->data.n_joins,
+                                .with_counters = cfg->with_counters,
+                                .shared = cfg->shared,
+                                .min_count = cfg->min_count,
+                                .max_age = cfg->max_age,
+                                .project = cfg->project};
+}
+
 /* ---- the checkpoint ---- */
 
 void export_close(struct export *e)
@@ -185,6 +199,10 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
                        err));
     if (spec->may_add_counters && e->settings->publish.exports_counters && e->settings->data.n_counters)
         spec->with_counters = true;
+    if (spec->later_rows) {
+        e->settings->data.eval = *spec->later_rows;
+        e->settings->data.eval_counters = EVAL_COUNTERS_CONTINUED;
+    }
     TRY(ckpt_read_state(e->ckpt, err));
     warn_uncalibrated(e);
     TRY(export_columns(e, err));

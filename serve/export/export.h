@@ -44,7 +44,15 @@ struct export_spec {
     const char *const *sets; /* [n_sets] KEY=VALUE, for `ranking` and the keys that only shape lists */
     size_t n_sets;
     const char *build; /* that exports */
+    /* For making a published version again. Its counters take in only these rows after the checkpoint's states, and
+     * none that data.train has gained. The last two have those rows too, and replace the checkpoint's. Each may be NULL. */
+    bool skips_newer_files;
+    const struct source_cfg *later_rows;
+    const struct catalogue *catalogue;
+    const struct histories *histories;
 };
+/* What the keys under `publish` ask for. */
+struct export_spec export_spec_of_published(const struct settings *s);
 
 struct export_result {
     char *path; /* of the version's folder; mem_free */

@@ -173,6 +173,7 @@ enum status export_read_catalogue(struct export *e, struct error *err)
     const struct named_array *a = ckpt_find_state(e->ckpt, CATALOGUE_ARRAY);
     struct catalogue *from;
     if (!a || a->type != DTYPE_U8 || !export_recommends(e)) return ST_OK;
+    if (e->spec->catalogue) return export_take_catalogue(e, e->spec->catalogue, err);
     TRY(catalogue_unpack((struct text){a->data, a->rows}, &from, err));
     enum status st = export_take_catalogue(e, from, err);
     e->counters.split = catalogue_split_time(from);

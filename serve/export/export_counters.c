@@ -483,6 +483,7 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     drop_lost_sources(e, &rows);
     rows.packs = stored.packs = are_packed(e, c->after.snapshots, like);
     TRY(learnt_find_own_files(e->ckpt, &data->train, c->arena, &own, err));
+    if (e->spec->skips_newer_files) own.newer.n = 0;
     struct source_cfg newer = data->train;
     newer.files = own.newer;
     if (newer.files.n) stored.sources[stored.n_sources++] = &newer;
@@ -490,6 +491,7 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     bool has_further = newer.files.n || rows.n_sources > 1;
     bool prefers_files =
         source_is_command(&data->train) || (has_further && own.n && !own.n_lost);
+    prefers_files &= !e->spec->skips_newer_files;
     if (prefers_files && !stand_in_may_lack_events(data))
         TRY(carried_stand_in(c, own.newer, false, err));
     if (takes_all && !prefers_files) choose_stored(c->after.snapshots, &rows, &stored);

@@ -51,6 +51,9 @@ enum status export_read_histories(struct export *e, struct error *err)
 {
     const struct named_array *a = ckpt_find_state(e->ckpt, HISTORIES_ARRAY);
     struct histories h;
+    if (e->spec->histories)
+        return export_add_histories(e, e->spec->histories, false, &e->counters.states,
+                                    err);
     enum status st = histories_open(e->settings, &h, err);
     if (st == ST_OK && a && a->type == DTYPE_U8)
         st = histories_merge(&h, (struct text){a->data, a->rows}, HISTORIES_OWN_TURNS,

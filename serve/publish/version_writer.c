@@ -75,23 +75,12 @@ static void warn(UNUSED void *arg, const char *text)
 static enum status make_model(struct version_writer *w, const char *config,
                               struct text columns, struct error *err)
 {
-    static const enum section_type row_types[] = {[PUBLISH_F32] = SECTION_F32,
-                                                  [PUBLISH_F16] = SECTION_F16,
-                                                  [PUBLISH_INT8] = SECTION_I8};
     struct export *e = &w->model;
     TRY(settings_parse(config, "the configuration", NULL, 0, &e->settings, err));
     TRY(raw_columns_unpack(columns.s, columns.n, &e->columns, err));
-    const struct publish_cfg *cfg = &e->settings->publish;
-    w->spec =
-        (struct export_spec){.rows = row_types[cfg->rows],
-                             .with_joins = cfg->with_joins && e->settings->data.n_joins,
-                             .with_counters = cfg->with_counters,
-                             .shared = cfg->shared,
-                             .min_count = cfg->min_count,
-                             .max_age = cfg->max_age,
-                             .project = cfg->project,
-                             .build = w->build,
-                             .warn = warn};
+    w->spec = export_spec_of_published(e->settings);
+    w->spec.build = w->build;
+    w->spec.warn = warn;
     e->trained_by = w->build;
     TRY(export_describe(e, err));
     w->rows.shape = e->shape;

@@ -1,5 +1,7 @@
 /* The states of counters come from a finished run's snapshots, from a followed job's counts, or from
  * the files of a run that stored neither. */
+#include "worker/counters/inherit.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +19,7 @@
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/prepared/learnt/changed.h"
+#include "data/prepared/learnt/record.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_plan.h"
@@ -241,6 +244,20 @@ static enum status find_latest_row(const struct inheriting *g, double *latest,
     return ST_OK;
 }
 
+/* The same for the learnt rows, which a model without counters and catalogue has too. */
+static enum status find_latest_learnt(struct ckpt *ckpt, double *latest,
+                                      struct error *err)
+{
+    struct learnt *record;
+    TRY(learnt_create(&record, err));
+    enum status st = learnt_read(record, ckpt, LEARNT_ARRAY, err);
+    for (size_t i = 0; st == ST_OK && i < record->n_samples; i++)
+        if (isfinite(record->samples[i].head.last))
+            *latest = fmax(*latest, record->samples[i].head.last);
+    learnt_destroy(record);
+    return st;
+}
+
 /* The rows that are later than all of the earlier run's came after its erasures. */
 static enum status inherit_erasures(const struct inheriting *g, double latest,
                                     struct carried *into, struct error *err)
@@ -248,6 +265,7 @@ static enum status inherit_erasures(const struct inheriting *g, double latest,
     struct erased_ids erased = g->old->erased;
     if (!erased.n) return ST_OK;
     TRY(find_latest_row(g, &latest, err));
+    TRY(find_latest_learnt(g->ckpt, &latest, err));
     double *until = arena_take(g->fates.then->arena, erased.n + 1, sizeof *until);
     if (!until) return mem_error(err, "erased ids", erased.n);
     for (size_t i = 0; i < erased.n; i++)
@@ -256,13 +274,43 @@ static enum status inherit_erasures(const struct inheriting *g, double latest,
     return carried_set_erased(into, erased, err);
 }
 
+static enum status open_old(struct inheriting *g, struct error *err)
+{
+    TRY(counter_fates_open(g->now, g->ckpt, &g->fates, err));
+    TRY(carried_create(&g->fates.then->data, g->fates.then->arena, &g->old, err));
+    return carried_read(g->old, g->ckpt, err);
+}
+
+static enum status inherit_only_erasures(struct inheriting *g, double known_until,
+                                         struct carried *into, struct error *err)
+{
+    TRY(ckpt_read_state(g->ckpt, err));
+    if (!ckpt_erased_ids(g->ckpt).n) return ST_OK;
+    TRY(open_old(g, err));
+    const double counted = carried_latest(&g->fates.then->data, g->old->after.snapshots);
+    return inherit_erasures(g, fmax(counted, known_until), into, err);
+}
+
+enum status inherit_erased_ids(const struct settings *s, const char *run,
+                               double known_until, struct carried *into,
+                               struct error *err)
+{
+    struct inheriting g = {.now = s};
+    char *path;
+    TRY(ckpt_resolve_to_load(run, NULL, NULL, &path, err));
+    enum status st = ckpt_open_to_load(path, &g.ckpt, err);
+    mem_free(path);
+    if (st == ST_OK) st = inherit_only_erasures(&g, known_until, into, err);
+    counter_fates_close(&g.fates);
+    ckpt_close(g.ckpt);
+    return st;
+}
+
 static enum status inherit(struct inheriting *g, struct carried *into, struct error *err)
 {
     struct text after;
-    TRY(counter_fates_open(g->now, g->ckpt, &g->fates, err));
+    TRY(open_old(g, err));
     const struct data_cfg *data = &g->fates.then->data;
-    TRY(carried_create(&g->fates.then->data, g->fates.then->arena, &g->old, err));
-    TRY(carried_read(g->old, g->ckpt, err));
     TRY(find_last_states(g, &after, err));
     for (size_t i = 0; i < data->n_counters; i++)
         if (is_wanted(g, &data->counters[i])) add_snapshots(g, &data->counters[i], after);

@@ -62,14 +62,19 @@ static bool reads_column(const struct schema *s, size_t feature, const char *col
     return false;
 }
 
-/* Whether the keys of the feature's embedding rows are the ids of the column. */
-static bool is_keyed_by(const struct schema *s, size_t feature, const char *column)
+const char *erasure_key_column(const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];
-    bool has_ids = p->store == STORE_SINGLE || p->store == STORE_MULTI;
-    bool is_column =
-        p->from == FROM_COLUMN || (p->from == FROM_EXPR && expr_is_column(p->expr.expr));
-    return has_ids && is_column && reads_column(s, feature, column);
+    if (p->store != STORE_SINGLE && p->store != STORE_MULTI) return NULL;
+    if (p->from == FROM_COLUMN) return s->plan->columns[p->column].name;
+    const bool is_column = p->from == FROM_EXPR && expr_is_column(p->expr.expr);
+    return is_column ? s->plan->columns[p->expr.inputs[0]].name : NULL;
+}
+
+static bool is_keyed_by(const struct schema *s, size_t feature, const char *column)
+{
+    const char *own = erasure_key_column(s, feature);
+    return own && !strcmp(own, column);
 }
 
 static bool keeps_ids_of(const struct counter_cfg *counter, const char *column)

@@ -10,6 +10,7 @@
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/passes.h"
 #include "data/raw/raw.h"
+#include "worker/erase/old_rows.h"
 #include "worker/learnt/new_rows.h"
 #include "worker/state/part_functions.h"
 
@@ -333,14 +334,17 @@ static void take_plan(struct session *s, struct learnt_plan plan)
 }
 
 /* Collective. A run whose data has an end chooses its rows, and records them once. */
-static enum status begin_own_rows(struct session *s, bool resumes, struct error *err)
+static enum status begin_own_rows(struct session *s, struct ckpt *resumed,
+                                  struct error *err)
 {
     struct start start = {0};
     if (session_follows(s)) return begin_passes(s, err);
     TRY(keep_split(s, err));
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
-    TRY(new_rows_select(s, resumes && !start.is_undecided, &start.plan, err));
+    TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, err));
+    if (!start.plan.is_idle)
+        TRY(old_rows_skip(s, start.is_undecided ? NULL : resumed, err));
     take_plan(s, start.plan);
     if (s->is_idle) return ST_OK;
     if (!start.has_sample) TRY(learnt_add_sample(s->learnt, s->train, err));
@@ -354,7 +358,7 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     struct session *s = state->session;
     if (!is_training(s)) return ST_OK;
     TRY(team_agree(s->team, begin(s, from, err), err));
-    TRY(begin_own_rows(s, true, err));
+    TRY(begin_own_rows(s, from, err));
     return held_out_check(s, err);
 }
 
@@ -379,7 +383,7 @@ enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct er
     enum status st = begin(s, inherits ? from : NULL, err);
     if (st == ST_OK && leads(s)) st = hand_on(s, from, err);
     TRY(team_agree(s->team, st, err));
-    TRY(begin_own_rows(s, false, err));
+    TRY(begin_own_rows(s, NULL, err));
     return held_out_check(s, err);
 }
 

@@ -1,9 +1,11 @@
 /* Only the leader reads side tables, and then tells the others the catalogue. */
 #include "worker/retrieval/session_retrieval.h"
 
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/config/seen.h"
 #include "data/feature/user_side.h"
+#include "data/feature/values/side_table.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
 #include "worker/retrieval/inheritance.h"
@@ -114,6 +116,30 @@ static enum status read_log(struct session *s, struct inheritance *earlier,
     return collect_log(s->train, s->valid, s->eval, &into, err);
 }
 
+static uint64_t hash_item(const struct catalogue *c, size_t place)
+{
+    const struct text id = catalogue_id(c, place);
+    return hash_id(id.s, id.n);
+}
+
+static bool is_erased_item(void *erased_ids, const struct catalogue *c, size_t place)
+{
+    size_t n;
+    return erased_lists_id(erased_ids, catalogue_columns(c, &n)[0], hash_item(c, place));
+}
+
+/* Views go on arriving for a while after an item was taken down, so not even a later one brings it back. */
+static enum status drop_erased_items(struct session *s, struct error *err)
+{
+    struct catalogue *c = s->catalogue;
+    struct carried *carried = s->spec.carried;
+    if (!c || !carried || !carried->erased.n) return ST_OK;
+    for (size_t i = 0; i < catalogue_size(c); i++)
+        if (is_erased_item(&carried->erased, c, i))
+            TRY(catalogue_add_erased(c, side_table_erased_mark(hash_item(c, i)), err));
+    return catalogue_remove(c, is_erased_item, &carried->erased, err);
+}
+
 /* The rows count only for items that a table has named before. Those of the log are joined once
  * they are known. */
 static enum status collect(struct session *s, struct inheritance *earlier,
@@ -126,6 +152,7 @@ static enum status collect(struct session *s, struct inheritance *earlier,
     TRY(read_log(s, earlier, err));
     TRY(inheritance_settle(s, earlier, err));
     if (!is_table) TRY(session_join_items(s, &settings->data, err));
+    TRY(team_agree(s->team, drop_erased_items(s, err), err));
     return s->catalogue ? check_catalogue(s, err) : ST_OK;
 }
 

@@ -19,7 +19,7 @@ struct collection {
     struct earlier_rows *earlier; /* is told of the positive rows; or NULL */
 };
 
-/* Both functions are collective. Each worker reads a share, and all get the same result. The old rows
+/* The next three functions are collective. Each worker reads a share, and all get the same result. The old rows
  * of erased ids (data.counter_past) go nowhere. */
 
 /* Adds the rows of a finished log; valid and eval may be NULL. The rows that training selects go into
@@ -28,6 +28,9 @@ struct collection {
 enum status collect_log(const struct dataset *train, const struct dataset *valid,
                         const struct dataset *eval, const struct collection *into,
                         struct error *err) MUST_USE;
+/* Adds rows for evaluation that collect_log() was not given. */
+enum status collect_test(const struct dataset *test, const struct collection *into,
+                         struct error *err) MUST_USE;
 /* Adds the rows of a pass. Those that it has left out go only into the seen items. */
 enum status collect_pass(const struct dataset *pass, const struct collection *into,
                          struct error *err) MUST_USE;

@@ -10,6 +10,7 @@
 #include "data/prepared/items/collect_share.h"
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/read/cursor.h"
+#include "data/prepared/read/times.h"
 #include "data/raw/raw.h"
 #include "data/raw/same_stream.h"
 
@@ -332,46 +333,6 @@ enum status collect_pass(const struct dataset *pass, const struct collection *in
 
 /* ---- a finished log ---- */
 
-struct first_time {
-    struct row_expr time;
-    double first;
-};
-
-static enum status note_times(void *first_time, const struct page_slice *s,
-                              UNUSED struct error *err)
-{
-    struct first_time *t = first_time;
-    row_expr_begin(&t->time, s->page);
-    for (size_t i = 0; i < s->n; i++)
-        t->first = fmin(t->first, row_expr_time(&t->time, s->rows[i]));
-    return ST_OK;
-}
-
-static void fold_time(void *first_time, void *earliest)
-{
-    *(double *)earliest =
-        fmin(*(double *)earliest, ((struct first_time *)first_time)->first);
-}
-
-static enum status find_first_time(const struct dataset *d, double *out,
-                                   struct error *err)
-{
-    const struct team *team = d->spec.team;
-    const struct range own =
-        partition_part(dataset_rows(d), team_self(team), team_size(team));
-    struct first_time t = {.first = INFINITY};
-    struct cursor *cursor = NULL;
-    enum status st = row_expr_open_time(&d->inputs.layout, &t.time, err);
-    if (st == ST_OK) st = cursor_open(d, &cursor, err);
-    if (st == ST_OK && t.time.expr)
-        st = cursor_walk(cursor, NULL, own.first, own.end, note_times, &t, err);
-    cursor_close(cursor);
-    row_expr_close(&t.time);
-    TRY(team_agree(team, st, err));
-    *out = INFINITY;
-    return team_fold(team, out, sizeof *out, fold_time, &t, err);
-}
-
 /* Only the leader lists files. */
 static enum status find_apart(const struct dataset *train, const struct dataset *eval,
                               bool *out, struct error *err)
@@ -400,7 +361,16 @@ static enum status describe_eval(const struct dataset *train, const struct datas
         out->source = eval->spec.source;
     else
         TRY(find_apart(train, eval, &out->is_apart, err));
-    return find_first_time(eval, &out->first_time, err);
+    struct row_times times;
+    TRY(times_of_rows(eval, &times, err));
+    out->first_time = times.first;
+    return ST_OK;
+}
+
+enum status collect_test(const struct dataset *test, const struct collection *into,
+                         struct error *err)
+{
+    return collect(test, &(struct eval_rows){.first_time = INFINITY}, into, err);
 }
 
 enum status collect_log(const struct dataset *train, const struct dataset *valid,

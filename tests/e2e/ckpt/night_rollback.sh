@@ -47,6 +47,18 @@ rm -r runs/{current,served}
 expect_exit 0 "without the links" night 3
 same "  the served version's run is found" runs/run-2 "$(source_of_run)"
 
+learnt_rows() { "$MTPS" ckpt dump runs/served --table user 2>/dev/null | awk -F, 'NR > 1 { n += $2 } END { print n }'; }
+damage() { truncate -s -1 "$1"/checkpoints/step-*/counters-*.bin; }
+restore
+expect_exit 0 "the same files without --hot" "$MTPS" retrain -q job.yaml --runs runs --publish versions --set data.train=2.csv --test 3.csv --force
+same "  are learnt anew" 6000 "$(learnt_rows)"
+restore && damage runs/run-2
+expect_exit 0 "the night after a run was damaged" night 3
+same "  goes on from the run before it, and says so" "$good 1" "$(digest runs/served) $(grep -c 'no whole checkpoint' "$err")"
+restore && damage runs/run-1 && damage runs/run-2
+expect_exit 0 "the same night again, with all runs damaged" night 2 --force
+same "  is trained anew" 6000 "$(learnt_rows)"
+
 restore && truncate -s 100 versions/2/model.mtps
 expect_exit 65 "a damaged served version" night 3
 check "  has a remedy" grep -q 'hint: remove the damaged' "$err"

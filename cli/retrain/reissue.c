@@ -1,0 +1,198 @@
+/* The run's file `removals` describes its last reissue in 64-bit numbers: the version, the mark of the erasure, and
+ * the hashes of its items. The run's first version had no erasure, and the items of the checkpoint. */
+#include "cli/retrain/reissue.h"
+
+#include <string.h>
+
+#include "build_id.h"
+#include "cli/job/scoring.h"
+#include "cli/retrain/counted.h"
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "data/prepared/items/collect.h"
+#include "serve/export/export.h"
+#include "worker/erase/erasure.h"
+#include "worker/session/session.h"
+
+#define REMOVALS "removals"
+
+enum { VERSION_WORD, ERASURE_WORD, HEAD_WORDS };
+
+struct reissue {
+    const struct run_series *runs;
+    struct ckpt *ckpt;
+    struct erasure_model model;
+    struct catalogue *catalogue; /* NULL without a retrieval task */
+    struct histories histories;
+    struct buffer served, now; /* as in that file */
+};
+
+static void warn(UNUSED void *arg, const char *text)
+{
+    log_line(LOG_WARN, "retrain", "%s", text);
+}
+
+/* ---- whether one is due ---- */
+
+static uint64_t *words_of(const struct buffer *b)
+{
+    return (uint64_t *)(void *)b->text;
+}
+
+static size_t n_items_of(const struct buffer *b)
+{
+    return b->n / sizeof(uint64_t) - HEAD_WORDS;
+}
+
+static enum status describe(const struct catalogue *c, uint64_t erasure,
+                            struct buffer *out, struct error *err)
+{
+    pack_u64(out, 0);
+    pack_u64(out, erasure);
+    for (size_t i = 0; c && i < catalogue_size(c); i++)
+        pack_u64(out, hash_id(catalogue_id(c, i).s, catalogue_id(c, i).n));
+    return packed_status(out, "the catalogue", err);
+}
+
+static enum status describe_served(struct reissue *g, struct error *err)
+{
+    char path[PATH_MAX], *bytes = NULL;
+    uint64_t version = 0;
+    size_t n = 0;
+    runs_path(path, g->runs->live, REMOVALS);
+    if (file_exists(path)) TRY(file_read_all(path, &bytes, &n, SIZE_MAX / 2, err));
+    if (n >= HEAD_WORDS * sizeof version) memcpy(&version, bytes, sizeof version);
+    const bool is_served = version == g->runs->version;
+    if (is_served) buffer_add(&g->served, bytes, n);
+    mem_free(bytes);
+    return is_served ? packed_status(&g->served, path, err)
+                     : describe(g->catalogue, 0, &g->served, err);
+}
+
+static enum status join_items(struct reissue *g, struct error *err)
+{
+    struct item_columns columns;
+    enum status st = item_columns_find(g->model.schema, &columns, err);
+    if (st == ST_OK)
+        st = collect_tables(g->catalogue, &columns, &g->model.settings->data, err);
+    item_columns_close(&columns);
+    return st;
+}
+
+/* No comparison guards a reissue, so a table that was cut short must not empty the served catalogue. */
+static enum status find_if_due(struct reissue *g, bool *is_due, struct error *err)
+{
+    const struct text catalogue = state_stored_bytes(g->ckpt, CATALOGUE_ARRAY);
+    const uint64_t erasure = ckpt_last_erasure(g->ckpt).mark;
+    if (!erasure && !catalogue.n) return ST_OK;
+    TRY(erasure_model_open(g->ckpt, &g->model, err));
+    if (catalogue.n) TRY(catalogue_unpack(catalogue, &g->catalogue, err));
+    TRY(describe_served(g, err));
+    if (catalogue.n) TRY(join_items(g, err));
+    TRY(describe(g->catalogue, erasure, &g->now, err));
+    uint64_t *items = words_of(&g->now) + HEAD_WORDS;
+    const size_t n = erased_sort(items, n_items_of(&g->now)),
+                 n_served = n_items_of(&g->served);
+    size_t n_gone = 0;
+    for (size_t i = 0; i < n_served; i++)
+        n_gone += !erased_has(items, n, words_of(&g->served)[HEAD_WORDS + i]);
+    *is_due = n_gone || erasure != words_of(&g->served)[ERASURE_WORD];
+    if (2 * n_gone <= n_served) return ST_OK;
+    error_set(err, ST_DATA, "%zu of the %zu served items would leave the catalogue",
+              n_gone, n_served);
+    return error_hint(err, ST_DATA,
+                      "repair the items' side table, or use --force if that is intended");
+}
+
+/* ---- making it ---- */
+
+static enum status collect_counted(struct reissue *g, const struct source_cfg *test,
+                                   struct error *err)
+{
+    struct settings *s = g->model.settings;
+    struct schema *schema = NULL;
+    struct dataset *rows = NULL;
+    struct carried *erased;
+    struct bad_rows bad;
+    s->data.eval = *test;
+    s->data.eval_counters =
+        EVAL_COUNTERS_SEPARATE; /* the rows' features are not needed */
+    bad_rows_init(&bad, &s->data);
+    TRY(carried_create(&s->data, s->arena, &erased, err));
+    TRY(carried_set_erased(erased, ckpt_erased_ids(g->ckpt), err));
+    TRY(session_schema(s, &s->data.eval, false, NULL, &schema, err));
+    const struct dataset_spec spec = {schema, &s->data.eval, USE_EVAL,
+                                      .threads = s->cluster.threads};
+    const struct collection into = {.catalogue = g->catalogue,
+                                    .histories = &g->histories};
+    enum status st = dataset_open(&spec, &bad, &rows, err);
+    if (st == ST_OK) st = collect_test(rows, &into, err);
+    dataset_close(rows);
+    schema_destroy(schema);
+    return st;
+}
+
+static enum status add_counted(struct reissue *g, struct export_spec *spec,
+                               struct error *err)
+{
+    struct settings *s = g->model.settings;
+    const struct text histories = state_stored_bytes(g->ckpt, HISTORIES_ARRAY);
+    struct list_cfg files;
+    TRY(counted_list(g->runs->live, s->arena, &files, err));
+    if (!files.n) return ST_OK;
+    struct source_cfg *test = arena_take(s->arena, 1, sizeof *test);
+    if (!test) return mem_error(err, "--test", sizeof *test);
+    *test = scoring_files(s, files.v, files.n, "--test");
+    test->as_listed = true;
+    spec->later_rows = test;
+    if (!g->catalogue) return ST_OK;
+    TRY(histories_open(s, &g->histories, err));
+    if (histories.n)
+        TRY(histories_merge(&g->histories, histories, HISTORIES_OWN_TURNS, err));
+    spec->catalogue = g->catalogue;
+    spec->histories = &g->histories;
+    return collect_counted(g, test, err);
+}
+
+static enum status make(struct reissue *g, uint64_t *version, struct error *err)
+{
+    char path[PATH_MAX];
+    struct export_result result;
+    struct export_spec spec = export_spec_of_published(g->model.settings);
+    spec.ckpt = ckpt_path(g->ckpt);
+    spec.dir = g->runs->options->publish;
+    spec.warn = warn;
+    spec.build = MTPS_BUILD_ID;
+    spec.skips_newer_files = true;
+    TRY(add_counted(g, &spec, err));
+    TRY(runs_announce_reissue(g->runs, &spec.version, err));
+    TRY(export_bundle(&spec, &result, err));
+    mem_free(result.path);
+    *version = words_of(&g->now)[VERSION_WORD] = result.version;
+    return file_write_atomic(runs_path(path, g->runs->live, REMOVALS), g->now.text,
+                             g->now.n, err);
+}
+
+enum status reissue_if_due(const struct run_series *r, uint64_t *version,
+                           struct error *err)
+{
+    struct reissue g = {.runs = r};
+    char *path;
+    bool is_due = false;
+    *version = 0;
+    if (!*r->live) return ST_OK;
+    TRY(ckpt_resolve_to_load(r->live, NULL, NULL, &path, err));
+    enum status st = ckpt_open_to_load(path, &g.ckpt, err);
+    mem_free(path);
+    if (st == ST_OK) st = ckpt_read_state(g.ckpt, err);
+    if (st == ST_OK) st = find_if_due(&g, &is_due, err);
+    if (st == ST_OK && is_due) st = make(&g, version, err);
+    buffer_close(&g.served);
+    buffer_close(&g.now);
+    histories_close(&g.histories);
+    catalogue_destroy(g.catalogue);
+    erasure_model_close(&g.model);
+    ckpt_close(g.ckpt);
+    return st;
+}

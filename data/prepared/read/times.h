@@ -1,0 +1,15 @@
+/* The period that the selected rows of a data set cover. */
+#ifndef MTPS_DATA_PREPARED_READ_TIMES_H
+#define MTPS_DATA_PREPARED_READ_TIMES_H
+
+#include "data/prepared/dataset.h"
+
+struct row_times {
+    double first, last; /* INFINITY and -INFINITY if no row has a time */
+};
+
+/* Collective. */
+enum status times_of_rows(const struct dataset *d, struct row_times *out,
+                          struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,119 @@
+#!/usr/bin/env bash
+# Erased users and removed videos leave the served version with the next `mtps retrain`, whatever else happens in
+# that night, and do not come back. What is served is compared with counts of the files.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+unset MTPS_VERBOSE
+
+day() { # NUMBER [TASTES]: a user watches 8 of the 40 videos, or with TASTES = 0 those of another kind
+    awk -v d="$1" -v tastes="${2:-1}" 'BEGIN { srand(d); print "time,user,video"
+        for (n = 0; n < 500; n++) { u = int(rand() * 200)
+            printf "%d,u%d,v%d\n", 1700006400 + 86400 * d + 100 * n, u, (u + !tastes) % 5 * 8 + int(rand() * 8) }
+        printf "%d,u7,v%d\n", 1700006400 + 86400 * d + 60000, d }'
+}
+cat >feed.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data:
+  train: log
+  time: time
+  user: user
+  joins: [{files: videos, key: video, replace: true, where: "hidden == 0"}]
+  counters: [{name: views, of: user}]
+features: [{names: [user, video]}, {name: views, kind: dense, transform: [log1p]}]
+tables: {default: {dim: 8}}
+tasks: {next: {retrieve: {item: video, catalogue: table, negatives: 16, user_side: {of: [user, views], layers: [8]}}}}
+metrics: {top_k: [5]}
+train: {batch_size: 32, epochs: 6, optimizer: {adam: {lr: 0.03}}}
+publish: {with_counters: always, keep: 9}
+YAML
+night() { "$MTPS" retrain -q feed.yaml --test test.csv --count-test --publish served --runs runs --json "$@"; }
+next_day() { mv test.csv "log/$(($1 - 1)).csv" && day "$1" >test.csv; }
+restore() { rm -rf runs served log videos && cp -a saved/* .; }
+newest() { find served -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1; }
+has_embedding() {
+    printf 'id\n%s\n' "$1" >id.csv
+    "$MTPS" ckpt dump runs/current --table user --ids id.csv 2>/dev/null | grep -c "^$1,"
+}
+
+# Prints each user's count of views, and then each pair that may be recommended.
+is_served() {
+    "$MTPS" predict -q served -i requests.csv --keep user,views -o - 2>/dev/null | awk -F, 'NR > 1 { print $1, $2 + 0 }' | sort
+    "$MTPS" recommend -q served -i users.csv --top-k 40 -o lists.csv >/dev/null 2>&1
+    awk -F, 'NR > 1 { for (i = 2; i <= NF; i++) if ($i ~ /^v/) print $1, $i }' lists.csv | sort
+}
+follows_from() { # REMOVED-IDS FILE...: the same from the files; an erased user keeps the rows of day 5
+    awk -F, -v removed=" $1 " 'FNR > 1 && (!index(removed, " " $2 " ") || $1 >= 1700006400 + 5 * 86400) { n[$2]++; seen[$2, $3] }
+        END { for (u = 0; u < 10; u++) print "u" u, n["u" u] + 0 | "sort"
+            close("sort")
+            for (u = 0; u < 10; u++) for (v = 0; v < 40; v++)
+                if (!(("u" u, "v" v) in seen) && !index(removed, " v" v " ")) print "u" u, "v" v | "sort" }' "${@:2}"
+}
+serves() { same_bytes "$1" <(follows_from "${@:2}") <(is_served); } # WHAT REMOVED-IDS FILE...
+
+mkdir log videos saved
+(echo video,hidden && seq -f v%g,0 0 39) >videos/all.csv
+(echo user && seq -f u%g 0 9) >users.csv
+(echo time,user,video && seq -f 1701000000,u%g,v0 0 9 | awk -F, -v OFS=, '{ $1 += NR } 1') >requests.csv
+day 1 >log/1.csv && day 2 >test.csv
+expect_exit 0 "the first night" night --hot
+serves "  has counted and seen the test rows" "" log/1.csv test.csv
+next_day 3
+expect_exit 0 "the second night" night --hot
+serves "  likewise" "" log/* test.csv
+cp -a runs served log videos test.csv saved
+
+# ---- an erasure
+expect_exit 0 "a user is erased" "$MTPS" forget runs/served --id user=u7
+expect_exit 0 "the same night again" night --hot
+same "  publishes" "published 3" "$(json outcome <"$out") $(json version <"$out")"
+serves "  all but that user" u7 log/* test.csv
+expect_exit 0 "and once more" night --hot
+same "  does not" "unchanged 3" "$(json outcome <"$out") $(newest)"
+next_day 4 && sed -i /,u7,/d test.csv
+echo 1700100000,u1,v9 >>log/1.csv
+expect_exit 0 "the next night has the user's tested rows, and a late row of another" night --hot
+same "  which bring no embedding back" "0 1" "$(has_embedding u7) $(has_embedding u1)"
+serves "  and no view" u7 log/* test.csv
+next_day 5
+expect_exit 75 "a night without --hot is stopped" night --until 20
+expect_exit 0 "  and resumes" night --force
+same "  without the old rows" "0 1" "$(has_embedding u7) $(has_embedding u1)"
+serves "  while the user's later rows count" u7 log/* test.csv
+next_day 6
+expect_exit 0 "the night that learns those" night --hot --force --keep 2
+same "  gives the user an embedding" 1 "$(has_embedding u7)"
+check "  and has deleted the version that was published again, with its run" test ! -e served/3 -a -e served/2
+
+restore
+expect_error 77 'is running' "an erasure waits for the night" flock runs/lock "$MTPS" forget runs/served --id user=u7
+run "$MTPS" forget runs/served --id user=u7
+rm -r served/2
+expect_exit 0 "a rollback after an erasure" night --hot
+serves "  serves the first night without the user" u7 log/*
+next_day 4 && sed -i /,u7,/d test.csv
+expect_exit 0 "  and the next night" night --hot
+same "  goes on from that one" "runs/run-1 0" \
+    "$("$MTPS" config get runs/current/config.yaml hot_start.from | xargs) $(has_embedding u7)"
+serves "  with all other rows" u7 log/* test.csv
+
+# ---- take-downs
+restore
+mv test.csv counted.csv && day 3 0 >log/3.csv && day 4 >test.csv
+printf 'video,hidden\nv20,1\n' >videos/upload-1.csv
+expect_exit 1 "an upload hides a video in a night that is refused" night --hot --set hot_start.relearn=true --set data.train=log/3.csv
+serves "  so yesterday's model is served without it" v20 log/[12].csv counted.csv
+printf 'time,user\n1,u1\n' >log/3.csv && sed -i /^v21,/d videos/all.csv
+expect_error '64|65' '3.csv' "a row is deleted in a night with a broken file" night --hot
+serves "  which takes effect too" "v20 v21" log/[12].csv counted.csv
+sed -i '12,$d' videos/all.csv
+run night --hot
+same "a table that was cut short is not published" "4 1" "$(newest) $(grep -c 'would leave the catalogue' "$err")"
+
+restore && rm -r runs served
+run night --set tasks.next.retrieve.catalogue=log
+run "$MTPS" forget runs/served --id video=v20
+next_day 4 && next_day 5
+expect_exit 0 "a video is erased from a catalogue of the log" night --set tasks.next.retrieve.catalogue=log --force
+same "  and later views do not bring it back" "0 1" "$(is_served | grep -c ' v20$') $(grep -cm 1 ,v20$ log/4.csv)"
+finish
