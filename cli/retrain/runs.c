@@ -213,6 +213,14 @@ enum status runs_note_test(const struct run_series *r, double last, struct error
     return isfinite(last) ? write_note(r->current, "tested_until", note, err) : ST_OK;
 }
 
+bool runs_repeats_test(const struct run_series *r)
+{
+    char *note = read_note(r->current, "tested_until");
+    const bool does = note && *r->live && note_begins_with(r->live, "tested_until", note);
+    mem_free(note);
+    return does;
+}
+
 double runs_tested_until(const struct run_series *r)
 {
     char run[PATH_MAX];
@@ -296,13 +304,14 @@ static enum status find_live(struct run_series *r, const struct served_version *
     return ST_OK;
 }
 
+/* The training reports any other failure, which may pass. */
 static bool is_whole(const char *run)
 {
     char *path = NULL;
     struct error why;
-    const bool has_checkpoint = ckpt_resolve(run, NULL, NULL, &path, &why) == ST_OK;
+    const enum status st = ckpt_resolve(run, NULL, NULL, &path, &why);
     mem_free(path);
-    return has_checkpoint;
+    return st != ST_NOINPUT && st != ST_DATA;
 }
 
 /* The source becomes the newest published run before it that is whole, if there is one. */

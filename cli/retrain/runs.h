@@ -79,6 +79,8 @@ enum status runs_announce_reissue(const struct run_series *r, uint64_t *version,
 enum status runs_note_test(const struct run_series *r, double last,
                            struct error *err) MUST_USE;
 double runs_tested_until(const struct run_series *r);
+/* Whether the current run's test has ended at the same time as the live run's. */
+bool runs_repeats_test(const struct run_series *r);
 
 /* Calls `visit` for `run`. If that is one of a series, it does so under the series' lock, and then also for each
  * other run that has a checkpoint, after removing any refused version. ST_BUSY if a night is running. */

@@ -98,6 +98,13 @@ same "  goes on from that one" "runs/run-1 0" \
 serves "  with all other rows" u7 log/* test.csv
 
 # ---- take-downs
+restore && sed -i /^v21,/d videos/all.csv
+expect_exit 0 "a row is deleted on the same day" night --hot
+serves "  and its video leaves" v21 log/* test.csv
+rm -r served/[23]
+expect_exit 66 "  also in a night without a test, after a rollback" night --hot --test none.csv
+serves "  to the first night" v21 log/*
+
 restore
 mv test.csv counted.csv && day 3 0 >log/3.csv && day 4 >test.csv
 printf 'video,hidden\nv20,1\n' >videos/upload-1.csv
@@ -116,4 +123,21 @@ run "$MTPS" forget runs/served --id video=v20
 next_day 4 && next_day 5
 expect_exit 0 "a video is erased from a catalogue of the log" night --set tasks.next.retrieve.catalogue=log --force
 same "  and later views do not bring it back" "0 1" "$(is_served | grep -c ' v20$') $(grep -cm 1 ,v20$ log/4.csv)"
+
+mkdir vectors
+printf '{"video": "v%d", "e": [1, 2], "hidden": 0}\n' 1 2 3 >vectors/1.jsonl
+printf '{"video": "v%d", "e": [2, 1], "hidden": %d}\n' 1 1 2 1 2 0 >vectors/2.jsonl
+cat >vectors.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: log/1.csv, joins: [{files: vectors, format: jsonl, key: video, replace: true, where: "hidden == 0"}]}
+features: [{name: e, column: video, table: e}]
+tables: {e: {vectors: e, dim: 2}}
+tasks: {odd: {label: "time % 200 > 0"}}
+model: {type: dnn, bottom: {layers: [4]}}
+YAML
+expect_exit 0 "an upload hides one video, and has a hidden and a shown row of another" "$MTPS" train vectors.yaml --run-dir vectors-run
+printf 'id\nv1\nv2\nv3\n' >id.csv
+same "  so only the first loses its vector" "v2 v3" \
+    "$("$MTPS" ckpt dump vectors-run --table e --ids id.csv 2>/dev/null | grep -o '^v[0-9]' | xargs)"
 finish
