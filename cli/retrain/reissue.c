@@ -155,6 +155,21 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec,
     return collect_counted(g, test, err);
 }
 
+/* The removals matter more than the newest counts. */
+static enum status export_with_counted(struct reissue *g, const struct export_spec *plain,
+                                       struct export_result *out, struct error *err)
+{
+    struct export_spec spec = *plain;
+    enum status st = add_counted(g, &spec, err);
+    if (st == ST_OK) st = export_bundle(&spec, out, err);
+    if (!spec.later_rows || (st != ST_DATA && st != ST_USAGE && st != ST_NOINPUT))
+        return st;
+    log_line(LOG_WARN, "retrain", "the version will lack the rows of --count-test: %s",
+             err->text);
+    *err = (struct error){0};
+    return export_bundle(plain, out, err);
+}
+
 static enum status make(struct reissue *g, uint64_t *version, struct error *err)
 {
     char path[PATH_MAX];
@@ -165,9 +180,8 @@ static enum status make(struct reissue *g, uint64_t *version, struct error *err)
     spec.warn = warn;
     spec.build = MTPS_BUILD_ID;
     spec.skips_newer_files = true;
-    TRY(add_counted(g, &spec, err));
     TRY(runs_announce_reissue(g->runs, &spec.version, err));
-    TRY(export_bundle(&spec, &result, err));
+    TRY(export_with_counted(g, &spec, &result, err));
     mem_free(result.path);
     *version = words_of(&g->now)[VERSION_WORD] = result.version;
     return file_write_atomic(runs_path(path, g->runs->live, REMOVALS), g->now.text,

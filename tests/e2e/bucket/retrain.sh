@@ -24,4 +24,10 @@ different "  with other scores" "$first" "$(scores_of "$STORE/job")"
 mv -T runs/retrain/served runs/retrain/next && ln -s run-1 runs/retrain/served
 expect_exit 0 "a start after a kill just behind the upload" night --hot --count-test
 same "  finds its version there" "unchanged run-3" "$(json outcome <"$out") $(readlink runs/retrain/served)"
+counted=$(scores_of "$STORE/job")
+run "$MTPS" forget runs/retrain/served --id user=nobody
+for outcome in published unchanged; do
+    expect_exit 0 "the same night after an erasure" night --hot --count-test
+    same "  is $outcome, with the same counts" "$outcome 3 $counted" "$(json outcome <"$out") $(n_versions) $(scores_of "$STORE/job")"
+done
 finish

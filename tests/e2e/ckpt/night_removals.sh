@@ -113,9 +113,12 @@ serves "  so yesterday's model is served without it" v20 log/[12].csv counted.cs
 printf 'time,user\n1,u1\n' >log/3.csv && sed -i /^v21,/d videos/all.csv
 expect_error '64|65' '3.csv' "a row is deleted in a night with a broken file" night --hot
 serves "  which takes effect too" "v20 v21" log/[12].csv counted.csv
+echo broken >runs/served/counted/0/test.csv && sed -i /^v22,/d videos/all.csv
+run night --hot
+serves "  even if the copy of the counted rows is damaged" "v20 v21 v22" log/[12].csv
 sed -i '12,$d' videos/all.csv
 run night --hot
-same "a table that was cut short is not published" "4 1" "$(newest) $(grep -c 'would leave the catalogue' "$err")"
+same "a table that was cut short is not published" "5 1" "$(newest) $(grep -c 'would leave the catalogue' "$err")"
 
 restore && rm -r runs served
 run night --set tasks.next.retrieve.catalogue=log
