@@ -11,8 +11,8 @@
 #include "common/base/rng.h"
 #include "common/config/lists.h"
 
-/* The rates of the labels in a window are right to about one part in so many. */
-enum { LABEL_PRECISION = 16 };
+/* No piece changes the rate of a label in a window by more than one part in so many. */
+enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
     uint64_t kind; /* a bit for each task of whose rarer label it has a large excess */

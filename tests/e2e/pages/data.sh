@@ -4,7 +4,8 @@ before() {
     mkdir logs
     rows 1 2000 | gzip >logs/first.csv.gz
     rows 2001 4000 | gzip >logs/second.csv.gz
-    expect_exit 75 "an interrupted run" "$MTPS" train -c logs.yaml --run-dir runs/paused --until 1
+    # With --until, auto would not choose the small batch of the run in the page.
+    expect_exit 75 "an interrupted run" "$MTPS" train -c logs.yaml --run-dir runs/paused --until 1 --set train.batch_size=128
 }
 
 after() {

@@ -297,8 +297,8 @@ static void test_each_window_has_its_share_of_positives(void **state)
     bool (*const logs[])(size_t) = {is_first, begins_day, is_sixteenth};
     for (size_t i = 0; i < 6; i++) {
         struct range n = positives_in_batches(*state, logs[i / 2], i % 2 ? 8 : 1, i % 2 ? 16 : 1);
-        assert_in_range(n.first, 1700, 2048);
-        assert_in_range(n.end, 2048, 2400);
+        assert_in_range(n.first, 1800, 2048);
+        assert_in_range(n.end, 2048, 2300);
     }
 }
 
