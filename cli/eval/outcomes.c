@@ -12,7 +12,6 @@
 #include "common/base/phase.h"
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/key.h"
-#include "data/feature/funnel.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
 #include "serve/infer/recommend/recommender.h"
@@ -124,8 +123,7 @@ static enum status take_block(void *slice_work, const struct scored_block *b,
         const size_t at = row * settings->n_tasks;
         for (size_t k = 0; k < width; k++)
             out->v[out->rows.all * width + k] =
-                (struct row_outcome){funnel_label(settings, b->labels + at, k),
-                                     b->weights[at + k], b->scores[at + k]};
+                (struct row_outcome){b->labels[at + k], b->weights[at + k], b->scores[at + k]};
         if (!s->time) continue;
         double time = time_of(w, b->kept + row * s->n_columns);
         out->rows.covered += time <= s->spec->model->counters.until;

@@ -12,7 +12,6 @@
 #include "common/base/os/scratch.h"
 #include "common/math/funnel.h"
 #include "common/store/output.h"
-#include "data/feature/funnel.h"
 #include "data/feature/ranking/ranking.h"
 #include "serve/score/score_rows.h"
 #include "serve/versions/bucket_cache.h"
@@ -26,7 +25,6 @@ struct predicting {
     struct metric *metric;                     /* NULL: nothing is measured */
     bool labelled;                             /* some row had a label */
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */
-    float *task_labels;                        /* [n_tasks] */
     float *values; /* the scores of one row, then its named scores */
     uint64_t n_rows;
     struct bad_rows bad;
@@ -158,12 +156,9 @@ static void make_scores(struct predicting *p, const struct scored_block *b, size
 {
     const struct settings *s = p->spec->settings;
     const struct model *model = p->spec->model->model;
-    const float *z = b->logits + row * s->n_tasks,
-                *columns = b->labels + row * s->n_tasks;
+    const float *z = b->logits + row * s->n_tasks;
     size_t at = row * s->n_scores;
-    for (size_t k = 0; k < s->n_tasks; k++)
-        p->task_labels[k] = funnel_label(s, columns, k);
-    scorer_labels(s, p->task_labels, p->labels + at);
+    scorer_labels(s, b->labels + row * s->n_tasks, p->labels + at);
     scorer_weights(s, b->weights + row * s->n_tasks, p->weights + at);
     for (size_t i = 0; i < s->n_scores; i++) {
         const struct score_cfg *c = &s->scores[i];
@@ -295,7 +290,6 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     ARENA_ARRAY(&p->arena, p->logits, n);
     ARENA_ARRAY(&p->arena, p->labels, n);
     ARENA_ARRAY(&p->arena, p->weights, n);
-    ARENA_ARRAY(&p->arena, p->task_labels, s->n_tasks);
     ARENA_ARRAY(&p->arena, p->values, s->n_scores + p->spec->model->named.n);
     TRY(arena_status(&p->arena, "scores", err));
     /* Metrics that were printed after the scores would spoil the file. */

@@ -409,6 +409,7 @@ static enum status compare(struct comparing *c, const char *dir, const char *can
     const struct score_rows_spec rows = {.settings = c->spec->settings,
                                          .source = c->spec->source,
                                          .first_row = c->spec->first_row,
+                                         .are_training_files = true,
                                          .counts = c->spec->counts,
                                          .keep = c->names,
                                          .n_keep = c->n_kept,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/text/nearest.h"
+#include "data/feature/negatives.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/vector_tables.h"
 #include "serve/infer/recommend/sides.h"
@@ -202,6 +203,25 @@ bool score_columns_have(const struct score_columns *c, const char *name)
     /* A file of users or items cannot be joined with an event log, whatever columns that has. */
     const int owner = c->columns.owner[i];
     return !c->is_needed || owner < 0 || !c->data.joins[owner].events.given;
+}
+
+bool score_columns_in_side_table(const struct score_columns *c, const char *name)
+{
+    const size_t i = name_index_find(&c->index, name);
+    const int owner = i == SIZE_MAX ? -1 : c->columns.owner[i];
+    return owner >= 0 && !c->data.joins[owner].events.given;
+}
+
+/* Training files that cannot be listed any more are not the ones that are read here. */
+float score_columns_negative_weight(const struct score_rows_spec *spec)
+{
+    const struct data_cfg *data = &spec->settings->data;
+    const float weight = negatives_file_weight(&data->negatives);
+    struct error unused;
+    size_t n_common;
+    if (weight == 1 || spec->are_training_files || spec->source == &data->train) return weight;
+    if (raw_common_files(&data->train, spec->source, &n_common, &unused) != ST_OK) return 1;
+    return n_common ? weight : 1;
 }
 
 /* ---- what is not there ---- */

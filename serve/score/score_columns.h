@@ -27,6 +27,10 @@ enum status score_columns_read(const struct score_rows_spec *spec, struct score_
 void score_columns_close(struct score_columns *c);
 
 bool score_columns_have(const struct score_columns *c, const char *name);
+/* Whether the column comes from the files of a side table that is no event log. */
+bool score_columns_in_side_table(const struct score_columns *c, const char *name);
+/* The weight of a negative row. Rows of the training files are a sample, whatever they are used for. */
+float score_columns_negative_weight(const struct score_rows_spec *spec);
 /* Whether the result depends on this place of the model's rows. */
 bool score_columns_need(const struct score_columns *c, size_t place);
 

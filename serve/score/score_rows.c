@@ -15,6 +15,7 @@
 #include "data/feature/values/values.h"
 #include "data/counters/warnings.h"
 #include "data/feature/vector_tables.h"
+#include "data/prepared/rows/row_labels.h"
 #include "data/raw/join/join_warnings.h"
 #include "serve/infer/sent_vectors.h"
 #include "serve/score/file_vectors.h"
@@ -44,6 +45,7 @@ struct row_scoring {
     struct expr_scratch *where_scratch;
     struct text *where_inputs;
     struct feature_scratch *scratch;
+    float negative_weight;
     /* columns asked for: those of the schema, of where, kept ones, the model's inputs */
     const char **names;
     const struct list_cfg **missing;
@@ -65,7 +67,7 @@ struct row_scoring {
     size_t max_items;
     /* the block */
     struct scored_block block;
-    float *scores, *logits, *labels, *weights, *vectors;
+    float *scores, *logits, *labels, *weights, *durations, *vectors;
     double *named;
     size_t n_named; /* of a row */
     size_t width;   /* of a row's vectors */
@@ -171,6 +173,7 @@ static bool is_sent(const struct row_scoring *s, size_t place)
     const struct user_list *lists = s->model->catalogue.lists;
     const bool is_vector = vector_tables_use_column(s->model->settings, name);
     if ((s->spec->vectors || is_vector) && is_own_column(s, name)) return true;
+    if (s->spec->joins_files && score_columns_in_side_table(&s->files, name)) return true;
     const bool is_joined = place < s->model->inputs.n && score_columns_have(&s->files, name);
     if (sent_vectors_is_stored(s->model, place) && !is_joined) return false;
     for (size_t i = 0; i < s->model->catalogue.n_lists; i++)
@@ -261,6 +264,7 @@ static enum status make_block(struct row_scoring *s, struct error *err)
     ARENA_WITH(mem_array, &s->arena, s->logits, n * tasks);
     ARENA_WITH(mem_array, &s->arena, s->labels, n * tasks);
     ARENA_WITH(mem_array, &s->arena, s->weights, n * tasks);
+    ARENA_ARRAY(&s->arena, s->durations, n * tasks);
     s->n_named = s->spec->vectors ? 0 : s->model->named.n;
     if (s->n_named) ARENA_WITH(mem_array, &s->arena, s->named, n * s->n_named);
     ARENA_WITH(mem_array, &s->arena, s->group, n);
@@ -352,6 +356,7 @@ static enum status open_rows(struct row_scoring *s, struct bad_rows *ledger, str
 {
     bad_rows_init(ledger, &s->spec->settings->data);
     if (s->spec->every_row) bad_rows_allow_half(ledger);
+    s->negative_weight = score_columns_negative_weight(s->spec);
     TRY(open_columns(s, err));
     TRY(list_columns(s, err));
     const enum status st = open_reader(s, ledger, err);
@@ -455,14 +460,16 @@ static enum status fill_row(struct row_scoring *s, const struct raw_row *row, st
 static enum status read_labels(struct row_scoring *s, const struct raw_row *row, size_t *column,
                                struct error *err)
 {
-    size_t tasks = s->model->settings->n_tasks;
-    for (size_t k = 0; k < tasks; k++) {
-        size_t at = s->block.n * tasks + k;
-        enum status st = feature_label(s->schema, k, row->fields, s->scratch, &s->labels[at],
-                                       &s->weights[at], err);
+    const size_t tasks = s->model->settings->n_tasks, at = s->block.n * tasks;
+    for (size_t k = 0, i = at; k < tasks; k++, i++) {
+        enum status st = row_labels_read(s->schema, k, row, s->scratch, &s->labels[i], &s->weights[i], err);
+        if (st == ST_OK && !isnan(s->labels[i]) && s->schema->plan->tasks[k].duration.expr)
+            st = feature_duration(s->schema, k, row->fields, s->scratch, &s->durations[i], err);
         *column = s->scratch->bad_column;
         if (st != ST_OK) return st;
     }
+    const float factor = row_labels_finish(s->spec->settings, s->labels + at, s->negative_weight);
+    for (size_t i = at; i < at + tasks; i++) s->weights[i] *= factor;
     if (!s->schema->plan->group.expr) return ST_OK;
     enum status st = feature_group(s->schema, row->fields, s->scratch, &s->group[s->block.n], err);
     *column = s->scratch->bad_column;
@@ -594,6 +601,7 @@ static enum status give_block(struct row_scoring *s, struct error *err)
     s->block.vectors = s->vectors;
     s->block.labels = s->labels;
     s->block.weights = s->weights;
+    s->block.durations = s->durations;
     s->block.group = s->schema->plan->group.expr ? s->group : NULL;
     s->block.kept = s->kept;
     s->block.values = s->values;

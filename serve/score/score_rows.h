@@ -19,8 +19,9 @@ struct scored_block {
     const float *scores, *logits; /* [n, n_tasks]; with spec.vectors they hold nothing */
     const double *named;          /* [n, n_named] of the model; NULL with spec.vectors */
     const float *vectors;         /* [n, mtps_vector_width] with spec.vectors */
-    const float *labels;          /* [n, n_tasks] NaN = absent */
-    const float *weights;         /* [n, n_tasks] row_weight, 1 without one */
+    /* [n, n_tasks] as in training (row_labels.h). An absent label is NaN. Only a labelled task
+     * with a `duration` has one. */
+    const float *labels, *weights, *durations;
     const uint64_t *group;        /* [n] hashes; NULL without data.group */
     const struct text *kept;      /* [n, n_keep] s NULL: missing */
     const struct mtps_value *values; /* [n, n_values] rows of the model, when asked for */
@@ -35,6 +36,9 @@ struct score_rows_spec {
     size_t n_threads;   /* that run the model, at most; 0 is 1. Scores do not depend on it. */
     uint64_t first_row; /* so many readable rows are passed over, counted before `where` */
     bool labels_optional;
+    bool are_training_files; /* for data.negatives.sampled; otherwise data.train is searched for them */
+    /* The columns of side tables come from their files, even if the model has its own copy. */
+    bool joins_files;
     /* Each row is a request, which gets its counters from the states of the model, if that has
      * any. Otherwise counters are computed from the files, as in training, and are sent. */
     bool as_requests;

@@ -12,6 +12,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/retrieval/histories.h"
+#include "data/prepared/rows/row_labels.h"
 
 /* The records of a tile stay in the first-level cache while all columns are copied. */
 enum { TILE = 32, LINE_WORDS = 16 };
@@ -499,32 +500,6 @@ static void copy_lists(const struct record *r, const struct tile *t)
     }
 }
 
-/* A row without a positive decisive label stands for the negatives that were dropped, and
- * gets their weight. */
-static void set_factor(const struct record *r, uint32_t *record)
-{
-    const struct sizes_cfg *tasks = &r->schema->settings->data.negatives.decisive;
-    float factor = r->negative_weight, label;
-    for (size_t i = 0; i < tasks->n; i++) {
-        memcpy(&label, record + r->labels + tasks->v[i], sizeof label);
-        if (label > 0) factor = 1;
-    }
-    memcpy(record + r->factor, &factor, sizeof factor);
-}
-
-/* In a funnel, the label of a step says that this step and all before it were reached, so it
- * becomes the product of their labels, as in funnel_label(). */
-static void multiply_labels(const struct record *r, uint32_t *record)
-{
-    const struct sizes_cfg *steps = &r->schema->settings->model.steps;
-    float reached = 1, label;
-    for (size_t step = 0; step < steps->n; step++) {
-        memcpy(&label, record + r->labels + steps->v[step], sizeof label);
-        reached *= label;
-        memcpy(record + r->labels + steps->v[step], &reached, sizeof reached);
-    }
-}
-
 static void copy_tile(const struct store_writer *w, const struct page_slice *s,
                       uint32_t *const *records, size_t first)
 {
@@ -547,8 +522,10 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s,
     for (size_t i = 0; i < t.n; i++) {
         uint64_t number = s->first_row + s->offsets[first + i];
         memcpy(t.records[i] + r->row, &number, sizeof number);
-        if (r->factor < r->bounds) set_factor(r, t.records[i]);
-        multiply_labels(r, t.records[i]);
+        const float factor = row_labels_finish(
+            r->schema->settings, t.records[i] + r->labels, r->negative_weight);
+        if (r->factor < r->bounds)
+            memcpy(t.records[i] + r->factor, &factor, sizeof factor);
     }
     if (r->bounds < r->lists) copy_lists(r, &t);
 }

@@ -13,6 +13,7 @@
 #include "data/feature/task_columns.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/kept_counter.h"
+#include "data/prepared/rows/row_labels.h"
 #include "data/prepared/rows/runs.h"
 
 enum { WHY_BYTES = 256 };
@@ -373,15 +374,15 @@ static enum status set_side(struct parser *p, size_t join, const struct raw_row 
 
 /* ---- rows ---- */
 
-static enum status set_tasks(struct parser *p, const struct raw_field *fields,
+static enum status set_tasks(struct parser *p, const struct raw_row *row,
                              struct error *err)
 {
     const struct layout *l = p->all->layout;
     const struct schema *s = l->schema;
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
         float weight;
-        TRY(feature_label(s, k, fields, p->scratch, next_numbers(p, l->labels + k),
-                          &weight, err));
+        TRY(row_labels_read(s, k, row, p->scratch, next_numbers(p, l->labels + k),
+                            &weight, err));
         if (s->plan->row_weights) *next_numbers(p, l->weights + k) = weight;
     }
     if (!s->plan->durations) return ST_OK;
@@ -389,7 +390,7 @@ static enum status set_tasks(struct parser *p, const struct raw_field *fields,
         float *duration = next_numbers(p, l->durations + k);
         *duration = 0;
         if (s->plan->tasks[k].duration.expr)
-            TRY(feature_duration(s, k, fields, p->scratch, duration, err));
+            TRY(feature_duration(s, k, row->fields, p->scratch, duration, err));
     }
     return ST_OK;
 }
@@ -483,36 +484,7 @@ static enum status set_row(struct parser *p, const struct raw_row *row, struct e
     if (s->plan->group.expr)
         TRY(feature_group(s, row->fields, p->scratch,
                           &page_next_keys(&p->writer)[all->layout->group], err));
-    return set_tasks(p, row->fields, err);
-}
-
-static bool reads_join(const struct schema_plan *plan, const struct schema_expr *e,
-                       size_t join)
-{
-    for (size_t i = 0; i < e->n; i++)
-        if (plan->columns[e->inputs[i]].owner == (int)join) return true;
-    return false;
-}
-
-static bool task_reads_join(const struct schema_plan *plan, const struct task_plan *t,
-                            size_t join)
-{
-    const struct schema_expr *all[] = {&t->label, &t->present, &t->weight, &t->duration};
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (reads_join(plan, all[i], join)) return true;
-    return false;
-}
-
-/* A row whose events are unknown must not be learnt as one without events. */
-static void remove_labels(struct parser *p, size_t join)
-{
-    const struct layout *l = p->all->layout;
-    const struct schema_plan *plan = l->schema->plan;
-    for (size_t k = 0; k < l->schema->settings->n_tasks; k++) {
-        if (!task_reads_join(plan, &plan->tasks[k], join)) continue;
-        *next_numbers(p, l->labels + k) = NAN;
-        if (plan->row_weights) *next_numbers(p, l->weights + k) = 0;
-    }
+    return set_tasks(p, row, err);
 }
 
 /* row is NULL for an unreadable line. */
@@ -532,10 +504,8 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
         page_add_skipped(&p->writer);
         return ST_OK;
     }
-    for (size_t j = 0; j < l->schema->settings->data.n_joins; j++) {
+    for (size_t j = 0; j < l->schema->settings->data.n_joins; j++)
         p->report.joined[j] += row->side[j] < RAW_UNKNOWN;
-        if (row->side[j] == RAW_UNKNOWN) remove_labels(p, j);
-    }
     page_add_row(&p->writer);
     return ST_OK;
 }

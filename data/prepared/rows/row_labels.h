@@ -1,0 +1,68 @@
+/* The labels and weights of a row, for training, for the metrics of runs and bundles, and for the
+ * comparison of two models.
+ *
+ * They are made in two steps, because prepared data serves all models. The first step needs only
+ * the row, and its result is cached. The second applies the model's funnel and the sampling of
+ * negatives. */
+#ifndef MTPS_DATA_PREPARED_ROWS_ROW_LABELS_H
+#define MTPS_DATA_PREPARED_ROWS_ROW_LABELS_H
+
+#include <math.h>
+#include <string.h>
+
+#include "data/feature/feature.h"
+#include "data/feature/schema_plan.h"
+#include "data/raw/raw.h"
+
+/* Whether the task reads an event log that does not cover the row. */
+static inline bool row_labels_are_unknown(const struct schema_plan *plan, size_t task,
+                                          const struct raw_row *row)
+{
+    const struct task_plan *t = &plan->tasks[task];
+    const struct schema_expr *all[] = {&t->label, &t->present, &t->weight, &t->duration};
+    for (size_t e = 0; e < sizeof all / sizeof all[0]; e++)
+        for (size_t i = 0; i < all[e]->n; i++) {
+            const int join = plan->columns[all[e]->inputs[i]].owner;
+            if (join >= 0 && row->side[join] == RAW_UNKNOWN) return true;
+        }
+    return false;
+}
+
+/* The first step, for one task. An absent label is NaN, with the weight 0. A row whose events are
+ * unknown has none, since it must not pass for a row without events. */
+static inline enum status row_labels_read(const struct schema *s, size_t task,
+                                          const struct raw_row *row,
+                                          struct feature_scratch *x, float *label,
+                                          float *weight, struct error *err)
+{
+    TRY(feature_label(s, task, row->fields, x, label, weight, err));
+    if (s->settings->data.n_joins && row_labels_are_unknown(s->plan, task, row)) {
+        *label = NAN;
+        *weight = 0;
+    }
+    return ST_OK;
+}
+
+/* The second step, for the floats labels[n_tasks], which may lie in memory of any type. It returns
+ * the factor of the row's weights: a row without a positive decisive label stands for the negatives
+ * that were dropped. The label of a funnel's step becomes the product of the labels up to it. */
+static inline float row_labels_finish(const struct settings *s, void *labels,
+                                      float negative_weight)
+{
+    const struct sizes_cfg *decisive = &s->data.negatives.decisive,
+                           *steps = &s->model.steps;
+    char *const bytes = labels;
+    float factor = negative_weight, reached = 1, label;
+    for (size_t i = 0; i < decisive->n; i++) {
+        memcpy(&label, bytes + decisive->v[i] * sizeof label, sizeof label);
+        if (label > 0) factor = 1;
+    }
+    for (size_t i = 0; i < steps->n; i++) {
+        memcpy(&label, bytes + steps->v[i] * sizeof label, sizeof label);
+        reached *= label;
+        memcpy(bytes + steps->v[i] * sizeof label, &reached, sizeof reached);
+    }
+    return factor;
+}
+
+#endif
