@@ -31,7 +31,7 @@ add_executable(mtps
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
-  eval/against.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
+  eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
   job/fresh.c job/input_format.c job/job_mirror.c job/place.c job/scoring.c job/start_check.c
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
   job/training/training_result.c

@@ -46,7 +46,7 @@ set(may_tests "common;data;model;ps;worker;serve;cli")
 # Rooms from the bottom up, where they have an order: a room may include itself and those before it.
 set(rooms_worker worker/deal worker/state worker/client worker/hot/plan worker/checks worker/session worker/step worker/ckpt
     worker/vectors worker/erase worker/counters worker/retrieval worker/learnt worker/calibrate/applied worker/eval
-    worker/calibrate worker/hot worker/publish worker/guard worker/report worker/bench worker worker/follow)
+    worker/calibrate worker/hot worker/publish worker/judge worker/guard worker/report worker/bench worker worker/follow)
 set(rooms_model model/layers model/layer1 model/ops model/train model/metrics model/infer model/assemble)
 set(rooms_data data/prepared/identity data/prepared/rows data/prepared/retrieval data/prepared/cache data/prepared/read
     data/prepared/fit data/prepared/pass data/prepared/items data/prepared/stream data/prepared/learnt

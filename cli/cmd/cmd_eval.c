@@ -181,11 +181,11 @@ static enum status compare(const struct args *a, const struct from_bundle_spec *
 {
     json_t *result;
     TRY(against_compare(&(struct against_spec){*candidate, .served = a->against}, &result, err));
-    *is_worse = against_is_worse(result);
+    *is_worse = findings_are_worse(result);
     if (a->scoring.common.json)
         cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
     else
-        against_print(result, a->against);
+        findings_print(result, a->against);
     json_decref(result);
     return ST_OK;
 }

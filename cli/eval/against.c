@@ -9,13 +9,12 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/kinds/loss.h"
+#include "data/feature/vector_tables.h"
+#include "model/assemble/loss_expression.h"
 #include "serve/versions/bucket_cache.h"
 
-/* In standard errors. A model with five tasks that is tested daily fails by chance at most twice a year. */
-static const double CLEARLY_WORSE = 3;
 /* Logs have some late rows, so this share of the test may be older than a bundle's counters. */
 static const double MOST_COVERED = 0.1;
-enum { LEAST_PAIRS = 20 };
 
 struct side {
     struct from_bundle_spec spec;
@@ -26,96 +25,18 @@ struct comparison {
     const struct team *team; /* its leader judges */
     struct test_slices slices;
     struct side candidate, served;
-    json_t *tasks;
-    size_t n_judged;
-    bool is_worse;
+    struct settings *served_settings;
+    struct finding *findings; /* [n_tasks of the candidate] */
+    struct arena arena;
 };
 
-/* The means of one task over its users or rows. */
-struct task_means {
-    char metric[48];
-    double pairs, candidate, served;
-    double tolerance; /* as a share of `served` */
-    double harm,
-        error; /* by how much the candidate is worse, and the standard error of that */
-};
+/* Collective. */
+static enum status agree(const struct comparison *c, enum status mine, struct error *err)
+{
+    return mine == ST_PEER ? mine : team_agree(c->team, mine, err);
+}
 
 /* ---- one task ---- */
-
-static struct task_means means_of(const struct loss_pair *p)
-{
-    if (p->weight == 0) return (struct task_means){0};
-    return (struct task_means){.pairs = p->rows,
-                               .candidate = p->own / p->weight,
-                               .served = p->other / p->weight,
-                               .harm = (p->own - p->other) / p->weight,
-                               .error = loss_pair_deviation(p) / p->weight};
-}
-
-static struct task_means pair_users(const struct user_outcomes *own,
-                                    const struct user_outcomes *other)
-{
-    struct loss_pair sums = {0};
-    for (size_t i = 0, j = 0; i < own->n; i++) {
-        while (j < other->n && other->v[j].user < own->v[i].user) j++;
-        if (j == other->n || other->v[j].user != own->v[i].user) continue;
-        double a = (double)own->v[i].hits / (double)own->v[i].targets;
-        double b = (double)other->v[j].hits / (double)other->v[j].targets;
-        sums.weight = ++sums.rows;
-        sums.own += a;
-        sums.other += b;
-        sums.squares += (a - b) * (a - b);
-    }
-    struct task_means means = means_of(&sums);
-    means.harm = -means.harm; /* more recall is better */
-    return means;
-}
-
-static enum status compare_lists(const struct comparison *c, size_t task,
-                                 size_t served_task, struct task_means *out,
-                                 struct error *err)
-{
-    const size_t top_k = c->candidate.spec.settings->metrics.top_k.v[0];
-    struct user_outcomes own, other = {0};
-    enum status st =
-        outcomes_of_users(&c->candidate.spec, c->team, task, top_k, &own, err);
-    if (st == ST_OK)
-        st = outcomes_of_users(&c->served.spec, c->team, served_task, top_k, &other, err);
-    *out = pair_users(&own, &other);
-    out->tolerance = c->candidate.spec.settings->guard.tolerance;
-    snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
-    mem_free(own.v);
-    mem_free(other.v);
-    return st;
-}
-
-static enum status compare_scores(const struct comparison *c, size_t task,
-                                  size_t served_task, struct task_means *out,
-                                  struct error *err)
-{
-    const struct task_cfg *cfg = &c->candidate.spec.settings->tasks[task];
-    const struct paired_task pair = {cfg, &c->candidate.outcomes, &c->served.outcomes,
-                                     task, served_task};
-    struct task_evidence e;
-    TRY(paired_losses_sum(&pair, &c->slices, &e, err));
-    *out = means_of(&e.learnt);
-    out->tolerance = task_tolerance(&e, c->candidate.spec.settings->guard.tolerance);
-    snprintf(out->metric, sizeof out->metric, "%s",
-             loss_is_binary(cfg->loss) ? "logloss" : "mse");
-    return ST_OK;
-}
-
-static const char *judge(struct comparison *c, const char *task,
-                         const struct task_means *m)
-{
-    const struct settings *s = c->candidate.spec.settings;
-    if (settings_names_fit(&s->guard.ignore, task)) return "ignored";
-    if (m->pairs < LEAST_PAIRS) return "too few";
-    c->n_judged++;
-    if (m->harm <= fmax(m->tolerance * m->served, CLEARLY_WORSE * m->error)) return "ok";
-    c->is_worse = true;
-    return "worse";
-}
 
 /* The served model's task with the same name and kind, or SIZE_MAX. */
 static size_t find_served_task(const struct comparison *c, size_t task)
@@ -127,30 +48,67 @@ static size_t find_served_task(const struct comparison *c, size_t task)
     return served->outputs.tasks[k].kind == own->outputs.tasks[task].kind ? k : SIZE_MAX;
 }
 
-static enum status compare_task(struct comparison *c, size_t task, struct error *err)
+/* The served model finds no new item, so all its hits are among the old targets. */
+static void pair_users(const struct user_outcomes *own, const struct user_outcomes *other,
+                       struct loss_pair *all, struct loss_pair *old)
+{
+    for (size_t i = 0, j = 0; i < own->n; i++) {
+        while (j < other->n && other->v[j].user < own->v[i].user) j++;
+        if (j == other->n || other->v[j].user != own->v[i].user) continue;
+        const struct user_outcome *a = &own->v[i], *b = &other->v[j];
+        const double served = (double)b->hits / (double)b->targets;
+        loss_pair_add_recalls(all, (double)a->hits / (double)a->targets, served);
+        if (!a->old_targets) continue;
+        loss_pair_add_recalls(
+            old, (double)a->old_hits / (double)a->old_targets,
+            fmin(served * ((double)a->targets / (double)a->old_targets), 1));
+    }
+}
+
+static enum status compare_lists(const struct comparison *c, size_t task,
+                                 struct finding *out, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
-    const char *name = s->tasks[task].name;
-    const size_t served_task = find_served_task(c, task);
-    struct task_means m;
+    const size_t top_k = s->metrics.top_k.v[0], served_task = find_served_task(c, task);
+    struct user_outcomes own = {0}, other;
     if (served_task == SIZE_MAX) return ST_OK;
-    TRY(task < s->n_ranking_tasks ? compare_scores(c, task, served_task, &m, err)
-                                  : compare_lists(c, task, served_task, &m, err));
-    json_t *entry = json_pack(
-        "{s:s, s:o?, s:o?, s:o?, s:I, s:s}", "metric", m.metric, "new",
-        json_real(m.candidate), "served", json_real(m.served), "standard_error",
-        json_real(m.error), "pairs", (json_int_t)m.pairs, "verdict", judge(c, name, &m));
-    return json_object_set_new(c->tasks, name, entry) ? mem_error(err, name, sizeof m)
-                                                      : ST_OK;
+    enum status st =
+        outcomes_of_users(&c->served.spec, c->team,
+                          (struct lists_test){served_task, top_k, NULL}, &other, err);
+    if (st == ST_OK)
+        st = outcomes_of_users(&c->candidate.spec, c->team,
+                               (struct lists_test){task, top_k, other.items}, &own, err);
+    *out = (struct finding){.has_served = true, .evidence.is_recall = true};
+    snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
+    struct finding old = *out;
+    old.has_same_tables = true;
+    pair_users(&own, &other, &out->evidence.learnt, &old.evidence.learnt);
+    finding_keep_stricter(out, &old, s->guard.tolerance);
+    mem_free(own.v);
+    mem_free(other.v);
+    return st;
+}
+
+/* A bundle does not keep a task's formula, so that comes from the settings. */
+static enum status compare_scores(struct comparison *c, size_t task, size_t served_task,
+                                  struct finding *out, struct error *err)
+{
+    const struct task_cfg *cfg = &c->candidate.spec.settings->tasks[task];
+    struct model_task judged = {.loss = cfg->loss, .loss_parameter = loss_parameter(cfg)};
+    struct judging j = {.task = &judged,
+                        .limits = fit_limits(c->candidate.spec.model->fit, task),
+                        .has_served = served_task != SIZE_MAX};
+    const struct paired_task pair = {&c->candidate.outcomes,
+                                     j.has_served ? &c->served.outcomes : NULL, task,
+                                     served_task};
+    TRY(agree(c, assemble_loss(&c->arena, cfg, &judged.formula, err), err));
+    TRY(paired_losses_sum(&pair, &c->slices, &j, err));
+    *out = (struct finding){.has_served = j.has_served, .evidence = j.evidence};
+    snprintf(out->metric, sizeof out->metric, "%s", judge_measure(&judged));
+    return ST_OK;
 }
 
 /* ---- the two models ---- */
-
-/* Collective. */
-static enum status agree(const struct comparison *c, enum status mine, struct error *err)
-{
-    return mine == ST_PEER ? mine : team_agree(c->team, mine, err);
-}
 
 static enum status check_times(const struct side *s, const char *whose, struct error *err)
 {
@@ -231,22 +189,128 @@ static enum status check_same_rows(const struct comparison *c, struct error *err
     return ST_OK;
 }
 
-static enum status compare_tasks(struct comparison *c, struct error *err)
+/* ---- the same side tables ---- */
+
+static bool is_same_table(const struct side_table *a, const struct side_table *b)
 {
-    const char *what = c->candidate.spec.what;
-    TRY(score_side(c, &c->served, "served", err));
-    TRY(agree(c, check_same_rows(c, err), err));
-    for (size_t k = 0; k < c->candidate.spec.settings->n_tasks; k++)
-        TRY(agree(c, compare_task(c, k, err), err));
-    if (c->n_judged || team_self(c->team)) return ST_OK;
-    if (!json_object_size(c->tasks))
+    if (!a || !b) return a == b;
+    return a->n_rows == b->n_rows && a->n_bytes == b->n_bytes &&
+           (!a->n_bytes || !memcmp(a->bytes, b->bytes, a->n_bytes)) &&
+           is_same_table(a->newer, b->newer);
+}
+
+/* Vectors are stored among the weights, so only the files can tell whether they are up to date. */
+static bool may_have_other_tables(const struct mtps_model *own,
+                                  const struct mtps_model *served)
+{
+    const size_t n = served->settings->data.n_joins;
+    if (!served->inputs.joins || !strcmp(own->bundle->id, served->bundle->id))
+        return false;
+    if (!own->inputs.joins || own->settings->data.n_joins != n) return true;
+    for (size_t j = 0; j < n; j++)
+        if (!is_same_table(&own->inputs.joins[j].table, &served->inputs.joins[j].table))
+            return true;
+    return vector_tables_exist(served->schema);
+}
+
+static bool has_same_keys(const struct join_cfg *a, const struct join_cfg *b)
+{
+    bool is_same = a->keys.n == b->keys.n && !a->events.given && !b->events.given;
+    for (size_t k = 0; is_same && k < a->keys.n; k++)
+        is_same = !strcmp(a->keys.v[k], b->keys.v[k]);
+    return is_same;
+}
+
+/* Today's files may have other names. The served settings then borrow from the candidate's. */
+static void use_newer_files(struct data_cfg *served, const struct data_cfg *own)
+{
+    for (size_t j = 0; j < served->n_joins && j < own->n_joins; j++)
+        if (has_same_keys(&served->joins[j], &own->joins[j]))
+            served->joins[j].source = own->joins[j].source;
+}
+
+static enum status score_with_files(struct comparison *c, struct error *err)
+{
+    use_newer_files(&c->served_settings->data, &c->candidate.spec.settings->data);
+    c->candidate.spec.joins_files = c->served.spec.joins_files = true;
+    TRY(score_rows_of(c, &c->candidate, err));
+    TRY(score_rows_of(c, &c->served, err));
+    return agree(c, check_same_rows(c, err), err);
+}
+
+/* The served model may not fit today's files, and the first comparison then stands alone. */
+static enum status compare_with_same_tables(struct comparison *c, struct error *err)
+{
+    const struct settings *s = c->candidate.spec.settings;
+    if (!s->n_ranking_tasks ||
+        !may_have_other_tables(c->candidate.spec.model, c->served.spec.model))
+        return ST_OK;
+    const enum status st = score_with_files(c, err);
+    if (st == ST_USAGE || st == ST_DATA || st == ST_NOINPUT) {
+        if (!team_self(c->team))
+            log_line(LOG_WARN, "eval",
+                     "the models are compared only with their own side tables: %s",
+                     err->text);
+        *err = (struct error){0};
+        return ST_OK;
+    }
+    TRY(st);
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
+        struct finding again;
+        if (!c->findings[k].has_served) continue;
+        TRY(compare_scores(c, k, find_served_task(c, k), &again, err));
+        again.has_same_tables = true;
+        finding_keep_stricter(&c->findings[k], &again, s->guard.tolerance);
+    }
+    return ST_OK;
+}
+
+/* ---- all tasks ---- */
+
+/* Leader. New tasks alone cannot show that the model is no worse. */
+static enum status check_judged(const struct comparison *c, struct error *err)
+{
+    const struct settings *s = c->candidate.spec.settings;
+    bool shares_task = false;
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct finding *f = &c->findings[k];
+        shares_task |= f->has_served;
+        if (f->has_served && !settings_names_fit(&s->guard.ignore, s->tasks[k].name) &&
+            judge_verdict(&f->evidence, true, s->guard.tolerance) != JUDGE_TOO_FEW)
+            return ST_OK;
+    }
+    if (!shares_task)
         return error_set(err, ST_MISMATCH,
                          "the new model and the served one have no task in common");
     error_set(err, ST_DATA,
               "%s: no task has the %d users or labelled rows that a comparison needs",
-              what, LEAST_PAIRS);
+              c->candidate.spec.what, EVIDENCE_LEAST_ROWS);
     return error_hint(err, ST_DATA,
                       "test on more rows, and check that guard.ignore leaves a task");
+}
+
+static enum status compare_tasks(struct comparison *c, struct error *err)
+{
+    const struct settings *s = c->candidate.spec.settings;
+    TRY(score_side(c, &c->served, "served", err));
+    TRY(agree(c, check_same_rows(c, err), err));
+    for (size_t k = 0; k < s->n_ranking_tasks; k++)
+        TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
+    for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
+        TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
+    TRY(compare_with_same_tables(c, err));
+    return team_self(c->team) ? ST_OK : check_judged(c, err);
+}
+
+/* Any first model is better than none, so it gets no verdicts. Its test labels may still be doubted. */
+static enum status measure_first(struct comparison *c, struct error *err)
+{
+    const struct settings *s = c->candidate.spec.settings;
+    for (size_t k = 0; s->data.n_counters && k < s->n_ranking_tasks; k++) {
+        TRY(compare_scores(c, k, SIZE_MAX, &c->findings[k], err));
+        c->findings[k].metric[0] = '\0';
+    }
+    return ST_OK;
 }
 
 /* A store that does not answer must not pass for an empty one. */
@@ -266,9 +330,9 @@ static enum status find_if_empty(const char *place, bool *out, struct error *err
 }
 
 static enum status open_served(struct comparison *c, const struct against_spec *against,
-                               const char *path, struct settings **settings,
-                               struct error *err)
+                               const char *path, struct error *err)
 {
+    struct settings **settings = &c->served_settings;
     struct from_bundle_spec *spec = &c->served.spec;
     TRY(from_bundle_open(path, against->open_flags, &(struct common_args){0},
                          &spec->model, settings, err));
@@ -297,16 +361,17 @@ static enum status find_served(const struct against_spec *spec, struct buffer *p
 static enum status compare_with(struct comparison *c, const struct against_spec *spec,
                                 struct error *err)
 {
-    struct settings *settings = NULL;
     struct buffer path = {0};
+    ARENA_ARRAY(&c->arena, c->findings, spec->candidate.settings->n_tasks);
+    TRY(agree(c, arena_status(&c->arena, "the comparison", err), err));
     TRY(score_side(c, &c->candidate, "new", err));
     enum status st =
         agree(c, team_self(c->team) ? ST_OK : find_served(spec, &path, err), err);
     if (st == ST_OK) st = team_tell(c->team, &path, err);
-    if (st == ST_OK && path.n)
-        st = agree(c, open_served(c, spec, path.text, &settings, err), err);
-    if (st == ST_OK && path.n) st = agree(c, compare_tasks(c, err), err);
-    settings_destroy(settings);
+    if (st == ST_OK && path.n) st = agree(c, open_served(c, spec, path.text, err), err);
+    if (st == ST_OK)
+        st = agree(c, path.n ? compare_tasks(c, err) : measure_first(c, err), err);
+    settings_destroy(c->served_settings);
     mtps_close(c->served.spec.model);
     buffer_close(&path);
     return st;
@@ -318,54 +383,17 @@ enum status against_compare(const struct against_spec *spec, json_t **result,
     struct comparison c = {
         .team = spec->team,
         .slices = {spec->team, .n_threads = outcomes_threads(spec->candidate.settings)},
-        .candidate.spec = spec->candidate,
-        .tasks = json_object()};
+        .candidate.spec = spec->candidate};
     enum status st = compare_with(&c, spec, err);
     *result = NULL;
     if (st == ST_OK && !team_self(c.team)) {
-        *result = json_pack("{s:b, s:O}", "worse", c.is_worse, "tasks", c.tasks);
+        *result =
+            findings_result(spec->candidate.settings, c.findings, spec->candidate.what);
         if (!*result) st = mem_error(err, "the comparison", sizeof c);
     }
-    json_decref(c.tasks);
+    arena_close(&c.arena);
     outcomes_close(&c.candidate.outcomes);
     outcomes_close(&c.served.outcomes);
     test_slices_close(&c.slices);
     return st;
-}
-
-/* ---- the result ---- */
-
-static double number_in(const json_t *entry, const char *key)
-{
-    const json_t *value = json_object_get(entry, key);
-    return json_is_number(value) ? json_number_value(value) : (double)NAN;
-}
-
-bool against_is_worse(const json_t *result)
-{
-    return json_is_true(json_object_get(result, "worse"));
-}
-
-void against_describe(const json_t *result, const char *served, struct buffer *out)
-{
-    json_t *tasks = json_object_get(result, "tasks");
-    const char *name;
-    const json_t *e;
-    if (!json_object_size(tasks))
-        buffer_printf(out, "%s has no version to compare with.\n", served);
-    json_object_foreach (tasks, name, e) {
-        buffer_printf(
-            out, "%-13s %s  new %.5f  served %.5f  standard error %.5f  pairs %.0f  %s\n",
-            name, json_string_value(json_object_get(e, "metric")), number_in(e, "new"),
-            number_in(e, "served"), number_in(e, "standard_error"), number_in(e, "pairs"),
-            json_string_value(json_object_get(e, "verdict")));
-    }
-}
-
-void against_print(const json_t *result, const char *served)
-{
-    struct buffer text = {0};
-    against_describe(result, served, &text);
-    if (text.n) fputs(text.text, stdout);
-    buffer_close(&text);
 }

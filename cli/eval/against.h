@@ -1,10 +1,14 @@
-/* For `mtps eval --against` and `mtps retrain`: is a bundle worse than the served one on the same test rows?
+/* For `mtps eval --against` and `mtps retrain`: scores the same test rows with a bundle and with the
+ * served one, and asks the judge (worker/judge/judge.h) whether the bundle is worse.
  *
- * Tasks are paired by name. A retrieval task is judged by each user's recall, and any other by each
- * row's loss. The two models share most of the noise of a test, so it is the differences that are averaged. */
+ * Tasks are paired by name. Each model is first scored as it would be served, which finds a broken
+ * side table. But a newer table also flatters a model, since the served one does not know the newest
+ * items. So if the tables differ, the models are compared once more with the same ones, and the
+ * stricter result counts. */
 #ifndef MTPS_CLI_EVAL_AGAINST_H
 #define MTPS_CLI_EVAL_AGAINST_H
 
+#include "cli/eval/findings.h"
 #include "cli/predict/from_bundle.h"
 #include "common/base/team.h"
 
@@ -16,14 +20,9 @@ struct against_spec {
         *team; /* whose members share the scoring; the result does not depend on it */
 };
 
-/* Collective. The leader's *result is the JSON of `mtps eval --against`. If no version is served yet, nothing
+/* Collective. The leader's *result is that of findings.h. If no version is served yet, nothing
  * is worse. ST_DATA if the rows cannot decide: they are too few, or a bundle's counters cover them. */
 enum status against_compare(const struct against_spec *spec, json_t **result,
                             struct error *err) MUST_USE;
-
-bool against_is_worse(const json_t *result);
-/* Both give a line for each task. */
-void against_describe(const json_t *result, const char *served, struct buffer *out);
-void against_print(const json_t *result, const char *served);
 
 #endif

@@ -14,7 +14,9 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
+#include "serve/infer/counter_ages.h"
 #include "serve/infer/recommend/recommender.h"
+#include "serve/score/list_new_items.h"
 #include "serve/score/list_queries.h"
 #include "serve/score/score_rows.h"
 #include "worker/session/signals.h"
@@ -43,6 +45,7 @@ struct testing {
     struct expr *time;    /* NULL: the bundle knows no time */
     const char **columns; /* [n_columns] of the time */
     size_t n_columns;
+    double counted_until;
     atomic_size_t n_scored;
     double told_at; /* when thread 0 last logged the progress */
 };
@@ -78,6 +81,7 @@ static enum status open_time(struct testing *s, struct error *err)
     else if (clock && !isnan(m->learnt_until))
         TRY(parse_optional_time(s, clock, err));
     if (!s->time) return ST_OK;
+    s->counted_until = counter_ages_log_end(m);
     s->n_columns = expr_n_columns(s->time);
     s->columns = mem_array(s->n_columns + 1, sizeof *s->columns);
     if (!s->columns) return mem_error(err, WHAT, s->n_columns * sizeof *s->columns);
@@ -123,10 +127,11 @@ static enum status take_block(void *slice_work, const struct scored_block *b,
         const size_t at = row * settings->n_tasks;
         for (size_t k = 0; k < width; k++)
             out->v[out->rows.all * width + k] =
-                (struct row_outcome){b->labels[at + k], b->weights[at + k], b->scores[at + k]};
+                (struct row_outcome){b->labels[at + k], b->weights[at + k],
+                                     b->durations[at + k], b->scores[at + k]};
         if (!s->time) continue;
         double time = time_of(w, b->kept + row * s->n_columns);
-        out->rows.covered += time <= s->spec->model->counters.until;
+        out->rows.covered += time <= s->counted_until;
         out->rows.early += time <= s->spec->model->learnt_until;
     }
     tell_progress(w, b->n);
@@ -166,6 +171,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad,
                                          .source = spec->source,
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = true,
+                                         .joins_files = spec->joins_files,
                                          .keep = s->columns,
                                          .n_keep = s->n_columns,
                                          .keep_option = "data.time",
@@ -235,23 +241,52 @@ void outcomes_close(struct row_outcomes *o)
 struct asking {
     struct list_queries queries;
     const struct team *team;
-    size_t top_k;
+    struct lists_test test;
+    struct mtps_value *new_items; /* [n_new_items] */
+    size_t n_new_items;
     struct user_outcome *of_query; /* [queries.n] */
 };
+
+/* The key is that of list_item_key(). */
+static bool is_new(const struct asking *a, uint64_t key)
+{
+    if (!a->n_new_items) return false;
+    const uint32_t item = key_set_find(&a->queries.items->keys, key);
+    return item != SET_NONE && list_item_is_new(a->queries.items, a->test.served, item);
+}
+
+static enum status count_hits(const struct asking *a, const struct list_turn *turn,
+                              const struct mtps_query *query, size_t *hits, bool *has_new,
+                              struct error *err)
+{
+    struct mtps_recommendations list;
+    TRY(recommender_run(turn->scorer, query, &list, err));
+    *hits = 0;
+    for (const struct mtps_value *id = list.items; id < list.items + list.n; id++) {
+        *hits += list_queries_is_target(&a->queries, turn->query, id);
+        *has_new |= is_new(
+            a, list_item_key(a->queries.spec->model, (struct text){id->u.text, id->n}));
+    }
+    return ST_OK;
+}
 
 static enum status ask(void *asking, const struct list_turn *turn, struct error *err)
 {
     const struct asking *a = asking;
-    const struct mtps_query query = {.user = turn->query->request, .top_k = a->top_k};
-    struct mtps_recommendations list = {0};
-    size_t hits = 0;
-    if (turn->index % team_size(a->team) == team_self(a->team))
-        TRY(recommender_run(turn->scorer, &query, &list, err));
-    for (size_t i = 0; i < list.n; i++)
-        hits += list_queries_is_target(&a->queries, turn->query, &list.items[i]);
-    a->of_query[turn->index] =
-        (struct user_outcome){turn->query->user, hits, turn->query->n_targets};
-    return ST_OK;
+    const struct list_query *q = turn->query;
+    struct user_outcome *out = &a->of_query[turn->index];
+    struct mtps_query query = {.user = q->request, .top_k = a->test.top_k};
+    bool has_new = false;
+    *out = (struct user_outcome){q->user, .targets = q->n_targets};
+    for (size_t i = q->first; i < q->end; i++)
+        out->old_targets +=
+            a->queries.rows.v[i].tasks && !is_new(a, a->queries.rows.v[i].item);
+    if (turn->index % team_size(a->team) != team_self(a->team)) return ST_OK;
+    TRY(count_hits(a, turn, &query, &out->hits, &has_new, err));
+    out->old_hits = out->hits;
+    query.excluded = a->new_items;
+    query.n_excluded = a->n_new_items;
+    return has_new ? count_hits(a, turn, &query, &out->old_hits, &has_new, err) : ST_OK;
 }
 
 /* Adds up the queries of each user in place, and returns the number of users. */
@@ -263,6 +298,8 @@ static size_t sum_by_user(struct user_outcome *v, size_t n_queries)
         if (n && v[n - 1].user == v[i].user) {
             v[n - 1].hits += v[i].hits;
             v[n - 1].targets += v[i].targets;
+            v[n - 1].old_hits += v[i].old_hits;
+            v[n - 1].old_targets += v[i].old_targets;
         } else {
             v[n++] = v[i];
         }
@@ -274,6 +311,10 @@ static enum status ask_all(struct asking *a, struct user_outcomes *out, struct e
 {
     out->v = a->of_query = mem_zeroed(a->queries.n + 1, sizeof *out->v);
     if (!out->v) return mem_error(err, WHAT, a->queries.n * sizeof *out->v);
+    out->items = a->queries.items;
+    if (a->test.served)
+        TRY(list_new_items(out->items, a->test.served, &a->queries.arena, &a->new_items,
+                           &a->n_new_items, err));
     TRY(list_queries_ask(&a->queries, ask, a, err));
     out->n = sum_by_user(out->v, a->queries.n);
     return ST_OK;
@@ -286,7 +327,10 @@ static enum status add_hits(void *outcomes, size_t from, struct text bytes,
     struct user_outcomes *out = outcomes;
     const struct user_outcome *theirs = (const void *)bytes.s;
     if (bytes.n != out->n * sizeof *theirs) return test_slices_changed(err);
-    for (size_t i = 0; from && i < out->n; i++) out->v[i].hits += theirs[i].hits;
+    for (size_t i = 0; from && i < out->n; i++) {
+        out->v[i].hits += theirs[i].hits;
+        out->v[i].old_hits += theirs[i].old_hits;
+    }
     return ST_OK;
 }
 
@@ -302,17 +346,17 @@ static enum status gather_users(const struct team *team, struct user_outcomes *o
 }
 
 enum status outcomes_of_users(const struct from_bundle_spec *spec,
-                              const struct team *team, size_t task, size_t top_k,
+                              const struct team *team, struct lists_test test,
                               struct user_outcomes *out, struct error *err)
 {
     const struct list_recall_spec lists = {.model = spec->model,
                                            .settings = spec->settings,
-                                           .task = task,
+                                           .task = test.task,
                                            .source = spec->source,
                                            .one_in = 1,
                                            .n_threads = outcomes_threads(spec->settings),
                                            .goes_on = goes_on};
-    struct asking a = {.team = team, .top_k = top_k};
+    struct asking a = {.team = team, .test = test};
     *out = (struct user_outcomes){0};
     enum status st = list_queries_open(&lists, &a.queries, err);
     if (st == ST_OK) st = ask_all(&a, out, err);

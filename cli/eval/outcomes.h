@@ -14,14 +14,14 @@ size_t outcomes_threads(const struct settings *s);
 
 struct row_counts {
     size_t all;
-    /* The rows that are no later than the bundle's newest counted row, and than its newest learnt one. */
+    /* The rows that are no later than the end of the log that the bundle has counted, and than its newest learnt row. */
     size_t covered, early;
 };
 
 struct slice_outcomes {
     /* [rows.all, n_ranking_tasks] A row that cannot be read keeps its place, with a label and a score of NaN. */
     struct row_outcome {
-        float label, weight, score;
+        float label, weight, duration, score;
     } * v;
     size_t capacity;
     struct row_counts rows;
@@ -45,13 +45,22 @@ struct user_outcomes {
     struct user_outcome {
         uint64_t user; /* a hash */
         size_t hits, targets;
-    } * v; /* [n] sorted by user */
+        size_t old_hits,
+            old_targets; /* without the new items, in the lists and the targets */
+    } * v;               /* [n] sorted by user */
     size_t n;
+    const struct item_index *items; /* the model's */
 };
-/* Measures lists of top_k items on the positive rows of a retrieval task, as served.recall does. The
- * caller frees out->v, also after a failure. */
+
+struct lists_test {
+    size_t task, top_k;
+    const struct item_index
+        *served; /* tells which items are new (list_new_items.h); NULL: none is */
+};
+/* Measures lists on the positive rows of a retrieval task, as served.recall does. The caller frees
+ * out->v, also after a failure. */
 enum status outcomes_of_users(const struct from_bundle_spec *spec,
-                              const struct team *team, size_t task, size_t top_k,
+                              const struct team *team, struct lists_test test,
                               struct user_outcomes *out, struct error *err) MUST_USE;
 
 #endif

@@ -232,6 +232,7 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .what = spec->what,
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = spec->as_requests,
+                                         .joins_files = spec->joins_files,
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,
                                          .keep_option = "--keep",

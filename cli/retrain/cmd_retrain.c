@@ -121,7 +121,7 @@ static void print_json(const struct retraining *r)
 static void print_text(const struct retraining *r)
 {
     const struct promotion *p = &r->promotion;
-    if (p->comparison) against_print(p->comparison, p->options->publish);
+    if (p->comparison) findings_print(p->comparison, p->options->publish);
     if (p->outcome == PROMOTION_UNCHANGED)
         printf("Nothing is new since %s was published.\n", r->runs.served);
     if (p->outcome == PROMOTION_PUBLISHED)

@@ -189,10 +189,24 @@ static void keep_for_inspection(const struct work *w)
         log_line(LOG_WARN, "retrain", "the refused version is not kept: %s", why.text);
 }
 
+/* The version with the test rows' counts is published without a test of its own, so these rows must look sound. */
+static bool trusts_test_rows(const struct work *w)
+{
+    const char *task = findings_doubted_task(w->p->comparison);
+    if (task)
+        log_line(
+            LOG_WARN, "retrain",
+            "%s: the labels of task %s are far from the model's predictions, so --count-test "
+            "does not add these rows to the counters; check them before they join the log, or use --force",
+            w->test_file, task);
+    return !task;
+}
+
 static enum status publish(struct work *w, struct error *err)
 {
     const struct retrain_options *o = w->p->options;
-    if (o->counts_test && !o->force && w->settings->data.n_counters) {
+    if (o->counts_test && !o->force && w->settings->data.n_counters &&
+        trusts_test_rows(w)) {
         publisher_discard(w->publisher);
         TRY(stage(w, true, err));
     }
@@ -284,9 +298,9 @@ static enum status store_verdict(struct work *w, enum status compared, struct er
             "remove the damaged version's folder, or use --force to publish without comparing");
     TRY(compared);
     warn_of_missing_states(w);
-    against_describe(w->p->comparison, w->p->options->publish, &text);
+    findings_describe(w->p->comparison, w->p->options->publish, &text);
     TRY(write_file(w, "comparison.txt", &text, err));
-    if (!against_is_worse(w->p->comparison)) return ST_OK;
+    if (!findings_are_worse(w->p->comparison)) return ST_OK;
     w->p->outcome = PROMOTION_WORSE;
     keep_for_inspection(w);
     return ST_OK;

@@ -93,10 +93,9 @@ void counter_ages_clear(struct counter_ages *a)
 
 /* ---- rows ---- */
 
-/* The time at which the counted log ends, apart from a few groups whose rows lie far ahead. */
-static double find_usual_end(const struct loaded_counter *c, double until)
+/* Gives the sorted times of the latest rows of some groups, and returns their number. */
+static size_t sample_latest(const struct loaded_counter *c, double times[SAMPLED_GROUPS])
 {
-    double times[SAMPLED_GROUPS];
     uint64_t keys[SAMPLED_GROUPS];
     struct state_finder finder = {0};
     size_t n = 0;
@@ -107,8 +106,44 @@ static double find_usual_end(const struct loaded_counter *c, double until)
         if (state.n) times[n++] = counter_state_latest(state);
     }
     state_finder_close(&finder);
-    if (!n) return until;
     times_sort(times, n);
+    return n;
+}
+
+/* The newest groups tell how long a silence is usual, and `until` must follow on from them. It is NaN if the
+ * groups are too few to outvote a wrong time. */
+static double end_of_newest(const struct loaded_counter *c, double until)
+{
+    enum { LEAST_GROUPS = 3, NEWEST_GROUPS = 64 };
+    double times[SAMPLED_GROUPS + 1];
+    size_t n = c->clock == SIZE_MAX ? 0 : sample_latest(c, times);
+    if (n < LEAST_GROUPS) return NAN;
+    if (until > times[n - 1]) times[n++] = until;
+    const size_t first = n > NEWEST_GROUPS ? n - NEWEST_GROUPS : 0;
+    return times_span(times + first, n - first, 2 * HOUR_S).last;
+}
+
+/* A counter with `where` may have had no row for long, so it can only show that the log went on. */
+double counter_ages_log_end(const struct mtps_model *m)
+{
+    double of_all_rows = NAN, of_some_rows = NAN;
+    for (size_t i = 0; i < m->history.n_counters; i++) {
+        const struct loaded_counter *c = &m->history.counters[i];
+        const double end = end_of_newest(c, m->counters.until);
+        if (c->cfg->where.text)
+            of_some_rows = fmax(of_some_rows, end);
+        else
+            of_all_rows = fmin(of_all_rows, end);
+    }
+    return fmin(m->counters.until, isnan(of_all_rows) ? of_some_rows : of_all_rows);
+}
+
+/* The time at which the counted log ends, apart from a few groups whose rows lie far ahead. */
+static double find_usual_end(const struct loaded_counter *c, double until)
+{
+    double times[SAMPLED_GROUPS];
+    const size_t n = sample_latest(c, times);
+    if (!n) return until;
     double end = times_span(times, n, DAY_S).last;
     return until - end > DAY_S ? end : until;
 }

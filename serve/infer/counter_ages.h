@@ -43,4 +43,8 @@ void counter_ages_vote(const struct counter_ages *a, struct age_votes *votes);
 /* Whether most of these requests have, and at least three. */
 bool counter_ages_are_stale(const struct age_votes *votes);
 
+/* The time up to which the bundle has counted its log. It is counters.until, unless the states show that only
+ * a few rows lie so far ahead, as from a wrong clock. */
+double counter_ages_log_end(const struct mtps_model *m);
+
 #endif

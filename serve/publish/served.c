@@ -18,6 +18,7 @@
 #include "serve/infer/rank/choice.h"
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/recommend/recommender.h"
+#include "serve/score/list_new_items.h"
 #include "serve/score/score_rows.h"
 
 enum { OPEN_LIGHTLY = MTPS_SKIP_BIG_CHECKS | MTPS_MMAP };
@@ -265,7 +266,7 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
         own.n_excluded = c->n_new_items;
     }
     return (struct paired_row){
-        1, 1, recommends(c->recommender, c->candidate, c->user, item, own),
+        1, 1, 0, recommends(c->recommender, c->candidate, c->user, item, own),
         recommends(c->scorer, c->served, c->request, item, whole)};
 }
 
@@ -278,8 +279,9 @@ static void pair_row(struct comparing *c, const struct scored_block *b, size_t r
         struct paired_scores *task = &c->spec->tasks[k];
         if (!task->is_served || isnan(b->labels[i]) || b->weights[i] == 0) continue;
         if (k < s->n_ranking_tasks) {
-            task->rows[task->n++] = (struct paired_row){
-                b->labels[i], b->weights[i], b->scores[i], c->scores[c->output[k]]};
+            task->rows[task->n++] =
+                (struct paired_row){b->labels[i], b->weights[i], b->durations[i],
+                                    b->scores[i], c->scores[c->output[k]]};
         } else if (task->n < MOST_RETRIEVALS) {
             if (lists.weight == 0) lists = pair_lists(c, b, row);
             if (lists.weight != 0) task->rows[task->n++] = lists;
@@ -356,22 +358,14 @@ static enum status find_list_log(const struct served_comparison *spec, bool *out
     return st;
 }
 
-/* An item that the candidate has learnt from positive rows is not new, and must earn its places. */
 static enum status find_new_items(struct comparing *c, struct error *err)
 {
     const struct item_index *own;
     if (!mtps_can_recommend(c->served) || !mtps_can_recommend(c->candidate)) return ST_OK;
     TRY(items_get(c->scorer, &c->served_items, err));
     TRY(items_get(c->recommender, &own, err));
-    ARENA_ARRAY(&c->arena, c->new_items, own->n);
-    TRY(arena_status(&c->arena, "the new items", err));
-    for (size_t i = 0; i < own->n; i++) {
-        const struct text id = items_id(own, i);
-        if (items_count(own, i) || items_find(c->served_items, id) != SET_NONE) continue;
-        c->new_items[c->n_new_items++] =
-            (struct mtps_value){MTPS_TEXT, id.n, .u.text = id.s};
-    }
-    return ST_OK;
+    return list_new_items(own, c->served_items, &c->arena, &c->new_items, &c->n_new_items,
+                          err);
 }
 
 /* The served version has chosen the items in a log of lists, so it recalls nearly all of them, however

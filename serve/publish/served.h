@@ -33,7 +33,7 @@ struct paired_scores {
         is_served; /* the served version has such a task, and the rows can compare the two */
     size_t n;
     struct paired_row {
-        float label, weight, candidate, served;
+        float label, weight, duration, candidate, served;
     } rows[SERVED_MOST_ROWS];
 };
 

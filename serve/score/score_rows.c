@@ -228,7 +228,8 @@ static enum status need_input(struct row_scoring *s, size_t place, struct error 
 static enum status list_columns(struct row_scoring *s, struct error *err)
 {
     const struct schema_plan *p = s->schema->plan;
-    s->n_values = s->model->history.n_counters || s->spec->vectors || vector_tables_exist(s->model->schema)
+    s->n_values = s->model->history.n_counters || s->spec->vectors || s->spec->joins_files ||
+                          vector_tables_exist(s->model->schema)
                       ? s->model->inputs.n_wide
                       : s->model->inputs.n;
     size_t most = p->n_columns + s->where.n + s->spec->n_keep + s->n_values + 1;

@@ -34,9 +34,16 @@ struct new_items_queries {
     const bool *is_known;             /* [queries->n] */
 };
 
+enum { NEW_ITEMS_CLUSTERS = 1024 };
+
 /* Recalls at the first K. A zeroed struct is empty. */
 struct new_items_recall {
     struct user_mean model, cosine, lead;
+    /* The targets by item, as parts of their users' recalls. Many items share a cluster if there are more
+     * of them. The numbers are fixed-point, so that their sums do not depend on the workers. */
+    struct new_items_cluster {
+        int64_t weight, lead;
+    } clusters[NEW_ITEMS_CLUSTERS];
 };
 
 /* *out is NULL if there is nothing to measure, which the next three functions accept. Close it also

@@ -9,6 +9,7 @@
 #include "worker/eval/new_items.h"
 
 static const char WHAT[] = "the recall of new items";
+static const double CLUSTER_UNIT = 0x1p24;
 
 /* The model or the cosine. */
 struct ranker {
@@ -214,15 +215,37 @@ static enum status open_side(struct new_items_search *s, enum model_side side,
 
 /* ---- adding up ---- */
 
+static bool is_listed(const struct top_list *list, uint32_t place)
+{
+    for (size_t rank = 0; rank < list->n; rank++)
+        if (list->v[rank].place == place) return true;
+    return false;
+}
+
 static size_t n_found(const struct new_items_search *s, size_t query,
                       const struct top_list *list)
 {
     const struct query *q = &s->of.queries->v[query];
     size_t n = 0;
     for (size_t i = 0; i < q->n_known; i++)
-        for (size_t rank = 0; rank < list->n; rank++)
-            n += list->v[rank].place == s->of.queries->places[q->first + i];
+        n += is_listed(list, s->of.queries->places[q->first + i]);
     return n;
+}
+
+/* Adds the new targets of the query s->asked[i], whose user has so many in all. */
+static void add_to_clusters(const struct new_items_search *s, size_t i, double n_targets,
+                            struct new_items_recall *out)
+{
+    const struct query *q = &s->of.queries->v[s->asked[i]];
+    const int64_t weight = llround(CLUSTER_UNIT / n_targets);
+    for (size_t t = 0; t < q->n_known; t++) {
+        const uint32_t place = s->of.queries->places[q->first + t];
+        if (catalogue_has_rows(s->catalogue, place)) continue;
+        struct new_items_cluster *c = &out->clusters[place % NEW_ITEMS_CLUSTERS];
+        c->weight += weight;
+        if (is_listed(&s->rankers[BY_MODEL].lists[i], place)) c->lead += weight;
+        if (is_listed(&s->rankers[BY_COSINE].lists[i], place)) c->lead -= weight;
+    }
 }
 
 enum status new_items_add_users(struct new_items_search *s, struct new_items_recall *out,
@@ -240,6 +263,8 @@ enum status new_items_add_users(struct new_items_search *s, struct new_items_rec
         for (size_t r = 0; r < s->n_rankers; r++)
             u->found[r] += (double)n_found(s, s->asked[i], &s->rankers[r].lists[i]);
     }
+    for (size_t i = 0; s->n_rankers > BY_COSINE && i < s->n_asked; i++)
+        add_to_clusters(s, i, users[s->of.queries->v[s->asked[i]].user].targets, out);
     for (const struct user_hits *u = users; u < users + s->of.queries->users.n; u++) {
         if (u->targets == 0) continue;
         user_mean_add(&out->model, u->found[BY_MODEL] / u->targets);
@@ -307,6 +332,28 @@ void new_items_merge(struct new_items_recall *sum, const struct new_items_recall
     user_mean_merge(&sum->model, more->model);
     user_mean_merge(&sum->cosine, more->cosine);
     user_mean_merge(&sum->lead, more->lead);
+    for (size_t i = 0; i < NEW_ITEMS_CLUSTERS; i++) {
+        sum->clusters[i].weight += more->clusters[i].weight;
+        sum->clusters[i].lead += more->clusters[i].lead;
+    }
+}
+
+/* The viewers of one item win or lose together, so the error is also taken over items, and the larger one
+ * counts. A few items may agree by chance, so their spread includes one more item whose lead is off by 1. */
+static double lead_error(const struct new_items_recall *sum)
+{
+    const double of_users = user_mean_error(sum->lead), lead = user_mean_value(sum->lead);
+    double weight = 0, weight_squares = 0, squares = 0;
+    if (isnan(of_users)) return of_users;
+    for (size_t i = 0; i < NEW_ITEMS_CLUSTERS; i++) {
+        const double w = (double)sum->clusters[i].weight;
+        const double residual = (double)sum->clusters[i].lead - lead * w;
+        weight += w;
+        weight_squares += w * w;
+        squares += residual * residual;
+    }
+    const double one_item = weight_squares / (weight * weight);
+    return fmax(of_users, sqrt(squares / (weight * weight) + one_item * one_item));
 }
 
 struct metric_new_items new_items_result(const struct new_items_recall *sum,
@@ -318,7 +365,7 @@ struct metric_new_items new_items_result(const struct new_items_recall *sum,
         .cosine = {NAN, NAN, NAN, NAN, user_mean_value(sum->cosine)},
         .logloss = NAN,
         .pcoc = NAN,
-        .recall_error = user_mean_error(sum->lead)};
+        .recall_error = lead_error(sum)};
     for (size_t place = 0; m.users && place < catalogue_size(c); place++)
         m.items += !catalogue_has_rows(c, place);
     return m;

@@ -5,18 +5,16 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
-#include "common/kinds/loss.h"
-#include "common/math/target.h"
 #include "worker/follow/held_vectors.h"
 #include "worker/follow/verdicts.h"
 #include "worker/guard/fitness.h"
+#include "worker/judge/judge.h"
 
 /* ---- what is served ---- */
 
@@ -198,13 +196,6 @@ static enum status score_pass(struct follow_run *f, const struct version_tables 
     return publisher_compare(f->spec->publisher, &candidate, &comparison, err);
 }
 
-/* Turns a probability back into the logit that the loss takes. Other scores stay as they are. */
-static float output_of(enum loss_kind loss, float score)
-{
-    if (!loss_is_binary(loss) || isnan(score)) return score;
-    return (float)target_logit(loss, fmin(fmax((double)score, 1e-7), 1 - 1e-7));
-}
-
 static struct loss_pair recalls_of(const struct paired_scores *hits)
 {
     struct loss_pair p = {0};
@@ -213,33 +204,23 @@ static struct loss_pair recalls_of(const struct paired_scores *hits)
     return p;
 }
 
-struct task_cfg contest_task(const struct task_cfg *task)
-{
-    return (struct task_cfg){.loss = loss_is_binary(task->loss) ? LOSS_BCE : LOSS_MSE};
-}
-
-struct scored_row contest_row(const struct task_cfg *judged, const struct paired_row *r)
-{
-    return (struct scored_row){.target = r->label,
-                               .weight = r->weight,
-                               .before = output_of(judged->loss, r->served),
-                               .late = NAN,
-                               .after = output_of(judged->loss, r->candidate)};
-}
-
-static struct task_evidence losses_of(const struct task_cfg *task,
+static struct task_evidence losses_of(const struct session *s, size_t task,
                                       const struct paired_scores *scores,
-                                      struct scored_row *rows)
+                                      struct judged_row *rows)
 {
     assert(scores->n <= SERVED_MOST_ROWS);
-    if (loss_is_retrieval(task->loss))
+    if (task >= s->spec.settings->n_ranking_tasks)
         return (struct task_evidence){.learnt = recalls_of(scores), .is_recall = true};
-    const struct task_cfg judged = contest_task(task);
-    struct task_evidence e;
-    for (size_t i = 0; i < scores->n; i++)
-        rows[i] = contest_row(&judged, &scores->rows[i]);
-    task_evidence_of(&judged, rows, scores->n, &e);
-    return e;
+    struct judging j = {.task = model_task(s->model, task),
+                        .limits = fit_limits(s->fit, task),
+                        .has_served = true};
+    for (size_t i = 0; i < scores->n; i++) {
+        const struct paired_row *r = &scores->rows[i];
+        rows[i] = (struct judged_row){r->label, r->weight, r->duration, r->candidate,
+                                      r->served};
+    }
+    judge_rows(&j, rows, scores->n);
+    return j.evidence;
 }
 
 /* ---- judging ---- */
@@ -250,7 +231,7 @@ struct round {
     bool is_held;                         /* a pass has harmed the model */
     bool is_fresh;                        /* the served version has not learnt the rows */
     struct paired_scores *scores;         /* [n_tasks] */
-    struct scored_row *rows;
+    struct judged_row *rows;
     struct contest_record outcome;
     char why[2 * VERDICT_TEXT];
 };
@@ -267,8 +248,9 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
 /* A new job and a model that was harmed or has lost must prove themselves. Any other change has the
  * benefit of the doubt, as have tasks with few labels. Rows that the served version may have
  * learnt flatter it, so they can decide for the model, but are not held against it later. */
-static void judge_round(const struct settings *s, struct round *r)
+static void judge_round(const struct follow_run *f, struct round *r)
 {
+    const struct settings *s = f->settings;
     bool needs_proof = r->contest.is_other_job || r->is_held || r->earlier;
     bool has_evidence = false, shares_task = false;
     size_t most_labels = 0;
@@ -277,7 +259,8 @@ static void judge_round(const struct settings *s, struct round *r)
     for (size_t k = 0; k < s->n_tasks; k++) {
         bool has_few_labels = r->scores[k].n < most_labels / 10;
         const char *name = s->tasks[k].name;
-        const struct task_evidence e = losses_of(&s->tasks[k], &r->scores[k], r->rows);
+        const struct task_evidence e =
+            losses_of(f->spec->session, k, &r->scores[k], r->rows);
         const struct loss_pair before = earlier_losses(r, name);
         struct loss_pair sums = before;
         char why[VERDICT_TEXT / 2];
@@ -324,7 +307,7 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
     enum status st = score_pass(f, &tables, rows, arena, r->scores, &why);
     if (st == ST_PEER) return error_set(err, st, "%s", why.text);
     if (st == ST_OK) {
-        judge_round(f->settings, r);
+        judge_round(f, r);
         log_line(LOG_INFO, "publish", "pass %" PRIu64 " against version %" PRIu64 ": %s",
                  p->number, r->contest.served->number,
                  r->outcome.matches ? "the new model has passed the comparison" : r->why);
@@ -415,7 +398,7 @@ static enum status judge_on_learnt(struct follow_run *f,
     if (!n_labels)
         return error_set(err, ST_DATA, "the files of pass %" PRIu64 " give no labels",
                          e->pass);
-    judge_round(f->settings, r);
+    judge_round(f, r);
     return ST_OK;
 }
 

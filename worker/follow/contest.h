@@ -8,7 +8,6 @@
 #ifndef MTPS_WORKER_FOLLOW_CONTEST_H
 #define MTPS_WORKER_FOLLOW_CONTEST_H
 
-#include "worker/guard/fitness.h"
 #include "worker/follow/early_tables.h"
 
 /* The model as it is now, with these side tables, which it borrows. */
@@ -19,12 +18,6 @@ uint64_t contest_hash_tables(const struct follow_run *f,
                              const struct version_tables *tables);
 /* The `ranking` of those records. */
 uint64_t contest_hash_ranking(const struct settings *s);
-
-/* A ranking task as two models are compared in it. They may have been trained with different losses, so
- * a number is judged by its squared error. */
-struct task_cfg contest_task(const struct task_cfg *task);
-/* A row of such a task, with the served model as `before` and the candidate as `after`. */
-struct scored_row contest_row(const struct task_cfg *judged, const struct paired_row *r);
 
 /* Valid until the next record or version. */
 struct contest {

@@ -1,198 +1,26 @@
-/* Turns the scores of a sample into evidence about one task, and the evidence into a verdict. All
- * of it is arithmetic on its arguments, so a replay comes to the same verdicts. */
+/* Turns the evidence about one task into a verdict, and remembers it from pass to pass. */
 #include "worker/guard/fitness.h"
 
 #include <math.h>
 #include <stdio.h>
 
-#include "common/kinds/loss.h"
-#include "common/math/fmath.h"
-#include "common/math/target.h"
-#include "model/train/loss.h"
-
-/* In standard deviations: a model is worse, and a new task is better than a constant. */
-static const double CLEARLY_WORSE = 4, CLEARLY_BETTER = 2;
-static const double MOST_BIAS = 1.5;    /* scores over labels, or the reverse */
 static const double RECENT_ROWS = 8192; /* that a record remembers */
-static const double MOST_HARM =
-    10; /* on one row: in nats, or in mean losses of real labels */
 /* A leap is this many times the usual movement, and this many times the tolerance. */
 static const double LEAP = 5;
 enum { LEAST_UNLEARNT = 100 }; /* rows that can vouch for a leap */
-enum { LEAST_ROWS = 20 };
-enum { LEAST_TO_WIN = 1000 }; /* rows on which a lower loss needs no margin */
-/* It is added to every recall, so that a model that finds nothing can still be compared. */
-static const double RECALL_FLOOR = 1e-4;
-
-/* ---- evidence ---- */
-
-double task_loss(const struct task_cfg *task, double logit, const struct scored_row *r)
-{
-    double slope;
-    return loss_value(task->loss, loss_parameter(task), logit, (double)r->target, &slope);
-}
-
-void loss_pair_add(struct loss_pair *p, const struct task_cfg *task,
-                   const struct scored_row *r, double own_logit, double other_logit,
-                   double most)
-{
-    double weight = (double)r->weight, other = task_loss(task, other_logit, r);
-    double own = fmin(task_loss(task, own_logit, r), other + most);
-    p->rows++;
-    p->weight += weight;
-    p->own += weight * own;
-    p->other += weight * other;
-    p->squares += weight * weight * (own - other) * (own - other);
-    if (!loss_is_binary(task->loss)) return;
-    double rate = fmath_sigmoid(other_logit);
-    double gap = weight * fmin(fabs(own_logit - other_logit), most);
-    p->noise += rate * (1 - rate) * gap * gap;
-}
-
-void loss_pair_add_recalls(struct loss_pair *p, double own, double other)
-{
-    p->rows++;
-    p->weight++;
-    p->own += other + RECALL_FLOOR;
-    p->other += own + RECALL_FLOOR;
-    p->squares += (own - other) * (own - other);
-}
-
-/* The mean recall of a side of such a pair. */
-static double recall_of(const struct loss_pair *p, double sum)
-{
-    return fmax(sum / p->weight - RECALL_FLOOR, 0);
-}
-
-double task_most_harm(const struct task_cfg *task, double losses, double n)
-{
-    if (target_is_share(task->loss)) return MOST_HARM;
-    return n > 0 ? MOST_HARM * losses / n : 0;
-}
-
-static double most_harm(const struct task_cfg *task, const struct scored_row *rows,
-                        size_t n)
-{
-    double sum = 0;
-    for (size_t i = 0; i < n && !target_is_share(task->loss); i++)
-        sum += task_loss(task, (double)rows[i].before, &rows[i]);
-    return task_most_harm(task, sum, (double)n);
-}
-
-/* Half a positive and half a negative keep it finite. Amounts get them only if all are 0, because
- * a half may be huge in their unit. */
-double task_constant_logit(const struct task_cfg *task, double mean, double n)
-{
-    if (target_is_share(task->loss) || !isfinite(target_logit(task->loss, mean)))
-        mean = (mean * n + 0.5) / (n + 1);
-    return target_logit(task->loss, mean);
-}
-
-static double constant_logit(const struct task_cfg *task, const struct scored_row *rows,
-                             size_t n)
-{
-    double sum = 0, weight = 0;
-    for (const struct scored_row *r = rows; r < rows + n; r++) {
-        sum += (double)r->weight * (double)r->target;
-        weight += (double)r->weight;
-    }
-    return task_constant_logit(task, sum / weight, (double)n);
-}
-
-/* Adds a row of a binary task to the sums that show whether the scores are biased, and how far
- * the pass has moved them. */
-static void add_calibration(struct task_evidence *e, const struct scored_row *r)
-{
-    double weight = (double)r->weight, after = fmath_sigmoid((double)r->after);
-    double error = weight * (after - (double)r->target);
-    double before = fmath_sigmoid((double)r->before);
-    e->movement += weight * (after - before) * ((double)r->after - (double)r->before) / 2;
-    e->labels += weight * (double)r->target;
-    e->before += weight * before;
-    e->after += weight * after;
-    e->variance += fmax(error * error, weight * weight * after * (1 - after));
-}
-
-/* The correlation of scores and targets, times the root of the number of rows. */
-static double agreement(const struct scored_row *rows, size_t n)
-{
-    double z_mean = 0, y_mean = 0, zz = 0, yy = 0, zy = 0;
-    for (const struct scored_row *r = rows; r < rows + n; r++) {
-        z_mean += (double)r->after / (double)n;
-        y_mean += (double)r->target / (double)n;
-    }
-    for (const struct scored_row *r = rows; r < rows + n; r++) {
-        double z = (double)r->after - z_mean, y = (double)r->target - y_mean;
-        zz += z * z;
-        yy += y * y;
-        zy += z * y;
-    }
-    return zz * yy > 0 ? zy * sqrt((double)n / (zz * yy)) : 0;
-}
-
-void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
-                      size_t n, struct task_evidence *out)
-{
-    *out = (struct task_evidence){.finite = true, .agreement = agreement(rows, n)};
-    double constant = n ? constant_logit(task, rows, n) : 0;
-    double most = most_harm(task, rows, n);
-    for (const struct scored_row *r = rows; r < rows + n; r++) {
-        double before = (double)r->before, late = (double)r->late;
-        if (!isnan(late)) loss_pair_add(&out->unlearnt, task, r, late, before, most);
-        loss_pair_add(&out->learnt, task, r, (double)r->after, before, most);
-        loss_pair_add(&out->skill, task, r, isnan(late) ? before : late, constant, most);
-        loss_pair_add(&out->worth, task, r, (double)r->after, constant, most);
-        if (loss_is_binary(task->loss)) add_calibration(out, r);
-        out->finite = out->finite && isfinite(r->after);
-    }
-}
+enum { LEAST_TO_WIN = 1000 };  /* rows on which a lower loss needs no margin */
 
 /* ---- comparisons ---- */
 
-/* The rows alone understate it if they happen to have no positives. */
-double loss_pair_deviation(const struct loss_pair *p)
-{
-    double difference = p->own - p->other;
-    return sqrt(fmax(p->squares - difference * difference / p->rows, p->noise));
-}
-
-/* A model is worse only if enough rows show a loss that exceeds both the tolerance and the
- * noise. */
-static bool exceeds(const struct loss_pair *p, double tolerance, double deviations)
-{
-    return p->rows >= LEAST_ROWS && p->own > p->other * (1 + tolerance) &&
-           p->own - p->other > deviations * loss_pair_deviation(p);
-}
-
 static bool is_worse(const struct loss_pair *p, double tolerance)
 {
-    return exceeds(p, tolerance, CLEARLY_WORSE);
-}
-
-double task_tolerance(const struct task_evidence *e, double tolerance)
-{
-    const double served = e->learnt.other, constant = e->worth.other;
-    const double share_of_gain = 10 * tolerance;
-    if (e->is_recall || share_of_gain >= 1 || !(served > 0)) return tolerance;
-    return fmin(tolerance, share_of_gain * fmax(constant - served, 0) / served);
+    return loss_pair_exceeds(p, tolerance, CERTAIN_ALWAYS);
 }
 
 bool task_falls_short(const struct loss_pair *p, bool needs_proof, double tolerance)
 {
-    return exceeds(p, tolerance, needs_proof ? CLEARLY_BETTER : CLEARLY_WORSE);
-}
-
-static double bias(double scores, double labels)
-{
-    return fmax(scores / labels, labels / scores);
-}
-
-/* Scores are biased only if their sum differs from that of the labels both beyond noise and by a
- * large factor. */
-static bool is_biased(const struct task_evidence *e)
-{
-    return fabs(e->after - e->labels) > CLEARLY_WORSE * sqrt(e->variance) &&
-           bias(e->after, e->labels) > MOST_BIAS;
+    return loss_pair_exceeds(p, tolerance,
+                             needs_proof ? CERTAIN_FOR_PROOF : CERTAIN_ALWAYS);
 }
 
 /* Adds newer losses, and scales the older ones down so that the sums cover about `rows` rows.
@@ -223,9 +51,9 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
 {
     const struct loss_pair *s = &r->skill;
     add_recent(&r->skill, &e->skill, fmin(RECENT_ROWS, e->skill.rows + 0.8 * s->rows));
-    if (is_biased(e)) return unfit_by_bias(e, why, size);
-    if (s->rows >= LEAST_ROWS &&
-        s->other - s->own > CLEARLY_BETTER * loss_pair_deviation(s))
+    if (task_is_biased(e)) return unfit_by_bias(e, why, size);
+    if (s->rows >= EVIDENCE_LEAST_ROWS &&
+        s->other - s->own > CERTAIN_FOR_PROOF * loss_pair_deviation(s))
         return true;
     snprintf(why, size, "is not yet clearly better than %s",
              e->is_recall ? "the most popular items" : "a constant score");
@@ -247,13 +75,12 @@ static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, ch
         is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
     if (is_worse(p, tolerance)) {
         snprintf(why, size, "has a %s of %.4g, against %.4g before the pass",
-                 e->is_recall ? "recall" : "loss",
-                 e->is_recall ? recall_of(p, p->other) : p->own / p->weight,
-                 e->is_recall ? recall_of(p, p->own) : p->other / p->weight);
+                 e->is_recall ? "recall" : "loss", loss_pair_own(p, e->is_recall),
+                 loss_pair_other(p, e->is_recall));
         return false;
     }
     bool has_moved_away = fabs(e->after - e->labels) > fabs(e->before - e->labels);
-    if (is_biased(e) && has_moved_away) return unfit_by_bias(e, why, size);
+    if (task_is_biased(e) && has_moved_away) return unfit_by_bias(e, why, size);
     return true;
 }
 
@@ -278,7 +105,7 @@ static bool is_unproven_leap(const struct task_record *r, const struct task_evid
 static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
 {
     if (p->rows < LEAST_UNLEARNT || !(p->own > 0)) return tolerance;
-    double lead = p->other / (p->own + CLEARLY_BETTER * loss_pair_deviation(p));
+    double lead = p->other / (p->own + CERTAIN_FOR_PROOF * loss_pair_deviation(p));
     return fmax(tolerance, lead * (1 + tolerance) - 1);
 }
 
@@ -332,11 +159,6 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e,
     return fit;
 }
 
-bool task_is_sound(const struct task_evidence *e, double tolerance)
-{
-    return e->finite && !is_worse(&e->worth, tolerance) && e->agreement > -CLEARLY_WORSE;
-}
-
 /* Rows accumulate only until they show the model to be worse, since it keeps learning. Proof
  * takes a margin for noise, or so many rows that more would make a rare label wait for ever. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall,
@@ -345,14 +167,13 @@ bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool i
     if (more->rows > 0 && is_worse(recent, tolerance)) *recent = (struct loss_pair){0};
     add_recent(recent, more, RECENT_ROWS);
     snprintf(why, size, "has a %s of %.4g on %.0f rows, against %.4g for the served one",
-             is_recall ? "recall" : "loss",
-             is_recall ? recall_of(recent, recent->other) : recent->own / recent->weight,
-             recent->rows,
-             is_recall ? recall_of(recent, recent->own) : recent->other / recent->weight);
+             is_recall ? "recall" : "loss", loss_pair_own(recent, is_recall),
+             recent->rows, loss_pair_other(recent, is_recall));
     if (!needs_proof) return !is_worse(recent, tolerance);
     if (recent->rows < LEAST_UNLEARNT) return false;
     if (recent->rows >= LEAST_TO_WIN && recent->own <= recent->other) return true;
-    double margin =
-        recent->rows < RECENT_ROWS / 2 ? CLEARLY_BETTER * loss_pair_deviation(recent) : 0;
+    double margin = recent->rows < RECENT_ROWS / 2
+                        ? CERTAIN_FOR_PROOF * loss_pair_deviation(recent)
+                        : 0;
     return recent->own + margin <= recent->other * (1 + tolerance);
 }

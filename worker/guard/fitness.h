@@ -16,60 +16,11 @@
 #ifndef MTPS_WORKER_GUARD_FITNESS_H
 #define MTPS_WORKER_GUARD_FITNESS_H
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
-#include "common/config/settings.h"
-#include "common/store/records.h"
+#include "worker/judge/evidence.h"
 
-/* One labelled row of the sample, for one task. */
-struct scored_row {
-    float target, weight;      /* common/math/target.h */
-    float before, late, after; /* logits; `late` is NaN outside the second half */
-};
-
-struct task_evidence {
-    bool finite;               /* all scores after the pass are */
-    struct loss_pair unlearnt; /* late : before */
-    struct loss_pair learnt;   /* after : before */
-    struct loss_pair skill;    /* late, or else before : a constant */
-    struct loss_pair worth;    /* after : a constant */
-    double
-        agreement; /* of the scores after the pass with the targets, in standard deviations */
-    /* For binary tasks, the sums of the labels and scores, and the variance of their
-     * difference; otherwise 0. */
-    double labels, before, after, variance;
-    double movement; /* the loss that the pass has added if its changes were noise */
-    bool is_recall;  /* the pairs are of loss_pair_add_recalls() */
-};
-
-double task_loss(const struct task_cfg *task, double logit, const struct scored_row *r);
-/* The best constant logit for n rows whose targets have this mean. */
-double task_constant_logit(const struct task_cfg *task, double mean, double n);
-/* The most by which one row may count as worse. The losses of real labels have no natural unit, so
- * the mean of these `losses` of n rows before the pass is taken as one. */
-double task_most_harm(const struct task_cfg *task, double losses, double n);
-/* A row counts as worse by at most `most`. Otherwise the few rows on which a diverged model is
- * wrong by far would pass for noise. */
-void loss_pair_add(struct loss_pair *p, const struct task_cfg *task,
-                   const struct scored_row *r, double own_logit, double other_logit,
-                   double most);
-/* Adds the recalls that two rankers have for one user. More is better here, so each takes the
- * other's place in the pair. */
-void loss_pair_add_recalls(struct loss_pair *p, double own, double other);
-/* The standard deviation of own - other. */
-double loss_pair_deviation(const struct loss_pair *p);
-
-void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
-                      size_t n, struct task_evidence *out);
-
-/* The share by which a loss may exceed the one before the pass, which stands for the served model.
- * All that a model knows of a rare label can be worth less than guard.tolerance of its loss, so this
- * is at most ten times that share of what it gains over a constant: a fifth by default. */
-double task_tolerance(const struct task_evidence *e, double tolerance);
-
-/* Whether these losses of a model and of the served one exceed such a tolerance beyond noise. A
+/* Whether these losses of a model and of the served one exceed task_tolerance() beyond noise. A
  * model that `needs_proof` gets less benefit of the doubt. */
 bool task_falls_short(const struct loss_pair *p, bool needs_proof, double tolerance);
 
@@ -107,10 +58,6 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e,
 
 /* Whether the task is clearly worse after the pass than before it. */
 bool task_is_harmed(const struct task_evidence *e, double tolerance);
-
-/* The least that is asked of any model: finite scores that are neither upside down nor clearly
- * worse than a constant. */
-bool task_is_sound(const struct task_evidence *e, double tolerance);
 
 /* Adds the losses of a model and of the served one to those on `recent` rows, and returns
  * whether the model matches it. Unless it `needs_proof`, only a clear difference counts. */

@@ -138,7 +138,8 @@ static void review_task(struct guard *g, size_t k, const struct contest_record *
     if (loss_is_retrieval(task->loss))
         retrieval_check_evidence(&g->retrieval, &e);
     else
-        task_evidence_of(task, g->rows, guard_collect_rows(g, k), &e);
+        task_evidence_of(model_task(g->spec.session->model, k), g->rows,
+                         guard_collect_rows(g, k), &e);
     if (r->state != TASK_TRUSTED || task_is_harmed(&e, g->settings->guard.tolerance))
         forget_earlier_model(g, k);
     /* Any first model is better than none. */

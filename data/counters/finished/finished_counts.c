@@ -299,6 +299,21 @@ enum status finished_counts_get(const struct finished_counts *c,
 
 /* ---- final states ---- */
 
+/* An earlier run may have counted a row far ahead, whose file is gone. But the snapshots of other runs must not
+ * outvote this one's rows, which may be few and follow a pause. */
+static double find_usual_end(struct file_counting *g, bool is_past_own)
+{
+    struct counter_timeline all = {0};
+    counter_timeline_merge(&all, &g->timeline);
+    counter_timeline_add_pending(&all, g->job.plan);
+    const double end = counter_timeline_usual_end(&all);
+    counter_timeline_close(&all);
+    bool cuts_own_rows = false;
+    for (size_t k = 0; k < g->job.plan->n_families; k++)
+        cuts_own_rows |= !(g->records.spans[k].last < end);
+    return cuts_own_rows && !is_past_own ? counter_timeline_usual_end(&g->timeline) : end;
+}
+
 static enum status compute_states(struct file_counting *g,
                                   const struct finished_counts_states *spec,
                                   const struct earlier_rows *rows,
@@ -321,9 +336,8 @@ static enum status compute_states(struct file_counting *g,
         for (size_t i = plan->families[k].first;
              i < plan->families[k].first + plan->families[k].family.n; i++)
             times[plan->asked[i]] = file_counting_times(g, k, i);
-    if (spec->past_is_own || rows->has_stand_in)
-        counter_timeline_add_pending(&g->timeline, plan);
-    if (spec->usual_end) *spec->usual_end = counter_timeline_usual_end(&g->timeline);
+    if (spec->usual_end)
+        *spec->usual_end = find_usual_end(g, spec->past_is_own || rows->has_stand_in);
     return ST_OK;
 }
 

@@ -12,7 +12,7 @@
 #include "worker/guard/fitness.h"
 
 enum { ROWS = 2000 };
-static const struct task_cfg click = {.name = "click", .loss = LOSS_BCE};
+static const struct model_task click = {.name = "click", .loss = LOSS_BCE};
 
 /* Its logit is -1 + slope * truth + noise * a random number + bias. */
 struct model_like {
@@ -89,7 +89,7 @@ static void test_evidence_has_the_weighted_losses(void **state)
 static void test_the_constant_of_amounts_has_their_unit(void **state)
 {
     (void)state;
-    const struct task_cfg amount = {.loss = LOSS_WEIGHTED_LOGISTIC};
+    const struct model_task amount = {.loss = LOSS_WEIGHTED_LOGISTIC};
     assert_float_equal(task_constant_logit(&amount, 1e-5, 1000), log(1e-5), 1e-5);
     assert_true(isfinite(task_constant_logit(&amount, 0, 1000)));
 }

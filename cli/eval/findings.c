@@ -1,0 +1,181 @@
+#include "cli/eval/findings.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "data/feature/expr/expr.h"
+
+static enum judge_verdict verdict_of(const struct finding *f, double tolerance)
+{
+    return judge_verdict(&f->evidence, f->has_served, tolerance);
+}
+
+static double harm_of(const struct loss_pair *p)
+{
+    return (p->own - p->other) / p->weight;
+}
+
+void finding_keep_stricter(struct finding *f, const struct finding *other,
+                           double tolerance)
+{
+    const enum judge_verdict own = verdict_of(f, tolerance),
+                             theirs = verdict_of(other, tolerance);
+    if (theirs == JUDGE_TOO_FEW || theirs < own) return;
+    if (theirs > own || harm_of(&other->evidence.learnt) > harm_of(&f->evidence.learnt))
+        *f = *other;
+}
+
+/* ---- labels that counters count ---- */
+
+/* A text that is no expression is the name of a column. */
+static bool share_column(const struct text_cfg *a, const struct text_cfg *b)
+{
+    struct expr *x = NULL, *y = NULL;
+    if (!a->text || !b->text) return false;
+    bool shares = !strcmp(a->text, b->text);
+    if (expr_parse(a, NULL, 0, &x, NULL) == ST_OK &&
+        expr_parse(b, NULL, 0, &y, NULL) == ST_OK)
+        for (size_t i = 0; i < expr_n_columns(x); i++)
+            for (size_t k = 0; k < expr_n_columns(y); k++)
+                shares |= !strcmp(expr_column(x, i), expr_column(y, k));
+    expr_destroy(x);
+    expr_destroy(y);
+    return shares;
+}
+
+/* A list that lacks a day is only a little stale, but a count or a mean shifts every score. */
+static bool is_counted(const struct data_cfg *d, const struct text_cfg *label)
+{
+    for (const struct counter_cfg *c = d->counters; c < d->counters + d->n_counters; c++)
+        if (c->kind != COUNTER_LIST &&
+            (share_column(label, &c->mean) || share_column(label, &c->sum) ||
+             share_column(label, &c->where)))
+            return true;
+    return false;
+}
+
+/* ---- the result ---- */
+
+static json_t *entry_of(const struct finding *f, const char *verdict)
+{
+    const struct task_evidence *e = &f->evidence;
+    const struct loss_pair *p = f->has_served ? &e->learnt : &e->worth;
+    return json_pack("{s:s, s:o?, s:o?, s:o?, s:I, s:s, s:o*}", "metric", f->metric,
+                     "new", json_real(loss_pair_own(p, e->is_recall)),
+                     f->has_served ? "served" : "constant",
+                     json_real(loss_pair_other(p, e->is_recall)), "standard_error",
+                     json_real(p->rows > 0 ? loss_pair_deviation(p) / p->weight : 0),
+                     "pairs", (json_int_t)p->rows, "verdict", verdict, "same_tables",
+                     f->has_same_tables ? json_true() : NULL);
+}
+
+/* Takes the entry. The section is added with its first one. */
+static bool put(json_t *result, const char *section, const char *task, json_t *entry)
+{
+    if (!json_object_get(result, section))
+        json_object_set_new(result, section, json_object());
+    return json_object_set_new(json_object_get(result, section), task, entry) == 0;
+}
+
+static void warn_of_late_labels(const char *task, const struct task_evidence *e,
+                                const char *what)
+{
+    log_line(
+        LOG_WARN, "eval",
+        "%s: the labels of task %s are %.0f %% below the new model's predictions; if "
+        "labels arrive late, these may be incomplete, which favours the model that "
+        "predicts less; test on rows whose labels are complete",
+        what, task, 100 * (1 - e->labels / e->after));
+}
+
+static bool add_task(json_t *result, const struct settings *s, const struct task_cfg *t,
+                     const struct finding *f, const char *what)
+{
+    static const char *const names[] = {
+        [JUDGE_TOO_FEW] = "too few", [JUDGE_OK] = "ok", [JUDGE_WORSE] = "worse"};
+    const struct task_evidence *e = &f->evidence;
+    const enum judge_verdict verdict = verdict_of(f, s->guard.tolerance);
+    const bool is_ignored = settings_names_fit(&s->guard.ignore, t->name);
+    if (!put(result, f->has_served ? "tasks" : "new_tasks", t->name,
+             entry_of(f, is_ignored ? "ignored" : names[verdict])))
+        return false;
+    if (is_ignored || verdict != JUDGE_WORSE) return true;
+    if (judge_labels_seem_incomplete(e)) warn_of_late_labels(t->name, e, what);
+    return json_object_set_new(result, "worse", json_true()) == 0;
+}
+
+static bool add_doubt(json_t *result, const struct settings *s, const struct task_cfg *t,
+                      const struct task_evidence *e)
+{
+    if (e->worth.rows < EVIDENCE_LEAST_ROWS || !task_is_biased(e)) return true;
+    if (settings_names_fit(&s->guard.ignore, t->name)) return true;
+    return !is_counted(&s->data, &t->label) ||
+           put(result, "doubted_labels", t->name, json_real(e->labels / e->after));
+}
+
+json_t *findings_result(const struct settings *s, const struct finding *findings,
+                        const char *what)
+{
+    json_t *result = json_pack("{s:b, s:{}}", "worse", false, "tasks");
+    bool is_whole = result != NULL;
+    for (size_t k = 0; is_whole && k < s->n_tasks; k++) {
+        const struct finding *f = &findings[k];
+        if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, what);
+        is_whole = is_whole && add_doubt(result, s, &s->tasks[k], &f->evidence);
+    }
+    if (is_whole) return result;
+    json_decref(result);
+    return NULL;
+}
+
+bool findings_are_worse(const json_t *result)
+{
+    return json_is_true(json_object_get(result, "worse"));
+}
+
+const char *findings_doubted_task(const json_t *result)
+{
+    void *first = json_object_iter(json_object_get(result, "doubted_labels"));
+    return first ? json_object_iter_key(first) : NULL;
+}
+
+/* ---- the text ---- */
+
+static double number_in(const json_t *entry, const char *key)
+{
+    const json_t *value = json_object_get(entry, key);
+    return json_is_number(value) ? json_number_value(value) : (double)NAN;
+}
+
+static void describe_tasks(json_t *tasks, const char *rival, struct buffer *out)
+{
+    const char *name;
+    const json_t *e;
+    json_object_foreach (tasks, name, e) {
+        buffer_printf(
+            out, "%-13s %s  new %.5f  %s %.5f  standard error %.5f  pairs %.0f  %s%s\n",
+            name, json_string_value(json_object_get(e, "metric")), number_in(e, "new"),
+            rival, number_in(e, rival), number_in(e, "standard_error"),
+            number_in(e, "pairs"), json_string_value(json_object_get(e, "verdict")),
+            json_object_get(e, "same_tables") ? "  (with the same side tables)" : "");
+    }
+}
+
+void findings_describe(const json_t *result, const char *served, struct buffer *out)
+{
+    json_t *tasks = json_object_get(result, "tasks");
+    if (!json_object_size(tasks))
+        buffer_printf(out, "%s has no version to compare with.\n", served);
+    describe_tasks(tasks, "served", out);
+    describe_tasks(json_object_get(result, "new_tasks"), "constant", out);
+}
+
+void findings_print(const json_t *result, const char *served)
+{
+    struct buffer text = {0};
+    findings_describe(result, served, &text);
+    if (text.n) fputs(text.text, stdout);
+    buffer_close(&text);
+}

@@ -1,0 +1,35 @@
+/* What a comparison of two bundles has found in each task, as the JSON and the text of
+ * `mtps eval --against`. */
+#ifndef MTPS_CLI_EVAL_FINDINGS_H
+#define MTPS_CLI_EVAL_FINDINGS_H
+
+#include <jansson.h>
+
+#include "common/base/containers/buffer.h"
+#include "worker/judge/judge.h"
+
+struct finding {
+    char metric[48]; /* "": the task was not measured */
+    bool has_served; /* otherwise it is new, and is held to a constant */
+    /* It is of the second comparison, in which both models have the same side tables and items. */
+    bool has_same_tables;
+    struct task_evidence evidence;
+};
+
+/* Keeps the one of two findings that speaks more against the new model. */
+void finding_keep_stricter(struct finding *f, const struct finding *other,
+                           double tolerance);
+
+/* The result for findings[s->n_tasks], or NULL without memory. It warns of labels that seem to be
+ * incomplete; `what` names the rows. */
+json_t *findings_result(const struct settings *s, const struct finding *findings,
+                        const char *what);
+
+bool findings_are_worse(const json_t *result);
+/* A task that counters count, and whose test labels are far from the new model's predictions; or NULL. */
+const char *findings_doubted_task(const json_t *result);
+/* Both give a line for each task. */
+void findings_describe(const json_t *result, const char *served, struct buffer *out);
+void findings_print(const json_t *result, const char *served);
+
+#endif

@@ -1,0 +1,16 @@
+/* The items that a model has only from a newer side table than the served model's. The two can be
+ * compared on equal terms only without them. */
+#ifndef MTPS_SERVE_SCORE_LIST_NEW_ITEMS_H
+#define MTPS_SERVE_SCORE_LIST_NEW_ITEMS_H
+
+#include "serve/infer/recommend/items.h"
+
+/* An item that the model has learnt from positive rows is not new, and must earn its places. */
+bool list_item_is_new(const struct item_index *own, const struct item_index *served,
+                      size_t item);
+/* Gives their ids in the arena, for the `excluded` of a query. */
+enum status list_new_items(const struct item_index *own, const struct item_index *served,
+                           struct arena *arena, struct mtps_value **ids, size_t *n,
+                           struct error *err) MUST_USE;
+
+#endif

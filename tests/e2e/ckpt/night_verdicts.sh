@@ -1,0 +1,117 @@
+#!/usr/bin/env bash
+# What `mtps retrain` publishes on untidy nights, and the labels by which it decides.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+unset MTPS_VERBOSE
+
+# NUMBER [NEW]: a day of 3,000 views of 100 videos, whose last digit decides. Each day brings NEW videos.
+day() {
+    awk -v d="$1" -v new="${2:-0}" 'BEGIN { srand(d); print "time,user,video,click,like,seconds"
+        for (n = 0; n < 3000; n++) { v = new * d + int(rand() * 100); p = 0.05 + v % 10 / 11
+            printf "%d,u%d,v%d,%d,%d,%.1f\n", 1700006400 + 86400 * (d + n / 3000), rand() * 100, v,
+                rand() < p, rand() < p / 2, -60 * p * log(1 - rand()) } }'
+}
+edit() { awk -F, -v OFS=, "NR > 1 { $1 } 1"; }
+cat >job.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: log, time: time}
+features: [{name: video}]
+tasks: {click: {label: click}}
+model: {type: share_bottom, bottom: {layers: [8]}, towers: {layers: [4]}}
+train: {batch_size: 64, optimizer: {adam: {lr: 0.02}}, schedule: {decay: {cosine: {}}}}
+YAML
+begin() { # KEY=VALUE...: a new chain, whose test is the third day
+    keys=("${@/#/--set=}")
+    rm -rf log runs served && mkdir log
+    day 1 >log/1.csv && day 3 >test.csv
+}
+night() { "$MTPS" retrain -q job.yaml --test test.csv --publish served "${keys[@]}" "$@"; }
+mean_score() { # MODEL FILE FORMULA: its mean over the rows, whose score is p and whose label `seconds` is y
+    "$MTPS" predict -q "$1" -i "$2" --keep seconds -o - 2>/dev/null |
+        awk -F, "NR > 1 { y = \$1; p = \$2; sum += $3 } END { print sum / (NR - 1) }"
+}
+is_near() { awk -v a="$1" -v b="$2" -v share="$3" 'BEGIN { exit !(b > 0 && (a - b) ^ 2 < (share * b) ^ 2) }'; }
+
+# ---- a task's own loss; the served model has learnt a holiday with longer views
+own_loss() { # NAME TASK FORMULA
+    begin "tasks={watch: {label: seconds, $2}}"
+    day 1 | edit '$6 *= 1.7' >log/1.csv
+    expect_exit 0 "a model with $1" night
+    day 2 >log/1.csv
+    expect_exit 0 "  gives way to one that predicts less, but has a lower loss" night --json
+    reported=$(sed 's/.*"comparison"//' "$out" | json new)
+    check "  which is that of its scores" is_near "$reported" "$(mean_score served test.csv "$3")" 1e-3
+}
+own_loss log_mse "loss: log_mse" "(log(1 + y) - log(1 + p)) ^ 2"
+own_loss "a formula" 'loss: log_mse, loss_expression: "abs(log1p(label) - logit)"' "sqrt((log(1 + y) - log(1 + p)) ^ 2)"
+
+# ---- an added task
+begin
+expect_exit 0 "a model of clicks" night
+cp -a served first
+added=(--hot --set 'tasks.like={label: like}')
+day 2 | edit '$5 = !$5' >log/1.csv
+expect_error 1 'is worse' "  stays if an added task has learnt its label upside down" night "${added[@]}"
+check "  and the line of that task says so" grep -q '^like .* constant .* worse' "$out"
+day 2 >log/1.csv
+expect_exit 0 "  but not after the repair" night "${added[@]}"
+
+# ---- labels that are still arriving
+day 3 | edit 'if (NR % 2) $4 = 0' >young.csv
+begin
+day 1 | edit 'if (NR % 2) $4 = 0' >log/1.csv
+expect_exit 0 "a model that has learnt half of the clicks" night
+expect_exit 1 "  beats a sound one on a test that lacks them too" "$MTPS" eval first young.csv --against served
+check "  and a warning names that cause" grep -q 'labels arrive late' "$err"
+expect_exit 1 "  but loses on a complete test" "$MTPS" eval served test.csv --against first
+same "  without that warning" 0 "$(grep -c 'labels arrive late' "$err")"
+
+# ---- a side table that grows
+videos() { awk -v n="$1" 'BEGIN { print "video,author"; for (v = 0; v < n; v++) print "v" v ",a" v % 10 }'; }
+begin 'data.joins=[{files: videos.csv, key: video}]' 'features=[author]'
+videos 200 >videos.csv && day 1 50 >log/1.csv && day 2 50 >test.csv
+expect_exit 0 "a model of authors" night
+videos 250 >videos.csv && day 3 50 >test.csv
+day 2 50 | edit 'if (NR % 3 == 0) $4 = 0' >log/1.csv
+expect_error 1 'is worse' "  stays if the next has lost a third of the clicks, but knows new videos" night
+day 2 50 >log/1.csv
+videos 250 | edit '$2 = "a0"' >videos.csv
+expect_error 1 'is worse' "  or if the table has lost its authors" night
+videos 250 >videos.csv
+expect_exit 0 "  and gives way to a sound one" night --set train.epochs=3
+
+# ---- counters
+begin 'data.counters=[{name: rate, of: video, mean: click, half_life: 1 d, prior: 0.4}]' \
+    'features=[{name: rate, kind: dense}]' publish.with_counters=true data.eval_counters=continued
+day 2 >log/2.csv
+expect_exit 0 "a chain that counts its tests" night --hot --count-test
+mv test.csv log/3.csv && day 4 | edit '$4 = 0' >test.csv
+expect_exit 0 "  meets a test without clicks" night --hot --count-test
+day 5 >test.csv
+check "  and still predicts the next day's" is_near "$(mean_score served test.csv p)" 0.46 0.15
+day 4 >log/4.csv
+for d in 5 6 7; do
+    day $d >test.csv
+    [ $d != 5 ] || day 400 | tail -n 1 >>test.csv
+    [ $d != 6 ] || sed -n 1500p <(day 7) >>test.csv
+    [ $d != 7 ] || rm log/[1-5].csv
+    expect_exit 0 "  is not stopped on day $d by rows that lie a year or some hours ahead" night --hot --count-test
+    mv test.csv log/$d.csv
+done
+expect_error 65 'no later than' "  but refuses a test that it has counted" "$MTPS" eval served log/7.csv --against served
+
+# ---- a run and its bundle have the same labels
+day 1 | edit 'if (!$4 && NR % 4) next' >sampled.csv
+day 1 | edit 'if (NR > 2000) exit; $1 += 5' | cut -d, -f1-3,6 | sed 1s/seconds/played/ >plays.csv
+day 1 >whole.csv
+agree() { # METRIC FILE KEY=VALUE...
+    rm -rf one
+    run "$MTPS" train job.yaml --run-dir one --publish one/versions --set "data.train=$2" "${@:3}"
+    check "a bundle has the $1 of its run on $2" is_near \
+        "$("$MTPS" eval one/versions "$2" --json 2>/dev/null | json "$1")" "$("$MTPS" eval one "$2" --json 2>/dev/null | json "$1")" 1e-5
+}
+agree pcoc sampled.csv --set data.negatives.sampled=0.25
+agree mae whole.csv --set 'data.joins=[{files: plays.csv, key: user, events: {match: [video], wait: 10 min}}]' \
+    --set 'tasks={watch: {label: "coalesce(played, 0)", loss: mse}}'
+finish

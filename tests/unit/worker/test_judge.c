@@ -1,0 +1,218 @@
+/* Verdicts on two models, from rows whose true means are known. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/rng.h"
+#include "common/kinds/loss.h"
+#include "worker/judge/judge.h"
+
+enum { ROWS = 5000 };
+static const double TOLERANCE = 0.02;
+static const struct model_task click = {.loss = LOSS_BCE}, amount = {.loss = LOSS_MSE};
+static struct judged_row rows[ROWS];
+
+/* It predicts factor * 10 * (true mean / 10)^power. */
+struct model_like {
+    double factor, power;
+};
+static const struct model_like truth = {1, 1}, blind = {1.2, 0};
+
+static float predict(struct model_like m, double mean)
+{
+    return (float)(m.factor * 10 * pow(mean / 10, m.power));
+}
+
+/* The labels are exponential, with means from 3.7 to 27. */
+static void draw_amounts(struct model_like candidate, struct model_like served)
+{
+    const struct rng r = rng_make(7, RNG_TEST, 0);
+    for (size_t i = 0; i < ROWS; i++) {
+        const double mean = 10 * exp(2 * rng_uniform(&r, i, 0) - 1);
+        rows[i] =
+            (struct judged_row){(float)(-mean * log1p(-rng_uniform(&r, i, 1))), 1, 400,
+                                predict(candidate, mean), predict(served, mean)};
+    }
+}
+
+/* The same means are percentages, of which a share of the positives has arrived. */
+static void draw_clicks(struct model_like candidate, struct model_like served,
+                        double arrived)
+{
+    const struct rng r = rng_make(7, RNG_TEST, 1);
+    for (size_t i = 0; i < ROWS; i++) {
+        const double mean = 10 * exp(2 * rng_uniform(&r, i, 0) - 1);
+        rows[i] = (struct judged_row){rng_uniform(&r, i, 1) < arrived * mean / 100, 1, 0,
+                                      predict(candidate, mean) / 100,
+                                      predict(served, mean) / 100};
+    }
+}
+
+static struct task_evidence evidence(const struct model_task *task, bool has_served)
+{
+    struct judging j = {.task = task, .has_served = has_served};
+    judge_rows(&j, rows, ROWS);
+    return j.evidence;
+}
+
+static enum judge_verdict verdict(const struct model_task *task, bool has_served)
+{
+    const struct task_evidence e = evidence(task, has_served);
+    return judge_verdict(&e, has_served, TOLERANCE);
+}
+
+static enum loss_kind loss_named(const char *name)
+{
+    size_t i = 0;
+    while (strcmp(loss_names[i], name) != 0) i++;
+    return (enum loss_kind)i;
+}
+
+/* The best prediction of an exponential label is 0.6 of its mean for a logarithm, and 0.7 for a median. */
+static void test_each_loss_prefers_the_prediction_that_minimises_it(void **state)
+{
+    (void)state;
+    const struct {
+        struct model_task task;
+        double best, other;
+    } cases[] = {{{.loss = LOSS_LOG_MSE}, 0.6, 1},
+                 {{.loss = LOSS_HUBER, .loss_parameter = 1}, 0.7, 1.1},
+                 {{.loss = LOSS_MSE}, 1, 0.6},
+                 {{.loss = loss_named("tweedie"), .loss_parameter = 1.5}, 1, 0.6},
+                 {{.loss = LOSS_WEIGHTED_LOGISTIC}, 1, 0.6},
+                 {{.loss = LOSS_COMPLETION}, 1, 0.3}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct model_like best = {cases[i].best, 1}, other = {cases[i].other, 1};
+        draw_amounts(best, other);
+        assert_int_equal(verdict(&cases[i].task, true), JUDGE_OK);
+        draw_amounts(other, best);
+        assert_int_equal(verdict(&cases[i].task, true), JUDGE_WORSE);
+    }
+}
+
+static void test_the_losses_are_weighted_means(void **state)
+{
+    (void)state;
+    const struct judged_row two[] = {
+        {30, 3, 60, 15, 45}, {NAN, 0, 0, 1, 1}, {90, 1, 60, 30, 15}};
+    struct judging j = {.task = &(struct model_task){.loss = LOSS_COMPLETION},
+                        .has_served = true};
+    judge_rows(&j, two, 3);
+    const double half = -(log(0.25) + log(0.75)) / 2;
+    assert_float_equal(loss_pair_own(&j.evidence.learnt, false),
+                       ((3 * half - log(0.5)) / 4), 1e-6);
+    assert_float_equal(loss_pair_other(&j.evidence.learnt, false),
+                       ((3 * half - log(0.25)) / 4), 1e-6);
+    assert_int_equal(judge_verdict(&j.evidence, true, TOLERANCE), JUDGE_TOO_FEW);
+}
+
+static void spoil(size_t kind)
+{
+    for (struct judged_row *r = rows; r < rows + 3; r++) {
+        if (kind == 0) r->label = 3e6f;
+        if (kind == 1) r->weight = 1e7f;
+        if (kind == 2) r->served = 1e6f;
+        if (kind == 3) r->candidate = 1e6f;
+    }
+}
+
+static void test_three_odd_rows_change_no_verdict(void **state)
+{
+    (void)state;
+    for (size_t kind = 0; kind < 4; kind++) {
+        draw_amounts(blind, truth);
+        spoil(kind);
+        assert_int_equal(verdict(&amount, true), JUDGE_WORSE);
+        draw_amounts(truth, blind);
+        spoil(kind);
+        assert_int_equal(verdict(&amount, true), JUDGE_OK);
+    }
+}
+
+/* Without the sales, a model that predicts nothing would win. */
+static void test_rare_sales_are_not_odd(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ROWS; i++)
+        rows[i] = (struct judged_row){i % 1000 ? 0 : 1000, 1, 0, 1, 0.1f};
+    assert_true(evidence(&amount, true).learnt.rows == ROWS);
+    assert_int_equal(verdict(&amount, true), JUDGE_OK);
+}
+
+static void test_placeholders_are_left_out_however_many(void **state)
+{
+    (void)state;
+    struct judging j = {.task = &amount,
+                        .limits = &(struct fit_limits){.label = 4096, .weight = INFINITY},
+                        .has_served = true};
+    draw_amounts(blind, truth);
+    for (size_t i = 0; i < ROWS; i += 10) rows[i].label = 65535;
+    judge_rows(&j, rows, ROWS);
+    assert_int_equal(judge_verdict(&j.evidence, true, TOLERANCE), JUDGE_WORSE);
+}
+
+static void test_a_new_task_is_held_to_a_constant(void **state)
+{
+    (void)state;
+    draw_clicks(truth, truth, 1);
+    assert_int_equal(verdict(&click, false), JUDGE_OK);
+    rows[0].candidate = NAN;
+    assert_int_equal(verdict(&click, false), JUDGE_WORSE);
+    draw_clicks(blind, truth, 1);
+    assert_int_equal(verdict(&click, false), JUDGE_OK);
+    draw_clicks((struct model_like){4, 0}, truth, 1);
+    assert_int_equal(verdict(&click, false), JUDGE_WORSE);
+    /* These scores are too flat to lose much, but they rank upside down. */
+    draw_clicks((struct model_like){1.2, -0.01}, truth, 1);
+    assert_int_equal(verdict(&click, false), JUDGE_WORSE);
+}
+
+static void test_missing_positives_are_told_from_a_bad_model(void **state)
+{
+    (void)state;
+    draw_clicks(truth, (struct model_like){0.5, 1}, 0.5);
+    struct task_evidence e = evidence(&click, true);
+    assert_true(judge_labels_seem_incomplete(&e));
+    draw_clicks(blind, truth, 1);
+    e = evidence(&click, true);
+    assert_false(judge_labels_seem_incomplete(&e));
+}
+
+static void test_the_bits_do_not_depend_on_how_rows_are_divided(void **state)
+{
+    (void)state;
+    struct judging j = {.task = &amount, .has_served = true};
+    struct judge_tally all;
+    draw_amounts(blind, truth);
+    spoil(0);
+    do {
+        struct judge_tally parts[3] = {0};
+        all = (struct judge_tally){0};
+        for (size_t i = ROWS; i--;) judge_add(&j, &rows[i], &parts[i % 3]);
+        for (size_t i = 0; i < 3; i++) judge_merge(&all, &parts[i]);
+    } while (judge_end_visit(&j, &all));
+    const struct task_evidence whole = evidence(&amount, true);
+    assert_true(whole.learnt.rows == ROWS - 3);
+    assert_memory_equal(&whole.learnt, &j.evidence.learnt, sizeof whole.learnt);
+    assert_memory_equal(&whole.worth, &j.evidence.worth, sizeof whole.worth);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_loss_prefers_the_prediction_that_minimises_it),
+        cmocka_unit_test(test_the_losses_are_weighted_means),
+        cmocka_unit_test(test_three_odd_rows_change_no_verdict),
+        cmocka_unit_test(test_rare_sales_are_not_odd),
+        cmocka_unit_test(test_placeholders_are_left_out_however_many),
+        cmocka_unit_test(test_a_new_task_is_held_to_a_constant),
+        cmocka_unit_test(test_missing_positives_are_told_from_a_bad_model),
+        cmocka_unit_test(test_the_bits_do_not_depend_on_how_rows_are_divided),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

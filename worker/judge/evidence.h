@@ -1,0 +1,97 @@
+/* The losses of a task under two models on the same rows, and what they prove. The guard of a
+ * followed job (worker/guard/fitness.h) and the comparison of two versions (judge.h) both decide by
+ * these rules. All of it is arithmetic on its arguments, so a replay comes to the same verdicts. */
+#ifndef MTPS_WORKER_JUDGE_EVIDENCE_H
+#define MTPS_WORKER_JUDGE_EVIDENCE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "common/store/records.h"
+#include "model/model.h"
+
+enum { EVIDENCE_LEAST_ROWS = 20 }; /* or users, of any verdict */
+
+/* One labelled row, for one task. */
+struct scored_row {
+    float target, weight; /* common/math/target.h */
+    /* Logits: of the model that stands for the served one, of the new one while it was learning or
+     * else NaN, and of the new one. */
+    float before, late, after;
+};
+
+struct task_evidence {
+    bool finite;               /* all of the new model's scores are */
+    struct loss_pair unlearnt; /* late : before */
+    struct loss_pair learnt;   /* after : before */
+    struct loss_pair skill;    /* late, or else before : a constant */
+    struct loss_pair worth;    /* after : a constant */
+    double agreement;          /* of `after` with the targets, in standard deviations */
+    /* The sums of the targets and of their predictions, and the variance of after - labels. They
+     * are 0 if they were not measured. */
+    double labels, before, after, variance;
+    double movement; /* the loss that the new model has added if its changes were noise */
+    bool is_recall;  /* the pairs are of loss_pair_add_recalls() */
+};
+
+/* ---- losses ---- */
+
+/* The output that predicts this score, which is a share if the task has a duration. A score that the
+ * loss cannot predict, such as a probability of 0, counts as one just inside its range. */
+double task_logit(const struct model_task *task, double score);
+/* What training minimises, without the row's weight. */
+double task_loss(const struct model_task *task, double logit, const struct scored_row *r);
+/* The logit of the mean of n targets. */
+double task_constant_logit(const struct model_task *task, double mean, double n);
+/* The most by which one row may count as worse. The losses of real labels have no natural unit, so
+ * the mean of these `losses` of n rows under the earlier model is taken as one. */
+double task_most_harm(const struct model_task *task, double losses, double n);
+/* A row counts as worse by at most `most`. Otherwise the few rows on which a diverged model is
+ * wrong by far would pass for noise. */
+void loss_pair_add(struct loss_pair *p, const struct model_task *task,
+                   const struct scored_row *r, double own_logit, double other_logit,
+                   double most);
+/* Adds the recalls that two rankers have for one user. More is better here, so each takes the
+ * other's place in the pair. */
+void loss_pair_add_recalls(struct loss_pair *p, double own, double other);
+/* The mean loss or recall of the first model and of the second; 0 without rows. */
+double loss_pair_own(const struct loss_pair *p, bool is_recall);
+double loss_pair_other(const struct loss_pair *p, bool is_recall);
+/* The standard deviation of own - other. */
+double loss_pair_deviation(const struct loss_pair *p);
+
+/* Adds a row to e->labels, before, after and variance. */
+void task_evidence_add_level(struct task_evidence *e, const struct model_task *task,
+                             const struct scored_row *r);
+/* The evidence of a small sample. It has the levels only of a binary task. */
+void task_evidence_of(const struct model_task *task, const struct scored_row *rows,
+                      size_t n, struct task_evidence *out);
+
+/* ---- what they prove ---- */
+
+/* By how many standard deviations a difference must exceed 0. */
+enum certainty {
+    CERTAIN_FOR_PROOF = 2, /* where the model has to prove itself */
+    CERTAIN_DAILY = 3, /* five tasks that are tested daily fail by chance twice a year */
+    CERTAIN_ALWAYS = 4 /* for a test that is repeated all day */
+};
+
+/* Whether enough rows show that the first model's loss exceeds both the tolerance, which is a share
+ * of the other's, and the noise. */
+bool loss_pair_exceeds(const struct loss_pair *p, double tolerance, enum certainty c);
+
+/* The share by which the loss may exceed the served model's. All that a model knows of a rare label
+ * can be worth less than guard.tolerance of its loss, so this is at most ten times that share of what
+ * the served model gains over a constant: a fifth by default. */
+double task_tolerance(const struct task_evidence *e, double tolerance);
+
+/* Whether the new model's predictions differ from the labels beyond noise, and by this factor. */
+bool task_is_off_by(const struct task_evidence *e, double factor);
+/* The same for a factor of 1.5, which no sound model has on sound rows. */
+bool task_is_biased(const struct task_evidence *e);
+
+/* The least that is asked of any model: finite scores that are neither upside down nor clearly
+ * worse than a constant. */
+bool task_is_sound(const struct task_evidence *e, double tolerance);
+
+#endif

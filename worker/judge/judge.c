@@ -1,0 +1,254 @@
+#include "worker/judge/judge.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "common/kinds/loss.h"
+#include "common/math/target.h"
+
+enum { ODD_ONE_IN = 100, MAGNITUDE_OF_ONE = 100 };
+/* Labels that fall short of the predictions by less are within the usual change from day to day. */
+static const double LEAST_SHORTFALL = 1.1;
+
+enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
+
+/* The sums of each visit. */
+enum { NOT_ZERO };
+enum { ROWS, WEIGHT, WEIGHTED_TARGETS, TARGETS, LOGITS, LOSSES, NEGATIVE, NOT_FINITE };
+enum { PAIR_SUMS = 6 };
+enum {
+    LEARNT,
+    WORTH = LEARNT + PAIR_SUMS,
+    LEVEL_LABELS = WORTH + PAIR_SUMS,
+    LEVEL_BEFORE,
+    LEVEL_AFTER,
+    LEVEL_VARIANCE,
+    LOGIT_SQUARES,
+    TARGET_SQUARES,
+    PRODUCTS,
+    N_SUMS
+};
+static_assert((int)N_SUMS <= (int)JUDGE_SUMS, "a tally has room for each visit");
+
+static void add(struct judge_tally *t, size_t sum, double x)
+{
+    exact_sum_add(&t->sums[sum], x, 1);
+}
+
+static double total(const struct judge_tally *t, size_t sum)
+{
+    return exact_sum_value(&t->sums[sum]);
+}
+
+void judge_merge(struct judge_tally *to, const struct judge_tally *more)
+{
+    for (size_t i = 0; i < JUDGE_MAGNITUDES; i++)
+        to->magnitudes[i] += more->magnitudes[i];
+    for (size_t i = 0; i < JUDGE_SUMS; i++) exact_sum_merge(&to->sums[i], &more->sums[i]);
+}
+
+/* ---- odd rows ---- */
+
+/* The losses of magnitude i are below magnitude_limit(i). */
+static size_t magnitude_of(double loss)
+{
+    if (!(loss > 0)) return 0;
+    const int i = ilogb(loss) + MAGNITUDE_OF_ONE;
+    return i < 0 ? 0 : i < JUDGE_MAGNITUDES ? (size_t)i : JUDGE_MAGNITUDES - 1;
+}
+
+static double magnitude_limit(size_t i)
+{
+    return ldexp(2, (int)i - MAGNITUDE_OF_ONE);
+}
+
+/* Rare sales also dwarf the other rows' losses, but they are all that the task is about. So only the
+ * rows with a label other than 0 say how many are few. */
+static double find_odd_loss(const struct judge_tally *t)
+{
+    double n_above = 0, losses_below = 0;
+    for (size_t i = 0; i < JUDGE_MAGNITUDES; i++) n_above += (double)t->magnitudes[i];
+    const double few = total(t, NOT_ZERO) / ODD_ONE_IN;
+    for (size_t i = 0; i + 1 < JUDGE_MAGNITUDES; i++) {
+        n_above -= (double)t->magnitudes[i];
+        losses_below += (double)t->magnitudes[i] * magnitude_limit(i);
+        if (n_above <= few && magnitude_limit(i) > losses_below)
+            return magnitude_limit(i);
+    }
+    return INFINITY;
+}
+
+/* ---- the means ---- */
+
+static void add_to_means(const struct scored_row *r, double loss, struct judge_tally *t)
+{
+    add(t, ROWS, 1);
+    add(t, WEIGHT, (double)r->weight);
+    add(t, WEIGHTED_TARGETS, (double)r->weight * (double)r->target);
+    add(t, TARGETS, (double)r->target);
+    add(t, LOSSES, loss);
+    add(t, NEGATIVE, r->target < 0);
+    if (isfinite(r->after))
+        add(t, LOGITS, (double)r->after);
+    else
+        add(t, NOT_FINITE, 1);
+}
+
+/* A formula or a loss with a limited slope, such as huber, does not aim at the mean. */
+static bool predicts_mean(const struct model_task *task)
+{
+    return !task->formula && !loss_entries[task->loss]->largest_slope;
+}
+
+static void take_means(struct judging *j, const struct judge_tally *t)
+{
+    const double n = total(t, ROWS);
+    j->constant =
+        task_constant_logit(j->task, total(t, WEIGHTED_TARGETS) / total(t, WEIGHT), n);
+    j->most_harm = task_most_harm(j->task, total(t, LOSSES), n);
+    j->mean_logit = total(t, LOGITS) / n;
+    j->mean_target = total(t, TARGETS) / n;
+    j->evidence.finite = total(t, NOT_FINITE) == 0;
+    j->has_levels =
+        predicts_mean(j->task) && total(t, NEGATIVE) == 0 && j->evidence.finite;
+}
+
+/* ---- the losses ---- */
+
+static void add_pair(const struct judging *j, const struct scored_row *r, double other,
+                     size_t first, struct judge_tally *t)
+{
+    struct loss_pair p = {0};
+    loss_pair_add(&p, j->task, r, (double)r->after, other, j->most_harm);
+    const double sums[PAIR_SUMS] = {p.rows, p.weight, p.own, p.other, p.squares, p.noise};
+    for (size_t i = 0; i < PAIR_SUMS; i++) add(t, first + i, sums[i]);
+}
+
+static struct loss_pair pair_of(const struct judge_tally *t, size_t first)
+{
+    return (struct loss_pair){total(t, first),     total(t, first + 1),
+                              total(t, first + 2), total(t, first + 3),
+                              total(t, first + 4), total(t, first + 5)};
+}
+
+static void add_losses(const struct judging *j, const struct scored_row *r,
+                       struct judge_tally *t)
+{
+    if (j->has_served) add_pair(j, r, (double)r->before, LEARNT, t);
+    add_pair(j, r, j->constant, WORTH, t);
+    if (!j->evidence.finite) return;
+    const double z = (double)r->after - j->mean_logit;
+    const double y = (double)r->target - j->mean_target;
+    add(t, LOGIT_SQUARES, z * z);
+    add(t, TARGET_SQUARES, y * y);
+    add(t, PRODUCTS, z * y);
+    if (!j->has_levels) return;
+    struct task_evidence level = {0};
+    task_evidence_add_level(&level, j->task, r);
+    add(t, LEVEL_LABELS, level.labels);
+    add(t, LEVEL_BEFORE, level.before);
+    add(t, LEVEL_AFTER, level.after);
+    add(t, LEVEL_VARIANCE, level.variance);
+}
+
+static void take_losses(struct task_evidence *e, const struct judge_tally *t)
+{
+    const double spreads = total(t, LOGIT_SQUARES) * total(t, TARGET_SQUARES);
+    e->learnt = pair_of(t, LEARNT);
+    e->worth = pair_of(t, WORTH);
+    e->agreement = spreads > 0 ? total(t, PRODUCTS) * sqrt(e->worth.rows / spreads) : 0;
+    e->labels = total(t, LEVEL_LABELS);
+    e->before = total(t, LEVEL_BEFORE);
+    e->after = total(t, LEVEL_AFTER);
+    e->variance = total(t, LEVEL_VARIANCE);
+}
+
+/* ---- visits ---- */
+
+/* A new task has no served model, so its own scores tell which rows are odd. */
+static struct scored_row score_row(const struct judging *j, const struct judged_row *row)
+{
+    const enum loss_kind loss = j->task->loss;
+    const double unit = loss_has_duration(loss) ? (double)row->duration : 1;
+    const float served = j->has_served ? row->served : row->candidate;
+    return (struct scored_row){
+        .target = (float)target_of_label(loss, (double)row->label, unit),
+        .weight = row->weight,
+        .before = (float)task_logit(j->task, (double)served / unit),
+        .late = NAN,
+        .after = (float)task_logit(j->task, (double)row->candidate / unit)};
+}
+
+void judge_add(const struct judging *j, const struct judged_row *row,
+               struct judge_tally *to)
+{
+    if (isnan(row->label) || row->weight == 0) return;
+    if (j->has_served && !isfinite(row->served)) return;
+    if (j->limits && fit_is_extreme(j->limits, row->label, 0)) return;
+    const struct scored_row r = score_row(j, row);
+    double loss = task_loss(j->task, (double)r.before, &r);
+    if (!isfinite(loss) && j->has_served) return;
+    if (!isfinite(loss)) loss = 0; /* the row stays, and counts against the new task */
+    const double weighted = (double)r.weight * loss;
+    if (j->visit == FINDING_ODD_ROWS) {
+        to->magnitudes[magnitude_of(weighted)]++;
+        add(to, NOT_ZERO, r.target != 0);
+    } else if (weighted >= j->odd_loss) {
+        return;
+    } else if (j->visit == FINDING_MEANS) {
+        add_to_means(&r, loss, to);
+    } else {
+        add_losses(j, &r, to);
+    }
+}
+
+bool judge_end_visit(struct judging *j, const struct judge_tally *all)
+{
+    switch (j->visit++) {
+    case FINDING_ODD_ROWS:
+        j->odd_loss = find_odd_loss(all);
+        return true;
+    case FINDING_MEANS:
+        if (total(all, ROWS) == 0) return false;
+        take_means(j, all);
+        return true;
+    default:
+        take_losses(&j->evidence, all);
+        return false;
+    }
+}
+
+void judge_rows(struct judging *j, const struct judged_row *rows, size_t n)
+{
+    struct judge_tally all;
+    do {
+        all = (struct judge_tally){0};
+        for (size_t i = 0; i < n; i++) judge_add(j, &rows[i], &all);
+    } while (judge_end_visit(j, &all));
+}
+
+/* ---- verdicts ---- */
+
+const char *judge_measure(const struct model_task *task)
+{
+    if (task->formula) return "loss_expression";
+    return loss_is_binary(task->loss) ? "logloss" : loss_names[task->loss];
+}
+
+enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served,
+                                 double tolerance)
+{
+    if ((has_served ? e->learnt : e->worth).rows < EVIDENCE_LEAST_ROWS)
+        return JUDGE_TOO_FEW;
+    const bool is_worse =
+        has_served
+            ? loss_pair_exceeds(&e->learnt, task_tolerance(e, tolerance), CERTAIN_DAILY)
+            : !task_is_sound(e, tolerance);
+    return is_worse ? JUDGE_WORSE : JUDGE_OK;
+}
+
+bool judge_labels_seem_incomplete(const struct task_evidence *e)
+{
+    return e->after > e->labels && e->after >= e->before && e->agreement > 0 &&
+           task_is_off_by(e, LEAST_SHORTFALL);
+}

@@ -1,0 +1,74 @@
+/* Compares a new model with the served one in one task, for followed jobs, `mtps eval --against` and
+ * `mtps retrain`. The callers score the rows, and this turns the scores into evidence (evidence.h).
+ *
+ * Both models are measured by the new one's loss, on its labels. Their predictions have the unit of
+ * the label, so the served model may have been trained with another loss.
+ *
+ * Two kinds of rows are left out, because a few of them would decide the result: those whose label is
+ * a placeholder, as in training, and *odd* ones. Rows are odd if they are at most 1 in 100 of those
+ * with a label other than 0, and each has a larger weighted loss than all ordinary rows together.
+ *
+ * The rows are visited several times. The sums are exact, so threads and workers may divide the rows
+ * in any way:
+ *
+ *   struct judging j = {.task = task, .limits = limits, .has_served = true};
+ *   do {
+ *       struct judge_tally all = {0};
+ *       ... judge_add(&j, row, &all) for each row, or judge_merge() of such tallies ...
+ *   } while (judge_end_visit(&j, &all));
+ *   ... j.evidence ... */
+#ifndef MTPS_WORKER_JUDGE_JUDGE_H
+#define MTPS_WORKER_JUDGE_JUDGE_H
+
+#include "common/math/exact_sum.h"
+#include "data/feature/fit.h"
+#include "worker/judge/evidence.h"
+
+struct judged_row {
+    float label, weight, duration; /* as in row_labels.h; a label of NaN is absent */
+    float candidate, served;       /* predictions, as a server gives them */
+};
+
+enum { JUDGE_SUMS = 20, JUDGE_MAGNITUDES = 256 };
+
+/* Plain data, which may be sent. A zeroed struct has no rows. */
+struct judge_tally {
+    uint64_t magnitudes[JUDGE_MAGNITUDES];
+    struct exact_sum sums[JUDGE_SUMS];
+};
+
+struct judging {
+    const struct model_task *task;   /* of the new model */
+    const struct fit_limits *limits; /* of its labels, or NULL */
+    bool has_served;               /* otherwise the task is new, and gets only `worth` */
+    struct task_evidence evidence; /* the result */
+    /* What the earlier visits have found. */
+    size_t visit;
+    double odd_loss, constant, most_harm, mean_logit, mean_target;
+    bool has_levels;
+};
+
+/* Thread-safe. */
+void judge_add(const struct judging *j, const struct judged_row *row,
+               struct judge_tally *to);
+void judge_merge(struct judge_tally *to, const struct judge_tally *more);
+/* Takes the tally of all rows, and returns whether they must be visited again. */
+bool judge_end_visit(struct judging *j, const struct judge_tally *all);
+
+/* All visits at once, for rows that one thread has. */
+void judge_rows(struct judging *j, const struct judged_row *rows, size_t n);
+
+/* The name of the measure: "logloss", the loss's own name, or "loss_expression". */
+const char *judge_measure(const struct model_task *task);
+
+enum judge_verdict { JUDGE_TOO_FEW, JUDGE_OK, JUDGE_WORSE };
+
+/* For a test that is made once. A new task is held to a constant. `tolerance` is guard.tolerance. */
+enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served,
+                                 double tolerance);
+
+/* Whether the rows follow the new model's order, but have fewer or smaller labels than it predicts,
+ * and the served model predicts less. That is how labels look that are still arriving. */
+bool judge_labels_seem_incomplete(const struct task_evidence *e);
+
+#endif
