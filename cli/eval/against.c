@@ -26,7 +26,7 @@ struct comparison {
     struct test_slices slices;
     struct side candidate, served;
     struct settings *served_settings;
-    struct finding *findings; /* [n_tasks of the candidate] */
+    struct task_finding *findings; /* [n_tasks of the candidate] */
     struct arena arena;
 };
 
@@ -66,7 +66,7 @@ static void pair_users(const struct user_outcomes *own, const struct user_outcom
 }
 
 static enum status compare_lists(const struct comparison *c, size_t task,
-                                 struct finding *out, struct error *err)
+                                 struct task_finding *out, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
     const size_t top_k = s->metrics.top_k.v[0], served_task = find_served_task(c, task);
@@ -78,9 +78,9 @@ static enum status compare_lists(const struct comparison *c, size_t task,
     if (st == ST_OK)
         st = outcomes_of_users(&c->candidate.spec, c->team,
                                (struct lists_test){task, top_k, other.items}, &own, err);
-    *out = (struct finding){.has_served = true, .evidence.is_recall = true};
+    *out = (struct task_finding){.has_served = true, .evidence.is_recall = true};
     snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
-    struct finding old = *out;
+    struct task_finding old = *out;
     old.has_same_tables = true;
     pair_users(&own, &other, &out->evidence.learnt, &old.evidence.learnt);
     finding_keep_stricter(out, &old, s->guard.tolerance);
@@ -91,7 +91,7 @@ static enum status compare_lists(const struct comparison *c, size_t task,
 
 /* A bundle does not keep a task's formula, so that comes from the settings. */
 static enum status compare_scores(struct comparison *c, size_t task, size_t served_task,
-                                  struct finding *out, struct error *err)
+                                  struct task_finding *out, struct error *err)
 {
     const struct task_cfg *cfg = &c->candidate.spec.settings->tasks[task];
     struct model_task judged = {.loss = cfg->loss, .loss_parameter = loss_parameter(cfg)};
@@ -103,7 +103,7 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
                                      served_task};
     TRY(agree(c, assemble_loss(&c->arena, cfg, &judged.formula, err), err));
     TRY(paired_losses_sum(&pair, &c->slices, &j, err));
-    *out = (struct finding){.has_served = j.has_served, .evidence = j.evidence};
+    *out = (struct task_finding){.has_served = j.has_served, .evidence = j.evidence};
     snprintf(out->metric, sizeof out->metric, "%s", judge_measure(&judged));
     return ST_OK;
 }
@@ -256,7 +256,7 @@ static enum status compare_with_same_tables(struct comparison *c, struct error *
     }
     TRY(st);
     for (size_t k = 0; k < s->n_ranking_tasks; k++) {
-        struct finding again;
+        struct task_finding again;
         if (!c->findings[k].has_served) continue;
         TRY(compare_scores(c, k, find_served_task(c, k), &again, err));
         again.has_same_tables = true;
@@ -273,7 +273,7 @@ static enum status check_judged(const struct comparison *c, struct error *err)
     const struct settings *s = c->candidate.spec.settings;
     bool shares_task = false;
     for (size_t k = 0; k < s->n_tasks; k++) {
-        const struct finding *f = &c->findings[k];
+        const struct task_finding *f = &c->findings[k];
         shares_task |= f->has_served;
         if (f->has_served && !settings_names_fit(&s->guard.ignore, s->tasks[k].name) &&
             judge_verdict(&f->evidence, true, s->guard.tolerance) != JUDGE_TOO_FEW)

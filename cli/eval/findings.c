@@ -7,7 +7,7 @@
 #include "common/base/log.h"
 #include "data/feature/expr/expr.h"
 
-static enum judge_verdict verdict_of(const struct finding *f, double tolerance)
+static enum judge_verdict verdict_of(const struct task_finding *f, double tolerance)
 {
     return judge_verdict(&f->evidence, f->has_served, tolerance);
 }
@@ -17,7 +17,7 @@ static double harm_of(const struct loss_pair *p)
     return (p->own - p->other) / p->weight;
 }
 
-void finding_keep_stricter(struct finding *f, const struct finding *other,
+void finding_keep_stricter(struct task_finding *f, const struct task_finding *other,
                            double tolerance)
 {
     const enum judge_verdict own = verdict_of(f, tolerance),
@@ -58,7 +58,7 @@ static bool is_counted(const struct data_cfg *d, const struct text_cfg *label)
 
 /* ---- the result ---- */
 
-static json_t *entry_of(const struct finding *f, const char *verdict)
+static json_t *entry_of(const struct task_finding *f, const char *verdict)
 {
     const struct task_evidence *e = &f->evidence;
     const struct loss_pair *p = f->has_served ? &e->learnt : &e->worth;
@@ -91,7 +91,7 @@ static void warn_of_late_labels(const char *task, const struct task_evidence *e,
 }
 
 static bool add_task(json_t *result, const struct settings *s, const struct task_cfg *t,
-                     const struct finding *f, const char *what)
+                     const struct task_finding *f, const char *what)
 {
     static const char *const names[] = {
         [JUDGE_TOO_FEW] = "too few", [JUDGE_OK] = "ok", [JUDGE_WORSE] = "worse"};
@@ -115,13 +115,13 @@ static bool add_doubt(json_t *result, const struct settings *s, const struct tas
            put(result, "doubted_labels", t->name, json_real(e->labels / e->after));
 }
 
-json_t *findings_result(const struct settings *s, const struct finding *findings,
+json_t *findings_result(const struct settings *s, const struct task_finding *findings,
                         const char *what)
 {
     json_t *result = json_pack("{s:b, s:{}}", "worse", false, "tasks");
     bool is_whole = result != NULL;
     for (size_t k = 0; is_whole && k < s->n_tasks; k++) {
-        const struct finding *f = &findings[k];
+        const struct task_finding *f = &findings[k];
         if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, what);
         is_whole = is_whole && add_doubt(result, s, &s->tasks[k], &f->evidence);
     }

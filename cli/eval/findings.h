@@ -8,7 +8,7 @@
 #include "common/base/containers/buffer.h"
 #include "worker/judge/judge.h"
 
-struct finding {
+struct task_finding {
     char metric[48]; /* "": the task was not measured */
     bool has_served; /* otherwise it is new, and is held to a constant */
     /* It is of the second comparison, in which both models have the same side tables and items. */
@@ -17,12 +17,12 @@ struct finding {
 };
 
 /* Keeps the one of two findings that speaks more against the new model. */
-void finding_keep_stricter(struct finding *f, const struct finding *other,
+void finding_keep_stricter(struct task_finding *f, const struct task_finding *other,
                            double tolerance);
 
 /* The result for findings[s->n_tasks], or NULL without memory. It warns of labels that seem to be
  * incomplete; `what` names the rows. */
-json_t *findings_result(const struct settings *s, const struct finding *findings,
+json_t *findings_result(const struct settings *s, const struct task_finding *findings,
                         const char *what);
 
 bool findings_are_worse(const json_t *result);

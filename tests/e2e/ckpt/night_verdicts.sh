@@ -81,6 +81,39 @@ expect_error 1 'is worse' "  or if the table has lost its authors" night
 videos 250 >videos.csv
 expect_exit 0 "  and gives way to a sound one" night --set train.epochs=3
 
+# ---- the same for vectors, which a bundle keeps among its weights
+vectors() { awk -v n="$1" 'BEGIN { print "video,content"; for (v = 0; v < n; v++) print "v" v "," v % 10 / 10 " 1 " v % 10 % 2 }'; }
+begin 'data.joins=[{files: videos.csv, key: video}]' 'features=[{name: content, column: video, table: content}]' \
+    'tables.content={vectors: content, dim: 3}'
+vectors 200 >videos.csv && day 1 50 >log/1.csv && day 2 50 >test.csv
+expect_exit 0 "a model of vectors" night --set train.epochs=3
+vectors 250 >videos.csv && day 3 50 >test.csv
+day 2 50 | edit 'if (NR % 3 == 0) $4 = 0' >log/1.csv
+expect_error 1 'is worse' "  stays too" night --set train.epochs=3
+check "  because it was given the new ones" grep -q 'worse  (with the same side tables)' "$out"
+
+# ---- and for a catalogue; each user watches one author, and half of the test's videos are new
+views() { # SEED FIRST-VIDEO SPREAD: every fourth user watches SPREAD authors
+    awk -v d="$1" -v first="$2" -v spread="$3" 'BEGIN { srand(d); print "user,video"
+        for (n = 0; n < 3000; n++) { u = int(rand() * 300)
+            printf "u%d,v%d\n", u, first + 10 * int(rand() * 10) + (u + (u % 4 ? 0 : int(rand() * spread))) % 10 } }'
+}
+feed() { "$MTPS" retrain -q feed.yaml --test test.csv --runs feed --publish feed/versions; }
+cat >feed.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: views.csv, user: user, joins: [{files: videos.csv, key: video}]}
+features: [{names: [user, video, author]}]
+tasks: {next: {retrieve: {item: video, user_side: {of: [user]}, item_side: {of: [video, author]}, catalogue: table, negatives: 32}}}
+metrics: {top_k: [20]}
+train: {batch_size: 64, epochs: 3}
+YAML
+videos 100 >videos.csv && views 1 0 1 >views.csv && views 2 0 1 >test.csv
+expect_exit 0 "a feed" feed
+videos 150 >videos.csv && views 2 0 10 >views.csv && views 3 50 1 >test.csv
+expect_error 1 'is worse' "  stays if the next has lost the tastes of some users, but has new videos" feed
+check "  which only the old videos show" grep -q 'worse  (with the same side tables)' "$out"
+
 # ---- counters
 begin 'data.counters=[{name: rate, of: video, mean: click, half_life: 1 d, prior: 0.4}]' \
     'features=[{name: rate, kind: dense}]' publish.with_counters=true data.eval_counters=continued
@@ -103,7 +136,7 @@ expect_error 65 'no later than' "  but refuses a test that it has counted" "$MTP
 
 # ---- a run and its bundle have the same labels
 day 1 | edit 'if (!$4 && NR % 4) next' >sampled.csv
-day 1 | edit 'if (NR > 2000) exit; $1 += 5' | cut -d, -f1-3,6 | sed 1s/seconds/played/ >plays.csv
+day 1 | edit 'if (NR > 2000) next; $1 += 5' | cut -d, -f1-3,6 | sed 1s/seconds/played/ >plays.csv
 day 1 >whole.csv
 agree() { # METRIC FILE KEY=VALUE...
     rm -rf one

@@ -33,7 +33,7 @@ lists() { "$MTPS" recommend -q "$@" --by next; }
 is_new='contains(video_id, "new")'
 lists runs/feed -i users.csv --filter "$is_new" --top-k 1000 -o scores.csv
 check "  reports the recall of new videos, and that of the cosine" oracle recall runs/feed ranks
-awk -F, -v OFS=, 'NR == 1 { for (i = 1; i <= NF; i++) if ($i == "video_id") at = i } NR > 1 { $at = "new1" } 1' later_views.csv >one_hit.csv
+awk -F, -v OFS=, 'NR == 1 { for (i = 1; i <= NF; i++) if ($i == "video_id") at = i } !hit && $at ~ /^new/ { hit = $at } hit { $at = hit } 1' later_views.csv >one_hit.csv
 error_on() { "$MTPS" eval runs/feed "$1" --json 2>/dev/null | json 'new_items.error@20'; }
 check "  whose error is small with many videos, but not with the viewers of one" \
     awk -v many="$(error_on later_views.csv)" -v one="$(error_on one_hit.csv)" 'BEGIN { exit !(many > 0 && many < 0.1 && one > 0.5) }'
