@@ -226,9 +226,10 @@ static bool trusts_test_rows(const struct work *w)
 static enum status publish(struct work *w, struct error *err)
 {
     const struct retrain_options *o = w->p->options;
-    const bool counts =
-        o->counts_test && (w->settings->data.n_counters || w->session->catalogue);
-    if (counts && !o->force && trusts_test_rows(w)) {
+    const bool counts = o->counts_test &&
+                        (w->settings->data.n_counters || w->session->catalogue) &&
+                        (o->force || trusts_test_rows(w));
+    if (counts && !o->force) {
         publisher_discard(w->publisher);
         TRY(stage(w, true, err));
     }
