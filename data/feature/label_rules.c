@@ -35,15 +35,23 @@ static bool has_other_tasks(const struct settings *s, size_t task)
     return false;
 }
 
-/* The size of the loss's derivative at the best constant, for a target at this distance from it.
- * A formula is taken to grow like the loss of a median, by half of the error. */
-static double slope_at(const struct task_cfg *t, double mean, double distance)
+static double slope_of_entry(const void *task, double z, double target)
 {
-    double slope = 0.5;
-    if (!t->loss_expression.text)
-        loss_value(t->loss, loss_parameter(t), target_logit(t->loss, mean),
-                   mean + distance, &slope);
-    return fabs(slope);
+    const struct task_cfg *t = task;
+    double slope;
+    loss_value(t->loss, loss_parameter(t), z, target, &slope);
+    return slope;
+}
+
+/* A formula may weigh the two sides differently, as that of a quantile does. Behind a link function,
+ * a target below the mean may be outside the loss's domain. */
+static double slope_at(const struct task_cfg *t, label_slope_fn slope, const void *arg,
+                       double mean, double distance)
+{
+    const double z = target_logit(t->loss, mean);
+    const double above = fabs(slope(arg, z, mean + distance));
+    if (!loss_outputs_label(t->loss)) return above;
+    return (above + fabs(slope(arg, z, mean - distance))) / 2;
 }
 
 /* The root mean square of the derivative of the rarest binary task, which is the first to drown.
@@ -59,29 +67,46 @@ static double slope_of_rarest_task(const struct fit *f)
     return fmax(slope, LEAST);
 }
 
+/* A rating has no unit, and the binary tasks beside it are usually its thresholds. They gain from its
+ * full weight, so scaling it down would harm both. Its scale is short, and ends in whole or half stars. */
+static bool is_rating(const struct task_cfg *t, const struct label_facts *l)
+{
+    const bool has_stars =
+        2 * l->low == floor(2 * l->low) && 2 * l->high == floor(2 * l->high);
+    const bool has_tail = l->high - l->measured.mean > 3 * l->measured.spread;
+    return loss_outputs_label(t->loss) && label_rules_is_usual_size(l->measured) &&
+           has_stars && l->high - l->low <= 10 && !has_tail;
+}
+
 double label_rules_balanced_factor(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
     const struct label_facts *facts = &f->label_facts[task];
-    const struct label_scale targets = facts->measured;
-    const bool is_linked = !loss_outputs_label(t->loss);
-    if (!(facts->distance > 0) || (is_linked && t->loss_expression.text)) return 0;
-    const double usual =
-        slope_of_rarest_task(f) / slope_at(t, targets.mean, facts->distance);
-    /* A few huge labels must not fill the optimisers' sums of squares. */
-    const double factor = fmin(usual, 1 / slope_at(t, targets.mean, targets.spread));
+    const bool is_known = facts->slope > 0 && isfinite(facts->slope + facts->far_slope);
+    if (!is_known || is_rating(t, facts)) return 0;
+    /* The second limit keeps a few huge labels from filling the optimisers' sums of squares. */
+    const double factor =
+        fmin(slope_of_rarest_task(f) / facts->slope, 1 / facts->far_slope);
     /* An output in the label's unit magnifies the gradients by the spread, through its scale or
      * through the weights that it learns. */
-    const double gain = is_linked ? 1 : targets.spread;
+    const double gain = loss_outputs_label(t->loss) ? facts->measured.spread : 1;
     /* A loss is a mean over the labelled rows, so each of few such rows counts more. */
     return factor / gain * sqrt(fmin(facts->labelled, 1));
 }
 
-void label_rules_decide(struct fit *f, size_t task)
+void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula,
+                        const void *arg)
 {
     const struct settings *s = f->schema->settings;
     const struct task_cfg *t = &s->tasks[task];
-    const struct label_scale measured = f->label_facts[task].measured;
+    struct label_facts *facts = &f->label_facts[task];
+    const struct label_scale measured = facts->measured;
+    const label_slope_fn slope = t->loss_expression.text ? of_formula : slope_of_entry;
+    if (!t->loss_expression.text) arg = t;
+    if (slope && facts->distance > 0) {
+        facts->slope = slope_at(t, slope, arg, measured.mean, facts->distance);
+        facts->far_slope = slope_at(t, slope, arg, measured.mean, measured.spread);
+    }
     if (!t->standardize) return;
     if (loss_outputs_label(t->loss) && !label_rules_is_usual_size(measured))
         f->label_scales[task] = measured;
@@ -100,22 +125,29 @@ double label_rules_unit_factor(const struct fit *f, size_t task)
     return cap == FIT_NO_CAP ? even : fmin(cap, even);
 }
 
-/* The relative weight if `weight` multiplies the unscaled loss. A Tweedie loss is never unscaled
- * without `standardize: false`, so it only loses its cap. */
-static double unscaled_weight(const struct fit *f, size_t task)
+/* A Tweedie loss is always divided by its unit, so without its cap it counts as unscaled. */
+double label_rules_highest_raw_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
-    return t->weight / (loss_outputs_label(t->loss) ? label_rules_unit_factor(f, task)
-                                                    : fmin(f->weight_caps[task], 1));
+    return loss_outputs_label(t->loss) ? label_rules_unit_factor(f, task)
+                                       : fmin(f->weight_caps[task], 1);
 }
 
-/* Without a written `standardize`, a weight below 1 may have been chosen for the unscaled loss of
+/* The relative weight if `weight` multiplies the unscaled loss. */
+static double unscaled_weight(const struct fit *f, size_t task)
+{
+    return f->schema->settings->tasks[task].weight /
+           label_rules_highest_raw_weight(f, task);
+}
+
+/* A weight below 1 may have been chosen for the unscaled loss of
  * large labels. It then multiplies that loss, but never counts more than a weight of 1. The same
- * holds for weights above 1 and small labels. */
+ * holds for weights above 1 and small labels. Only `standardize: true` on mse or huber rules that
+ * out, because released files have it beside weights for the other losses' raw values. */
 double label_rules_relative_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
-    if (!t->standardize_is_auto) return t->weight;
+    if (!t->standardize_is_auto && loss_outputs_label(t->loss)) return t->weight;
     const double unscaled = unscaled_weight(f, task);
     return t->weight <= 1 ? fmax(t->weight, fmin(unscaled, 1))
                           : fmin(t->weight, fmax(unscaled, 1));

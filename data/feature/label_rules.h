@@ -22,7 +22,12 @@ struct label_facts {
     struct label_scale measured;
     double
         distance; /* about the targets' mean distance from their mean; 0 without a scale */
-    double labelled; /* the share of the rows that have a label */
+    double
+        labelled; /* the share of the rows that have a label, or less if their weights differ */
+    /* The sizes of the loss's derivative at the best constant, for targets that lie `distance` and
+     * one standard deviation away. They are 0 until label_rules_decide() has measured them. */
+    double slope, far_slope;
+    double low, high; /* of the labels */
     uint64_t n_placeholders;
     /* On how many labels the mean rests: (sum y)^2 / sum y^2. It is about 1 if one label dwarfs all others. */
     double n_effective;
@@ -36,17 +41,25 @@ bool label_rules_apply_to(const struct task_cfg *t);
 bool label_rules_is_usual_size(struct label_scale s);
 
 /* The factor of the raw loss with which the task learns, and leaves the other tasks alone. It is 0
- * if the facts do not tell. */
+ * for a rating, and if the facts do not tell. */
 double label_rules_balanced_factor(const struct fit *f, size_t task);
 
-/* Sets the scale of the task's output and its cap, from its facts and the bases of all tasks. */
-void label_rules_decide(struct fit *f, size_t task);
+/* The derivative of a task's loss by the output z, for this target. */
+typedef double (*label_slope_fn)(const void *arg, double z, double target);
+
+/* Sets the scale of the task's output and its cap, from its facts and the bases of all tasks. A task
+ * with a loss_expression gets its cap only from a second call, whose `of_formula` is not NULL. */
+void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula,
+                        const void *arg);
 
 /* It is 1 for a binary task, and with `standardize: false`. */
 double label_rules_unit_factor(const struct fit *f, size_t task);
 
 /* The task's weight in training, as a multiple of the one that `weight: 1` would give. */
 double label_rules_relative_weight(const struct fit *f, size_t task);
+
+/* The highest `weight` below 1 that still multiplies the unscaled loss. */
+double label_rules_highest_raw_weight(const struct fit *f, size_t task);
 
 /* Whether the task's `weight` multiplies neither its scaled loss nor its unscaled one. */
 bool label_rules_limit_weight(const struct fit *f, size_t task);

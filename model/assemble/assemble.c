@@ -183,8 +183,39 @@ enum status assemble_model(const struct assembly *a, struct model **out, struct 
     return st;
 }
 
-enum status assemble_keep_fixed_units(const struct graph *g, struct fit *fit, struct error *err)
+struct written_loss {
+    const struct loss_formula *formula;
+    enum loss_kind kind;
+};
+
+static double slope_of_formula(const void *arg, double z, double target)
 {
+    const struct written_loss *loss = arg;
+    const bool is_log = loss_entries[loss->kind]->link == LINK_EXPM1;
+    double slope;
+    loss_formula_value(loss->formula, loss->kind, z,
+                       is_log ? target_value(loss->kind, target, 0) : target, &slope);
+    return slope;
+}
+
+static enum status scale_formulas(const struct settings *s, struct fit *fit, struct error *err)
+{
+    struct arena *arena;
+    enum status st = ST_OK;
+    TRY(arena_create(&arena, err));
+    for (size_t k = 0; k < s->n_tasks && st == ST_OK; k++) {
+        struct written_loss loss = {.kind = s->tasks[k].loss};
+        st = assemble_loss(arena, &s->tasks[k], &loss.formula, err);
+        if (st == ST_OK && loss.formula) label_rules_decide(fit, k, slope_of_formula, &loss);
+    }
+    arena_destroy(arena);
+    return st;
+}
+
+enum status assemble_settle_units(const struct settings *s, const struct graph *g, struct fit *fit,
+                                  struct error *err)
+{
+    TRY(scale_formulas(s, fit, err));
     for (size_t k = 0; k < g->n_tasks; k++)
         if (graph_fixes_unit(g, k)) fit_set_label_scale(fit, k, (struct label_scale){0});
     return fit_relist(fit, err);

@@ -18,8 +18,9 @@ struct assembly {
 enum status assemble_model(const struct assembly *a, struct model **out,
                            struct error *err) MUST_USE;
 
-/* Takes the label's scale from the new statistics of each task for which graph_fixes_unit(). */
-enum status assemble_keep_fixed_units(const struct graph *g, struct fit *fit,
-                                      struct error *err) MUST_USE;
+/* Completes new statistics with what only the model knows: the derivative of each loss_expression,
+ * and the outputs that cannot be standardised, because the graph fixes their unit. */
+enum status assemble_settle_units(const struct settings *s, const struct graph *g,
+                                  struct fit *fit, struct error *err) MUST_USE;
 
 #endif

@@ -34,6 +34,18 @@ static void record_scale(const struct settings *s, const struct fit *fit, size_t
             s, d, "the model's blocks or its loaded weights fix the unit of the output");
 }
 
+static void warn_of_limit(const struct task_cfg *t, double highest_raw)
+{
+    const bool is_lower = t->weight < 1;
+    log_line(
+        LOG_WARN, "data",
+        "task %s: its weight of %g would make the unscaled loss count too %s, so it counts like a weight of 1; "
+        "for %s, write a weight %s %.2g%s",
+        t->name, t->weight, is_lower ? "much" : "little", is_lower ? "less" : "more",
+        is_lower ? "below" : "above", highest_raw,
+        loss_outputs_label(t->loss) ? ", or add `standardize: true`" : "");
+}
+
 static void record_weight(const struct settings *s, const struct fit *fit, size_t k)
 {
     const struct task_cfg *t = &s->tasks[k];
@@ -45,7 +57,7 @@ static void record_weight(const struct settings *s, const struct fit *fit, size_
     if (relative != t->weight)
         decisions_put(
             s, d,
-            "without `standardize: true`, the task's weight of %g is taken to make up "
+            "the task's weight of %g is taken to make up "
             "for the label's unit, and counts %.3g times as much as a weight of 1",
             t->weight, relative);
     else if (factor == 1)
@@ -57,11 +69,7 @@ static void record_weight(const struct settings *s, const struct fit *fit, size_
             "the task's weight of %g is multiplied by %.3g, which makes up for the label's unit",
             t->weight, factor);
     if (label_rules_limit_weight(fit, k))
-        log_line(
-            LOG_WARN, "data",
-            "task %s: its weight of %g may be meant for the unscaled loss, and would then count too %s, "
-            "so it counts like a weight of 1; write `standardize: true` to get %g times that",
-            t->name, t->weight, t->weight < 1 ? "much" : "little", t->weight);
+        warn_of_limit(t, label_rules_highest_raw_weight(fit, k));
     else if (factor != 1 && relative == t->weight)
         log_line(LOG_INFO, "data",
                  "task %s has the weight %.2g, which makes up for the unit of its label",

@@ -333,7 +333,7 @@ static enum status flat_valid_where(struct flattening *f)
 /* For any other task, `standardize: auto` and true are the same. */
 static bool is_weighted_regression(const struct task_cfg *t)
 {
-    return !loss_is_binary(t->loss) && !loss_is_retrieval(t->loss) && t->weight != 1;
+    return loss_outputs_label(t->loss) && t->weight != 1;
 }
 
 static enum status flat_option(struct flattening *f, const struct option_row *row,

@@ -344,8 +344,7 @@ static const struct option task_rows[] = {
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
      .shapes = SHAPES_TRAINING,
      .help =
-         "Weight of the task's loss. For an amount, `standardize` says whether it "
-         "multiplies the scaled or the raw loss."},
+         "Weight of the task's loss. For an amount, see `standardize`."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce",
@@ -381,8 +380,9 @@ static const struct option task_rows[] = {
      .help =
          "Scales the loss of an amount, so that it does not drown the other tasks, and lets "
          "mse and huber learn large or small labels in standard units. Predictions keep the "
-         "label's unit. With true, `weight` multiplies the scaled loss, and with false the raw "
-         "loss. auto is like true, but also accepts a weight that was chosen for the raw loss "
+         "label's unit. With false, `weight` multiplies the raw loss. With true, the weight of mse "
+         "or huber multiplies the scaled loss. Otherwise a weight below 1 is taken to be meant "
+         "for the raw loss, but never counts more than 1 "
          "(docs/reference/values.md#the-weight-of-a-regression)."},
     {"list_weight", OPTION_REAL, .def = "0", .min = 0, .max = 1000,
      AT(task_cfg, list_weight), .shapes = SHAPES_MODEL, .since = "0.6.0", .unhashed = "0",

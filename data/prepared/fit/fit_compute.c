@@ -258,16 +258,26 @@ static double effective_labels(const struct label_summary *l)
     return squares > 0 ? (double)l->n * (sum / exact_sum_value(&l->weight)) * (sum / squares) : 0;
 }
 
+/* Rows with unequal weights count as the number of equal ones whose mean is as noisy. */
+static double labelled_share(const struct fitting *g, size_t k, const struct label_summary *l)
+{
+    const double sum = exact_sum_value(&l->weight), squares = exact_sum_value(&l->weight_squares);
+    if (!(squares > 0)) return g->fit->presence[k];
+    return sum / squares * sum / (double)dataset_rows(g->d);
+}
+
 static void fit_unit(struct fitting *g, size_t k, const struct label_summary *l)
 {
     const struct task_cfg *t = &g->schema->settings->tasks[k];
     g->fit->label_facts[k] = (struct label_facts){
         .measured = scale_of(t, l),
         .distance = mean_distance(t, l),
-        .labelled = t->row_weight.text ? (double)l->n / (double)dataset_rows(g->d) : g->fit->presence[k],
+        .labelled = labelled_share(g, k, l),
+        .low = l->low,
+        .high = l->high,
         .n_placeholders = l->n_placeholders,
         .n_effective = effective_labels(l)};
-    label_rules_decide(g->fit, k);
+    label_rules_decide(g->fit, k, NULL, NULL);
 }
 
 static enum status take_labels(struct fitting *g, const struct summary *s, struct error *err)

@@ -10,7 +10,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 6, /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 7, /* raise this when the same rows give another summary */
     LEAST_LEVELS =
         1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
@@ -156,8 +156,10 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
         exact_sum_add(&t->weight, weight, 1);
         const double target = target_of_label(settings->tasks[k].loss, y, duration);
         exact_sum_add(&t->target, weight * target, 1);
-        if (label_rules_apply_to(&settings->tasks[k]))
-            exact_sum_add(&t->squares, weight * target * target, 1);
+        if (!label_rules_apply_to(&settings->tasks[k])) continue;
+        exact_sum_add(&t->squares, weight * target * target, 1);
+        if (settings->tasks[k].row_weight.text)
+            exact_sum_add(&t->weight_squares, (double)weight * weight, 1);
     }
 }
 
@@ -203,6 +205,7 @@ static void merge_labels(struct label_summary *t, const struct label_summary *mo
     t->n += more->n;
     t->n_placeholders += more->n_placeholders;
     exact_sum_merge(&t->squares, &more->squares);
+    exact_sum_merge(&t->weight_squares, &more->weight_squares);
     magnitudes_merge(&t->labels, &more->labels);
     magnitudes_merge(&t->weights, &more->weights);
     t->funnel.violations += more->funnel.violations;

@@ -31,6 +31,7 @@ STORED = {
     "5": ["chain -c chain.yaml --until 30"],
     "6": ["half -c half.yaml", "lists -c lists.yaml"],
     "7": ["short short.yaml", "grown grown.yaml", "lists lists.yaml", "auto auto.yaml --until 200"],
+    "8": ["rank rank.yaml --set train.epochs=3"],
 }
 
 CONFIG = """version: 2
@@ -153,6 +154,13 @@ def differences(what, then, now):
             yield f"{what}: {name} was {old}, and is {new}"
 
 
+def chose_smaller_batch(run):
+    """A file that counts no steps may get more of them."""
+    file = run / "decisions.json"
+    batch = json.loads(file.read_text())["decisions"].get("train.batch_size") if file.exists() else None
+    return bool(batch) and batch["value"] < 1024 and batch["reason"] != "the configuration sets it"
+
+
 def check_stored(archive):
     for line in STORED.get(archive) or Path("variants.txt").read_text().splitlines():
         name, *options = line.split()
@@ -161,6 +169,8 @@ def check_stored(archive):
         now = {"exit": execute(["train", *config, *options, "--run-dir", f"anew/{name}"], ".")}
         if now["exit"] == then["exit"]:
             now |= outcome_of(Path("anew", name))
+        if chose_smaller_batch(Path("anew", name)):
+            then = {key: value for key, value in then.items() if key not in ("steps", "checkpoints")}
         yield from differences(name, then, now)
 
 

@@ -197,7 +197,8 @@ features:
 tasks: {click: {label: click}}
 model: {type: mmoe, experts: {count: 2, layers: [8]}, bottom: {layers: [8]}, towers: {layers: [4]}}
 END
-expect_exit 0 "names of cells" "$MTPS" compare -c old.yaml --vary model.type=mmoe,share_bottom,lr --dry-run --json
+expect_exit 0 "names of cells" "$MTPS" compare -c old.yaml --vary model.type=mmoe,share_bottom,lr --dry-run --json \
+    --set train.batch_size=1024
 # A new key changes them unless its row in the option table says `.unhashed`.
 same "are those that the first release gave them" "mmoe-3d40d507fc share_bottom-3f1c82ff86 lr-c7405f6100" \
     "$(grep -o '"id":"[^"]*"' "$out" | cut -d'"' -f4 | paste -sd' ')"

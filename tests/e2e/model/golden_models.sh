@@ -6,8 +6,8 @@
 # output of e2e.golden_digests, and say so in CHANGELOG.md.
 # shellcheck shell=bash
 declare -A golden=(
-    [mmoe]=3fae03361483e2b905f13d1eb888ddaf
-    [ple]=160d76c22c683130c340c8ca5b8c3ebb
+    [mmoe]=56bcd24c87b15d7ffe30eb7491597226
+    [ple]=7578d38ca82601f9684f138fbc7a3012
     [cgc]=c2377b824865c7f08ec1ab30b40f6d70
     [deepfm]=83dfe6c3d071b774f856db38b9fd6d78
     [wide_deep]=f154d1f2412ff89cc3072a596eda121d
@@ -17,7 +17,7 @@ declare -A golden=(
     [bf16]=18ad4a9574ee69897b239c7dbe4592e2
 )
 # shellcheck disable=SC2034
-golden_scores=5d1b71e102dab97a68842c60ac408d87 # the SHA-256 of mmoe's scores, shortened
+golden_scores=7f23a35b8575bdb7ece5548a6ece6c4b # the SHA-256 of mmoe's scores, shortened
 # shellcheck disable=SC2034
 f32_models=(mmoe ple cgc deepfm wide_deep two_tower aitm esmm)
 

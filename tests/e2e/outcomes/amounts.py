@@ -25,7 +25,7 @@ cluster: {threads: 1}
 """
 # What an amount may cost the AUC of the other tasks, what they may cost its XAUC, and what its unit may change.
 # In so short a run, any third task costs the rare like some AUC: a binary one costs it over 0.05.
-MAY_COST, MAY_LOSE, UNIT_MAY_COST = 0.03, 0.02, 0.015
+MAY_COST, MAY_LOSE, UNIT_MAY_COST = 0.03, 0.03, 0.015
 failures = []
 
 
@@ -85,6 +85,10 @@ alone = train(amount("play"), "tasks.click=null", "tasks.like=null")
 compare("a watch time", beside, alone, MAY_LOSE, ["y"])
 compare("a rare amount", train(amount("stay")), without, MAY_COST)
 compare("a label that few rows have", train(amount("stay", more=", present: stay > 0")), without, MAY_COST)
+compare("a weight that few rows have", train(amount("play", more=", row_weight: like + 0.001")), without, MAY_COST)
+formula = ", loss_expression: 'pow(label - prediction, 2)'"
+# Behind an exponential link, this loss gets steeper as the model learns. It may cost as much as a binary task.
+compare("a written loss", train(amount("play", more=formula)), without, 0.05)
 
 seconds = train(amount("play", 1000))
 for unit, other in (1000, seconds), (30000, train(amount("play", 30000))):

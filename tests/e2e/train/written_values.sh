@@ -52,6 +52,13 @@ true 0.1 0.1*$even 400 nothing
 false 0.01 0.01 1 nothing
 false 1 1 1 drown
 CASES
+factor() { jq '.decisions["tasks.y.weight"].value' run/decisions.json; }
+train 'tasks.y.label=amount / 20 - 1'
+same "  leaves a rating of 3 or 5 stars as it is" 1 "$(factor)"
+for standardize in null true; do
+    train tasks.y.loss=log_mse tasks.y.weight=0.1 "tasks.y.standardize=$standardize"
+    near "  obeys a weight that was chosen for the raw log_mse" "$(factor)" 0.1
+done
 train tasks.y.standardize=true tasks.y.weight=0.00001
 same "  warns that the task starves" 1 "$(warnings 'task y: .*may learn little')"
 
