@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cli/compare/compare.h"
-#include "cli/compare/compare_older.h"
+#include "cli/compare/compare_planner.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
 #include "cli/job/decide.h"
@@ -32,19 +32,6 @@ enum {
 };
 
 const char *const compare_on_names[N_ON] = {"eval", "valid", "train"};
-
-/* The data of the cell at hand; the next cell often has the same. */
-struct planner {
-    struct compare *c;
-    struct vary *vary; /* [c->n_keys] */
-    struct settings *owner;
-    struct session *session;
-    char signature[SHA256_HEX];
-    size_t
-        target; /* parameters of the first cell; with --equal-params: that has widths */
-    bool told_of_levels;
-    struct error *err;
-};
 
 static enum status no_memory(struct error *err)
 {
@@ -122,7 +109,7 @@ static enum status fingerprint(const struct settings *s, unsigned shapes, char h
 
 /* ---- a cell's settings ---- */
 
-static enum status add_set(struct planner *p, struct compare_cell *cell, const char *text)
+enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text)
 {
     if (!text) return no_memory(p->err);
     cell->sets[cell->n_sets++] = text;
@@ -150,7 +137,7 @@ enum status compare_inherit(struct settings *s, struct error *err)
     return st;
 }
 
-static enum status load_cell(struct planner *p, const struct compare_cell *cell,
+enum status planner_load_cell(struct planner *p, const struct compare_cell *cell,
                              struct settings **out)
 {
     enum status st = settings_load_to_measure(cell->file, cell->sets, cell->n_sets, out, p->err);
@@ -199,7 +186,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
         if (!strcmp(c->keys[k], "config"))
             cell->file = values[k];
         else
-            TRY(add_set(p, cell, arena_printf(c->arena, "%s=%s", c->keys[k], values[k])));
+            TRY(planner_add_set(p, cell, arena_printf(c->arena, "%s=%s", c->keys[k], values[k])));
     }
     return ST_OK;
 }
@@ -210,7 +197,7 @@ static enum status warn_of_levels(struct planner *p, const struct compare_cell *
     static const char key[] = "model.experts.levels";
     struct settings *s;
     if (!is_varied(p->c, "model.type") || is_varied(p->c, key)) return ST_OK;
-    TRY(load_cell(p, cell, &s));
+    TRY(planner_load_cell(p, cell, &s));
     const struct option *experts = option_find(option_find(&option_root, "model")->group, "experts");
     bool has_one = s->model.expert_levels == 1 && preset_uses(&s->model, option_find(experts->group, "levels"));
     settings_destroy(s);
@@ -250,7 +237,7 @@ static enum status need_data(struct planner *p, const struct compare_cell *cell,
     TRY(hash_settings(p->c, s, is_of_table, data, signature, p->err));
     if (p->session && !strcmp(signature, p->signature)) return ST_OK;
     struct settings *own;
-    TRY(load_cell(p, cell, &own));
+    TRY(planner_load_cell(p, cell, &own));
     memcpy(p->signature, signature, sizeof signature);
     return open_data(p, own);
 }
@@ -299,7 +286,7 @@ static enum status add_widths(struct planner *p, struct compare_cell *cell,
         for (size_t l = 0; l < w->part[i].n && text; l++)
             text = arena_printf(p->c->arena, "%s%s%zu", text, l ? ", " : "",
                                 w->part[i].v[l]);
-        TRY(add_set(p, cell, text ? arena_printf(p->c->arena, "%s]", text) : NULL));
+        TRY(planner_add_set(p, cell, text ? arena_printf(p->c->arena, "%s]", text) : NULL));
     }
     return ST_OK;
 }
@@ -323,7 +310,7 @@ static enum status count_with(void *arg, const struct widths *w, size_t *params,
     struct compare_cell with;
     struct settings *s;
     TRY(cell_with(counter->p, counter->cell, w, &with));
-    TRY(load_cell(counter->p, &with, &s));
+    TRY(planner_load_cell(counter->p, &with, &s));
     enum status st = session_count_params(counter->p->session, s, params, err);
     settings_destroy(s);
     return st;
@@ -415,12 +402,12 @@ static enum status settle_lanes(struct planner *p, struct compare_cell *cell,
         bool same = stored && stored->train.lanes == s->train.lanes;
         settings_destroy(stored);
         if (same)
-            return add_set(p, cell, arena_printf(c->arena, "train.lanes=%zu", s->train.lanes));
+            return planner_add_set(p, cell, arena_printf(c->arena, "train.lanes=%zu", s->train.lanes));
     }
     return settings_set_lanes(s, fresh, p->err);
 }
 
-static enum status name_cell(struct planner *p, struct compare_cell *cell, struct settings *s)
+enum status planner_name_cell(struct planner *p, struct compare_cell *cell, struct settings *s)
 {
     bool is_auto = settings_lanes_auto(s);
     size_t fresh = s->train.lanes, named = NAMED_LANES;
@@ -448,9 +435,7 @@ static enum status name_cell(struct planner *p, struct compare_cell *cell, struc
     return cell->fingerprint ? ST_OK : no_memory(p->err);
 }
 
-/* Sets *other when the folder has a run of this seed that the cell would train differently,
- * or whose configuration cannot be read. */
-static enum status check_run(struct planner *p, const struct compare_cell *cell, uint64_t seed,
+enum status planner_check_run(struct planner *p, const struct compare_cell *cell, uint64_t seed,
                              bool *other)
 {
     struct arena *a = p->c->arena;
@@ -460,10 +445,10 @@ static enum status check_run(struct planner *p, const struct compare_cell *cell,
     if (!file_exists(path)) return ST_OK;
     struct compare_cell seeded;
     TRY(cell_with(p, cell, &(struct widths){0}, &seeded));
-    TRY(add_set(p, &seeded, arena_printf(a, "seed=%llu", (unsigned long long)seed)));
+    TRY(planner_add_set(p, &seeded, arena_printf(a, "seed=%llu", (unsigned long long)seed)));
     struct settings *wanted = NULL, *stored = NULL;
     char wanted_hex[SHA256_HEX], stored_hex[SHA256_HEX] = "";
-    enum status st = load_cell(p, &seeded, &wanted);
+    enum status st = planner_load_cell(p, &seeded, &wanted);
     if (st == ST_OK) st = fingerprint(wanted, SHAPES_RESULT, wanted_hex, p->err);
     if (st == ST_OK && settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) st = ST_NOMEM;
     if (st == ST_OK && stored) st = fingerprint(stored, SHAPES_RESULT, stored_hex, p->err);
@@ -483,27 +468,19 @@ static enum status choose_folder(struct planner *p, struct compare_cell *cell)
         bool taken = false;
         for (size_t i = 0; i < c->n_cells && !taken; i++) taken = !strcmp(c->cells[i].id, cell->id);
         for (size_t k = 0; k < c->n_seeds && !taken; k++)
-            TRY(check_run(p, cell, c->first_seed + k, &taken));
+            TRY(planner_check_run(p, cell, c->first_seed + k, &taken));
         if (!taken) return ST_OK;
         cell->id = arena_printf(c->arena, "%s-%zu", name, next);
         if (!cell->id) return no_memory(p->err);
     }
 }
 
-/* What `mtps train` decides for a cell's settings. */
-struct length {
-    struct run_shape shape;
-    uint64_t steps, epoch_steps;
-};
-
-static bool may_skip_rows(const struct settings *s)
+bool planner_may_skip_rows(const struct settings *s)
 {
     return s->hot_start.from && s->hot_start.mode == HOT_ALL;
 }
 
-/* For a cell that trains on other rows than the shared session has. With `whole`, data.holdout takes no
- * rows away. A checkpoint that does not fit is left for its runs to report, and *out then stays. */
-static enum status decide_length(struct planner *p, const struct compare_cell *cell, bool whole, struct length *out)
+enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole, struct length *out)
 {
     struct settings *s;
     struct run_start start = {.skips_test_files = true};
@@ -530,7 +507,7 @@ static enum status describe_training(struct planner *p, struct compare_cell *cel
     const struct train_cfg *t = &s->train;
     view.spec.settings = s;
     struct length length = {.steps = session_total_steps(&view), .epoch_steps = session_epoch_steps(&view)};
-    if (may_skip_rows(s)) TRY(decide_length(p, cell, false, &length));
+    if (planner_may_skip_rows(s)) TRY(planner_decide_length(p, cell, false, &length));
     cell->steps = length.steps;
     cell->epoch_steps = length.epoch_steps;
     cell->early_stop = t->early_stop;
@@ -560,111 +537,19 @@ static enum status set_progress(struct planner *p, struct compare_cell *cell,
 {
     if (s->log.every.steps || s->log.every.epochs > 0) return ST_OK;
     uint64_t every = cell->steps / CURVE_POINTS;
-    return add_set(p, cell,
+    return planner_add_set(p, cell,
                    arena_printf(p->c->arena, "log.every=%llu steps",
                                 (unsigned long long)(every ? every : 1)));
-}
-
-/* The cell names its batch, so a period that has counted base batches must now count steps. */
-static enum status settle_period(struct planner *p, struct compare_cell *cell, const char *key,
-                                 struct every_cfg every, struct run_shape shape)
-{
-    const struct train_cfg batch = {.batch_size = shape.batch, .base_batch_size = shape.base};
-    char epochs[48] = "", seconds[48] = "";
-    if (!every.steps) return ST_OK;
-    if (every.epochs > 0) snprintf(epochs, sizeof epochs, ", %.15g epochs", every.epochs);
-    if (every.seconds > 0) snprintf(seconds, sizeof seconds, ", %.15g s", every.seconds);
-    return add_set(p, cell, arena_printf(p->c->arena, "%s=[%llu steps%s%s]", key,
-                                         (unsigned long long)shape_steps(&batch, every.steps), epochs, seconds));
-}
-
-static enum status settle_beta2(struct planner *p, struct compare_cell *cell, struct run_shape shape)
-{
-    return shape.rescales_beta2 ? add_set(p, cell, "train.rescale_beta2=true") : ST_OK;
-}
-
-static enum status settle_shape(struct planner *p, struct compare_cell *cell, const struct settings *s,
-                                struct run_shape shape, bool names_network)
-{
-    struct arena *a = p->c->arena;
-    TRY(add_set(p, cell, arena_printf(a, "train.batch_size=%zu", shape.batch)));
-    if (shape.batch == shape.base) return ST_OK;
-    if (!shape_batch_is_named(s)) {
-        TRY(settle_period(p, cell, "checkpoint.every", s->checkpoint.every, shape));
-        TRY(settle_period(p, cell, "log.every", s->log.every, shape));
-    }
-    TRY(add_set(p, cell, arena_printf(a, "train.base_batch_size=%zu", shape.base)));
-    TRY(add_set(p, cell, arena_printf(a, "train.lanes=%zu", shape.lanes)));
-    TRY(add_set(p, cell, arena_printf(a, "train.staleness=%llu", (unsigned long long)shape.staleness)));
-    if (names_network)
-        TRY(add_set(p, cell, arena_printf(a, "train.network_staleness=%llu", (unsigned long long)shape.network_staleness)));
-    TRY(settle_beta2(p, cell, shape));
-    return add_set(p, cell, shape.wire == WIRE_FORMAT_BF16 ? "cluster.wire=bf16" : "cluster.wire=f32");
-}
-
-/* A batch that auto raises or lowers becomes part of the cell, so that its name and its steps show it. */
-static enum status settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s)
-{
-    struct length length;
-    if (!shape_batch_is_auto(s)) return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
-    TRY(session_shape(p->session, s, 1, &length.shape, p->err));
-    length.shape = session_shape_lowered(p->session, s, 1, length.shape);
-    if (s->split_by || may_skip_rows(s)) TRY(decide_length(p, cell, true, &length));
-    return length.shape.batch == s->train.batch_size ? ST_OK : settle_shape(p, cell, s, length.shape, true);
-}
-
-/* Names the cell with today's batch, or with that of `older` if it is not NULL. */
-static enum status name_with_batch(struct planner *p, struct compare_cell *cell, const struct settings *s,
-                                   const struct older_cell *older, struct settings **final)
-{
-    settings_destroy(*final);
-    *final = NULL;
-    if (!older)
-        TRY(settle_batch(p, cell, s));
-    else if (older->shape.batch == s->train.batch_size)
-        TRY(add_set(p, cell, arena_printf(p->c->arena, "train.batch_size=%zu", older->shape.batch)));
-    else
-        TRY(settle_shape(p, cell, s, older->shape, older->names_network));
-    TRY(load_cell(p, cell, final));
-    return name_cell(p, cell, *final);
-}
-
-/* Like a run that resumes, a cell keeps the automatic batch that an earlier release gave its runs. */
-static enum status name_and_settle(struct planner *p, struct compare_cell *cell, const struct settings *s,
-                                   struct settings **final)
-{
-    const size_t n_sets = cell->n_sets;
-    struct older_cell *older;
-    size_t n = 0;
-    TRY(name_with_batch(p, cell, s, NULL, final));
-    const size_t today = (*final)->train.batch_size;
-    if (shape_batch_is_auto(s)) TRY(compare_older_cells(p->c, cell->id, &older, &n, p->err));
-    for (size_t i = 0; i < n; i++) {
-        if (older[i].shape.base != s->train.base_batch_size || !shape_may_be_automatic(older[i].shape)) continue;
-        cell->n_sets = n_sets;
-        TRY(name_with_batch(p, cell, s, &older[i], final));
-        bool differs = strcmp(cell->id, older[i].id) != 0;
-        for (size_t k = 0; k < p->c->n_seeds && !differs; k++) TRY(check_run(p, cell, p->c->first_seed + k, &differs));
-        if (differs) continue;
-        log_line(LOG_WARN, "compare",
-                 "%s keeps the batch of %zu rows that its runs have, although a new variant may get %zu; "
-                 "to train all with one rule, name another folder with -o",
-                 cell->label, older[i].shape.batch, today);
-        return ST_OK;
-    }
-    if (!n) return ST_OK;
-    cell->n_sets = n_sets;
-    return name_with_batch(p, cell, s, NULL, final);
 }
 
 static enum status describe_cell(struct planner *p, struct compare_cell *cell)
 {
     struct settings *s = NULL, *final = NULL;
-    TRY(load_cell(p, cell, &s));
+    TRY(planner_load_cell(p, cell, &s));
     enum status st = check_rows(p, s);
     if (st == ST_OK) st = need_data(p, cell, s);
     if (st == ST_OK) st = count_params(p, cell, s);
-    if (st == ST_OK) st = name_and_settle(p, cell, s, &final);
+    if (st == ST_OK) st = planner_name_and_settle(p, cell, s, &final);
     if (st == ST_OK) st = describe_training(p, cell, final);
     if (st == ST_OK) st = name_scores(p, cell, final);
     if (st == ST_OK) st = set_progress(p, cell, final);
