@@ -21,6 +21,15 @@ static enum status names_own_files(const struct data_cfg *data, struct ckpt *ckp
     return ST_OK;
 }
 
+static bool are_gone(const struct source_cfg *source)
+{
+    const char **files;
+    size_t n;
+    enum status st = raw_expand(source, &files, &n, NULL);
+    if (st == ST_OK) mem_free((void *)files);
+    return st == ST_NOINPUT;
+}
+
 enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error *err)
 {
     struct data_cfg *data = &s->data;
@@ -40,5 +49,5 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
-    return carried_stand_in(c, own.newer, own.n_lost > 0, err);
+    return carried_stand_in(c, own.newer, own.n_lost && are_gone(&data->train), err);
 }
