@@ -343,8 +343,7 @@ static const struct option task_rows[] = {
          "Condition under which the label is valid. Other rows are skipped for this task."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
      .shapes = SHAPES_TRAINING,
-     .help =
-         "Weight of the task's loss. For an amount, see `standardize`."},
+     .help = "Weight of the task's loss. For an amount, see `standardize`."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce",

@@ -38,7 +38,7 @@ def score(bundle):
         libm.fegetenv(environment)
     assert not environment[WORD] & FLAGS, "scoring has met a subnormal number"
     for got in (scored, ranked):
-        assert len(got) == len(wanted) and all(abs(a - b) <= 1e-6 for a, b in zip(got, wanted))
+        assert all(abs(a - b) <= 1e-6 for a, b in zip(got, wanted, strict=True))
 
 
 if __name__ == "__main__":
