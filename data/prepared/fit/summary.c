@@ -158,7 +158,7 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
         exact_sum_add(&t->target, weight * target, 1);
         if (!label_rules_apply_to(&settings->tasks[k])) continue;
         exact_sum_add(&t->squares, weight * target * target, 1);
-        if (settings->tasks[k].row_weight.text)
+        if (settings->tasks[k].row_weight.text || negatives->decisive.n)
             exact_sum_add(&t->weight_squares, (double)weight * weight, 1);
     }
 }

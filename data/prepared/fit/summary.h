@@ -39,7 +39,7 @@ struct number_summary {
 struct label_summary {
     struct exact_sum weight, target; /* of row weights, and of weighted targets */
     struct exact_sum squares;        /* of targets, weighted */
-    struct exact_sum weight_squares; /* only of an amount with a row_weight */
+    struct exact_sum weight_squares; /* only of an amount with weighted rows */
     double low, high;                /* INFINITY and -INFINITY without a label */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
