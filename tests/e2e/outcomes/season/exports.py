@@ -1,0 +1,129 @@
+"""Writes a world's log as an untidy pipeline would: `log`, `test.csv`, `videos.csv` and perhaps `likes`."""
+
+import numpy as np
+import pandas as pd
+from world import DAY
+
+FIRST_DAYS, WINDOW = 3, 4
+LIKE_DELAYS = (0.6, 0.25, 0.15)  # the shares that arrive after 0, 1 and 2 days
+LIKE_WAIT = 600
+
+
+def day_of(night):
+    """The day that has just ended, and is this night's test. Days count from 0, and nights from 1."""
+    return FIRST_DAYS + night - 1
+
+
+def write(path, rows):
+    """Leaves an unchanged file alone."""
+    path.parent.mkdir(exist_ok=True)
+    text = rows.to_csv(index=False)
+    if not path.exists() or path.read_text() != text:
+        path.write_text(text)
+
+
+class Exports:
+    def __init__(self, world, story, folder):
+        self.story, self.folder, self.videos = story, folder, world.videos
+        self.mishap_day, self.change_day = day_of(story.mishap_night), day_of(story.change_night)
+        self.rows = self.as_recorded(world.rows, np.random.default_rng([story.seed, 2]))
+        self.history = self.present = self.test = None  # the rows of all nights, and of tonight's files
+        self.written = {}
+
+    def as_recorded(self, rows, rng):
+        def few(n):
+            return rng.random(len(rows)) < n * (rows["day"].max() + 1) / len(rows)
+
+        rows = rows.assign(arrives=rows["day"], has_wrong_clock=False, like_delay=0)
+        if "late-rows" in self.story:
+            rows["arrives"] += few(15) * rng.integers(1, 3, len(rows))
+        if "wrong-clocks" in self.story:
+            shift = few(3) * rng.choice([-9, -3, 3, 9], len(rows)) * 3600
+            shift += few(0.5) * rng.choice([-30, 10], len(rows)) * 365 * DAY
+            rows = rows.assign(time=rows["time"] + shift, has_wrong_clock=shift != 0)
+        rows["is_placeholder"] = few(2) & ("placeholders" in self.story)
+        delay = rng.choice(len(LIKE_DELAYS), len(rows), p=LIKE_DELAYS)
+        if "late-labels" in self.story:
+            rows["like_delay"] = delay
+        if "late-positives" in self.story:
+            is_late = (rows["like"] == 1) & (delay == 2)
+            own = rows[is_late].assign(arrives=lambda r: r["arrives"] + 1, watch=np.nan, share=np.nan, click=np.nan,
+                                       is_placeholder=False)
+            if "funnel" in self.story:
+                own["click"] = 1
+            rows = pd.concat([rows.assign(like=rows["like"] * ~is_late), own], ignore_index=True)
+        return rows
+
+    def unit(self, today):
+        return 1000 if "other-unit" in self.story and today >= self.mishap_day else 1
+
+    def is_broken(self, today):
+        """The broken day is first a test, then a training file, and then repaired."""
+        is_kind = any(kind in self.story for kind in ("lost-clicks", "inverted-clicks", "error-page"))
+        return is_kind and self.mishap_day <= today <= self.mishap_day + 1
+
+    def as_logged(self, today):
+        rows = self.rows[self.rows["arrives"] <= today].copy()
+        rows["like"] *= rows["day"] + rows["like_delay"] <= today
+        rows[["watch", "duration"]] *= self.unit(today)
+        rows.loc[rows["is_placeholder"], "watch"] = 2147483647
+        is_hit = (rows["arrives"] == self.mishap_day) & self.is_broken(today)
+        if "lost-clicks" in self.story:
+            rows.loc[is_hit, "click"] = 0
+        if "inverted-clicks" in self.story:
+            rows.loc[is_hit, "click"] = 1 - rows["click"]
+        for column in self.young_columns():
+            rows.loc[rows["arrives"] < self.change_day - 2, column] = np.nan
+        return rows
+
+    def young_columns(self):
+        """A new column is logged two days before the model uses it."""
+        return ["share"] * ("new-task" in self.story) + ["network"] * ("new-column" in self.story)
+
+    def columns(self, newest_day):
+        names = ["time", "user_id", "video_id", "duration", "click", "watch"]
+        names += ["like"] * ("event-log" not in self.story) + ["share"] * ("new-task-with-history" in self.story)
+        return names + self.young_columns() * (newest_day >= self.change_day - 2)
+
+    def lacks_columns(self):
+        return "export" not in self.story.of("arrival") and self.present["arrives"].min() < self.change_day - 2
+
+    def write_days(self, files):
+        """Writes the files whose rows have changed, and deletes those that are not named."""
+        for path in self.written.keys() - files.keys():
+            path.unlink()
+        for path, rows in files.items():
+            if not rows.equals(self.written.get(path)):
+                write(path, rows)
+        self.written = files
+
+    def like_files(self, rows):
+        """A line without ids tells how far the event log has come."""
+        files = {}
+        for day, part in rows.groupby("arrives"):
+            likes = part.loc[part["like"] == 1, ["time", "user_id", "video_id"]]
+            likes = likes.assign(time=likes["time"] + likes.index % LIKE_WAIT)
+            own_day = part.loc[~part["has_wrong_clock"] & (part["day"] == day), "time"]
+            beats = pd.DataFrame({"time": [own_day.min() - 1, own_day.max() + LIKE_WAIT + 1]})
+            files[self.folder / f"likes/{day:03}.csv"] = pd.concat([beats[:1], likes, beats[1:]], ignore_index=True)
+        return files
+
+    def export(self, today, first_unlearnt):
+        """With only the new file, the team keeps a day's file until a published model has it."""
+        arrival, rows = self.story.of("arrival"), self.as_logged(today)
+        is_test = (rows["arrives"] == today) & ("followed" not in self.story)
+        self.history, self.test = rows[~is_test], rows[is_test]
+        first = {"folder": 0, "event-log": 0, "new-file": first_unlearnt}.get(arrival, today - WINDOW)
+        self.present = self.history[self.history["day" if "export" in arrival else "arrives"] >= first]
+        if "export" in arrival:
+            files = {self.folder / "log/export.csv": self.present.sort_values("time", kind="stable")[self.columns(today)]}
+        else:
+            files = {self.folder / f"log/{day:03}.csv": part[self.columns(day)]
+                     for day, part in self.present.groupby("arrives")}
+        newest = self.folder / "test.csv" if today == self.mishap_day else max(files)
+        files[self.folder / "test.csv"] = self.test[self.columns(today)]
+        files[self.folder / "videos.csv"] = self.videos.loc[self.videos["born"] <= today, ["video_id", "topic"]]
+        self.write_days(files | (self.like_files(rows) if arrival == "event-log" else {}))
+        if "error-page" in self.story and self.is_broken(today):
+            newest.write_text("<html>\n<h1>503 Service Unavailable</h1>\n</html>\n")
+            self.written[newest] = None

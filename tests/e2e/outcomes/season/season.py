@@ -1,0 +1,140 @@
+"""Operates mtps through seeded seasons of nights on untidy logs, and checks what is served.
+
+    MTPS=path/to/mtps season.py SEED|FIRST-LAST... [--with KIND...] [--without KIND...]
+
+Each seed draws a world and a story of these kinds:
+
+{kinds}
+
+The same model also runs on a tidy log, whose AUC the untidy one must reach. The exit code is 1 if a question gets a
+wrong answer. With --keep, FOLDER/SEED/untidy/commands.txt has each command and its messages.
+"""
+
+import argparse
+import json
+import os
+import shutil
+import sys
+import tempfile
+from collections import Counter
+from dataclasses import replace
+from pathlib import Path
+
+import pandas as pd
+import story as stories
+import world as worlds
+from exports import day_of
+from questions import INPUTS, TASKS, live, tomorrow, true_auc
+from team import Team
+
+NIGHTS, DAY_ROWS = 7, 5000
+MAY_COST = 0.02  # of one season's AUC, which also differs by chance
+
+
+def parser_of_options(description):
+    kinds = "\n".join(f"    {group}: {' '.join(names)}" for group, names in stories.KINDS.items())
+    parser = argparse.ArgumentParser(description=description.format(kinds=kinds),
+                                     formatter_class=argparse.RawTextHelpFormatter)
+    names = {"nargs": "+", "default": [], "metavar": "KIND", "choices": sum(stories.KINDS.values(), ())}
+    parser.add_argument("seeds", nargs="*")
+    parser.add_argument("--with", dest="wanted", **names, help="every season has these kinds")
+    parser.add_argument("--without", dest="unwanted", **names, help="no season has these")
+    parser.add_argument("--only", action="store_true", help="draw no everyday fault, mishap, change or option")
+    parser.add_argument("--no-tidy", action="store_true", help="leave out the tidy chain, which takes half of the time")
+    parser.add_argument("--anew", action="store_true", help="compare the tidy chain with training anew")
+    parser.add_argument("--old", nargs="+", default=[], type=os.path.abspath, metavar="MTPS",
+                        help="earlier releases, which begin the seasons with an upgrade")
+    parser.add_argument("--against-old", action="store_true", help="also run each whole season with those releases")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="for every training")
+    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep all files in this folder")
+    parser.add_argument("--results", type=Path, metavar="FILE", help="add the seasons to this file, and report all of it")
+    return parser
+
+
+def program_under_test():
+    return os.path.abspath(shutil.which(os.environ.get("MTPS", "mtps")) or sys.exit("no program: set MTPS"))
+
+
+def gains(auc, reference):
+    return {task: auc[task] - reference[task] for task in auc if task in reference}
+
+
+def trained_anew(team):
+    team.prepare(NIGHTS)
+    team.train(NIGHTS)
+    rows = tomorrow(team, NIGHTS)
+    scores = team.table("predict", "served", rows[INPUTS])
+    return {task: true_auc(rows, scores, task) for task in TASKS if task in scores}
+
+
+def one_season(world, story, folder, args):
+    def team(name, its_story, program=None):
+        old = args.old[story.seed % len(args.old)] if args.old and not program else None
+        made = Team(world, its_story, folder / name, program or program_under_test(), old)
+        made.sets = args.set
+        return made
+
+    answers, against = live(team("untidy", story), NIGHTS), {}
+    is_whole = len(answers.auc) == NIGHTS
+    if is_whole and not args.no_tidy:
+        tidy = answers if story.tidy() == story else live(team("tidy", story.tidy()), NIGHTS, is_asked=False)
+        answers.ask("the tidy chain runs", NIGHTS, len(tidy.auc) == NIGHTS, tidy.faults)
+        against["tidy"] = gains(answers.final_auc(), tidy.final_auc())
+        answers.ask("the AUC is near the tidy chain's", NIGHTS, min(against["tidy"].values(), default=0) > -MAY_COST,
+                    {task: round(gain, 4) for task, gain in against["tidy"].items()})
+        if args.anew and "hot" in story and "draft" not in story:
+            anew = replace(story.tidy(), kinds=story.tidy().kinds - {"hot"} | {"anew"})
+            against["tidy over anew"] = gains(tidy.auc[-1], trained_anew(team("anew", anew)))
+    for k, old in enumerate(args.old if args.against_old and is_whole else []):
+        earlier = live(team(f"old-{k}", story, old), NIGHTS, is_asked=False)
+        if len(earlier.auc) == NIGHTS:
+            against[f"old release {k + 1}"] = gains(answers.final_auc(), earlier.final_auc())
+    return {"seed": story.seed, "kinds": str(story).split(), "codes": answers.codes, "asked": answers.asked,
+            "faults": answers.faults, "against": against}
+
+
+def report(seasons):
+    asked, wrong = Counter(), Counter(fault[0] for season in seasons for fault in season["faults"])
+    for season in seasons:
+        asked.update(season["asked"])
+    print(f"\n{len(seasons)} seasons")
+    for question, n in sorted(asked.items()):
+        print(f"  {question}: {n - wrong[question]} of {n}")
+    table = pd.DataFrame([{"reference": reference, "kind": kind, **auc} for season in seasons
+                          for reference, auc in season["against"].items() for kind in ["all", *season["kinds"]]])
+    order = ["all", *sum(stories.KINDS.values(), ())]
+    for reference, part in table.groupby("reference") if len(seasons) >= 5 and len(table) else ():
+        tasks = [task for task in TASKS if task in part]
+        print(f"\nAUC against '{reference}', with its standard error\n{'':24}seasons", *(f"{t:>16}" for t in tasks))
+        for kind in order:
+            if (own := part[part["kind"] == kind]).shape[0] > 1:
+                cells = (f"{own[t].mean():+.4f} ± {own[t].sem():.4f}" if own[t].count() > 1 else "" for t in tasks)
+                print(f"{kind:24}{len(own):7}", *(f"{cell:>16}" for cell in cells))
+    return not wrong
+
+
+def run(args, world_of_seed):
+    os.environ.update(OMP_NUM_THREADS="1", OPENBLAS_NUM_THREADS="1")
+    unwanted = {*args.unwanted, *([] if args.old else ["upgrade"])}
+    if args.only:
+        unwanted |= {kind for group in ("everyday", "mishap", "change", "option") for kind in stories.KINDS[group]}
+    seasons = []
+    for seed in (s for text in args.seeds for s in range(int(text.split("-")[0]), int(text.split("-")[-1]) + 1)):
+        story = stories.draw(seed, args.wanted, unwanted)
+        with tempfile.TemporaryDirectory() as scratch:
+            folder = Path(args.keep or scratch).resolve() / str(seed)
+            shutil.rmtree(folder, ignore_errors=True)
+            seasons.append(one_season(world_of_seed(seed), story, folder, args))
+        print(f"season {seed}: {story}; exit codes", *("-" if c is None else c for c in seasons[-1]["codes"]), flush=True)
+        for question, night, details in seasons[-1]["faults"]:
+            print(f"  WRONG in night {night}: {question}: {details}", flush=True)
+        if args.results:
+            with open(args.results, "a") as results:
+                print(json.dumps(seasons[-1]), file=results)
+    if args.results:
+        seasons = [json.loads(line) for line in args.results.read_text().splitlines()]
+    return 0 if report(seasons) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(run(parser_of_options(__doc__).parse_args(), lambda seed: worlds.generate(seed, day_of(NIGHTS) + 2, DAY_ROWS)))
