@@ -24,10 +24,11 @@ def sigmoid(logit):
 
 
 def generate(seed, n_days, day_rows):
-    """The users of a day stay for about 20 days, and its videos for about a week."""
+    """Videos live for about a week. Most users have few rows, so a model overfits if it repeats them."""
     rng = np.random.default_rng([seed, 1])
     born = np.arange(-10, n_days).repeat(max(2, day_rows // 250))
-    joins = np.arange(-40, n_days).repeat(max(3, day_rows // 150))
+    joins = np.arange(-40, n_days).repeat(max(3, day_rows // 10))
+    activity = rng.lognormal(0, 1.2, joins.size)
     topic, duration = rng.integers(N_TOPICS, size=born.size), rng.integers(8, 90, born.size)
     style = rng.normal(size=(N_TOPICS, RANK))
     appeal = rng.normal(0, 0.7, (3, born.size)) + rng.normal(0, 0.4, (3, N_TOPICS))[:, topic]
@@ -36,7 +37,7 @@ def generate(seed, n_days, day_rows):
     for day in range(n_days):
         n = day_rows * 5 // 4  # repeated pairs are dropped below
         taste = 0.99 * taste + (1 - 0.99**2) ** 0.5 * rng.normal(size=taste.shape)
-        active = (joins <= day) * (day - joins < 60) * 0.96 ** np.abs(day - joins)
+        active = activity * (joins <= day) * (day - joins < 60) * 0.96 ** np.abs(day - joins)
         demand = (born <= day) * (day - born < 20) * 0.87 ** np.abs(day - born)
         user = rng.choice(joins.size, n, p=active / active.sum())
         video = rng.choice(born.size, n, p=demand / demand.sum())
