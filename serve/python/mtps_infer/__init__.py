@@ -35,7 +35,7 @@ If the bundle has f32 embedding rows, scores equal those of `mtps predict` bit f
 
 This is a thin layer over libmtps_infer (mtps.h), loaded by ctypes: from the path in
 MTPS_INFER_LIBRARY, else the copy that came in the wheel, else where the system finds it.
-A Model may be used by several threads.
+A Model may be used by several threads, and pickles with its contents.
 """
 
 import array
@@ -56,7 +56,8 @@ import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional
 
-from ._foreign import _columns, _is_missing, _python, _shortest_float, _time
+from . import _files
+from ._foreign import _collected, _columns, _is_missing, _python, _shortest_float, _time
 
 __all__ = ["Error", "Model", "Recommendations", "cross_key", "key", "version"]
 
@@ -67,6 +68,10 @@ class Error(Exception):
     def __init__(self, status, text, hint="", row=None):
         super().__init__(f"{text} ({hint})" if hint else text)
         self.status, self.text, self.hint, self.row = status, text, hint, row
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A process pool sends errors as pickles."""
+        return type(self), (self.status, self.text, self.hint, self.row), vars(self)
 
 
 class _Error(ctypes.Structure):
@@ -222,7 +227,8 @@ class _Shown(ctypes.Structure):
 
 
 _TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
-_USAGE, _DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 1, 2, 4
+_USAGE, _DATA, _IO, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 74, 1, 2, 4
+_PROBABILITY = 0
 _DROP_SEEN = -2
 _NO_ROW = ctypes.c_size_t(-1).value
 _WORDS = ctypes.sizeof(_Value) // 8  # of a value: its kind, n and u
@@ -409,6 +415,8 @@ class Model:
 
     earlier is the open Model that this one is to replace, and that other threads may go on using. The items
     that it has ranked lately are computed ahead, so that the first calls of rank() are as fast as later ones.
+
+    A pickle or a copy has the whole bundle, even if its files have been deleted since it was opened.
     """
 
     def __init__(self, path, check_all=True, precision="f32", mmap=False, rank_cache=None, earlier=None):
@@ -419,7 +427,7 @@ class Model:
             raise ValueError(f"mtps_infer.Model: rank_cache {rank_cache} is not a number of bytes")
         if earlier is not None and not isinstance(earlier, Model):
             raise TypeError(f"mtps_infer.Model: earlier must be a Model, not {type(earlier).__name__}")
-        self._rank_cache = rank_cache
+        self._rank_cache, self._precision = rank_cache, precision
         lib = self._lib = _library()
         self._lock = threading.Lock()  # of what close() takes away
         self._scorers = threading.local()
@@ -439,17 +447,35 @@ class Model:
         self.optional_inputs = [_text(e.name) for e in optional]
         self._wide, own = _Layout(entries + optional), _Layout(optional)
         self._optional_names = {*own.names, *own.objects}
-        tasks = (lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model)))
+        tasks = [lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model))]
         self.tasks = [_text(t.name) for t in tasks]
+        self.probability_tasks = [_text(t.name) for t in tasks if t.kind == _PROBABILITY]
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
         self._user_place, self._vector_width = lib.mtps_find_user_input(self._model), lib.mtps_vector_width(self._model)
         self._item_place = lib.mtps_find_item_input(self._model)
         self._describe()
+        self._files: Optional[_files.Files] = _files.Files(self.info["path"], self.info["id"])
         self._describe_named_scores()
         self._describe_events()
         if earlier is not None:
             self._warm_up(earlier)
+
+    def __getstate__(self) -> dict[str, Any]:
+        files = self._files
+        if files is None:
+            raise ValueError("the model is closed")
+        try:
+            contents = files.read()
+        except OSError as why:
+            raise Error(_IO, f"the model cannot be pickled: {why}", "open it again from a copy that does not change") from None
+        public = {name: value for name, value in vars(self).items() if not name.startswith("_") and name != "params"}
+        return {"files": contents, "precision": self._precision, "rank_cache": self._rank_cache, "attributes": public}
+
+    def __setstate__(self, state: Mapping[str, Any]) -> None:
+        with _files.restored(state["files"]) as path:
+            Model.__init__(self, path, precision=state["precision"], rank_cache=state["rank_cache"])
+        vars(self).update(state["attributes"])
 
     def _warm_up(self, earlier: "Model") -> None:
         with earlier._lock:
@@ -500,6 +526,7 @@ class Model:
             model, self._model = self._model, None
             self._scorers = threading.local()  # those in use go when their score() ends
             self._spare_scorers = []
+            self._files = None
         if model:
             self._lib.mtps_close(model)
 
@@ -587,6 +614,7 @@ class Model:
         items is one item, or a list or a table of them with the newest last. An item is an id, or a row with its
         columns, which can describe a new one. With a user, the candidates are ranked for that user.
         The other arguments and the result are those of recommend()."""
+        items = _collected(items)
         if not hasattr(items, "columns"):
             items = items if hasattr(items, "items") and not hasattr(items, "to_list") else _python(items)
             is_one = isinstance(items, (str, bytes, Mapping)) or not isinstance(items, Iterable)
@@ -705,6 +733,7 @@ class Model:
 
     def _read_candidates(self, candidates: Any, user: Any, item: Any) -> tuple[list[int], Any, int, Any]:
         """The inputs that they have, their values of these, their number, and what pointers lead to."""
+        candidates = _collected(candidates)
         if isinstance(candidates, (str, bytes)) or not (isinstance(candidates, Iterable) or hasattr(candidates, "columns")):
             raise TypeError(f"candidates: ids, rows, columns or a table are expected, not {type(candidates).__name__}")
         if isinstance(candidates, Mapping):

@@ -8,8 +8,18 @@ from collections import Counter
 from typing import Any
 
 
+def _is_lazy(table: Any) -> bool:
+    return type(table).__name__ == "LazyFrame"
+
+
+def _collected(table: Any) -> Any:
+    """The rows of a lazy frame of polars. Anything else stays as it is."""
+    return table.collect() if _is_lazy(table) else table
+
+
 def _columns(table: Any) -> Any:
     """Names and lists of values of a DataFrame (pandas, polars) or a Table (pyarrow); None: it is none."""
+    table = _collected(table)
     names = getattr(table, "column_names", None)  # pyarrow: its `columns` are the values
     if names is None:
         names = getattr(table, "columns", None)
