@@ -8,7 +8,9 @@
     run                               # in a notebook: shows the report with curves and calibration
     run.predict(rows)                 # one column per task
 
-Every data argument accepts a pandas, polars or pyarrow table, or the path of a file.
+    model = mtps.Estimator().fit(X, y)    # the same for scikit-learn; the result can be pickled
+
+Every data argument accepts a pandas, polars or pyarrow table, dicts as rows, or the path of a file.
 docs/reference/values.md explains how ids, numbers, times, lists and missing values are interpreted.
 Tables are copied to .cache/mtps/frames, which you can delete when no run needs them.
 
@@ -17,8 +19,9 @@ else the `mtps` found in PATH.
 """
 
 from mtps.config import Config, init
+from mtps.estimator import Estimator
 from mtps.program import Error
 from mtps.run import Run, train
 from mtps.study import Study, compare
 
-__all__ = ["Config", "Error", "Run", "Study", "compare", "init", "train"]
+__all__ = ["Config", "Error", "Estimator", "Run", "Study", "compare", "init", "train"]

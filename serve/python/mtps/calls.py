@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterator
 from typing import Any
 
-from mtps.config import OPERATIONAL, Setup
+from mtps.config import OPERATIONAL, Setup, unresolved
 from mtps.program import Error, call
 
 ID = "call.id"  # file in a run directory that identifies the settings of its train() call
@@ -73,7 +73,7 @@ def _leaves(tree: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
         for key, value in tree.items() if isinstance(tree, dict) else enumerate(tree):
             yield from _leaves(value, (*path, str(key)))
     elif isinstance(tree, str):
-        yield path, tree.split(" #= ")[0]  # a condition with newest() is followed by its limit
+        yield path, unresolved(tree)
     else:
         yield path, tree
 

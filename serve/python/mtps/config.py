@@ -6,11 +6,13 @@ import hashlib
 import json
 import os
 import re
+import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional, Union
 
-from mtps import frames
+from mtps import frames, tables
 from mtps.program import Error, absolute, call
+from mtps_infer import _foreign
 
 _FOLDER = os.path.join(".cache", "mtps", "configs")
 # A stored frame is recognized by its contents. As in JSON Lines, it may lack members that some training rows lack.
@@ -18,8 +20,10 @@ _FORMATS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl",
 _COMPRESSED = (".gz", ".zst", ".lz4", ".xz", ".bz2")
 OPERATIONAL = ("log", "cluster", "checkpoint")  # sections that do not tell one train() call from another
 
-Data = Any  # a table of pandas, polars or pyarrow, a path or pattern, or a list of them
+Data = Any  # a table of pandas, polars or pyarrow, a row, a path or pattern, or a list of them
 Texts = Union[str, Iterable[str]]
+Label = Union[Texts, Mapping[str, str]]
+Joins = Union[str, Mapping[str, Data], Iterable[Union[str, tuple[Data, str]]]]
 
 
 class Config:
@@ -43,7 +47,7 @@ ConfigLike = Union[Config, Mapping[str, Any], str, "os.PathLike[str]"]
 
 def init(
     data: Data,
-    label: Union[Texts, Mapping[str, str], None] = None,
+    label: Optional[Label] = None,
     eval: Optional[Data] = None,
     *,
     user: Optional[str] = None,
@@ -56,7 +60,7 @@ def init(
     ids: Texts = (),
     columns: Texts = (),
     rows: Optional[int] = None,
-    join: Texts = (),
+    join: Joins = (),
     quick: bool = False,
     each_class: bool = False,
     dates: Optional[str] = None,
@@ -72,26 +76,45 @@ def init(
     ids: columns that are ids, even if their values look like numbers or times
     columns: the names of the columns, for files without a header line
     rows: how many rows to inspect
-    join: side tables, each as "FILE:KEY"
+    join: side tables, as {key: table or path}, or each as "FILE:KEY" or (table or path, key)
     quick: choose layer sizes and learning rates by rule of thumb, without trial runs
     each_class: make one task for each class of a multi-class label
     dates: "day_first" or "month_first", for dates such as 05/03/2026; by default the values decide
     progress: False shows only warnings"""
+    data, sides = tables.as_table(data), joined(join)
     words = ["init", *(f"--data={path}" for path in paths(data))]
     if eval is not None:
         words += [f"--eval={path}" for path in paths(eval)]
     if isinstance(label, Mapping):
         label = [f"{name}={expression}" for name, expression in label.items()]
     words += [f"--label={text}" for text in texts(label or ())]
-    if frames.is_table(data):
-        labels = texts(label or ())
-        words += [f"--ids={listed([name])}" for name in frames.categories(data) if name not in labels]
-    words += [f"--join={text}" for text in texts(join)]
+    labels = texts(label or ())
+    for table in filter(tables.is_table, [data, *(table for table, _ in sides)]):
+        words += [f"--ids={listed([name])}" for name in frames.categories(table) if name not in labels]
+    words += [f"--join={text}" for _, text in sides]
     named = dict(user=user, item=item, group=group, time=time, session=session, event=event, goal=goal, rows=rows, dates=dates)
     named.update(ids=listed(texts(ids)) or None, columns=listed(texts(columns)) or None)
     words += [f"--{name}={value}" for name, value in named.items() if value is not None]
     words += ["--quick"] * quick + ["--each-class"] * each_class
     return Config(call(words, progress))
+
+
+def joined(join: Joins) -> list[tuple[Data, str]]:
+    """Each side table, with its text for --join. Tables are written to files."""
+    entries = [(data, key) for key, data in join.items()] if isinstance(join, Mapping) else join
+    sides: list[tuple[Data, str]] = []
+    for entry in [entries] if isinstance(entries, str) or tables.is_table(entries) else entries:
+        if isinstance(entry, str):
+            sides.append((None, entry))
+            continue
+        if not isinstance(entry, (tuple, list)) or len(entry) != 2 or not isinstance(entry[1], str):
+            raise TypeError('join: a side table needs its key, as in join={"item_id": items}')
+        table = tables.as_table(entry[0])
+        files = paths(table)
+        if len(files) != 1:
+            raise ValueError(f"join: the side table of {entry[1]} must be one table or path, but has {len(files)}")
+        sides.append((table, f"{files[0]}:{entry[1]}"))
+    return sides
 
 
 def texts(value: Texts) -> list[str]:
@@ -105,17 +128,42 @@ def listed(names: Iterable[str]) -> str:
 
 def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
     """The file paths of the data. Tables are written to files first; see frames.write for left_out."""
-    if frames.is_table(data):
+    data = tables.as_table(data)
+    if tables.is_table(data):
         if not len(data):
             raise Error("the table has no rows", "pass a table with at least one row", 66)
         return [frames.write(data, left_out)]
     if isinstance(data, (str, os.PathLike)):
         return [os.fspath(data)]
-    if isinstance(data, Mapping) or not isinstance(data, Iterable):
+    if not isinstance(data, Iterable):
         raise TypeError(f"a table or a path is expected, not {type(data).__name__}")
-    items = list(data)
-    filled = [item for item in items if not frames.is_table(item) or len(item)]
+    items = [tables.as_table(item) for item in _grouped(list(data))]
+    filled = [item for item in items if not tables.is_table(item) or len(item)]
     return [path for item in filled or items for path in paths(item, left_out)]
+
+
+def _grouped(items: list[Data]) -> list[Data]:
+    """Rows from an iterator are one table."""
+    return [items] if tables.are_rows(items) else items
+
+
+def with_files(value: Any, key: object = "") -> Any:
+    """A part of a configuration, with the path of a file in place of each table."""
+    is_files = str(key).rpartition(".")[2] == "files"
+    value = tables.as_table(value) if is_files else _foreign._collected(value)
+    if tables.is_table(value):
+        return paths(value)[0]
+    if isinstance(value, Mapping):
+        return {name: with_files(member, name) for name, member in value.items()}
+    return [with_files(item) for item in value] if isinstance(value, (list, tuple)) else value
+
+
+def _has_table(value: Any, key: object = "") -> bool:
+    if isinstance(value, Mapping):
+        return any(_has_table(member, name) for name, member in value.items())
+    if isinstance(value, (list, tuple)):
+        return (str(key).rpartition(".")[2] == "files" and tables.are_rows(value)) or any(map(_has_table, value))
+    return _foreign._is_lazy(value) or tables.is_table(value)
 
 
 def file_of(config: ConfigLike) -> str:
@@ -125,14 +173,17 @@ def file_of(config: ConfigLike) -> str:
     if isinstance(config, Config):
         name, text = config.name, config.text
     elif isinstance(config, Mapping):
-        name, text = "model", json.dumps(_absolute(config), indent=2, ensure_ascii=False, default=_plain)
+        name, text = "model", json.dumps(_absolute(with_files(config)), indent=2, ensure_ascii=False, default=_plain)
     else:
         raise TypeError(f"a configuration must be a path, a dict or the result of init(), not {type(config).__name__}")
     folder = os.path.join(_FOLDER, hashlib.blake2b(text.encode(), digest_size=6).hexdigest())
     os.makedirs(folder, exist_ok=True)
     path = os.path.join(folder, f"{name}.yaml")
-    with open(path, "w", encoding="utf-8") as file:
+    # Another process of a parallel search may be reading the same file.
+    own = f"{path}.{os.getpid()}-{threading.get_ident()}"
+    with open(own, "w", encoding="utf-8") as file:
         file.write(text)
+    os.replace(own, path)
     return path
 
 
@@ -154,7 +205,7 @@ def _plain(value: Any) -> Any:
 
 def assign(key: str, value: Any) -> list[str]:
     """The arguments that set one key. The value is written as JSON, which is valid YAML."""
-    return ["--set", f"{key}={json.dumps(value, ensure_ascii=False, default=_plain)}"]
+    return ["--set", f"{key}={json.dumps(with_files(value, key), ensure_ascii=False, default=_plain)}"]
 
 
 def source(key: str, data: Data) -> list[str]:
@@ -169,7 +220,31 @@ def source(key: str, data: Data) -> list[str]:
     return words + (assign(f"{key}.format", known) if known else [])
 
 
-def _hash(text: str) -> str:
+def arguments(config: ConfigLike, changes: Optional[Mapping[str, Any]], sources: Mapping[str, Data]) -> list[str]:
+    words = ["-c", file_of(config)]
+    for name, data in sources.items():
+        words += source(f"data.{name}", data)
+    for key, value in (changes or {}).items():
+        words += assign(key, value)
+    return words
+
+
+def settings_of(config: ConfigLike, *options: str) -> Any:
+    """The keys as a dict, for reading: a number such as 4M becomes a text, which mtps would not take back."""
+    return json.loads(call(["config", "get", *options, "-c", file_of(config)]))
+
+
+def unresolved(text: str) -> str:
+    """A condition as it was written. In a run's configuration, one with newest() is followed by its limit."""
+    return text.split(" #= ")[0]
+
+
+def without_operational(yaml: str) -> str:
+    """A configuration as mtps prints it, without the sections that do not affect the model."""
+    return re.sub(rf"^({'|'.join(OPERATIONAL)}):\n(  .*\n)*", "", yaml, flags=re.M)
+
+
+def hash_of(text: str) -> str:
     return hashlib.blake2b(text.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
 
 
@@ -177,14 +252,12 @@ class Setup:
     """The command-line arguments for a configuration, its data and its overridden keys."""
 
     def __init__(self, config: ConfigLike, changes: Optional[Mapping[str, Any]], **sources: Data) -> None:
-        self.words = ["-c", file_of(config)]
-        for name, data in sources.items():
-            self.words += source(f"data.{name}", data)
-        for key, value in (changes or {}).items():
-            self.words += assign(key, value)
+        sources = {name: tables.as_table(data) for name, data in sources.items()}
+        self.words = arguments(config, changes, sources)
         self._yaml = json.loads(call(["config", "show", "--json", *self.words]))["text"]
         self._written = json.loads(call(["config", "get", "--written", *self.words]))
-        if any(frames.is_table(data) for data in sources.values()) and self.has_default("data", "values"):
+        has_table = any(map(tables.is_table, sources.values())) or _has_table([config, changes])
+        if has_table and self.has_default("data", "values"):
             self.words += assign("data.values", "normalized")
         found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*)$', self._yaml, re.M)
         text = found[1] if found else "model"
@@ -193,9 +266,8 @@ class Setup:
     def ids(self) -> tuple[str, str]:
         """Two hashes of the settings that affect the model. The first covers all keys, so a written default does
         not change it. The second covers only the written ones, so a new key or default does not."""
-        every = re.sub(rf"^({'|'.join(OPERATIONAL)}):\n(  .*\n)*", "", self._yaml, flags=re.M)
         written = {key: value for key, value in self._written.items() if key not in OPERATIONAL}
-        return _hash(every), _hash(json.dumps(written))
+        return hash_of(without_operational(self._yaml)), hash_of(json.dumps(written))
 
     def has_default(self, group: str, key: str) -> bool:
         return key not in self._written.get(group, {})

@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from typing import Any, Optional
 
 from mtps_infer import _foreign
-from mtps import batches
+from mtps import batches, tables
 from mtps.batches import Column
 
 SUFFIX = ".frame"
@@ -33,16 +33,15 @@ _NUMBERS = dict(
 _PLAIN: dict[Any, Any] = {str: str.__str__, float: float, (list, tuple): list, dict: dict, (bytes, bytearray): bytes}
 
 
-def is_table(data: object) -> bool:
-    return hasattr(data, "columns") and hasattr(data, "__getitem__")
-
-
 def categories(table: Any) -> list[str]:
     """The names of the categorical columns (dictionary columns in pyarrow), which become ids."""
-    if hasattr(table, "schema") and hasattr(table, "column_names"):
-        return [field.name for field in table.schema if str(field.type).startswith("dictionary")]
-    kinds = ("CategoricalDtype", "Categorical", "Enum")
-    return [str(name) for name in table.columns if type(table[name].dtype).__name__ in kinds]
+    return [str(name) for name in tables.names_of(table) if _is_categorical(table[name])]
+
+
+def _is_categorical(column: Any) -> bool:
+    if hasattr(column, "to_pylist"):
+        return str(column.type).startswith("dictionary")
+    return type(column.dtype).__name__ in ("CategoricalDtype", "Categorical", "Enum")
 
 
 def write(table: Any, left_out: Optional[list[str]] = None) -> str:
@@ -82,7 +81,7 @@ def _write(table: Any) -> str:
 
 def _writable(table: Any, left_out: list[str]) -> Any:
     """The table without the columns that cannot be converted."""
-    names = list(getattr(table, "column_names", None) or table.columns)
+    names = tables.names_of(table)
     good = []
     for name in names:
         try:
@@ -102,14 +101,14 @@ def _umask() -> int:
 
 
 def _batches(table: Any) -> Iterator[Column]:
-    names = list(table.column_names if hasattr(table, "column_names") else table.columns)
+    names = tables.names_of(table)
     if not names:
         raise ValueError("the table has no columns")
     name, times = collections.Counter(map(str, names)).most_common(1)[0]
     if times > 1:
         raise ValueError(f"the table has several columns named {name}")
     for first in range(0, len(table), _ROWS):
-        rows = table.iloc[first : first + _ROWS] if hasattr(table, "iloc") else table.slice(first, _ROWS)
+        rows = tables.rows_of(table, first, _ROWS)
         yield Column("+s", len(rows), children=[_named(str(name), rows[name], first) for name in names])
 
 

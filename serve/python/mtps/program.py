@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from typing import IO, Optional
+from typing import IO, Any, Optional
 
 from mtps.progress import Progress, open_progress
 
@@ -37,6 +37,14 @@ def find() -> str:
     if named:
         raise Error(f"MTPS_PROGRAM: {named} is not an executable file", "set it to the path of the mtps program")
     raise Error("the mtps program was not found", "add its folder to PATH, or set MTPS_PROGRAM to its path")
+
+
+def import_pandas() -> Any:
+    try:
+        import pandas
+    except ImportError:
+        raise Error("pandas is not installed, but results are returned as pandas DataFrames", "pip install pandas", 1) from None
+    return pandas
 
 
 def is_address(path: str | os.PathLike[str]) -> bool:

@@ -13,9 +13,11 @@ import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import calls, frames
-from mtps.config import ConfigLike, Data, Setup, Texts, listed, paths, source, texts
-from mtps.program import Error, absolute, call, is_address
+import mtps_infer
+from mtps import calls, hot, models, tables
+from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
+from mtps.program import Error, absolute, call, import_pandas, is_address
+from mtps_infer import _files
 
 if TYPE_CHECKING:
     import pandas
@@ -80,17 +82,42 @@ def _as_arguments(hint: str) -> str:
 
 
 class Run:
-    """A training run, finished or not. A notebook displays it as its HTML report."""
+    """A training run, finished or not. A notebook displays it as its HTML report.
+
+    It is a view of its folder, so its pickle has no model: it raises Error once the folder holds another one.
+    model() gives a model that needs no folder."""
 
     def __init__(self, folder: Union[str, os.PathLike[str]]) -> None:
         self.folder = os.fspath(folder)
         self._home = os.getcwd()  # the base of relative paths, including those in the configuration
-        self._path = os.path.abspath(self.folder)
+        self._place = os.path.abspath(self.folder)
+        self._pickled_model: Optional[str] = None
         if not os.path.exists(os.path.join(self._path, "status.json")):
             raise Error(f"{self.folder}: not a run directory", "pass the folder that training wrote, such as runs/my", 66)
 
     def __repr__(self) -> str:
         return f"mtps.Run({self.folder!r})"
+
+    def __getstate__(self) -> dict[str, Any]:
+        model = models.identity(self._place) if self._pickled_model is None else self._pickled_model
+        return {**vars(self), "_pickled_model": model}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        # A pickle of release 0.8.0 has only a `_path`, and does not know its model.
+        vars(self).update({"_place": state.get("_path"), "_pickled_model": None, **state})
+
+    @property
+    def _path(self) -> str:
+        """Every use of the folder goes through this check."""
+        if self._pickled_model is None or (model := models.identity(self._place)) == self._pickled_model:
+            return self._place
+        advice = "to keep a model itself, pickle run.model()"
+        if not model:
+            raise Error(f"{self._place}: the model of this pickled run is gone", advice, _MISSING)
+        raise Error(
+            f"{self._place}: the folder holds another model than when this run was pickled",
+            f"mtps.Run({self._place!r}) opens the present one; {advice}", _OTHER_MODEL,
+        )
 
     @property
     def status(self) -> dict[str, Any]:
@@ -116,7 +143,7 @@ class Run:
         if not tasks:
             after = _after_calibration(result)
             tasks = {task: {name: x for name, x in own.items() if name != "tenths"} for task, own in after.items()}
-        frame = _pandas().DataFrame.from_dict(tasks, orient="index")
+        frame = import_pandas().DataFrame.from_dict(tasks, orient="index")
         if "holdout" in result:
             frame.attrs["holdout"] = result["holdout"]["where"]
         if "learnt" in result:
@@ -132,7 +159,7 @@ class Run:
         after = _after_calibration(result)
         tenths = result.get("calibration") or {task: own.get("tenths", []) for task, own in after.items()}
         rows = [(task, i + 1, *pair) for task, pairs in tenths.items() for i, pair in enumerate(pairs)]
-        frame = _pandas().DataFrame(rows, columns=["task", "tenth", "prediction", "label"])
+        frame = import_pandas().DataFrame(rows, columns=["task", "tenth", "prediction", "label"])
         return frame.set_index(["task", "tenth"])
 
     @property
@@ -148,7 +175,7 @@ class Run:
             row.update({f"loss.{task}": loss for task, loss in line.get("loss", {}).items()})
             for task, metrics in line.get("tasks", {}).items():
                 row.update({f"{kind}.{task}.{name}": value for name, value in metrics.items()})
-        frame = _pandas().DataFrame.from_dict(steps, orient="index").sort_index().rename_axis("step")
+        frame = import_pandas().DataFrame.from_dict(steps, orient="index").sort_index().rename_axis("step")
         return frame[sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))]
 
     def evaluate(self, data: Optional[Data] = None, *, by: Optional[str] = None, progress: bool = False) -> pandas.DataFrame:
@@ -156,7 +183,7 @@ class Run:
 
         by: a column or an expression; the result then has a row for each of its values and each task
         attrs["learnt"] is set if the model had learnt some of the rows."""
-        pandas = _pandas()
+        pandas = import_pandas()
         words = ["eval", "--json", f"--ckpt={self._path}", *([] if by is None else [f"--by={by}"])]
         if data is not None:
             files = [absolute(path) for path in paths(data, [])]
@@ -176,10 +203,11 @@ class Run:
 
         The scores of a pandas table have its index.
         keep: input columns to put before the scores, as text. A column with the name of a task is named NAME_input."""
-        pandas = _pandas()
+        pandas = import_pandas()
         words = ["predict", f"--ckpt={self._path}", *(["--keep", listed(texts(keep))] if keep else [])]
         left_out: list[str] = []
-        if data is not None and frames.is_table(data) and not len(data):
+        data = tables.as_table(data)
+        if data is not None and tables.is_table(data) and not len(data):
             tasks = [*(list(self.metrics.index) or self._keys_under("tasks:")), *self._keys_under("ranking:\n  scores:")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
         if data is not None:
@@ -195,7 +223,7 @@ class Run:
                 raise error from None
             scores = _read_scores(path, len(texts(keep)))
         index = getattr(data, "index", None)
-        if frames.is_table(data) and isinstance(index, pandas.Index):
+        if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index
         return scores
 
@@ -222,7 +250,7 @@ class Run:
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "lists.csv")
             call([*words, "-o", path], progress, self._home)
-            names = list(_pandas().read_csv(path, nrows=0).columns)
+            names = list(import_pandas().read_csv(path, nrows=0).columns)
             n_scores = len(self._keys_under("tasks:")) + len(self._keys_under("ranking:\n  scores:"))
             lists = _read_scores(path, len(names) - n_scores - 1)
         return lists.astype({names[-n_scores - 1]: int})
@@ -236,7 +264,7 @@ class Run:
             A path names a CSV file of ids. By default, the training data has the ids.
         data: other rows in which to find the ids
         Ids that come from files or data are texts."""
-        pandas = _pandas()
+        pandas = import_pandas()
         words = ["ckpt", "dump", self._path, f"--table={table}", "--with-ids"]
         words += [] if data is None else [f"--data={absolute(path)}" for path in paths(data, [])]
         with tempfile.TemporaryDirectory() as folder:
@@ -252,6 +280,31 @@ class Run:
             vectors = vectors.reindex([_id_text(value) for value in wanted])
             vectors.index = pandas.Index(wanted, name="id")
         return vectors
+
+    def model(self) -> mtps_infer.Model:
+        """The model as a value, which scores in this process, can be pickled, and needs no folder.
+
+        It includes the side tables, and the states of counters, which are the users' histories."""
+        options = ["--with-joins", *["--with-counters"] * bool(settings_of(self._config, "data.counters"))]
+        with _files.scratch() as folder:
+            return mtps_infer.Model(self._export(os.path.join(folder, "bundle"), options))
+
+    def add_task(
+        self, label: Label, data: Optional[Data] = None, eval: Optional[Data] = None, *, valid: Optional[Data] = None,
+        set: Optional[Mapping[str, Any]] = None, run_dir: Union[str, os.PathLike[str], None] = None,
+        progress: Optional[bool] = None,
+    ) -> Run:
+        """Trains a new run that starts from all weights of this one, and has further tasks (a hot start).
+
+        label: the new tasks, as columns or as {task name: expression}
+        data: the training rows; by default this run's. If they lack an old task's label, the old weights are frozen.
+        The other arguments are those of train()."""
+        config = hot.config_of(self._path, self._home)
+        sources, changes = hot.train_arguments(config, self._path, hot.tasks_of(label), data, eval=eval, valid=valid)
+        # The name tells this call from one after the folder has been trained anew.
+        stem = re.sub("-from-[0-9a-f]{6}$", "", settings_of(config, "name"))
+        changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
+        return train(config, **sources, set={**changes, **(set or {})}, run_dir=run_dir, progress=progress)
 
     def export(
         self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: Optional[bool] = None
@@ -284,6 +337,10 @@ class Run:
         with _unless_exists():
             return self._export(folder, options)
         return self._export(folder, (*options, f"--version={newest + 1}"))
+
+    @property
+    def _config(self) -> str:
+        return os.path.join(self._path, "config.yaml")
 
     def _ask(self, *words: str) -> Any:
         return json.loads(call([*words, "--json"], home=self._home))
@@ -342,7 +399,7 @@ class Run:
     def _keys_under(self, section: str) -> list[str]:
         """The keys below these lines of config.yaml, which mtps prints with one key a line."""
         indent = "  " * section.count(":")
-        with open(os.path.join(self._path, "config.yaml"), encoding="utf-8") as file:
+        with open(self._config, encoding="utf-8") as file:
             found = re.search(f"^{section}\n((?:{indent}.*\n)*)", file.read(), re.MULTILINE)
         return re.findall(f'^{indent}"?([^ "].*?)"?:(?: |$)', found[1] if found else "", re.MULTILINE)
 
@@ -370,7 +427,7 @@ def _after_calibration(result: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
 
 def _id_text(value: Any) -> str:
     """An id as a log spells it. A column of whole numbers has floats if some are missing."""
-    if _pandas().isna(value):
+    if import_pandas().isna(value):
         return "missing"
     if isinstance(value, bytes):
         return value.decode()
@@ -379,7 +436,7 @@ def _id_text(value: Any) -> str:
 
 def _read_scores(path: str, n_kept: int) -> pandas.DataFrame:
     """Reads the output of `mtps predict`: text in the first n_kept columns, then scores, which are NaN for a bad row."""
-    pandas = _pandas()
+    pandas = import_pandas()
     options = {"keep_default_na": False, "skip_blank_lines": False}
     names = list(pandas.read_csv(path, nrows=0, **options).columns)
     types = {name: str if i < n_kept else float for i, name in enumerate(names)}
@@ -409,11 +466,3 @@ def inline(page: str) -> str:
     with open(page, encoding="utf-8") as file:
         text = html.escape(file.read())
     return f'<iframe srcdoc="{text}" style="width:100%;height:40em;border:0"></iframe>'
-
-
-def _pandas() -> Any:
-    try:
-        import pandas
-    except ImportError:
-        raise Error("pandas is not installed, but results are returned as pandas DataFrames", "pip install pandas", 1) from None
-    return pandas

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 from mtps.config import ConfigLike, Data, Setup, Texts, texts
-from mtps.program import call
-from mtps.run import Run, _pandas, inline
+from mtps.program import call, import_pandas
+from mtps.run import Run, inline
 
 if TYPE_CHECKING:
     import pandas
@@ -88,7 +88,7 @@ class Study:
             for metric, numbers in metrics.items()
             if numbers["n"]
         ]
-        return _pandas().DataFrame(rows).set_index(["task", "metric", "cell"]).sort_index(level=[0, 1], sort_remaining=False)
+        return import_pandas().DataFrame(rows).set_index(["task", "metric", "cell"]).sort_index(level=[0, 1], sort_remaining=False)
 
     @property
     def runs(self) -> pandas.DataFrame:
@@ -99,7 +99,7 @@ class Study:
             for task, metrics in (run.get("eval") or {}).items():
                 row.update({f"{task}.{name}": value for name, value in metrics.items()})
             rows.append({**row, "folder": run["run_dir"]})
-        return _pandas().DataFrame(rows)
+        return import_pandas().DataFrame(rows)
 
     def run(self, number: int) -> Run:
         """The Run in this row of `runs`."""

@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# mtps.Estimator and add_task give the scores of the command line, from rows in any form.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
+lib=${BUILD:?the build folder}/serve/libmtps_infer.so
+if nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+export MTPS_PROGRAM=$MTPS MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
+mkdir scratch && export TMPDIR=$work/scratch
+small_data
+expect_exit 0 "estimators fit, predict and get tasks" "$python" "$TOP/tests/e2e/python/estimator.py"
+check "and leave no temporary file" test -z "$(ls scratch)"
+finish
