@@ -58,6 +58,9 @@ openapi=0.9.0      # validates docs/openapi.yaml
 kubernetes=1.37.0  # kubernetes-validate, for the manifests
 mkdocs=1.6.1       # builds the manual as a site
 mkdocs_theme=9.8.3 # Material for MkDocs
+# What Python users combine mtps with. They have an environment of their own, build/python-ml, so that their many
+# dependencies change no version for other tests. This SHAP is the last that works with Debian's NumPy 1.
+python_ml=(scikit_learn==1.9.1 joblib==1.6.0 mlflow_skinny==3.17.2 shap==0.49.1 polars==2.1.0)
 
 fail() { # what, hint
     printf 'error: install: %s\nhint: %s\n' "$1" "$2" >&2
@@ -166,15 +169,21 @@ pypi_program() { # PROGRAM PACKAGE==VERSION [a module for the same environment]
         echo "warning: ${*:2} could not be installed from PyPI; the tests that need it will be skipped"
 }
 
-# Modules go into build/python, a virtual environment that also sees the modules of $python.
-pypi_module() { # PACKAGE==VERSION
-    if compgen -G "build/python/lib/*/site-packages/${1/==/-}.dist-info" >/dev/null; then return; fi
+# Installs into a virtual environment that also sees the modules of $python.
+pypi_modules() { # FOLDER PACKAGE==VERSION...
+    local package missing=0
+    for package in "${@:2}"; do
+        compgen -G "$1/lib/*/site-packages/${package/==/-}.dist-info" >/dev/null || missing=1
+    done
+    ((missing)) || return 0
     {
-        "$python" -m venv --system-site-packages --without-pip build/python &&
-            build/python/bin/python -m pip install --retries 1 --no-compile "$1"
+        "$python" -m venv --system-site-packages --without-pip "$1" &&
+            "$1/bin/python" -m pip install --retries 1 --no-compile "${@:2}"
     } >/dev/null 2>&1 </dev/null ||
-        echo "warning: $1 could not be installed from PyPI; the tests that need it will be skipped"
+        echo "warning: ${*:2} could not be installed from PyPI; the tests that need it will be skipped"
 }
+
+pypi_module() { pypi_modules build/python "$1"; } # PACKAGE==VERSION
 
 # tests/lib/store.py looks for them in this environment, and then on the PATH.
 provide_store() {
@@ -220,6 +229,7 @@ provide_tools() {
         pypi_module "tensorboard==$tensorboard"
         pypi_module "openapi_spec_validator==$openapi"
         pypi_module "kubernetes_validate==$kubernetes"
+        pypi_modules build/python-ml "${python_ml[@]}"
     fi
 }
 
