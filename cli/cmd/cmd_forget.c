@@ -27,6 +27,7 @@ struct args {
     const char *ids[MOST_OPTIONS], *files[MOST_OPTIONS]; /* each COLUMN=VALUE */
     size_t n_ids, n_files;
     char column[256];
+    bool has_erased; /* from some run */
 };
 
 /* ---- the command line ---- */
@@ -391,7 +392,7 @@ static enum status run(struct forgetting *f, struct error *err)
     const char *run_dir = f->args->request.run_dir;
     struct ckpt *c = NULL;
     enum status st = open_newest(run_dir, &c, err);
-    if (st == ST_NOINPUT && f->is_other) {
+    if (st == ST_NOINPUT && (f->is_other || runs_is_in_series(run_dir))) {
         log_line(LOG_WARN, "forget", "%s is damaged and may keep the ids; delete it",
                  run_dir);
         return ST_OK;
@@ -416,9 +417,11 @@ static enum status forget_in(void *args, const char *run_dir, bool is_other,
                              struct error *err)
 {
     struct args *a = args;
-    struct forgetting f = {.args = a, .is_other = is_other};
+    /* If the named run is damaged, the first whole one takes its place. */
+    struct forgetting f = {.args = a, .is_other = is_other && a->has_erased};
     a->request.run_dir = run_dir;
     enum status st = run(&f, err);
+    a->has_erased |= f.n > 0;
     erasure_model_close(&f.model);
     mem_free(f.hashes);
     buffer_close(&f.unquoted);
@@ -430,7 +433,12 @@ int cmd_forget(int argc, char **argv)
     static struct args a = {.request.timeout_s = 600};
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
+    const char *named = a.request.run_dir;
     a.request.verbose = a.common.verbosity > 0;
     if (st == ST_OK) st = runs_visit_with_others(a.request.run_dir, forget_in, &a, &err);
+    if (st == ST_OK && !a.has_erased) {
+        error_set(&err, ST_NOINPUT, "%s: has no valid checkpoint", named);
+        st = error_hint(&err, ST_NOINPUT, "name the run directory of a trained model");
+    }
     return cli_finish(st, &err);
 }

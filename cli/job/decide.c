@@ -61,7 +61,10 @@ static enum status open_origin(struct job *j, struct run_start *start,
     const struct state_origin origin = {.resumed = start->ckpt, .hot = start->hot.ckpt};
     TRY(state_start(STATE_BEFORE_DATA, &state, origin, err));
     if (start->ckpt || !start->erasures_from) return ST_OK;
-    return inherit_erased_ids(s, start->erasures_from, start->known_until, *carried, err);
+    TRY(inherit_erased_ids(s, start->erasures_from, start->known_until, *carried, err));
+    (*carried)->awaits_old_rows = start->awaits_old_rows || start->is_pretraining;
+    if (start->is_pretraining) (*carried)->erased.n_rows = 0;
+    return ST_OK;
 }
 
 /* ---- the data ---- */

@@ -30,6 +30,8 @@ struct run_start {
     /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
+    bool awaits_old_rows; /* as in struct carried */
+    bool is_pretraining;  /* its rows are others, which no list of old rows has */
 
     struct hot_start hot;
     struct ckpt *ckpt; /* at `resume`; on workers */

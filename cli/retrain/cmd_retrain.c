@@ -73,6 +73,7 @@ static enum status train_current(struct retraining *r, struct error *err)
     if (*r->runs.source) {
         place.start.erasures_from = r->runs.source;
         place.start.known_until = runs_tested_until(&r->runs);
+        place.start.awaits_old_rows = runs_has_known_test(&r->runs);
     }
     TRY(share_path(j, r->runs.current, err));
     TRY(share_path(j, source, err));

@@ -9,9 +9,11 @@
 #include "cli/retrain/counted.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "data/prepared/items/collect.h"
 #include "serve/export/export.h"
+#include "serve/infer/recommend/items.h"
 #include "worker/erase/erasure.h"
 #include "worker/session/session.h"
 
@@ -55,6 +57,25 @@ static enum status describe(const struct catalogue *c, uint64_t erasure,
     return packed_status(out, "the catalogue", err);
 }
 
+/* The run only stands in for a damaged one, so it may lack some of the served items. */
+static enum status describe_version(struct reissue *g, struct error *err)
+{
+    struct mtps_model *model;
+    struct mtps_scorer *scorer = NULL;
+    const struct item_index *items = NULL;
+    TRY(loaded_open_to_score(g->runs->options->publish, MTPS_MMAP, NULL, &model, err));
+    enum status st = describe(NULL, 0, &g->served, err);
+    if (st == ST_OK && mtps_can_recommend(model))
+        st = mtps_scorer_create(model, &scorer, NULL) == MTPS_OK
+                 ? items_get(scorer, &items, err)
+                 : mem_error(err, "the served version", 0);
+    for (size_t i = 0; st == ST_OK && items && i < items->n; i++)
+        pack_u64(&g->served, hash_id(items_id(items, i).s, items_id(items, i).n));
+    mtps_scorer_destroy(scorer);
+    loaded_release(model);
+    return st == ST_OK ? packed_status(&g->served, "the catalogue", err) : st;
+}
+
 static enum status describe_served(struct reissue *g, struct error *err)
 {
     char path[PATH_MAX], *bytes = NULL;
@@ -66,6 +87,8 @@ static enum status describe_served(struct reissue *g, struct error *err)
     const bool is_served = version == g->runs->version;
     if (is_served) buffer_add(&g->served, bytes, n);
     mem_free(bytes);
+    if (!is_served && *g->runs->damaged && !address_is(g->runs->options->publish))
+        return describe_version(g, err);
     return is_served ? packed_status(&g->served, path, err)
                      : describe(g->catalogue, 0, &g->served, err);
 }

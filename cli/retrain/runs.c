@@ -8,8 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/job/scoring.h"
 #include "cli/retrain/older_run.h"
 #include "common/base/clock.h"
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
@@ -19,6 +21,7 @@
 #include "common/store/lock.h"
 #include "common/store/sha256.h"
 #include "data/prepared/cache/catalog.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
 #include "serve/versions/bucket_index.h"
 
@@ -221,6 +224,22 @@ bool runs_repeats_test(const struct run_series *r)
     return does;
 }
 
+bool runs_has_known_test(const struct run_series *r)
+{
+    char run[PATH_MAX];
+    for (uint64_t number = r->number; step_back(r, &number, NULL) == ST_OK && number;)
+        if (note_begins_with(path_of_run(run, r, number), "test_name", r->test_name))
+            return true;
+    return false;
+}
+
+bool runs_has_counted_test(const struct run_series *r)
+{
+    char path[PATH_MAX];
+    return runs_repeats_test(r) && (address_is(r->options->test) ||
+                                    file_is_dir(runs_path(path, r->live, "counted")));
+}
+
 double runs_tested_until(const struct run_series *r)
 {
     char run[PATH_MAX];
@@ -320,13 +339,16 @@ static enum status avoid_damaged(struct run_series *r, struct error *err)
     if (!*r->source || is_whole(r->source)) return ST_OK;
     const uint64_t of_damaged = version_of_run(r, r->source);
     memcpy(r->damaged, r->source, PATH_MAX);
+    const bool is_live = file_is_same(r->live, r->damaged);
     *r->live = '\0';
     for (uint64_t number = UINT64_MAX;;) {
         TRY(step_back(r, &number, err));
         *r->source = '\0';
         if (!number) return ST_OK;
         const uint64_t version = version_of_run(r, path_of_run(r->source, r, number));
-        if (version && version < of_damaged && is_whole(r->source)) return ST_OK;
+        if (!version || version >= of_damaged || !is_whole(r->source)) continue;
+        if (is_live) memcpy(r->live, r->source, PATH_MAX);
+        return ST_OK;
     }
 }
 
@@ -419,6 +441,21 @@ static void measure_files(struct run_series *r, const struct source_cfg *source)
     snprintf(r->train_bytes, sizeof r->train_bytes, "%" PRIu64 " in %zu\n", sum, n);
 }
 
+/* The files are known by their first bytes. The test reports any that cannot be read. */
+static void name_test(struct run_series *r, struct settings *s)
+{
+    const char *pattern = r->options->test, **files = NULL;
+    const struct source_cfg test = scoring_files(s, &pattern, 1, "--test");
+    uint64_t hash = 0, heads[LOG_FILE_HEADS];
+    size_t n, n_heads;
+    if (raw_expand(&test, &files, &n, NULL) != ST_OK) n = 0;
+    for (size_t i = 0; i < n; i++)
+        if (log_file_heads(files[i], heads, &n_heads, NULL) == ST_OK)
+            hash = hash_bytes(heads, n_heads * sizeof *heads, hash);
+    mem_free(files);
+    snprintf(r->test_name, sizeof r->test_name, "%016" PRIx64 "\n", hash);
+}
+
 static enum status renew_note(const struct run_series *r, const char *run,
                               struct retrain_config *c, struct error *err)
 {
@@ -462,6 +499,7 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     mem_free(config);
     snprintf(r->settings, sizeof r->settings, "%s %s\n", hash, o->publish);
     measure_files(r, &c->written->data.train);
+    name_test(r, c->written);
     TRY(renew_notes(r, c, err));
     const char *from = c->written->hot_start.from;
     r->own_source = from && !c->lacks_source ? from : "";
@@ -516,6 +554,7 @@ enum status runs_begin(struct run_series *r, struct error *err)
     TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
     if (r->options->hot) warn_of_source(r);
     TRY(write_note(r->current, "train_bytes", r->train_bytes, err));
+    TRY(write_note(r->current, "test_name", r->test_name, err));
     TRY(write_note(r->current, "settings", r->settings, err));
     return link_to_current(r, RUNS_CURRENT, err);
 }
@@ -592,6 +631,12 @@ static bool is_in_series(const char *run, char series[PATH_MAX])
     return realpath(runs_path(path, run, ".."), series) &&
            file_exists(runs_path(path, run, "train_bytes")) &&
            file_exists(runs_path(path, series, "lock"));
+}
+
+bool runs_is_in_series(const char *run)
+{
+    char series[PATH_MAX];
+    return is_in_series(run, series);
 }
 
 enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg,

@@ -4,6 +4,7 @@
  *   run-N/             a run directory, which also has these files:
  *     settings           a hash of the configuration, and the place of the versions
  *     train_bytes        the size and the number of the training files
+ *     test_name          a hash of the test files
  *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
  *     reissues           the numbers of its later versions, and `removals` (reissue.h)
@@ -11,6 +12,7 @@
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
  *   next -> run-N      exists only while that run's version is being published
+ *   tests              the labels of the recent tests (survey.h)
  *   cache/             prepared data, unless data.cache is set
  *
  * A version and the link `served` cannot appear in one step. So `next` is made first, and is renamed
@@ -30,15 +32,17 @@
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* likewise; empty if no run has been published */
-    char live[PATH_MAX]; /* the run of the newest version, if that is whole; or empty */
+    /* The run of the newest version, or empty. If that is damaged, `source` stands in for it. */
+    char live[PATH_MAX];
     /* What a new run takes its erasures from, and with --hot its model. It is an earlier run than
      * `served` after a rollback, or if that is damaged. */
     char source[PATH_MAX];
     uint64_t version; /* the newest at --publish */
 
-    const struct retrain_options *options;         /* borrowed */
-    uint64_t number;                               /* of the current run */
-    char settings[PATH_MAX + 80], train_bytes[48]; /* today's contents of those files */
+    const struct retrain_options *options; /* borrowed */
+    uint64_t number;                       /* of the current run */
+    char settings[PATH_MAX + 80], train_bytes[48],
+        test_name[24];      /* today's contents of those files */
     char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
     bool is_rolled_back;    /* the version of the run `served` has been removed */
     const char
@@ -79,9 +83,14 @@ enum status runs_announce_reissue(const struct run_series *r, uint64_t *version,
 enum status runs_note_test(const struct run_series *r, double last,
                            struct error *err) MUST_USE;
 double runs_tested_until(const struct run_series *r);
+/* Whether today's test files seem to be those of an earlier run, so that they have not joined the log yet; and
+ * whether the served version has counted them. */
+bool runs_has_known_test(const struct run_series *r);
+bool runs_has_counted_test(const struct run_series *r);
 /* Whether the current run's test has ended at the same time as the live run's. */
 bool runs_repeats_test(const struct run_series *r);
 
+bool runs_is_in_series(const char *run);
 /* Calls `visit` for `run`. If that is one of a series, it does so under the series' lock, and then also for each
  * other run that has a checkpoint, after removing any refused version. ST_BUSY if a night is running. */
 typedef enum status runs_visitor(void *arg, const char *run, bool is_other,

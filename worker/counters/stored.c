@@ -1,7 +1,9 @@
 /* The counters' snapshots and the erased ids in checkpoints (data/prepared/fit/carried.h). */
 #include <math.h>
 
+#include "common/store/history.h"
 #include "data/prepared/fit/carried.h"
+#include "data/prepared/learnt/record.h"
 #include "data/counters/stored/rewrite.h"
 #include "worker/erase/erasure.h"
 #include "worker/counters/fates.h"
@@ -56,7 +58,32 @@ enum status load_counters(struct run_parts *state, struct ckpt *from, struct err
 
 /* ---- erasing ---- */
 
-/* The exports of a finished run may count any of its files, so no row of these ids is new yet. */
+/* A followed job has read the rows up to its last pass. The exports of a finished run may count any of its files, so
+ * for it no row is new yet. */
+static double old_until(const struct state_erasing *g)
+{
+    const struct named_array *a = ckpt_find_state(g->ckpt, LEARNT_TIMES_ARRAY);
+    struct journal_position at;
+    const bool has_times = a && a->type == DTYPE_F64 && a->rows == 2;
+    const double last = has_times ? ((const double *)a->data)[1] : (double)NAN;
+    return journal_position_of(g->ckpt, &at) && isfinite(last) ? last : (double)INFINITY;
+}
+
+/* An id that is erased again loses the list of its old rows. `own` is overwritten. */
+static enum status unlist(struct carried *c, uint64_t *own, size_t n_own,
+                          struct erased_ids *into, struct error *err)
+{
+    const struct erased_ids *before = &c->erased;
+    uint64_t *rows;
+    into->rows = ARENA_ARRAY(c->arena, rows, before->n_rows + 1);
+    TRY(arena_status(c->arena, "erased ids", err));
+    for (size_t i = 0; i < n_own; i++) own[i] = erased_listing(own[i]);
+    for (size_t i = 0; i < before->n_rows; i++)
+        if (!i || !erased_has(own, n_own, erased_listing(before->rows[i])))
+            rows[into->n_rows++] = before->rows[i];
+    return ST_OK;
+}
+
 static enum status list_erased_ids(struct state_erasing *g, struct carried *c,
                                    struct error *err)
 {
@@ -72,10 +99,12 @@ static enum status list_erased_ids(struct state_erasing *g, struct carried *c,
         own[i] = all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
     for (size_t i = 0; i < before.n; i++) all[e->n + i] = before.fingerprints[i];
     size_t n_own = erased_sort(own, e->n), n = erased_sort(all, before.n + e->n);
+    const double now = old_until(g);
     for (size_t i = 0; i < n; i++)
-        until[i] = erased_has(own, n_own, all[i]) ? (double)INFINITY
-                                                  : erased_until(&before, all[i]);
-    return carried_set_erased(c, (struct erased_ids){all, n, until}, err);
+        until[i] = erased_has(own, n_own, all[i]) ? now : erased_until(&before, all[i]);
+    struct erased_ids after = {all, n, .until = until};
+    TRY(unlist(c, own, n_own, &after, err));
+    return carried_set_erased(c, after, err);
 }
 
 static enum status erase_snapshots(const struct state_erasing *g, struct carried *c,

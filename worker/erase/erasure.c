@@ -13,8 +13,10 @@
 #include "common/config/config.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_merge.h"
+#include "data/feature/column_sources.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
+#include "data/prepared/rows/erased_rows.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
 #include "worker/state/parts.h"
@@ -62,18 +64,9 @@ static bool reads_column(const struct schema *s, size_t feature, const char *col
     return false;
 }
 
-const char *erasure_key_column(const struct schema *s, size_t feature)
-{
-    const struct feature_plan *p = &s->plan->features[feature];
-    if (p->store != STORE_SINGLE && p->store != STORE_MULTI) return NULL;
-    if (p->from == FROM_COLUMN) return s->plan->columns[p->column].name;
-    const bool is_column = p->from == FROM_EXPR && expr_is_column(p->expr.expr);
-    return is_column ? s->plan->columns[p->expr.inputs[0]].name : NULL;
-}
-
 static bool is_keyed_by(const struct schema *s, size_t feature, const char *column)
 {
-    const char *own = erasure_key_column(s, feature);
+    const char *own = erased_key_column(s, feature);
     return own && !strcmp(own, column);
 }
 
@@ -83,6 +76,18 @@ static bool keeps_ids_of(const struct counter_cfg *counter, const char *column)
         return true;
     for (size_t i = 0; i < counter->of.n; i++)
         if (spells_column(counter->of.v[i], column)) return true;
+    return false;
+}
+
+/* A row whose list has an erased id is about other ids, so it is still trained on. */
+static bool lists_ids_of(const struct schema *s, size_t feature, const char *column)
+{
+    if (s->plan->features[feature].store != STORE_MULTI) return false;
+    const char *own = erased_key_column(s, feature);
+    for (size_t i = 0; own && column_is_of_log(s, own) && i < s->n_features; i++)
+        if (is_keyed_by(s, i, column) &&
+            s->features[i].table == s->features[feature].table)
+            return true;
     return false;
 }
 
@@ -97,6 +102,13 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
                      "feature %s is computed from %s, "
                      "so what it has learnt about these ids is not erased",
                      s->features[i].name, column);
+    for (size_t i = 0; i < s->n_features; i++)
+        if (lists_ids_of(s, i, column))
+            log_line(
+                LOG_WARN, "forget",
+                "feature %s lists values of %s, so rows that are trained on later give "
+                "these ids an embedding again; delete them from the lists in your files",
+                s->features[i].name, column);
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++)
         if (c->kind == COUNTER_LIST && !counter_is_untimed(c) &&

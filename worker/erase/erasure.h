@@ -25,8 +25,6 @@ void erasure_model_close(struct erasure_model *m);
 
 /* The hash of an id that is spelt as in the log. */
 uint64_t erasure_hash(const struct erasure_model *m, struct text id);
-/* The column whose ids are the keys of the feature's embedding rows, or NULL. */
-const char *erasure_key_column(const struct schema *s, size_t feature);
 /* Whether some embedding table is keyed by the ids of this column. */
 bool erasure_has_table(const struct erasure_model *m, const char *column);
 /* ST_USAGE if the model keeps nothing under the ids of this column. Logs a warning for each place

@@ -114,8 +114,10 @@ static enum status pretrain(const struct training_options *a, struct job *j,
         if (j->leader)
             log_line(LOG_INFO, "train", "pretraining in %s",
                      s->pretrain.settings->run_dir);
-        enum status st =
-            train_earlier(a, j, s->pretrain.settings, &(struct place){0}, err);
+        struct place earlier = {.start = {.erasures_from = p->start.erasures_from,
+                                          .known_until = p->start.known_until,
+                                          .is_pretraining = true}};
+        enum status st = train_earlier(a, j, s->pretrain.settings, &earlier, err);
         if (st != ST_OK) return error_wrap(err, st, "pretrain");
     }
     return job_agree(j, j->leader ? hot_start_find(s, false, &p->start.hot, err) : ST_OK,

@@ -10,6 +10,7 @@
 
 #define ERASED_IDS_ARRAY "erased_ids"
 #define ERASED_UNTIL_ARRAY "erased_until"
+#define ERASED_ROWS_ARRAY "erased_rows"
 
 enum { ERASURE_NUMBERS = sizeof(struct ckpt_erasure) / sizeof(uint64_t) };
 
@@ -39,17 +40,27 @@ struct erased_ids ckpt_erased_ids(struct ckpt *c)
     if (!ids) return (struct erased_ids){0};
     bool has_times =
         until && until->type == DTYPE_F64 && !until->cols && until->rows == ids->rows;
-    return (struct erased_ids){ids->data, ids->rows, has_times ? until->data : NULL};
+    const struct named_array *rows = find_numbers(c, ERASED_ROWS_ARRAY);
+    return (struct erased_ids){ids->data, ids->rows, has_times ? until->data : NULL,
+                               rows ? rows->data : NULL, rows ? rows->rows : 0};
 }
 
-size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[2])
+size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[3])
 {
     if (!ids.n) return 0;
     out[0] = (struct named_array){ERASED_IDS_ARRAY,        DTYPE_U64, ids.n, 0, 0,
                                   (void *)ids.fingerprints};
     out[1] = (struct named_array){ERASED_UNTIL_ARRAY, DTYPE_F64, ids.n, 0, 0,
                                   (void *)ids.until};
-    return 2;
+    out[2] = (struct named_array){ERASED_ROWS_ARRAY, DTYPE_U64, ids.n_rows, 0, 0,
+                                  (void *)ids.rows};
+    return ids.n_rows ? 3 : 2;
+}
+
+bool erased_is_listed(const struct erased_ids *ids, uint64_t kind, uint64_t fingerprint)
+{
+    return ids->n_rows && ids->rows[0] == kind &&
+           erased_has(ids->rows + 1, ids->n_rows - 1, erased_listing(fingerprint));
 }
 
 uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash)

@@ -25,10 +25,22 @@ struct erased_ids {
     size_t n;
     /* [n] Rows after this time are new, and count. NULL: it is INFINITY for all. */
     const double *until;
+    /* [n_rows] What stands for `until` in a log without times (data/prepared/rows/erased_rows.h). The first is the
+     * kind of the list. The others are sorted: an id's erased_listing(), and that plus the code of each old row. */
+    const uint64_t *rows;
+    size_t n_rows;
 };
+/* The codes are short, so that whoever tries all items for an erased user finds mostly false rows. */
+enum { ERASED_ROW_CODES = 0xffff };
+static inline uint64_t erased_listing(uint64_t fingerprint)
+{
+    return fingerprint & ~(uint64_t)ERASED_ROW_CODES;
+}
+bool erased_is_listed(const struct erased_ids *ids, uint64_t kind, uint64_t fingerprint);
+
 struct erased_ids ckpt_erased_ids(struct ckpt *c);
 /* Gives the arrays that store them, and returns their number. They have `until`. */
-size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[2]);
+size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[3]);
 /* The `until` of an id, or NaN if it is not erased. */
 double erased_until(const struct erased_ids *ids, uint64_t fingerprint);
 /* id_hash is hash_id() of the id's text. */

@@ -262,6 +262,22 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     return ST_OK;
 }
 
+/* An erased id's old rows may come however late. */
+static enum status skip_erased(const struct followed_counts *c, struct counting x,
+                               struct divided_set *out, struct error *err)
+{
+    const struct dividing d = {.x = x, .past = c->data->counter_past};
+    const struct text set = out->sets[ROLE_OWN];
+    struct buffer *kept = &out->room[ROLE_OWN];
+    if (!d.past || !d.past->skips) return ST_OK;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        const struct counter_row row = row_of(&d, record_at(set, at));
+        followed_counts_add_row(x.cfg, &row, record_at(set, at)->tag, kept);
+    }
+    out->sets[ROLE_OWN] = (struct text){kept->text, kept->n};
+    return kept->failed ? mem_error(err, "counters", kept->n) : ST_OK;
+}
+
 enum status followed_divide(struct followed_counts *c, struct counting x, struct text set,
                             struct divided_set *out, struct error *err)
 {
@@ -273,7 +289,7 @@ enum status followed_divide(struct followed_counts *c, struct counting x, struct
         if (counter_learns_prior(x.cfg))
             counter_rows_first_events((struct counter_family){&x.cfg, 1}, 0, set,
                                       &out->first);
-        return ST_OK;
+        return skip_erased(c, x, out, err);
     }
     struct dividing d = {.x = x,
                          .past = c->data->counter_past,

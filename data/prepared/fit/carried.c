@@ -121,19 +121,28 @@ enum status carried_set_states(struct carried *c, struct carried_states *states,
 enum status carried_set_erased(struct carried *c, struct erased_ids erased,
                                struct error *err)
 {
-    uint64_t *fingerprints;
+    uint64_t *fingerprints, *rows;
     double *until;
     if (!erased.n) return ST_OK;
     ARENA_WITH(mem_array, c->arena, fingerprints, erased.n);
     ARENA_WITH(mem_array, c->arena, until, erased.n);
-    if (!fingerprints || !until) return mem_error(err, "erased ids", erased.n);
+    ARENA_WITH(mem_array, c->arena, rows, erased.n_rows + 1);
+    if (!fingerprints || !until || !rows) return mem_error(err, "erased ids", erased.n);
+    if (erased.n_rows) memcpy(rows, erased.rows, erased.n_rows * sizeof *rows);
     for (size_t i = 0; i < erased.n; i++) {
         fingerprints[i] = erased.fingerprints[i];
         until[i] = erased.until ? erased.until[i] : (double)INFINITY;
     }
-    c->erased = (struct erased_ids){fingerprints, erased.n, until};
+    c->erased = (struct erased_ids){fingerprints, erased.n, until, rows, erased.n_rows};
     renew_past(c);
     return ST_OK;
+}
+
+const struct erased_ids *carried_erased(const struct data_cfg *data)
+{
+    const struct counter_past *past = data->counter_past;
+    if (!past || past->skips != is_skipped) return NULL;
+    return &((const struct carried *)past->arg)->erased;
 }
 
 void carried_follow(struct carried *c)

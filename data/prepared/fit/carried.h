@@ -23,6 +23,8 @@ struct carried {
     struct state_files files;     /* with the blocks of both */
     struct erased_ids erased;
     bool is_followed;
+    bool
+        awaits_old_rows; /* later runs will have more old rows of erased ids, so this one lists none */
     struct counter_past past;     /* of `before` and `erased` */
     struct counter_keeper keeper; /* from carried_expect() to carried_finish() */
 };
@@ -40,9 +42,11 @@ enum status carried_set_states(struct carried *c, struct carried_states *states,
 enum status carried_set_erased(struct carried *c, struct erased_ids erased,
                                struct error *err) MUST_USE;
 
-/* Says that a followed job uses it. To such a job, every later row of an id that it has erased is
- * new. So it skips rows only for the ids whose `until` is finite, which a hot start has brought. */
+/* Says that a followed job uses it. Such a job skips rows only for the ids whose `until` is finite: in a log
+ * without times, every row that it has not read yet is new. */
 void carried_follow(struct carried *c);
+/* The erased ids of the run that these settings belong to, or NULL if there are none. */
+const struct erased_ids *carried_erased(const struct data_cfg *data);
 
 /* Lets `after` stand in for the training files (data/counters/arithmetic/past.h). */
 enum status carried_stand_in(struct carried *c, struct list_cfg newer_files,
@@ -63,7 +67,7 @@ bool carried_is_computed(const struct raw_columns *columns,
 double carried_latest(const struct data_cfg *data, struct text snapshots);
 
 /* Gives the arrays that a checkpoint must have, which borrow from `c`, and returns their number. */
-enum { CARRIED_ARRAYS = 4 };
+enum { CARRIED_ARRAYS = 5 };
 size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS]);
 
 /* Lists the files that those refer to, in the arena. */

@@ -91,6 +91,9 @@ static enum status pack_shared(struct carried *c, const struct settings *s,
     pack_u64(out, e->n);
     pack(out, e->fingerprints, e->n * sizeof *e->fingerprints);
     pack(out, e->until, e->n * sizeof *e->until);
+    pack_u64(out, e->n_rows);
+    pack(out, e->rows, e->n_rows * sizeof *e->rows);
+    pack_u64(out, c->awaits_old_rows);
     /* In a followed job, only the leader counts. */
     for (size_t i = 0; !c->is_followed && i < c->files.n; i++) {
         struct state_file *f = &c->files.v[i];
@@ -109,6 +112,9 @@ static enum status take_shared(struct carried *c, const struct buffer *packed,
     struct erased_ids erased = {.n = unpack_u64(&u)};
     erased.fingerprints = unpack(&u, erased.n, sizeof *erased.fingerprints);
     erased.until = unpack(&u, erased.n, sizeof *erased.until);
+    erased.n_rows = unpack_u64(&u);
+    erased.rows = unpack(&u, erased.n_rows, sizeof *erased.rows);
+    c->awaits_old_rows = unpack_u64(&u);
     assert(erased.fingerprints && erased.until);
     if (before.n) TRY(carried_set_states(c, &c->before, before, err));
     if (after.n) TRY(carried_set_states(c, &c->after, after, err));

@@ -20,6 +20,7 @@
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/rows/filter.h"
+#include "data/prepared/fit/carried.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/later_columns.h"
@@ -225,6 +226,9 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     TRY(layout_open(m->schema, &kept, &m->layout, err));
     /* This use applies `where`, and leaves no rows to validation. */
     TRY(filter_open(&m->layout, &m->source, USE_EVAL, &m->filter, err));
+    filter_override(&m->filter, (struct row_overrides){
+                                    .erased = carried_erased(&m->spec.settings->data),
+                                    .spares_unsettled = true});
     filter_drop_negatives(&m->negatives, m->spec.settings);
     TRY(page_writer_open(&m->layout, &m->writer, err));
     TRY(page_open(&m->layout, &m->page, err));

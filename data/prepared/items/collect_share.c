@@ -1,6 +1,8 @@
 #include "data/prepared/items/collect_share.h"
 
 #include "common/base/hash.h"
+#include "data/prepared/fit/carried.h"
+#include "data/prepared/rows/erased_rows.h"
 #include "common/config/seen.h"
 #include "data/feature/values/values.h"
 #include "data/counters/snapshots.h"
@@ -107,6 +109,14 @@ static bool is_erased(const struct share_maker *m, const char *column, struct te
     return past->skips(past->arg, column, hash_id(id.s, id.n), time);
 }
 
+/* Whether a row without a time came after the erasure of its user. */
+static bool is_of_returner(const struct share_maker *m, const struct page *p, size_t row,
+                           double time)
+{
+    const struct erased_ids *e = carried_erased(data_of(m));
+    return e && e->n_rows && erased_row_find(e, p, row, time) == ERASED_NEW;
+}
+
 /* ---- the items ---- */
 
 /* The rows of one slice, on their way into a catalogue. */
@@ -169,7 +179,9 @@ static enum status count_positive(const struct item_slice *s, uint32_t row,
 {
     const struct data_cfg *data = data_of(s->maker);
     const struct text user = user_of(s, row);
-    if (is_erased(s->maker, data->user.text, user, s->times[row])) return ST_OK;
+    if (is_erased(s->maker, data->user.text, user, s->times[row]) &&
+        !is_of_returner(s->maker, s->page, row, s->times[row]))
+        return ST_OK;
     catalogue_add_count(s->to, entry.place, 1);
     if (s->maker->into->earlier) TRY(tell_earlier(s, row, entry.place, err));
     TRY(latest_rows_add(catalogue_latest(s->to), entry, err));
@@ -281,9 +293,10 @@ static enum status add_events(struct share_maker *m, const struct timed_slice *t
         TRY(kept_counter_read(&m->counters[counter], s->page, *row, &event, err));
         if (!event.event.id.n) continue;
         double time = t->times[*row];
-        if (counter_past_skips(data_of(m)->counter_past, to->cfg, event.parts, time) ||
-            is_erased(m, to->cfg->value.text, event.event.id, time))
+        if (counter_past_skips(data_of(m)->counter_past, to->cfg, event.parts, time) &&
+            !is_of_returner(m, s->page, *row, time))
             continue;
+        if (is_erased(m, to->cfg->value.text, event.event.id, time)) continue;
         TRY(histories_add_seen(to, &event, moment_of(role, t->times[*row]),
                                role == ROW_EVAL, err));
     }

@@ -255,7 +255,8 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
         d->sample_bytes += v[i].head->raw_bytes;
     }
     if (team_self(d->spec.team)) return ST_OK;
-    if (d->overrides.ranges) return ST_OK; /* the first sample has done the rest */
+    if (d->overrides.ranges || d->overrides.erased)
+        return ST_OK; /* the first sample has done the rest */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
     return digest_set(d, err);
 }

@@ -9,6 +9,7 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/negatives.h"
 #include "data/feature/values/values.h"
+#include "data/prepared/rows/erased_rows.h"
 
 enum {
     MOST_TEXTS = 2 * PAGE_ROWS + 1
@@ -199,6 +200,20 @@ void filter_override(struct filter *f, struct row_overrides o)
 {
     f->overrides = o;
     if (o.hash) source_hash_add(&f->hash, &o.hash, sizeof o.hash);
+    const struct erased_ids *e = o.erased;
+    if (!e) return;
+    source_hash_add(&f->hash, e->fingerprints, e->n * sizeof *e->fingerprints);
+    source_hash_add(&f->hash, e->until, e->n * sizeof *e->until);
+    source_hash_add(&f->hash, e->rows, e->n_rows * sizeof *e->rows);
+    source_hash_add(&f->hash, &o.spares_unsettled, sizeof o.spares_unsettled);
+}
+
+static bool is_old(struct filter *f, const struct page *p, size_t row)
+{
+    const struct row_overrides *o = &f->overrides;
+    const enum erased_row found =
+        erased_row_find(o->erased, p, row, row_expr_time(&f->time, row));
+    return found >= (o->spares_unsettled ? ERASED_OLD : ERASED_UNSETTLED);
 }
 
 static bool is_excluded(const struct filter *f, uint64_t number)
@@ -238,7 +253,7 @@ bool filter_splits(const struct filter *f)
 bool filter_selects_all(const struct filter *f)
 {
     return !f->where.expr && !filter_splits(f) && !f->negatives &&
-           !f->overrides.excluded && !f->overrides.ranges;
+           !f->overrides.excluded && !f->overrides.ranges && !f->overrides.erased;
 }
 
 bool filter_uses_numbers(const struct filter *f)
@@ -277,7 +292,7 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
 {
     *out = (struct page_slice){p, f->rows, p->n_rows, first_row, f->rows};
     if (filter_selects_all(f)) return ST_OK;
-    if (f->overrides.ranges && !f->time.page)
+    if ((f->overrides.ranges || f->overrides.erased) && !f->time.page)
         TRY(row_expr_open_time(p->layout, &f->time, err));
     row_expr_begin(&f->time, p);
     row_expr_begin(&f->where, p);
@@ -290,6 +305,7 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
         if (filter_drops(f, p, row, first_row + row)) continue;
         if (is_excluded(f, first_row + row)) continue;
         if (f->overrides.ranges && is_excluded_in_pass(f, row, first_row + row)) continue;
+        if (f->overrides.erased && is_old(f, p, row)) continue;
         if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
         if (selected && filter_splits(f))
             TRY(is_validation_row(f, row, split_number + row, &valid, err));

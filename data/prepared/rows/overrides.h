@@ -30,6 +30,9 @@ struct row_overrides {
     bool *ranges;    /* NULL: it excludes none */
     bool is_unsplit; /* no row goes to validation */
     uint64_t hash;   /* of all this */
+    /* NULL, or the ids whose old rows are never selected (erased_rows.h). They are borrowed. */
+    const struct erased_ids *erased;
+    bool spares_unsettled;
 };
 
 static inline uint64_t split_number_of(const struct row_overrides *o, uint64_t row)

@@ -97,6 +97,61 @@ same "  goes on from that one" "runs/run-1 0" \
     "$("$MTPS" config get runs/current/config.yaml hot_start.from | xargs) $(has_embedding u7)"
 serves "  with all other rows" u7 log/* test.csv
 
+restore && find runs/run-2/checkpoints -name '*.h5' -exec truncate -s 100 {} +
+expect_exit 0 "a user is erased although the served run is damaged" "$MTPS" forget runs/served --id user=u7
+expect_exit 66 "  and a night without a test" night --hot --test none.csv
+serves "  serves the run before it without the user" u7 log/*
+
+# ---- a log without times, in one file that is written anew each night
+restore && rm -r runs served log/*
+untimed=(--force --set data.time=null --set data.counters=null --set 'features=[{names: [user, video]}]'
+    --set 'tasks.next.retrieve.user_side.of=[user]' --set train.epochs=1)
+export_days() { for d in "$@"; do day "$d"; done | grep -v '^time' | cut -d, -f2- | sed '1i user,video' >log/all.csv; }
+export_days 1 && day 2 | cut -d, -f2- >test.csv
+run night "${untimed[@]}"
+run "$MTPS" forget runs/served --id user=u7
+expect_exit 0 "a night without times is repeated after an erasure" night "${untimed[@]}" --set seed=2
+export_days 1 2 && day 3 | cut -d, -f2- | grep -v u7, >test.csv
+expect_exit 0 "  the next has the tested rows" night "${untimed[@]}" --hot
+export_days 2 1 && day 4 | cut -d, -f2- | grep -v u7, >test.csv
+expect_exit 0 "  and another trains anew on them" night "${untimed[@]}"
+same "  which bring nothing back" "0 40" "$(has_embedding u7) $(is_served | grep -c '^u7 v')"
+echo u7,v39 >>log/all.csv
+expect_exit 0 "  but a new row" night "${untimed[@]}" --hot
+same "  is learnt and seen" "1 39" "$(has_embedding u7) $(is_served | grep -c '^u7 v')"
+
+# ---- other ways of training on old rows
+cat >clicks.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: log, time: time, counters: [{name: views, of: user}]}
+features: [{names: [user, video]}, {name: views, kind: dense}]
+tasks: {odd: {label: "time % 200 > 0"}}
+model: {type: dnn, bottom: {layers: [4]}}
+YAML
+clicks() { "$MTPS" retrain -q clicks.yaml --test test.csv --publish served --runs runs --force "$@"; }
+restore && rm -r runs served
+run clicks
+run "$MTPS" forget runs/served --id user=u7
+cp -aL runs/served erased
+for key in data.one_pass=true 'pretrain={data: {files: log/1.csv}, labels: {odd: "time % 200 > 0"}, features: [user, video]}'; do
+    expect_exit 0 "a night with $key" clicks --set "$key"
+    same "  skips the old rows" "0 1" "$(has_embedding u7) $(has_embedding u1)"
+done
+follow() { "$MTPS" train -q clicks.yaml --follow --run-dir runs/current --set follow.stop_when_idle=0 --set 'hot_start={from: erased, mode: all}'; }
+rm -r runs
+expect_exit 0 "a followed job on the same files" follow
+same "  too" "0 1" "$(has_embedding u7) $(has_embedding u1)"
+run "$MTPS" forget runs/current --id user=u1
+(day 3 | grep -v ,u1, && echo 1700100000,u1,v9) >log/3.csv
+expect_exit 0 "  and after its own erasure" follow
+same "  it skips a late row, but learns new ones" "1 0" "$(has_embedding u7) $(has_embedding u1)"
+day 4 | grep -v ,u1, >log/4.csv && run follow
+(day 5 | grep -v ,u1, && echo 1700100001,u1,v9) >log/5.csv && run follow
+run "$MTPS" export runs/current -o followed --with-counters
+same "  nor does it count one that comes days later" u1,0 \
+    "$("$MTPS" predict -q followed -i requests.csv --keep user,views -o - 2>/dev/null | grep ^u1, | cut -d, -f1,2)"
+
 # ---- take-downs
 restore && sed -i /^v21,/d videos/all.csv
 expect_exit 0 "a row is deleted on the same day" night --hot

@@ -1,0 +1,31 @@
+/* Tells the *old* rows of erased ids, which must not bring them back, from the rows that came later.
+ *
+ * A row with a time is old up to the id's `until`. Without a time, all of an id's rows are old until a run has
+ * *listed* those that it has; afterwards only rows that look like a listed one are. */
+#ifndef MTPS_DATA_PREPARED_ROWS_ERASED_ROWS_H
+#define MTPS_DATA_PREPARED_ROWS_ERASED_ROWS_H
+
+#include "common/store/ckpt/ckpt_erasure.h"
+#include "data/prepared/rows/page.h"
+
+/* The column whose ids are the keys of the feature's embedding rows, or NULL. */
+const char *erased_key_column(const struct schema *s, size_t feature);
+
+/* A row with several erased ids has the last of these that applies. */
+enum erased_row {
+    ERASED_NOT,
+    ERASED_NEW,
+    ERASED_UNSETTLED, /* the id has neither an `until` nor a list yet, so the row is old too */
+    ERASED_OLD
+};
+/* `time` is the row's, or NaN. */
+enum erased_row erased_row_find(const struct erased_ids *e, const struct page *p,
+                                size_t row, double time);
+
+/* Names the columns by which rows are listed. A list that was made by others is void. */
+uint64_t erased_rows_kind(const struct schema *s);
+/* Appends the entries of erased_ids.rows for the row's unsettled ids. */
+void erased_row_list(const struct erased_ids *e, const struct page *p, size_t row,
+                     struct buffer *entries);
+
+#endif
