@@ -264,6 +264,8 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
     if (c->n_new_items && items_find(c->served_items, item) != SET_NONE) {
         own.excluded = c->new_items;
         own.n_excluded = c->n_new_items;
+    } else if (c->n_new_items && c->spec->has_same_tables) {
+        return (struct paired_row){0};
     }
     return (struct paired_row){
         1, 1, 0, recommends(c->recommender, c->candidate, c->user, item, own),
@@ -325,6 +327,7 @@ static enum status match_names(struct comparing *c, struct error *err)
         const char *name = served->inputs.v[i].name;
         bool is_counter = loaded_history_counter(&served->history, name) != NULL;
         c->shared[i] = is_counter ? find_value(own, name) : -1;
+        if (!is_counter && c->spec->has_same_tables) c->shared[i] = find_place(own, name);
         const struct counter_cfg *counter = counter_named(&served->settings->data, name);
         if (counter && counter_is_untimed(counter))
             c->shared[i] = -1; /* no file has it */
@@ -404,6 +407,7 @@ static enum status compare(struct comparing *c, const char *dir, const char *can
                                          .source = c->spec->source,
                                          .first_row = c->spec->first_row,
                                          .are_training_files = true,
+                                         .joins_files = c->spec->has_same_tables,
                                          .counts = c->spec->counts,
                                          .keep = c->names,
                                          .n_keep = c->n_kept,

@@ -46,6 +46,8 @@ struct served_comparison {
     const struct followed_counts
         *counts; /* as in score_rows_spec; NULL: counters start from zero */
     struct paired_scores *tasks; /* [n_tasks], zeroed; receives the result */
+    /* Both models get the side tables of `settings`, and rows of items that only the candidate has are left out. */
+    bool has_same_tables;
 };
 enum status served_compare(const char *dir, const char *candidate,
                            const struct served_comparison *c, struct error *err) MUST_USE;

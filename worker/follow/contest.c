@@ -141,6 +141,7 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 struct trial_rows {
     struct file_entries files;
     const struct followed_counts *counts; /* as in a served_comparison */
+    bool has_same_tables;                 /* likewise */
 };
 
 /* Counters that start from zero would favour a model from the log's first days. A new pass still
@@ -175,8 +176,11 @@ static enum status score_pass(struct follow_run *f, const struct version_tables 
     TRY(join_state_tables(f->stage->log.joins, true, &joined, err));
     struct settings settings = *f->settings;
     struct source_cfg source = settings.data.train;
-    struct served_comparison comparison = {
-        .settings = &settings, .source = &source, .counts = rows.counts, .tasks = tasks};
+    struct served_comparison comparison = {.settings = &settings,
+                                           .source = &source,
+                                           .counts = rows.counts,
+                                           .tasks = tasks,
+                                           .has_same_tables = rows.has_same_tables};
     settings.data = *joined;
     source.cache = NULL;
     source.files.n = 0;
@@ -229,8 +233,11 @@ struct round {
     struct contest contest;
     const struct contest_record *earlier; /* that the model has lost, or NULL */
     bool is_held;                         /* a pass has harmed the model */
-    bool is_fresh;                        /* the served version has not learnt the rows */
-    struct paired_scores *scores;         /* [n_tasks] */
+    bool
+        is_other_model; /* not only its side tables may differ from the served version's */
+    bool is_fresh;      /* the served version has not learnt the rows */
+    struct paired_scores *scores;      /* [n_tasks] */
+    struct paired_scores *same_tables; /* [n_tasks] of the second comparison, or NULL */
     struct judged_row *rows;
     struct contest_record outcome;
     char why[2 * VERDICT_TEXT];
@@ -243,6 +250,23 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
         if (!strcmp(r->earlier->tasks.v[i].task, task))
             return r->earlier->tasks.v[i].sums;
     return (struct loss_pair){0};
+}
+
+/* A newer side table flatters the model, so it must not be clearly worse when both have that table. */
+static bool matches_with_same_tables(const struct follow_run *f, const struct round *r,
+                                     size_t task, bool must_prove, char *why, size_t size)
+{
+    if (!r->same_tables) return true;
+    const struct task_evidence e =
+        losses_of(f->spec->session, task, &r->same_tables[task], r->rows);
+    const double tolerance = task_tolerance(&e, f->settings->guard.tolerance);
+    if (!task_falls_short(&e.learnt, must_prove, tolerance)) return true;
+    snprintf(
+        why, size,
+        "has a %s of %.4g, against %.4g for the served one with the same side tables",
+        e.is_recall ? "recall" : "loss", loss_pair_own(&e.learnt, e.is_recall),
+        loss_pair_other(&e.learnt, e.is_recall));
+    return false;
 }
 
 /* A new job and a model that was harmed or has lost must prove themselves. Any other change has the
@@ -265,10 +289,11 @@ static void judge_round(const struct follow_run *f, struct round *r)
         struct loss_pair sums = before;
         char why[VERDICT_TEXT / 2];
         const bool must_prove = needs_proof && !has_few_labels;
-        bool matches =
-            task_matches(&sums, &e.learnt, e.is_recall, must_prove, s->guard.tolerance,
-                         why, sizeof why) &&
-            !task_falls_short(&sums, must_prove, task_tolerance(&e, s->guard.tolerance));
+        bool matches = task_matches(&sums, &e.learnt, e.is_recall, must_prove,
+                                    s->guard.tolerance, why, sizeof why) &&
+                       !task_falls_short(&sums, must_prove,
+                                         task_tolerance(&e, s->guard.tolerance)) &&
+                       matches_with_same_tables(f, r, k, must_prove, why, sizeof why);
         r->outcome.tasks.v[r->outcome.tasks.n++] =
             (struct task_losses){name, r->is_fresh ? sums : before};
         has_evidence |= sums.rows > 0;
@@ -293,6 +318,26 @@ static enum status allocate_round(const struct follow_run *f, struct round *r,
     return arena_status(arena, "rows to compare", err);
 }
 
+/* The served version may not fit today's tables, and the first comparison then stands alone. */
+static enum status score_with_same_tables(struct follow_run *f,
+                                          const struct version_tables *tables,
+                                          struct trial_rows rows, struct round *r,
+                                          struct arena *arena, struct error *err)
+{
+    const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);
+    const bool are_served = !r->contest.is_other_job && last &&
+                            last->version.side_tables == r->contest.side_tables;
+    if (!r->contest.side_tables || !f->settings->data.n_joins || are_served ||
+        !r->is_other_model)
+        return ST_OK;
+    ARENA_ARRAY(arena, r->same_tables, f->settings->n_tasks);
+    TRY(arena_status(arena, "rows to compare", err));
+    rows.has_same_tables = true;
+    const enum status st = score_pass(f, tables, rows, arena, r->same_tables, err);
+    if (st != ST_OK) r->same_tables = NULL;
+    return st == ST_PEER ? st : ST_OK;
+}
+
 /* Scores both models on the pass, and records the outcome. If they cannot be compared, a new job
  * and a model that has lost before go on waiting, and any other model passes. */
 static enum status compare_on_pass(struct follow_run *f, const struct follow_pass *p,
@@ -305,6 +350,7 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
     TRY(allocate_round(f, r, arena, err));
     TRY(early_tables_current(f, arena, &tables, err));
     enum status st = score_pass(f, &tables, rows, arena, r->scores, &why);
+    if (st == ST_OK) st = score_with_same_tables(f, &tables, rows, r, arena, &why);
     if (st == ST_PEER) return error_set(err, st, "%s", why.text);
     if (st == ST_OK) {
         judge_round(f, r);
@@ -370,6 +416,7 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
 
     const struct contest_record *earlier = last_comparison(f, r.contest.served);
     if (earlier && !earlier->matches) r.earlier = earlier;
+    r.is_other_model = is_doubted || is_other_job || r.earlier;
     r.outcome = (struct contest_record){.pass = p->number,
                                         .served = r.contest.served->id,
                                         .side_tables = r.contest.side_tables,
