@@ -21,19 +21,20 @@ struct rows {
     enum session_use use;
     unsigned open; /* the training rows' header line names the columns of both */
 };
-static const struct rows all_rows[] = {{"eval", "data.eval", SESSION_EVAL, SESSION_EVAL},
-                                       {"valid", "data.valid", SESSION_VALID, SESSION_VALID | SESSION_TRAIN},
-                                       {"train", "data.train", SESSION_TRAIN, SESSION_TRAIN}};
+static const struct rows all_rows[] = {
+    {"eval", "data.eval", SESSION_EVAL, SESSION_EVAL},
+    {"valid", "data.valid", SESSION_VALID, SESSION_VALID | SESSION_TRAIN},
+    {"train", "data.train", SESSION_TRAIN, SESSION_TRAIN}};
 
 struct args {
     struct scoring_args scoring;
-    const char *by; /* expression, or NULL */
+    const char *by;      /* expression, or NULL */
     const char *against; /* the served versions, or NULL */
     bool uncalibrated;
     bool is_bundle; /* scoring.ckpt names a bundle */
-    int split; /* --on: an index of all_rows */
+    int split;      /* --on: an index of all_rows */
     const struct rows *on;
-    struct rows given; /* those of the files on the command line */
+    struct rows given;            /* those of the files on the command line */
     const char *files[MAX_FILES]; /* in place of data.eval's */
     size_t n_files;
 };
@@ -41,13 +42,19 @@ struct args {
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
-    if (cli_given(p, "on") && a->n_files) return cli_refuse(p, "--on cannot be combined with data files");
-    if (cli_given(p, "ckpt") && cli_given(p, "bundle")) return cli_refuse(p, "give only one of --ckpt and --bundle");
-    if (a->against && !a->n_files) return cli_refuse(p, "--against needs test files after the bundle");
+    if (cli_given(p, "on") && a->n_files)
+        return cli_refuse(p, "--on cannot be combined with data files");
+    if (cli_given(p, "ckpt") && cli_given(p, "bundle"))
+        return cli_refuse(p, "give only one of --ckpt and --bundle");
+    if (a->against && !a->n_files)
+        return cli_refuse(p, "--against needs test files after the bundle");
     for (size_t i = 0; a->against && i < a->n_files; i++)
-        if (!strcmp(a->files[i], "-")) return cli_refuse(p, "--against reads the rows several times, so it needs files");
+        if (!strcmp(a->files[i], "-"))
+            return cli_refuse(
+                p, "--against reads the rows several times, so it needs files");
     a->is_bundle = cli_given(p, "bundle");
-    a->given = (struct rows){"eval", a->n_files == 1 ? a->files[0] : "--data", SESSION_EVAL, SESSION_EVAL};
+    a->given = (struct rows){"eval", a->n_files == 1 ? a->files[0] : "--data",
+                             SESSION_EVAL, SESSION_EVAL};
     a->on = a->n_files ? &a->given : &all_rows[a->split];
     return ST_OK;
 }
@@ -55,18 +62,22 @@ static enum status check_options(struct cli_parser *p)
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
     {"bundle", 'u', "DIR", AS_TEXT(scoring.ckpt), .address = true,
-     .help = "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
+     .help =
+         "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
     {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"), .address = true,
-     .help = "files to evaluate on, or - for standard input; file arguments work without '--data'"},
+     .help =
+         "files to evaluate on, or - for standard input; file arguments work without '--data'"},
     {"input", AS_ALIAS, .help = ""},
     {"against", 0, "DIR", AS_TEXT(against), .address = true,
-     .help = "compare the bundle with the newest version in DIR on the given files, and exit with 1 if it is clearly "
-             "worse in any task"},
+     .help =
+         "compare the bundle with the newest version in DIR on the given files, and exit with 1 if it is clearly "
+         "worse in any task"},
     {"by", 'b', "EXPR", AS_TEXT(by),
      .help = "also print the metrics for each value of this column or expression"},
     {"on", 'o', "eval|valid|train", AS_CHOICE(split),
-     .help = "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
-             "is the training rows without the validation rows"},
+     .help =
+         "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
+         "is the training rows without the validation rows"},
     {"uncalibrated", AS_FLAG(uncalibrated),
      .help = "measure the scores without the checkpoint's calibration"},
     {0}};
@@ -77,12 +88,13 @@ static const struct cli_syntax command_line = {
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "PATH [FILE...]",
-    .about = "Print the metrics of a checkpoint or a bundle on data.eval or on all rows of the given files. "
-             "The configuration is read from the model; -c and --set override it. --on, --by and "
-             "--uncalibrated need a checkpoint.\v"
-             "Examples:\n"
-             "  mtps eval runs/my\n"
-             "  mtps eval runs/my new.csv --json"};
+    .about =
+        "Print the metrics of a checkpoint or a bundle on data.eval or on all rows of the given files. "
+        "The configuration is read from the model; -c and --set override it. --on, --by and "
+        "--uncalibrated need a checkpoint.\v"
+        "Examples:\n"
+        "  mtps eval runs/my\n"
+        "  mtps eval runs/my new.csv --json"};
 
 static struct dataset *data_of(const struct args *a, const struct session *s)
 {
@@ -90,8 +102,8 @@ static struct dataset *data_of(const struct args *a, const struct session *s)
     return a->on->use == SESSION_TRAIN ? s->train : s->eval;
 }
 
-static enum status measure(const struct args *a, struct job *j, const char *path, const struct text_cfg *by,
-                           struct error *err)
+static enum status measure(const struct args *a, struct job *j, const char *path,
+                           const struct text_cfg *by, struct error *err)
 {
     json_t *result = NULL;
     const struct measure_spec spec = {.data = data_of(a, j->session),
@@ -113,19 +125,24 @@ static bool lacks_column(const struct data_cfg *data, const char *name)
 {
     struct raw_columns columns;
     struct error unused;
-    if (!data->eval.files.n || raw_columns_read(data, &data->eval, &columns, &unused) != ST_OK) return false;
+    if (!data->eval.files.n ||
+        raw_columns_read(data, &data->eval, &columns, &unused) != ST_OK)
+        return false;
     bool lacks = true;
     for (size_t i = 0; i < columns.n; i++) lacks &= strcmp(columns.names[i], name) != 0;
     raw_columns_close(&columns);
     return lacks;
 }
 
-static enum status check_rows(const struct args *a, const struct settings *s, struct error *err)
+static enum status check_rows(const struct args *a, const struct settings *s,
+                              struct error *err)
 {
     if (a->on->use == SESSION_VALID && !s->data.valid.given)
-        return error_set(err, ST_USAGE, "--on valid: data.valid is not given in the configuration");
+        return error_set(err, ST_USAGE,
+                         "--on valid: data.valid is not given in the configuration");
     if (a->by && a->on->use != SESSION_EVAL)
-        return error_set(err, ST_USAGE, "--by works on data.eval only, not with --on %s", a->on->name);
+        return error_set(err, ST_USAGE, "--by works on data.eval only, not with --on %s",
+                         a->on->name);
     return ST_OK;
 }
 
@@ -135,13 +152,18 @@ static struct dataset *only_scored(const struct args *a, const struct job *j)
     return j->is_server || j->settings->retrieve ? NULL : data_of(a, j->session);
 }
 
-static enum status run(const struct args *a, struct job *j, const char *path, struct error *err)
+static enum status run(const struct args *a, struct job *j, const char *path,
+                       struct error *err)
 {
     struct expr *by = NULL; /* parsed here for its columns alone */
     const char *keep[MAX_COLUMNS];
-    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = a->on->open,
-                                .keep = keep, .keep_option = "--by"};
-    struct text_cfg text = {.text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
+    struct session_spec data = {.settings = j->settings,
+                                .net = j->net,
+                                .uses = a->on->open,
+                                .keep = keep,
+                                .keep_option = "--by"};
+    struct text_cfg text = {
+        .text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
     enum status st = check_rows(a, j->settings, err);
     struct error syntax;
     /* Text that is no expression may still be a column's name, such as "is new". */
@@ -157,7 +179,9 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
     if (st == ST_OK) st = job_data(j, &data, err);
     if (st == ST_OK) st = scoring_check_rows(j, path, a->on->what, err);
     if (st == ST_OK) st = scoring_load(j, path, a->scoring.ckpt, only_scored(a, j), err);
-    if (st == ST_USAGE && as_column && j->leader && lacks_column(&j->settings->data, a->by)) *err = syntax;
+    if (st == ST_USAGE && as_column && j->leader &&
+        lacks_column(&j->settings->data, a->by))
+        *err = syntax;
     if (st == ST_OK && !j->is_server) st = measure(a, j, path, a->by ? &text : NULL, err);
     expr_destroy(by);
     return st;
@@ -172,15 +196,19 @@ static enum status check_bundle_options(const struct args *a, struct error *err)
     if (a->on->use != SESSION_EVAL) option = "--on";
     if (a->by) option = "--by";
     if (!option) return ST_OK;
-    error_set(err, ST_USAGE, "%s needs a checkpoint, but %s is a bundle", option, a->scoring.ckpt);
-    return error_hint(err, ST_USAGE, "name the run directory that the bundle was exported from");
+    error_set(err, ST_USAGE, "%s needs a checkpoint, but %s is a bundle", option,
+              a->scoring.ckpt);
+    return error_hint(err, ST_USAGE,
+                      "name the run directory that the bundle was exported from");
 }
 
-static enum status compare(const struct args *a, const struct from_bundle_spec *candidate, bool *is_worse,
-                           struct error *err)
+static enum status compare(const struct args *a, const struct from_bundle_spec *candidate,
+                           bool *is_worse, struct error *err)
 {
     json_t *result;
-    TRY(against_compare(&(struct against_spec){*candidate, .served = a->against}, &result, err));
+    TRY(against_compare(
+        &(struct against_spec){.candidate = *candidate, .served = a->against}, &result,
+        err));
     *is_worse = findings_are_worse(result);
     if (a->scoring.common.json)
         cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
@@ -196,19 +224,23 @@ static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
     struct settings *settings;
     TRY(check_bundle_options(a, err));
     TRY(from_bundle_open(a->scoring.ckpt, 0, &a->scoring.common, &model, &settings, err));
-    if (a->n_files) settings->data.eval = scoring_files(settings, a->files, a->n_files, "FILE");
+    if (a->n_files)
+        settings->data.eval = scoring_files(settings, a->files, a->n_files, "FILE");
     from_bundle_use_test_rows(model, settings);
-    const struct from_bundle_spec spec = {model, settings, &settings->data.eval, .what = a->on->what};
+    const struct from_bundle_spec spec = {model, settings, &settings->data.eval,
+                                          .what = a->on->what};
     struct metric_result *metrics = NULL;
     uint64_t rows;
     enum status st = ST_OK;
     if (!spec.source->files.n)
-        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files after the bundle");
+        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"),
+                        "name the files after the bundle");
     if (st == ST_OK && a->against) {
         st = compare(a, &spec, is_worse, err);
     } else if (st == ST_OK) {
         st = from_bundle_score(&spec, &rows, &metrics, err);
-        if (st == ST_OK) scoring_print_result(&a->scoring.common, settings, rows, metrics);
+        if (st == ST_OK)
+            scoring_print_result(&a->scoring.common, settings, rows, metrics);
     }
     mem_free(metrics);
     settings_destroy(settings);
@@ -224,8 +256,10 @@ int cmd_eval(int argc, char **argv)
     struct job job;
     char *path = NULL;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
-    if (st == ST_OK && !a.is_bundle) st = scoring_settings(&a.scoring, &path, &settings, &err);
-    if (st == ST_NOINPUT && a.scoring.ckpt && !path && from_bundle_exists(a.scoring.ckpt)) {
+    if (st == ST_OK && !a.is_bundle)
+        st = scoring_settings(&a.scoring, &path, &settings, &err);
+    if (st == ST_NOINPUT && a.scoring.ckpt && !path &&
+        from_bundle_exists(a.scoring.ckpt)) {
         a.is_bundle = true;
         err = (struct error){0};
         st = ST_OK;
@@ -238,8 +272,10 @@ int cmd_eval(int argc, char **argv)
         return code == 0 && is_worse ? EXIT_WORSE : code;
     }
     if (st == ST_OK && a.against) {
-        error_set(&err, ST_USAGE, "--against needs a bundle, but %s is a checkpoint", a.scoring.ckpt);
-        st = error_hint(&err, ST_USAGE, "export it to a folder that is not served, and name that folder");
+        error_set(&err, ST_USAGE, "--against needs a bundle, but %s is a checkpoint",
+                  a.scoring.ckpt);
+        st = error_hint(&err, ST_USAGE,
+                        "export it to a folder that is not served, and name that folder");
     }
     if (st == ST_OK && a.n_files)
         settings->data.eval = scoring_files(settings, a.files, a.n_files, "FILE");

@@ -18,11 +18,13 @@ static const double MOST_COVERED = 0.1;
 
 struct side {
     struct from_bundle_spec spec;
+    struct row_limits limits;
     struct row_outcomes outcomes;
 };
 
 struct comparison {
     const struct team *team; /* its leader judges */
+    const struct test_facts *facts;
     struct test_slices slices;
     struct side candidate, served;
     struct settings *served_settings;
@@ -80,10 +82,10 @@ static enum status compare_lists(const struct comparison *c, size_t task,
                                (struct lists_test){task, top_k, other.items}, &own, err);
     *out = (struct task_finding){.has_served = true, .evidence.is_recall = true};
     snprintf(out->metric, sizeof out->metric, "served.recall@%zu", top_k);
-    struct task_finding old = *out;
-    old.has_same_tables = true;
-    pair_users(&own, &other, &out->evidence.learnt, &old.evidence.learnt);
-    finding_keep_stricter(out, &old, s->guard.tolerance);
+    out->same_tables = out->evidence;
+    pair_users(&own, &other, &out->evidence.learnt, &out->same_tables.learnt);
+    const struct loss_pair *all = &out->evidence.learnt, *old = &out->same_tables.learnt;
+    out->has_same_tables = old->own != all->own || old->other != all->other;
     mem_free(own.v);
     mem_free(other.v);
     return st;
@@ -104,6 +106,14 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
     TRY(agree(c, assemble_loss(&c->arena, cfg, &judged.formula, err), err));
     TRY(paired_losses_sum(&pair, &c->slices, &j, err));
     *out = (struct task_finding){.has_served = j.has_served, .evidence = j.evidence};
+    const double arrived = task < FACTS_TASKS ? c->facts->arrived[task] : 1;
+    if (arrived > 0 && arrived < 1 && judge_predicts_mean(&judged) &&
+        loss_entries[judged.loss]->link != LINK_EXPM1) {
+        j = (struct judging){&judged, j.limits, j.has_served, .arrived = arrived};
+        TRY(paired_losses_sum(&pair, &c->slices, &j, err));
+        out->arrived = arrived;
+        out->scaled = j.evidence;
+    }
     snprintf(out->metric, sizeof out->metric, "%s", judge_measure(&judged));
     return ST_OK;
 }
@@ -147,7 +157,7 @@ static void release_pages(const struct mtps_model *m)
 static enum status score_slices(const struct comparison *c, struct side *s,
                                 struct error *err)
 {
-    enum status st = outcomes_of_rows(&s->spec, &c->slices, &s->outcomes, err);
+    enum status st = outcomes_of_rows(&s->spec, &c->slices, s->limits, &s->outcomes, err);
     release_pages(s->spec.model);
     return st;
 }
@@ -259,8 +269,8 @@ static enum status compare_with_same_tables(struct comparison *c, struct error *
         struct task_finding again;
         if (!c->findings[k].has_served) continue;
         TRY(compare_scores(c, k, find_served_task(c, k), &again, err));
-        again.has_same_tables = true;
-        finding_keep_stricter(&c->findings[k], &again, s->guard.tolerance);
+        c->findings[k].has_same_tables = true;
+        c->findings[k].same_tables = *finding_evidence(&again);
     }
     return ST_OK;
 }
@@ -380,10 +390,14 @@ static enum status compare_with(struct comparison *c, const struct against_spec 
 enum status against_compare(const struct against_spec *spec, json_t **result,
                             struct error *err)
 {
+    static const struct test_facts unknown = {NAN, NAN, .old_until = NAN};
+    const struct test_facts *facts = spec->facts ? spec->facts : &unknown;
     struct comparison c = {
+        .facts = facts,
+        .served.limits = {facts->served_end, facts->old_until},
         .team = spec->team,
         .slices = {spec->team, .n_threads = outcomes_threads(spec->candidate.settings)},
-        .candidate.spec = spec->candidate};
+        .candidate = {spec->candidate, .limits = {facts->log_end, facts->old_until}}};
     enum status st = compare_with(&c, spec, err);
     *result = NULL;
     if (st == ST_OK && !team_self(c.team)) {

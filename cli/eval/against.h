@@ -12,7 +12,19 @@
 #include "cli/predict/from_bundle.h"
 #include "common/base/team.h"
 
+enum { FACTS_TASKS = 64 };
+
+/* What a caller that has the log knows about the test rows. It is plain data. A time that is unknown is NaN. */
+struct test_facts {
+    /* Where the rows end that each model has counted, apart from those whose clocks are ahead. */
+    double log_end, served_end;
+    bool has_learnt_rows; /* a few, which are left out with all rows up to `old_until` */
+    double old_until;
+    double arrived[FACTS_TASKS]; /* as in struct judging */
+};
+
 struct against_spec {
+    const struct test_facts *facts; /* or NULL */
     struct from_bundle_spec candidate;
     const char *served;  /* a folder or an address of versions */
     unsigned open_flags; /* of mtps_open(), for its newest version */

@@ -7,24 +7,14 @@
 #include "common/base/log.h"
 #include "data/feature/expr/expr.h"
 
+/* The stricter of the two comparisons counts. */
 static enum judge_verdict verdict_of(const struct task_finding *f, double tolerance)
 {
-    return judge_verdict(&f->evidence, f->has_served, tolerance);
-}
-
-static double harm_of(const struct loss_pair *p)
-{
-    return (p->own - p->other) / p->weight;
-}
-
-void finding_keep_stricter(struct task_finding *f, const struct task_finding *other,
-                           double tolerance)
-{
-    const enum judge_verdict own = verdict_of(f, tolerance),
-                             theirs = verdict_of(other, tolerance);
-    if (theirs == JUDGE_TOO_FEW || theirs < own) return;
-    if (theirs > own || harm_of(&other->evidence.learnt) > harm_of(&f->evidence.learnt))
-        *f = *other;
+    const enum judge_verdict own =
+        judge_verdict(finding_evidence(f), f->has_served, tolerance);
+    if (!f->has_same_tables) return own;
+    const enum judge_verdict same = judge_verdict(&f->same_tables, true, tolerance);
+    return same > own ? same : own;
 }
 
 /* ---- labels that counters count ---- */
@@ -58,17 +48,35 @@ static bool is_counted(const struct data_cfg *d, const struct text_cfg *label)
 
 /* ---- the result ---- */
 
+static json_t *figures_of(const struct task_evidence *e, bool has_served)
+{
+    const struct loss_pair *p = has_served ? &e->learnt : &e->worth;
+    return json_pack(
+        "{s:o?, s:o?, s:o?, s:I}", "new", json_real(loss_pair_own(p, e->is_recall)),
+        has_served ? "served" : "constant", json_real(loss_pair_other(p, e->is_recall)),
+        "standard_error", json_real(p->rows > 0 ? loss_pair_deviation(p) / p->weight : 0),
+        "pairs", (json_int_t)p->rows);
+}
+
+/* NULL without memory. */
 static json_t *entry_of(const struct task_finding *f, const char *verdict)
 {
-    const struct task_evidence *e = &f->evidence;
-    const struct loss_pair *p = f->has_served ? &e->learnt : &e->worth;
-    return json_pack("{s:s, s:o?, s:o?, s:o?, s:I, s:s, s:o*}", "metric", f->metric,
-                     "new", json_real(loss_pair_own(p, e->is_recall)),
-                     f->has_served ? "served" : "constant",
-                     json_real(loss_pair_other(p, e->is_recall)), "standard_error",
-                     json_real(p->rows > 0 ? loss_pair_deviation(p) / p->weight : 0),
-                     "pairs", (json_int_t)p->rows, "verdict", verdict, "same_tables",
-                     f->has_same_tables ? json_true() : NULL);
+    json_t *entry = json_pack("{s:s}", "metric", f->metric);
+    json_t *figures = figures_of(&f->evidence, f->has_served);
+    int failed = json_object_update(entry, figures);
+    json_decref(figures);
+    failed |= json_object_set_new(entry, "verdict", json_string(verdict));
+    if (f->arrived > 0) {
+        figures = figures_of(&f->scaled, f->has_served);
+        failed |= json_object_set_new(figures, "arrived", json_real(f->arrived));
+        failed |= json_object_set_new(entry, "late_labels", figures);
+    }
+    if (f->has_same_tables)
+        failed |=
+            json_object_set_new(entry, "same_tables", figures_of(&f->same_tables, true));
+    if (!failed) return entry;
+    json_decref(entry);
+    return NULL;
 }
 
 /* Takes the entry. The section is added with its first one. */
@@ -95,7 +103,7 @@ static bool add_task(json_t *result, const struct settings *s, const struct task
 {
     static const char *const names[] = {
         [JUDGE_TOO_FEW] = "too few", [JUDGE_OK] = "ok", [JUDGE_WORSE] = "worse"};
-    const struct task_evidence *e = &f->evidence;
+    const struct task_evidence *e = finding_evidence(f);
     const enum judge_verdict verdict = verdict_of(f, s->guard.tolerance);
     const bool is_ignored = settings_names_fit(&s->guard.ignore, t->name);
     if (!put(result, f->has_served ? "tasks" : "new_tasks", t->name,
@@ -123,7 +131,7 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
     for (size_t k = 0; is_whole && k < s->n_tasks; k++) {
         const struct task_finding *f = &findings[k];
         if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, what);
-        is_whole = is_whole && add_doubt(result, s, &s->tasks[k], &f->evidence);
+        is_whole = is_whole && add_doubt(result, s, &s->tasks[k], finding_evidence(f));
     }
     if (is_whole) return result;
     json_decref(result);
@@ -149,17 +157,34 @@ static double number_in(const json_t *entry, const char *key)
     return json_is_number(value) ? json_number_value(value) : (double)NAN;
 }
 
+static void describe_figures(const json_t *e, const char *rival, struct buffer *out)
+{
+    buffer_printf(out, "new %.5f  %s %.5f  standard error %.5f  pairs %.0f",
+                  number_in(e, "new"), rival, number_in(e, rival),
+                  number_in(e, "standard_error"), number_in(e, "pairs"));
+}
+
 static void describe_tasks(json_t *tasks, const char *rival, struct buffer *out)
 {
     const char *name;
     const json_t *e;
     json_object_foreach (tasks, name, e) {
-        buffer_printf(
-            out, "%-13s %s  new %.5f  %s %.5f  standard error %.5f  pairs %.0f  %s%s\n",
-            name, json_string_value(json_object_get(e, "metric")), number_in(e, "new"),
-            rival, number_in(e, rival), number_in(e, "standard_error"),
-            number_in(e, "pairs"), json_string_value(json_object_get(e, "verdict")),
-            json_object_get(e, "same_tables") ? "  (with the same side tables)" : "");
+        const json_t *late = json_object_get(e, "late_labels");
+        const json_t *same = json_object_get(e, "same_tables");
+        buffer_printf(out, "%-13s %s  ", name,
+                      json_string_value(json_object_get(e, "metric")));
+        describe_figures(e, rival, out);
+        buffer_printf(out, "  %s", json_string_value(json_object_get(e, "verdict")));
+        if (late) {
+            buffer_printf(out, "\n  scaled to the %.0f %% of labels that have arrived:  ",
+                          100 * number_in(late, "arrived"));
+            describe_figures(late, rival, out);
+        }
+        if (same) {
+            buffer_puts(out, "\n  with the same side tables:  ");
+            describe_figures(same, rival, out);
+        }
+        buffer_puts(out, "\n");
     }
 }
 

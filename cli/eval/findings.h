@@ -9,16 +9,22 @@
 #include "worker/judge/judge.h"
 
 struct task_finding {
-    char metric[48]; /* "": the task was not measured */
-    bool has_served; /* otherwise it is new, and is held to a constant */
-    /* It is of the second comparison, in which both models have the same side tables and items. */
+    char metric[48];               /* "": the task was not measured */
+    bool has_served;               /* otherwise it is new, and is held to a constant */
+    struct task_evidence evidence; /* of both models as they are served */
+    /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
+    double arrived;
+    struct task_evidence scaled;
+    /* The second comparison, in which both have the same side tables and items. It is scaled likewise. */
     bool has_same_tables;
-    struct task_evidence evidence;
+    struct task_evidence same_tables;
 };
 
-/* Keeps the one of two findings that speaks more against the new model. */
-void finding_keep_stricter(struct task_finding *f, const struct task_finding *other,
-                           double tolerance);
+/* The evidence of the first comparison that decides. */
+static inline const struct task_evidence *finding_evidence(const struct task_finding *f)
+{
+    return f->arrived > 0 ? &f->scaled : &f->evidence;
+}
 
 /* The result for findings[s->n_tasks], or NULL without memory. It warns of labels that seem to be
  * incomplete; `what` names the rows. */

@@ -41,6 +41,7 @@ struct testing {
     const struct from_bundle_spec *spec;
     const struct test_slices *slices;
     struct row_outcomes *out;
+    struct row_limits limits;
     struct row_scoring *scoring;
     struct expr *time;    /* NULL: the bundle knows no time */
     const char **columns; /* [n_columns] of the time */
@@ -131,6 +132,9 @@ static enum status take_block(void *slice_work, const struct scored_block *b,
                                      b->durations[at + k], b->scores[at + k]};
         if (!s->time) continue;
         double time = time_of(w, b->kept + row * s->n_columns);
+        for (size_t k = 0; time <= s->limits.old_until && k < width; k++)
+            out->v[out->rows.all * width + k].label = NAN;
+        if (time > s->limits.log_end) continue;
         out->rows.covered += time <= s->counted_until;
         out->rows.early += time <= s->spec->model->learnt_until;
     }
@@ -215,10 +219,10 @@ static void add_slices(void *testing, void *tally)
 }
 
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,
-                             const struct test_slices *slices, struct row_outcomes *out,
-                             struct error *err)
+                             const struct test_slices *slices, struct row_limits limits,
+                             struct row_outcomes *out, struct error *err)
 {
-    struct testing s = {spec, slices, out, .told_at = clock_seconds()};
+    struct testing s = {spec, slices, out, limits, .told_at = clock_seconds()};
     struct tally t = {0};
     outcomes_close(out);
     out->n_tasks = spec->settings->n_ranking_tasks;

@@ -10,6 +10,7 @@
 #include "cli/job/scoring.h"
 #include "cli/retrain/candidate.h"
 #include "cli/retrain/counted.h"
+#include "cli/retrain/survey.h"
 #include "common/base/os/shared_file.h"
 #include "common/config/config.h"
 #include "data/prepared/items/collect.h"
@@ -28,6 +29,7 @@ struct work {
     struct data_cfg trained; /* as the training had it */
     const char *test_file;
     struct source_cfg test;
+    struct test_facts facts;
     struct publisher *publisher; /* at the leader */
     bool fails_alone;            /* the other workers do not know of this one's failure */
 };
@@ -110,8 +112,17 @@ static void detach_test(const struct work *w)
     w->settings->data.eval_counters = w->trained.eval_counters;
 }
 
+/* A late label may come as a row of its own, which repeats the view that it belongs to. */
+static bool has_learnt_few(const json_t *test)
+{
+    enum { FEW_ONE_IN = 10 };
+    const json_t *found = json_object_get(json_object_get(test, "learnt"), "eval");
+    const json_int_t n = json_integer_value(json_object_get(found, "learnt"));
+    return n && FEW_ONE_IN * n <= json_integer_value(json_object_get(found, "rows"));
+}
+
 /* Leader. */
-static enum status store_test(const struct work *w, struct error *err)
+static enum status store_test(struct work *w, struct error *err)
 {
     struct buffer line = {0};
     char *text = json_dumps(w->p->test, JSON_COMPACT | JSON_REAL_PRECISION(12));
@@ -119,8 +130,10 @@ static enum status store_test(const struct work *w, struct error *err)
     buffer_printf(&line, "%s\n", text);
     free(text);
     TRY(write_file(w, "test.json", &line, err));
-    if (w->p->options->force || !held_out_note(w->session, w->session->eval))
-        return ST_OK;
+    w->facts.has_learnt_rows = has_learnt_few(w->p->test);
+    if (w->p->options->force || w->facts.has_learnt_rows ||
+        !held_out_note(w->session, w->session->eval))
+        return survey_test(w->session, w->p->runs, &w->facts, err);
     error_set(err, ST_DATA, "%s: the new model has learnt some of these rows",
               w->test_file);
     return error_hint(err, ST_DATA, "keep them out of data.train until the next day");
@@ -144,7 +157,8 @@ static enum status measure_test(struct work *w, struct error *err)
     st = measure_rows(w->p->job, &spec, err);
     w->fails_alone = st != ST_OK;
     TRY(st);
-    return agree(w, leads(w->run) ? store_test(w, err) : ST_OK, err);
+    TRY(agree(w, leads(w->run) ? store_test(w, err) : ST_OK, err));
+    return crew_tell(w->run->spec->crew, &w->facts, sizeof w->facts, "the test", err);
 }
 
 static enum status test(struct work *w, struct error *err)
@@ -256,7 +270,8 @@ static enum status compare_in(const struct work *w, const struct folders *f,
 {
     struct settings *settings = NULL;
     const char *file = w->test_file;
-    struct against_spec spec = {.candidate.what = file,
+    struct against_spec spec = {.facts = &w->facts,
+                                .candidate.what = file,
                                 .served = f->served,
                                 .open_flags = MTPS_MMAP,
                                 .team = team};

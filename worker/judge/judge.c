@@ -95,7 +95,7 @@ static void add_to_means(const struct scored_row *r, double loss, struct judge_t
 }
 
 /* A formula or a loss with a limited slope, such as huber, does not aim at the mean. */
-static bool predicts_mean(const struct model_task *task)
+bool judge_predicts_mean(const struct model_task *task)
 {
     return !task->formula && !loss_entries[task->loss]->largest_slope;
 }
@@ -110,7 +110,7 @@ static void take_means(struct judging *j, const struct judge_tally *t)
     j->mean_target = total(t, TARGETS) / n;
     j->evidence.finite = total(t, NOT_FINITE) == 0;
     j->has_levels =
-        predicts_mean(j->task) && total(t, NEGATIVE) == 0 && j->evidence.finite;
+        judge_predicts_mean(j->task) && total(t, NEGATIVE) == 0 && j->evidence.finite;
 }
 
 /* ---- the losses ---- */
@@ -171,12 +171,13 @@ static struct scored_row score_row(const struct judging *j, const struct judged_
     const enum loss_kind loss = j->task->loss;
     const double unit = loss_has_duration(loss) ? (double)row->duration : 1;
     const float served = j->has_served ? row->served : row->candidate;
+    const double scale = (j->arrived > 0 ? j->arrived : 1) / unit;
     return (struct scored_row){
         .target = (float)target_of_label(loss, (double)row->label, unit),
         .weight = row->weight,
-        .before = (float)task_logit(j->task, (double)served / unit),
+        .before = (float)task_logit(j->task, (double)served * scale),
         .late = NAN,
-        .after = (float)task_logit(j->task, (double)row->candidate / unit)};
+        .after = (float)task_logit(j->task, (double)row->candidate * scale)};
 }
 
 void judge_add(const struct judging *j, const struct judged_row *row,

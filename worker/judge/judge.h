@@ -40,7 +40,9 @@ struct judge_tally {
 struct judging {
     const struct model_task *task;   /* of the new model */
     const struct fit_limits *limits; /* of its labels, or NULL */
-    bool has_served;               /* otherwise the task is new, and gets only `worth` */
+    bool has_served; /* otherwise the task is new, and gets only `worth` */
+    /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
+    double arrived;
     struct task_evidence evidence; /* the result */
     /* What the earlier visits have found. */
     size_t visit;
@@ -58,6 +60,8 @@ bool judge_end_visit(struct judging *j, const struct judge_tally *all);
 /* All visits at once, for rows that one thread has. */
 void judge_rows(struct judging *j, const struct judged_row *rows, size_t n);
 
+/* Whether the best prediction is the mean target. */
+bool judge_predicts_mean(const struct model_task *task);
 /* The name of the measure: "logloss", the loss's own name, or "loss_expression". */
 const char *judge_measure(const struct model_task *task);
 

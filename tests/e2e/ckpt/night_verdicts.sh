@@ -67,6 +67,32 @@ check "  and a warning names that cause" grep -q 'labels arrive late' "$err"
 expect_exit 1 "  but loses on a complete test" "$MTPS" eval served test.csv --against first
 same "  without that warning" 0 "$(grep -c 'labels arrive late' "$err")"
 
+young() { day "$1" | edit 'if (NR % 2) $4 = 0'; }
+begin && young 3 >test.csv && young 2 >log/2.csv && young 1 >log/1.csv
+expect_exit 0 "a chain begins on young labels" night --hot
+for d in 1 2 3; do day $d >log/$d.csv; done && young 4 >test.csv
+expect_exit 0 "  and publishes the model of the complete ones, although its test is young" night --hot
+check "  which predicts the true rate" is_near "$(mean_score served test.csv p)" 0.46 0.1
+young 5 >test.csv
+day 4 | edit '$4 = 0' >log/4.csv
+expect_error 1 'is worse' "  but not one that has learnt a day without labels" night --hot
+begin && young 1 >log/1.csv && young 2 >log/2.csv && young 3 >test.csv
+run night --hot
+day 3 >log/3.csv && young 4 >test.csv
+expect_error 1 'is worse' "a day with twice the labels of the others is refused" night --hot
+young 3 >log/3.csv && young 3 | sed -n 2,60p >>test.csv
+expect_exit 0 "  and a test may repeat a few learnt rows" night --hot --json
+same "  which are left out" 3000 "$(sed 's/.*"comparison"//' "$out" | json pairs)"
+
+# ---- a label changes its unit for good
+both='tasks={click: {label: click}, watch: {label: seconds, loss: mse}}'
+begin "$both" && day 2 >log/2.csv
+run night --hot
+for d in 3 4 5; do
+    day $d | edit '$6 *= 1000' >log/$d.csv && day $((d + 1)) | edit '$6 *= 1000' >test.csv
+    expect_exit 0 "day $d has milliseconds" night --hot
+done
+
 # ---- a side table that grows
 videos() { awk -v n="$1" 'BEGIN { print "video,author"; for (v = 0; v < n; v++) print "v" v ",a" v % 10 }'; }
 begin 'data.joins=[{files: videos.csv, key: video}]' 'features=[author]'
@@ -75,6 +101,11 @@ expect_exit 0 "a model of authors" night
 videos 250 >videos.csv && day 3 50 >test.csv
 day 2 50 | edit 'if (NR % 3 == 0) $4 = 0' >log/1.csv
 expect_error 1 'is worse' "  stays if the next has lost a third of the clicks, but knows new videos" night
+mkdir incoming && cp test.csv incoming && cp -a served followed
+run "$MTPS" train job.yaml "${keys[@]}" --follow --run-dir follower --publish followed --set follow.stop_when_idle=0 \
+    --set data.train=incoming --set 'hot_start={from: runs/retrain/current, mode: all}'
+check "  also against a followed job" grep -q 'served one with the same side tables' "$err"
+check "  which publishes nothing" test -e followed/1 -a ! -e followed/2
 day 2 50 >log/1.csv
 videos 250 | edit '$2 = "a0"' >videos.csv
 expect_error 1 'is worse' "  or if the table has lost its authors" night
@@ -90,7 +121,7 @@ expect_exit 0 "a model of vectors" night --set train.epochs=3
 vectors 250 >videos.csv && day 3 50 >test.csv
 day 2 50 | edit 'if (NR % 3 == 0) $4 = 0' >log/1.csv
 expect_error 1 'is worse' "  stays too" night --set train.epochs=3
-check "  because it was given the new ones" grep -q 'worse  (with the same side tables)' "$out"
+check "  because it was given the new ones" grep -q '^  with the same side tables' "$out"
 
 # ---- and for a catalogue; each user watches one author, and half of the test's videos are new
 views() { # SEED FIRST-VIDEO SPREAD: every fourth user watches SPREAD authors
@@ -112,7 +143,7 @@ videos 100 >videos.csv && views 1 0 1 >views.csv && views 2 0 1 >test.csv
 expect_exit 0 "a feed" feed
 videos 150 >videos.csv && views 2 0 10 >views.csv && views 3 50 1 >test.csv
 expect_error 1 'is worse' "  stays if the next has lost the tastes of some users, but has new videos" feed
-check "  which only the old videos show" grep -q 'worse  (with the same side tables)' "$out"
+check "  which only the old videos show" grep -q '^  with the same side tables' "$out"
 
 # ---- counters
 begin 'data.counters=[{name: rate, of: video, mean: click, half_life: 1 d, prior: 0.4}]' \
@@ -132,7 +163,13 @@ for d in 5 6 7; do
     expect_exit 0 "  is not stopped on day $d by rows that lie a year or some hours ahead" night --hot --count-test
     mv test.csv log/$d.csv
 done
-expect_error 65 'no later than' "  but refuses a test that it has counted" "$MTPS" eval served log/7.csv --against served
+for d in 8 9; do
+    day $d | edit 'if (NR % 5 == 0) $1 += 8 * 3600' >test.csv
+    expect_exit 0 "  nor on day $d by a fifth of the clocks" night --hot --count-test
+    [ $d = 9 ] || mv test.csv log/$d.csv
+done
+expect_error 65 'no later than' "  refuses that test for another model" night --hot --count-test --set train.epochs=2
+expect_error 65 'no later than' "  and any test that it has counted" "$MTPS" eval served log/7.csv --against served
 
 # ---- a run and its bundle have the same labels
 day 1 | edit 'if (!$4 && NR % 4) next' >sampled.csv

@@ -10,6 +10,7 @@
 
 #include "common/base/rng.h"
 #include "common/kinds/loss.h"
+#include "worker/judge/arrival.h"
 #include "worker/judge/judge.h"
 
 enum { ROWS = 5000 };
@@ -183,6 +184,32 @@ static void test_missing_positives_are_told_from_a_bad_model(void **state)
     assert_false(judge_labels_seem_incomplete(&e));
 }
 
+/* The log has three days, and two earlier tests have joined it. */
+static enum judge_verdict verdict_in_log(double tonight, double last_day, double earlier,
+                                         double last_test)
+{
+    struct arrival a = {tonight, (double[]){1, 1, last_day}, 3,
+                        (double[]){earlier, last_test}, 2};
+    struct judging j = {.task = &click, .has_served = true, .arrived = arrival_share(&a)};
+    judge_rows(&j, rows, ROWS);
+    return judge_verdict(&j.evidence, true, TOLERANCE);
+}
+
+static void test_only_the_log_tells_late_labels_from_doubled_ones(void **state)
+{
+    (void)state;
+    const struct model_like half = {0.5, 1};
+    draw_clicks(truth, half, 0.5);
+    assert_int_equal(verdict_in_log(0.5, 0.75, 0.5, 0.67), JUDGE_OK);
+    /* Here the rate has really dropped, and then the last day is doubled. */
+    assert_int_equal(verdict_in_log(0.5, 0.5, 1, 1), JUDGE_WORSE);
+    assert_int_equal(verdict_in_log(1, 2, 1, 0.5), JUDGE_WORSE);
+    assert_int_equal(verdict_in_log(1, 2, NAN, 0.5), JUDGE_WORSE);
+    draw_clicks(half, truth, 0.5);
+    /* The last day has lost its labels. */
+    assert_int_equal(verdict_in_log(0.5, 0.1, 0.5, 5), JUDGE_WORSE);
+}
+
 static void test_the_bits_do_not_depend_on_how_rows_are_divided(void **state)
 {
     (void)state;
@@ -212,6 +239,7 @@ int main(void)
         cmocka_unit_test(test_placeholders_are_left_out_however_many),
         cmocka_unit_test(test_a_new_task_is_held_to_a_constant),
         cmocka_unit_test(test_missing_positives_are_told_from_a_bad_model),
+        cmocka_unit_test(test_only_the_log_tells_late_labels_from_doubled_ones),
         cmocka_unit_test(test_the_bits_do_not_depend_on_how_rows_are_divided),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,279 @@
+#include "cli/retrain/survey.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log_clock.h"
+#include "common/base/os/file.h"
+#include "data/feature/negatives.h"
+#include "data/prepared/read/cursor.h"
+#include "worker/judge/arrival.h"
+
+#define TESTS "tests"
+#define WHAT "the survey of the test rows"
+
+enum { MOST_BLOCKS = 256, PERIODS = 20, MOST_PARTS = 32 };
+
+/* ---- samples ---- */
+
+/* Blocks of rows from all over a data set, in its order. */
+struct sample {
+    const struct session *session;
+    size_t n, n_tasks;
+    double stride, negative_weight; /* a row stands for so many */
+    double *times, *weights;        /* [n] */
+    float *labels;                  /* [n, n_tasks]; NaN if there is none */
+    double *sorted;                 /* [n_timed] */
+    size_t n_timed;
+    struct row_expr time;
+};
+
+static enum status add_rows(void *sample, const struct page_slice *s,
+                            UNUSED struct error *err)
+{
+    struct sample *to = sample;
+    const struct column *columns = s->page->columns + s->page->layout->labels;
+    const struct negatives_cfg *negatives = &to->session->spec.settings->data.negatives;
+    row_expr_begin(&to->time, s->page);
+    for (const uint32_t *row = s->rows; row < s->rows + s->n; row++, to->n++) {
+        float *labels = to->labels + to->n * to->n_tasks;
+        for (size_t k = 0; k < to->n_tasks; k++) {
+            labels[k] = column_number(&columns[k], *row);
+            if (fit_is_extreme(fit_limits(to->session->fit, k), labels[k], 0))
+                labels[k] = NAN;
+        }
+        to->weights[to->n] =
+            negatives_include(negatives, labels) ? to->negative_weight : 1;
+        const double time = to->times[to->n] = row_expr_time(&to->time, *row);
+        if (isfinite(time)) to->sorted[to->n_timed++] = time;
+    }
+    return ST_OK;
+}
+
+static enum status take_sample(const struct session *s, const struct dataset *d,
+                               struct arena *arena, struct sample *out, struct error *err)
+{
+    const uint64_t n_rows = dataset_rows_all(d);
+    const uint64_t stride = n_rows / ((uint64_t)MOST_BLOCKS * PAGE_ROWS) + 1;
+    const size_t most = n_rows / stride + PAGE_ROWS;
+    const struct settings *settings = s->spec.settings;
+    struct cursor *cursor = NULL;
+    *out = (struct sample){
+        .session = s,
+        .n_tasks = settings->n_tasks,
+        .stride = (double)stride * fmax((double)dataset_expected_rows(d), 1) /
+                  fmax((double)dataset_rows(d), 1),
+        .negative_weight =
+            (double)(d == s->train ? negatives_file_weight(&settings->data.negatives)
+                                   : dataset_negative_weight(d))};
+    ARENA_ARRAY(arena, out->times, most);
+    ARENA_ARRAY(arena, out->weights, most);
+    ARENA_ARRAY(arena, out->sorted, most);
+    ARENA_ARRAY(arena, out->labels, most * out->n_tasks);
+    TRY(arena_status(arena, WHAT, err));
+    enum status st = row_expr_open_time(&d->inputs.layout, &out->time, err);
+    if (st == ST_OK) st = cursor_open(d, &cursor, err);
+    for (uint64_t i = 0; st == ST_OK && i < n_rows; i += stride * PAGE_ROWS)
+        st = cursor_walk_all(cursor, i, i + PAGE_ROWS < n_rows ? i + PAGE_ROWS : n_rows,
+                             add_rows, out, err);
+    cursor_close(cursor);
+    row_expr_close(&out->time);
+    times_sort(out->sorted, out->n_timed);
+    return st;
+}
+
+static double quantile(const struct sample *s, double share)
+{
+    return s->n_timed ? s->sorted[(size_t)(share * (double)(s->n_timed - 1))]
+                      : (double)NAN;
+}
+
+static double rows_within(const struct sample *s, struct time_span period)
+{
+    double n = 0;
+    for (size_t i = 0; i < s->n_timed; i++)
+        n += s->sorted[i] >= period.first && s->sorted[i] <= period.last;
+    return n * s->stride;
+}
+
+static const struct time_span ALL_TIMES = {NAN, NAN};
+
+/* Of those rows that lie in the period; NaN if they are too few. */
+static double mean_label(const struct sample *s, size_t task, struct range rows,
+                         struct time_span period)
+{
+    double sum = 0, weight = 0, n = 0;
+    for (size_t i = rows.first; i < rows.end; i++) {
+        const double label = (double)s->labels[i * s->n_tasks + task];
+        if (isnan(label) || s->times[i] < period.first || s->times[i] > period.last)
+            continue;
+        sum += s->weights[i] * label;
+        weight += s->weights[i];
+        n++;
+    }
+    return n >= EVIDENCE_LEAST_ROWS ? sum / weight : (double)NAN;
+}
+
+/* ---- the end of the log ---- */
+
+struct survey {
+    const struct settings *settings;
+    struct sample log, test;
+    struct time_span period; /* of most test rows */
+    json_t *tests;           /* the earlier ones, the oldest first */
+};
+
+/* Devices whose clocks are ahead put a thin tail of rows into the test's period. The log really goes on into a part
+ * of that period only if it has half as many rows there as the test. */
+static double find_log_end(const struct survey *v)
+{
+    const struct sample *log = &v->log, *test = &v->test;
+    if (!log->n_timed || !test->n_timed) return NAN;
+    const double half_of_test = (double)test->n_timed * test->stride / 2;
+    double end =
+        quantile(log, fmax(1 - half_of_test / ((double)log->n_timed * log->stride), 0.5));
+    for (size_t i = 0; i < PERIODS; i++) {
+        const struct time_span part = {quantile(test, (double)i / PERIODS),
+                                       quantile(test, (double)(i + 1) / PERIODS)};
+        const bool is_covered = 2 * rows_within(log, part) >= rows_within(test, part);
+        if (is_covered) end = fmax(end, fmin(part.last, quantile(log, 1)));
+    }
+    return end;
+}
+
+/* ---- earlier tests ---- */
+
+static double number_of(const json_t *object, const char *key)
+{
+    const json_t *value = json_object_get(object, key);
+    return json_is_number(value) ? json_number_value(value) : (double)NAN;
+}
+
+static struct time_span period_of(const json_t *test)
+{
+    return (struct time_span){number_of(test, "first"), number_of(test, "last")};
+}
+
+/* The file only adds evidence, so one that is damaged counts as empty. */
+static json_t *read_tests(const struct run_series *runs)
+{
+    char path[PATH_MAX];
+    json_t *tests = json_load_file(runs_path(path, runs->options->runs, TESTS), 0, NULL);
+    if (json_is_array(tests)) return tests;
+    json_decref(tests);
+    return json_array();
+}
+
+static bool is_same_test(const json_t *a, const json_t *b)
+{
+    return json_equal(json_object_get(a, "rows"), json_object_get(b, "rows")) &&
+           (json_object_get(a, "last")
+                ? json_equal(json_object_get(a, "last"), json_object_get(b, "last"))
+                : json_equal(json_object_get(a, "labels"), json_object_get(b, "labels")));
+}
+
+/* A number that is not finite is left out. */
+static json_t *describe_test(const struct survey *v)
+{
+    json_t *labels = json_object();
+    for (size_t k = 0; k < v->settings->n_ranking_tasks; k++)
+        json_object_set_new(
+            labels, v->settings->tasks[k].name,
+            json_real(mean_label(&v->test, k, (struct range){0, v->test.n}, v->period)));
+    return json_pack("{s:f, s:o*, s:o*, s:o, s:{}}", "rows",
+                     (double)v->test.n * v->test.stride, "first",
+                     json_real(v->period.first), "last", json_real(v->period.last),
+                     "labels", labels, "arrived");
+}
+
+/* Without times, only the last test can be found: it is the end of the log. */
+static void look_up_test(const struct survey *v, json_t *test, bool is_last)
+{
+    const struct time_span period = period_of(test);
+    const double n = number_of(test, "rows");
+    struct range rows = {0, v->log.n};
+    if (!(n > 0)) return;
+    if (!isnan(period.first) && 2 * rows_within(&v->log, period) < n) return;
+    if (isnan(period.first) && !is_last) return;
+    if (isnan(period.first))
+        rows.first = (size_t)fmax((double)v->log.n - n / v->log.stride, 0);
+    for (size_t k = 0; k < v->settings->n_ranking_tasks; k++) {
+        const char *name = v->settings->tasks[k].name;
+        const double then = number_of(json_object_get(test, "labels"), name);
+        json_object_set_new(json_object_get(test, "arrived"), name,
+                            json_real(then / mean_label(&v->log, k, rows, period)));
+    }
+}
+
+static enum status write_tests(const struct survey *v, const struct run_series *runs,
+                               struct error *err)
+{
+    char path[PATH_MAX], *text = json_dumps(v->tests, JSON_COMPACT);
+    if (!text) return mem_error(err, WHAT, 0);
+    enum status st = file_write_atomic(runs_path(path, runs->options->runs, TESTS), text,
+                                       strlen(text), err);
+    free(text);
+    return st;
+}
+
+/* ---- tonight's labels ---- */
+
+static double share_arrived(const struct survey *v, size_t task, double from)
+{
+    double parts[MOST_PARTS], earlier[ARRIVAL_TESTS];
+    const double tests_in_log =
+        (double)v->log.n * v->log.stride / fmax((double)v->test.n * v->test.stride, 1);
+    struct arrival a = {.tonight =
+                            mean_label(&v->test, task, (struct range){0, v->test.n},
+                                       (struct time_span){from, NAN}),
+                        .parts = parts,
+                        .n_parts = (size_t)fmin(fmax(round(tests_in_log), 1), MOST_PARTS),
+                        .earlier = earlier,
+                        .n_earlier = json_array_size(v->tests)};
+    for (size_t i = 0; i < a.n_parts; i++)
+        parts[i] =
+            mean_label(&v->log, task, partition_part(v->log.n, i, a.n_parts), ALL_TIMES);
+    for (size_t i = 0; i < a.n_earlier; i++)
+        earlier[i] = number_of(json_object_get(json_array_get(v->tests, i), "arrived"),
+                               v->settings->tasks[task].name);
+    return arrival_share(&a);
+}
+
+/* Takes tonight's description. */
+static enum status survey_labels(struct survey *v, json_t *tonight,
+                                 struct test_facts *out, struct error *err)
+{
+    for (size_t i = json_array_size(v->tests); i--;)
+        if (is_same_test(json_array_get(v->tests, i), tonight))
+            json_array_remove(v->tests, i);
+    while (json_array_size(v->tests) > ARRIVAL_TESTS) json_array_remove(v->tests, 0);
+    for (size_t i = 0, n = json_array_size(v->tests); i < n; i++)
+        look_up_test(v, json_array_get(v->tests, i), i + 1 == n);
+    for (size_t k = 0; k < v->settings->n_ranking_tasks && k < FACTS_TASKS; k++)
+        out->arrived[k] = share_arrived(v, k, out->old_until);
+    return json_array_append_new(v->tests, tonight) ? mem_error(err, WHAT, 0) : ST_OK;
+}
+
+/* ---- the whole ---- */
+
+enum status survey_test(const struct session *s, const struct run_series *runs,
+                        struct test_facts *out, struct error *err)
+{
+    struct arena arena = {0};
+    struct survey v = {.settings = s->spec.settings, .tests = read_tests(runs)};
+    enum status st = take_sample(s, s->train, &arena, &v.log, err);
+    if (st == ST_OK) st = take_sample(s, s->eval, &arena, &v.test, err);
+    if (st == ST_OK) {
+        /* The ends may be late rows, or have wrong clocks. */
+        v.period = (struct time_span){quantile(&v.test, 0.1), quantile(&v.test, 0.9)};
+        out->log_end = out->served_end = find_log_end(&v);
+        out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
+        if (runs_has_counted_test(runs)) out->served_end = NAN;
+        st = survey_labels(&v, describe_test(&v), out, err);
+    }
+    if (st == ST_OK) st = write_tests(&v, runs, err);
+    json_decref(v.tests);
+    arena_close(&arena);
+    return st;
+}

@@ -1,0 +1,17 @@
+/* What the log itself says about a night's test: up to when it goes, although some clocks are ahead, and how
+ * complete the test's labels are. Both come from samples of the rows, and no model has a part in them.
+ *
+ * The file `tests` of the series has a line for each recent test, with its period and its mean labels. When those
+ * rows have joined the log, their labels there show how many have arrived since. */
+#ifndef MTPS_CLI_RETRAIN_SURVEY_H
+#define MTPS_CLI_RETRAIN_SURVEY_H
+
+#include "cli/eval/against.h"
+#include "cli/retrain/runs.h"
+#include "worker/session/session.h"
+
+/* Leader, while s->eval has the test rows. Adds tonight's test to the file. */
+enum status survey_test(const struct session *s, const struct run_series *runs,
+                        struct test_facts *out, struct error *err) MUST_USE;
+
+#endif
