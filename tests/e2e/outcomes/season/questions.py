@@ -126,7 +126,8 @@ def ask_seen(team, night, answers, rows, time):
 
 def ask_removals(team, night, answers, rows):
     if team.erased:
-        pair = [team.table("predict", "served", rows[INPUTS][:3].assign(user_id=user)) for user in (team.erased, "nobody")]
+        pair = [team.table("predict", "served", rows[INPUTS][:3].assign(user_id=user)).filter(TASKS)
+                for user in (team.erased, "nobody")]
         answers.ask("an erased user is a stranger", night, np.allclose(*pair, rtol=0.002))  # initial weights differ
     if team.taken_down:
         listed = {video for _, video in lists_of(team, ["nobody"], rows["time"].min())}
