@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/prctl.h>
 
+#include "common/base/work.h"
+
 static _Thread_local const sigset_t *outer_mask;
 
 const sigset_t *background_outer_mask(void)
@@ -18,7 +20,10 @@ static void *thread_main(void *arg)
     const struct background *t = arg;
     outer_mask = &t->outer_mask;
     prctl(PR_SET_NAME, t->name);
-    return t->run(t->arg);
+    work_start_counting();
+    void *result = t->run(t->arg);
+    work_stop_counting();
+    return result;
 }
 
 /* A fault is signalled to the thread that caused it. If that thread blocked the signal, the

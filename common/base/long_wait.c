@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/file_calls.h"
+#include "common/base/work.h"
 
 /* Time is counted in ticks, so that a process that was suspended has not waited. */
 enum { TICKS_PER_LINE = 10, STACK_BYTES = 256 << 10 };
@@ -50,6 +51,7 @@ static void *count_ticks(void *wait)
     struct long_wait *w = wait;
     const double tick_s = (double)LONG_WAIT_S / TICKS_PER_LINE;
     char line[sizeof w->what + 64];
+    work_stop_counting();
     pthread_mutex_lock(&w->mutex);
     while (!w->ends) {
         for (double until = clock_seconds() + tick_s;

@@ -15,6 +15,7 @@
 #include "common/remote/failures.h"
 #include "common/remote/rclone_log.h"
 #include "common/remote/remote.h"
+#include "common/remote/upload_process.h"
 
 static const double DEFAULT_PATIENCE = 60, FIRST_PAUSE = 0.05, LONGEST_PAUSE = 4;
 static const double NOTICE_AFTER = 5; /* seconds without an answer */
@@ -41,7 +42,9 @@ static struct {
 struct call {
     const struct remote_location *location;
     const struct rclone_request *request;
-    double failing_since; /* or 0 */
+    double seconds;               /* of patience */
+    double failing_since;         /* or 0 */
+    struct upload_reach furthest; /* of all attempts */
     bool is_overdue;
     bool has_tried[CURE_REPEAT + 1];
 };
@@ -73,6 +76,78 @@ static void note_end(const struct call *c, bool is_answered)
     if (is_answered) outage.since = 0;
     if (is_answered && !outage.n_overdue) notice_end(NOTICE_STORE_UNAVAILABLE);
     pthread_mutex_unlock(&outage.lock);
+}
+
+/* ---- large uploads ---- */
+
+/* A smaller file is sent again in about the time that rclone needs to start. */
+enum { LARGE_UPLOAD_BYTES = 16 << 20 };
+/* rclone pauses for up to 20 s between two tries of a part, and all parts so far are at stake. */
+static const double PART_GRACE_SECONDS = 40;
+/* rclone says nothing while it reads the file for its checksum, at this rate or faster. */
+static const double SLOWEST_READ_BYTES_PER_S = 10e6;
+
+static bool is_stopped(void)
+{
+    return (patience.stop && *patience.stop) || (give_up_test && give_up_test());
+}
+
+/* ST_IO if it is given up before it is over. `c` is this attempt's own. */
+static enum status watch_upload(struct call *c, struct upload_process *u,
+                                struct error *err)
+{
+    const double longest_silence =
+        RCLONE_SILENT_SECONDS +
+        (double)c->request->upload_bytes / SLOWEST_READ_BYTES_PER_S;
+    double heard_at = clock_seconds();
+    for (enum upload_news news; (news = upload_process_next(u)) != UPLOAD_OVER;) {
+        const double now = clock_seconds();
+        if (news != UPLOAD_QUIET) heard_at = now;
+        if (news == UPLOAD_ADVANCED) {
+            if (c->failing_since > 0) note_end(c, true);
+            c->failing_since = 0;
+            c->is_overdue = false;
+        } else if (news == UPLOAD_FAILED_REQUEST) {
+            totals.requests++;
+            totals.retries++;
+            note_failure(c, u->cause);
+            if (is_stopped() || now >= c->failing_since + c->seconds + PART_GRACE_SECONDS)
+                return error_set(err, ST_IO, "%s", u->cause);
+        }
+        if (patience.stop && *patience.stop)
+            return error_set(err, ST_IO, "mtps cancelled the upload");
+        if (now - heard_at > longest_silence)
+            return error_set(err, ST_IO, "rclone does not answer");
+    }
+    return ST_OK;
+}
+
+/* Only an attempt that comes further than all before it renews the call's patience and its cures,
+ * so a part that always fails still ends the call. */
+static void note_reach(struct call *c, struct upload_reach reach)
+{
+    struct upload_reach *most = &c->furthest;
+    if (reach.n_answers <= most->n_answers && reach.percent <= most->percent) return;
+    if (reach.n_answers > most->n_answers) most->n_answers = reach.n_answers;
+    if (reach.percent > most->percent) most->percent = reach.percent;
+    c->failing_since = 0;
+    memset(c->has_tried, 0, sizeof c->has_tried);
+}
+
+static enum status upload_large(struct call *c, struct rclone_reply *reply,
+                                struct error *err)
+{
+    struct upload_process u;
+    struct call own = {c->location, c->request, .seconds = c->seconds};
+    TRY(upload_process_start(&u, c->request, c->seconds, err));
+    const enum status st = watch_upload(&own, &u, err);
+    upload_process_end(&u, reply);
+    note_end(&own, false);
+    if (st == ST_OK)
+        note_reach(c, u.reach);
+    else if (c->failing_since == 0)
+        c->failing_since = own.failing_since;
+    return st;
 }
 
 /* ---- one attempt ---- */
@@ -127,7 +202,9 @@ static enum status attempt(struct call *c, struct rclone_reply *reply, struct er
         const double began = clock_seconds();
         enum remote_cure cure = CURE_NONE;
         totals.requests++;
-        enum status st = rclone_exchange(c->request, patience.stop, reply, err);
+        enum status st = c->request->upload_bytes >= LARGE_UPLOAD_BYTES
+                             ? upload_large(c, reply, err)
+                             : rclone_exchange(c->request, patience.stop, reply, err);
         if (st == ST_IO) return st;
         if (st != ST_OK) return error_wrap(err, st, "%s", c->location->address);
         st = judge(c, reply, &cure, err);
@@ -163,11 +240,6 @@ void remote_give_up_when(bool (*gives_up)(void))
     give_up_test = gives_up;
 }
 
-static bool is_stopped(void)
-{
-    return (patience.stop && *patience.stop) || (give_up_test && give_up_test());
-}
-
 /* The pause varies, so that the requests of a throttled job do not all come back at once. */
 static void pause_for(double longest)
 {
@@ -182,14 +254,14 @@ enum status remote_attempt(const struct remote_location *l,
 {
     struct call c = {.location = l, .request = r};
     struct error why;
-    double seconds, pause = FIRST_PAUSE;
-    TRY(patience_seconds(&seconds, err));
+    double pause = FIRST_PAUSE;
+    TRY(patience_seconds(&c.seconds, err));
     enum status st;
     while ((st = attempt(&c, reply, &why)) == ST_IO && !is_stopped()) {
         note_failure(&c, why.text);
         /* The time limit starts at the first failure, because a large upload may
          * have run for long before it failed. */
-        const double deadline = c.failing_since + seconds;
+        const double deadline = c.failing_since + c.seconds;
         if (clock_seconds() >= deadline) break;
         pause_for(fmin(pause, 2 * (deadline - clock_seconds())));
         pause = fmin(2 * pause, LONGEST_PAUSE);
@@ -213,6 +285,11 @@ enum status remote_attempt(const struct remote_location *l,
 void remote_count_failure(void)
 {
     totals.failures++;
+}
+
+void remote_count_retry(void)
+{
+    totals.retries++;
 }
 
 void remote_count_bytes(uint64_t read, uint64_t written)

@@ -14,6 +14,8 @@ enum status remote_attempt(const struct remote_location *l,
 
 /* Counts a refusal that remote_attempt() has not seen as one. */
 void remote_count_failure(void);
+/* Counts a range that has broken off. */
+void remote_count_retry(void);
 void remote_count_bytes(uint64_t read, uint64_t written);
 
 #endif

@@ -1,5 +1,6 @@
 #include "common/remote/client.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -14,6 +15,7 @@
 #include "common/base/background.h"
 #include "common/base/clock.h"
 #include "common/base/os/child.h"
+#include "common/base/work.h"
 #include "common/remote/azure_keys.h"
 #include "common/remote/environment.h"
 #include "common/remote/rclone_log.h"
@@ -25,6 +27,7 @@
 
 enum {
     START_SECONDS = 120,
+    MOST_WORDS = 12,
     LONGEST_TEMP_FOLDER = 64 /* the path of a socket has at most 107 bytes */
 };
 
@@ -35,7 +38,7 @@ static struct {
     char folder[LONGEST_TEMP_FOLDER + 16];
     struct sockaddr_un socket;
     int socket_handle; /* keeps the socket within reach once it has no name, or -1 */
-    bool has_worked;
+    atomic_bool has_worked;
 
     /* The keeper's results. */
     atomic_bool has_ended;
@@ -60,58 +63,90 @@ const char *rclone_temp_folder(void)
     return "/tmp";
 }
 
-/* ---- the keeper ----
- * A child's death signal comes when the thread that started it ends, so rclone has a thread that
- * lives as long as it does. */
+/* ---- processes ---- */
 
-static enum status spawn(const char *const *environment, int log, pid_t *pid)
+static enum status spawn(const char *const *argv, const char *const *environment,
+                         int output, int log, pid_t *pid)
 {
-    char listen[sizeof rclone.socket.sun_path + 32];
-    snprintf(listen, sizeof listen, "--rc-addr=unix://%s", rclone.socket.sun_path);
-    const char *const argv[] = {
-        program(), "rcd", listen, "--rc-no-auth", "--rc-serve", "--ask-password=false",
-        /* It would hold every answer in memory for a minute. */
-        "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
-        /* The requests are repeated here, where they are counted and can be given up. */
-        "--low-level-retries=1", "--contimeout=10s",
+    sigset_t none;
+    sigemptyset(&none);
+    const struct child_spec spec = {
+        .argv = argv,
+        .environment = environment,
+        .in = {.path = "/dev/null"},
+        .out = {.path = output ? NULL : "/dev/null", .fd = output},
+        .errors = {.fd = log},
+        .close_other_fds = true,
+        .own_group = true,
+        .death_signal = SIGKILL,
+        .mask = &none};
+    return child_start(&spec, pid, NULL);
+}
+
+int rclone_spawn(const char *const *words, int output, int log, pid_t *pid)
+{
+    const char *const usual[] = {
+        "--ask-password=false", "--contimeout=10s",
         /* Otherwise a listing costs one more request for each object. */
         "--use-server-modtime",
         /* The callers read ahead by themselves. */
         "--buffer-size=0",
         /* Some causes of failures are told only at this level. */
         "--log-level=DEBUG", getenv("RCLONE_TIMEOUT") ? NULL : "--timeout=30s", NULL};
-    sigset_t none;
-    sigemptyset(&none);
-    const struct child_spec spec = {.argv = argv,
-                                    .environment = environment,
-                                    .in = {.path = "/dev/null"},
-                                    .out = {.path = "/dev/null"},
-                                    .errors = {.fd = log},
-                                    .close_other_fds = true,
-                                    .own_group = true,
-                                    .death_signal = SIGKILL,
-                                    .mask = &none};
-    return child_start(&spec, pid, NULL);
-}
-
-/* Gives an errno value, or 0. */
-static int start_process(int log, pid_t *pid)
-{
+    const char *argv[1 + MOST_WORDS + sizeof usual / sizeof *usual] = {program()};
+    size_t n = 0;
+    for (; words[n]; n++) {
+        assert(n < MOST_WORDS);
+        argv[1 + n] = words[n];
+    }
+    memcpy(argv + 1 + n, usual, sizeof usual);
     struct arena arena = {0};
     const char *azure[AZURE_REMOTE_ENTRIES];
     azure_remote_entries(azure, &arena);
     const char **environment = rclone_environment(azure, &arena);
     int why = ENOMEM;
     if (arena_status(&arena, "rclone's environment", NULL) == ST_OK)
-        why = spawn(environment, log, pid) == ST_OK ? 0 : errno;
+        why = spawn(argv, environment, output, log, pid) == ST_OK ? 0 : errno;
     arena_close(&arena);
     return why;
+}
+
+enum status rclone_explain_start(int why, struct error *err)
+{
+    const bool may_pass =
+        rclone.has_worked || why == EAGAIN || why == ENOMEM || why == EMFILE;
+    const enum status st = may_pass ? ST_IO : ST_USAGE;
+    error_set(err, st,
+              "an address needs the program rclone, but '%s' cannot be started: %s",
+              program(), strerror(why));
+    return error_hint(err, st, INSTALL_HINT);
+}
+
+/* ---- the keeper ----
+ * A child's death signal comes when the thread that started it ends, so rclone has a thread that
+ * lives as long as it does. */
+
+/* Gives an errno value, or 0. */
+static int start_process(int log, pid_t *pid)
+{
+    char listen[sizeof rclone.socket.sun_path + 32];
+    snprintf(listen, sizeof listen, "--rc-addr=unix://%s", rclone.socket.sun_path);
+    const char *const words[] = {
+        "rcd", listen, "--rc-no-auth", "--rc-serve",
+        /* It would hold every answer in memory for a minute. */
+        "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
+        /* It would drop a reply that takes over an hour. exchange.c sets the limits. */
+        "--rc-server-read-timeout=0", "--rc-server-write-timeout=0",
+        /* The requests are repeated here, where they are counted and can be given up. */
+        "--low-level-retries=1", NULL};
+    return rclone_spawn(words, 0, log, pid);
 }
 
 static void *keeper_main(void *unused)
 {
     int log[2];
     pid_t pid = 0;
+    work_stop_counting();
     if (pipe2(log, O_CLOEXEC)) {
         rclone.start_error = errno;
     } else {
@@ -179,20 +214,13 @@ static void forget_ended(void)
 
 static enum status explain_end(struct error *err)
 {
-    const int why = rclone.start_error;
-    const bool may_pass =
-        rclone.has_worked || why == EAGAIN || why == ENOMEM || why == EMFILE;
-    const enum status st = may_pass ? ST_IO : ST_USAGE;
+    if (rclone.start_error) return rclone_explain_start(rclone.start_error, err);
+    const enum status st = rclone.has_worked ? ST_IO : ST_USAGE;
     char last_line[RCLONE_CAUSE];
     rclone_log_last_line(last_line);
-    if (why)
-        error_set(err, st,
-                  "an address needs the program rclone, but '%s' cannot be started: %s",
-                  program(), strerror(why));
-    else
-        error_set(err, st,
-                  "an address needs the program rclone, but '%s' ended at its start: %s",
-                  program(), *last_line ? last_line : "it gave no reason");
+    error_set(err, st,
+              "an address needs the program rclone, but '%s' ended at its start: %s",
+              program(), *last_line ? last_line : "it gave no reason");
     return error_hint(err, st, INSTALL_HINT);
 }
 

@@ -17,9 +17,7 @@
 
 enum {
     LONGEST_HEAD = 16 << 10,
-    /* rclone gives up on a silent store long before, so these only end a hang of its own. */
-    SILENT_SECONDS = 300,
-    SILENT_SECONDS_IF_LONG = 6 * 3600
+    SILENT_SECONDS_IF_LONG = 6 * 3600 /* in place of RCLONE_SILENT_SECONDS */
 };
 
 void rclone_request_call(struct rclone_request *r, const char *function,
@@ -31,6 +29,11 @@ void rclone_request_call(struct rclone_request *r, const char *function,
                   function, json->n);
     buffer_add(&r->text, json->text, json->n);
     r->text.failed |= json->failed;
+}
+
+const char *rclone_request_json(const struct rclone_request *r)
+{
+    return strchr(r->text.text, '{');
 }
 
 static void add_escaped(struct buffer *b, const char *text)
@@ -130,15 +133,14 @@ static enum status read_head(const struct connection *c, char head[LONGEST_HEAD]
 }
 
 static enum status read_range(const struct connection *c, const struct rclone_request *r,
-                              const char *first, size_t n)
+                              const char *first, size_t n, size_t *n_received)
 {
     if (n > r->n) return broken(c);
     memcpy(r->into, first, n);
-    for (size_t got = 0; n < r->n; n += got) {
+    for (size_t got = 1; got && n < r->n; n += got)
         TRY(receive(c, (char *)r->into + n, r->n - n, &got));
-        if (!got) return broken(c);
-    }
-    return ST_OK;
+    *n_received = n;
+    return n ? ST_OK : broken(c);
 }
 
 static enum status read_body(const struct connection *c, const char *first, size_t n,
@@ -169,7 +171,8 @@ static enum status converse(const struct connection *c, const struct rclone_requ
     TRY(send_all(c, r->text.text, r->text.n));
     TRY(read_head(c, head, reply, &first, &n));
     if (!r->into || reply->code != 206) return read_body(c, first, n, &reply->body);
-    if (has_whole_range(head, r->n)) return read_range(c, r, first, n);
+    if (has_whole_range(head, r->n))
+        return read_range(c, r, first, n, &reply->n_received);
     reply->code = 416;
     return ST_OK;
 }
@@ -177,8 +180,8 @@ static enum status converse(const struct connection *c, const struct rclone_requ
 enum status rclone_exchange(const struct rclone_request *r, const atomic_bool *stop,
                             struct rclone_reply *reply, struct error *err)
 {
-    struct connection c = {.silent_seconds =
-                               r->may_take_long ? SILENT_SECONDS_IF_LONG : SILENT_SECONDS,
+    struct connection c = {.silent_seconds = r->may_take_long ? SILENT_SECONDS_IF_LONG
+                                                              : RCLONE_SILENT_SECONDS,
                            .stop = stop,
                            .err = err};
     buffer_clear(&reply->body);

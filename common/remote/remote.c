@@ -53,16 +53,22 @@ static bool is_quick(const char *function, const char *options)
     return strstr(function, "/deletefile");
 }
 
-/* Completes the object in *json with the members in `more`, and closes it. *answer may be NULL. */
-static enum status call(const struct remote_location *l, const char *function,
-                        struct buffer *json, const char *more, struct buffer *answer,
-                        struct error *err)
+/* Completes the object in *json with the members in `more`, and closes it. */
+static struct rclone_request make_call(const char *function, struct buffer *json,
+                                       const char *more)
 {
     struct rclone_request request = {.may_take_long = !is_quick(function, more)};
-    struct rclone_reply reply = {0};
     buffer_printf(json, "%s%s}", *more ? "," : "", more);
     rclone_request_call(&request, function, json);
     buffer_close(json);
+    return request;
+}
+
+/* Closes the request. *answer may be NULL. */
+static enum status call(const struct remote_location *l, struct rclone_request request,
+                        struct buffer *answer, struct error *err)
+{
+    struct rclone_reply reply = {0};
     enum status st = remote_attempt(l, &request, &reply, err);
     buffer_close(&request.text);
     if (st == ST_OK && answer)
@@ -78,7 +84,7 @@ static enum status call_on(const struct remote_location *l, const char *function
     struct buffer json = {0};
     add_member(&json, "fs", l->fs);
     add_member(&json, "remote", l->path);
-    return call(l, function, &json, more, answer, err);
+    return call(l, make_call(function, &json, more), answer, err);
 }
 
 /* ---- kinds of stores ---- */
@@ -346,23 +352,37 @@ enum status remote_checksum(const char *address, const struct remote_info *versi
     return ST_OK;
 }
 
-enum status remote_read(const char *address, const struct remote_info *version,
-                        uint64_t offset, void *into, size_t n, struct error *err)
+/* Reads at least one of the n bytes. */
+static enum status read_some(const struct remote_location *l,
+                             const struct remote_info *version, uint64_t offset,
+                             void *into, size_t *n, struct error *err)
 {
-    struct place p;
     struct rclone_request request = {0};
     struct rclone_reply reply = {0};
-    TRY(find_place(address, &p, err));
-    if (!n) return ST_OK;
-    rclone_request_range(&request, p.l.fs, p.l.path, offset, into, n);
-    enum status st = remote_attempt(&p.l, &request, &reply, err);
+    rclone_request_range(&request, l->fs, l->path, offset, into, *n);
+    enum status st = remote_attempt(l, &request, &reply, err);
     buffer_close(&request.text);
     buffer_close(&reply.body);
     TRY(st);
     if (reply.code != 206 || reply.object_bytes != version->bytes ||
         reply.modified != version->modified)
-        return changed(address, err);
-    remote_count_bytes(n, 0);
+        return changed(l->address, err);
+    if (reply.n_received < *n) remote_count_retry();
+    *n = reply.n_received;
+    remote_count_bytes(*n, 0);
+    return ST_OK;
+}
+
+/* A range that breaks off goes on where it stopped, with new patience. */
+enum status remote_read(const char *address, const struct remote_info *version,
+                        uint64_t offset, void *into, size_t n, struct error *err)
+{
+    struct place p;
+    TRY(find_place(address, &p, err));
+    for (size_t done = 0, more; done < n; done += more) {
+        more = n - done;
+        TRY(read_some(&p.l, version, offset + done, (char *)into + done, &more, err));
+    }
     return ST_OK;
 }
 
@@ -453,35 +473,45 @@ enum status remote_download(const char *address, const char *path, struct error 
 
 /* rclone must not look at the target: it would skip a copy that seems needless, and after the
  * copy it would delete what another writer has put there since. The stores check the checksum of
- * each request themselves. */
-static enum status transfer(const struct remote_location *l, const char *function,
-                            const char *from_fs, const char *from, const char *to,
-                            struct error *err)
+ * each request themselves. rclone logs the progress of no other group than the one named here. */
+static struct rclone_request make_transfer(const struct remote_location *l,
+                                           const char *function, const char *from_fs,
+                                           const char *from, const char *to)
 {
     struct buffer json = {0};
     add_member(&json, "srcFs", from_fs);
     add_member(&json, "srcRemote", from);
     add_member(&json, "dstFs", l->fs);
     add_member(&json, "dstRemote", to);
-    return call(
-        l, function, &json,
-        "\"_config\":{\"NoCheckDest\":true,\"IgnoreChecksum\":true,\"IgnoreSize\":true}",
-        NULL, err);
+    add_member(&json, "_group", "global_stats");
+    return make_call(
+        function, &json,
+        "\"_config\":{\"NoCheckDest\":true,\"IgnoreChecksum\":true,\"IgnoreSize\":true}");
 }
 
-static enum status upload(const char *absolute, const struct place *p, struct error *err)
+static enum status copy_up(const char *absolute, uint64_t bytes,
+                           const struct remote_location *l, const char *to,
+                           struct error *err)
 {
     /* With this encoding rclone takes the path as it is. */
-    static const char local[] = ":local,encoding=Slash:/";
+    struct rclone_request request =
+        make_transfer(l, RCLONE_COPY, ":local,encoding=Slash:/", absolute + 1, to);
+    request.upload_bytes = bytes;
+    return call(l, request, NULL, err);
+}
+
+static enum status upload(const char *absolute, uint64_t bytes, const struct place *p,
+                          struct error *err)
+{
     char hidden[PATH_MAX + 32];
     const struct remote_location *l = &p->l;
-    if (p->traits & HAS_BUCKETS)
-        return transfer(l, "operations/copyfile", local, absolute + 1, l->path, err);
+    if (p->traits & HAS_BUCKETS) return copy_up(absolute, bytes, l, l->path, err);
     const char *slash = strrchr(l->path, '/');
     snprintf(hidden, sizeof hidden, "%.*s.%08" PRIx32 ".tmp",
              slash ? (int)(slash + 1 - l->path) : 0, l->path, unique_number());
-    TRY(transfer(l, "operations/copyfile", local, absolute + 1, hidden, err));
-    return transfer(l, "operations/movefile", l->fs, hidden, l->path, err);
+    TRY(copy_up(absolute, bytes, l, hidden, err));
+    return call(l, make_transfer(l, "operations/movefile", l->fs, hidden, l->path), NULL,
+                err);
 }
 
 enum status remote_upload(const char *path, const char *address, struct error *err)
@@ -492,7 +522,7 @@ enum status remote_upload(const char *path, const char *address, struct error *e
     TRY(find_place(address, &p, err));
     if (!realpath(path, absolute) || stat(absolute, &info) || access(absolute, R_OK))
         return file_error(errno == ENOENT ? ST_NOINPUT : ST_IO, err, "cannot read", path);
-    TRY(upload(absolute, &p, err));
+    TRY(upload(absolute, (uint64_t)info.st_size, &p, err));
     remote_count_bytes(0, (uint64_t)info.st_size);
     return ST_OK;
 }

@@ -1,0 +1,20 @@
+/* Tells whether the background threads of this process are working, so that a rank whose main
+ * thread waits for them is not taken for a hung one. The measure is their CPU time. It grows
+ * with each call of a file system that returns, and stands still while a call hangs.
+ *
+ * Every thread of background.h counts from its start. Any thread may call these functions. */
+#ifndef MTPS_BASE_WORK_H
+#define MTPS_BASE_WORK_H
+
+#include <stdint.h>
+
+/* Nanoseconds that the counted threads have used so far, including those that have ended. */
+uint64_t work_done_ns(void);
+
+/* Begins to count the calling thread, which must call work_stop_counting() before it ends. */
+void work_start_counting(void);
+/* A thread that wakes by the clock while it has nothing to do must call this first, or it would
+ * hide every hang. It does nothing if the thread is not counted. */
+void work_stop_counting(void);
+
+#endif

@@ -1,0 +1,50 @@
+/* An upload that has an rclone process to itself.
+ *
+ * The rclone that all other requests share repeats nothing, so that mtps can count the failures and
+ * give up in time. A large file would then begin again for each part that fails. This process
+ * repeats the part instead, and its log tells how this one upload fares. One thread starts, watches
+ * and ends it. */
+#ifndef MTPS_REMOTE_UPLOAD_PROCESS_H
+#define MTPS_REMOTE_UPLOAD_PROCESS_H
+
+#include <sys/types.h>
+
+#include "common/remote/exchange.h"
+#include "common/remote/rclone_log.h"
+
+/* How far an upload has come. Not every back end shows its requests. */
+struct upload_reach {
+    uint64_t n_answers; /* requests that the store has accepted, mostly parts */
+    uint64_t percent;   /* of the file, until a request fails */
+};
+
+/* Callers may read the first two members. */
+struct upload_process {
+    struct upload_reach reach;
+    char cause[RCLONE_CAUSE]; /* of the last failure */
+
+    pid_t pid;
+    int log, output;
+    char lines[8192]; /* read, but not yet looked at */
+    size_t n;
+    bool has_failed_request, has_ended;
+};
+
+/* `patience` is the time in seconds for which a part is worth repeating. The statuses are those of
+ * rclone_connect(). After ST_OK, upload_process_end() must follow. */
+enum status upload_process_start(struct upload_process *u, const struct rclone_request *r,
+                                 double patience, struct error *err) MUST_USE;
+
+enum upload_news {
+    UPLOAD_QUIET,
+    UPLOAD_ADVANCED,
+    UPLOAD_FAILED_REQUEST, /* which rclone may repeat */
+    UPLOAD_OVER            /* it has succeeded, or its parts are lost */
+};
+/* Waits for a small fraction of a second at most. */
+enum upload_news upload_process_next(struct upload_process *u);
+
+/* Stops it if it still runs, and gives the reply that the shared rclone would have given. */
+void upload_process_end(struct upload_process *u, struct rclone_reply *reply);
+
+#endif
