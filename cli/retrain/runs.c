@@ -1,6 +1,5 @@
 #include "cli/retrain/runs.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -13,7 +12,6 @@
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
-#include "common/base/os/file_lock.h"
 #include "common/base/os/shared_file.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/lock.h"
@@ -390,19 +388,18 @@ static enum status check_link(const struct run_series *r, const char *name,
         "if a copy has replaced the links `current` and `served`, remove both");
 }
 
-/* Two commands at a time would both continue from the same model. On a file system without locks they
- * meet in one run directory, which has a lock of its own. */
+/* Two commands at a time would both continue from the same model. The file is the one that earlier
+ * releases lock, so that they are kept out too. */
 static enum status take_lock(struct run_series *r, struct error *err)
 {
-    char path[PATH_MAX];
-    const char *dir = r->options->runs;
-    TRY(make_folder(dir, err));
-    r->lock = open(runs_path(path, dir, "lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
-    if (r->lock < 0) return file_error(ST_IO, err, "cannot create it", path);
-    if (file_lock(r->lock, FILE_LOCK_EXCLUSIVE) != FILE_LOCK_HELD) return ST_OK;
-    error_set(err, ST_BUSY, "%s: another retrain.sh or mtps retrain is running here",
-              dir);
-    return error_hint(err, ST_BUSY, "wait for it to finish");
+    TRY(make_folder(r->options->runs, err));
+    const enum status st = lock_take_named(r->options->runs, "lock", 0, &r->lock, err);
+    if (st == ST_CANTCREATE) return ST_IO; /* as in make_folder() */
+    if (st != ST_BUSY) return st;
+    /* Only the refusal of an owner that lives has a hint. */
+    if (!*err->hint) return st;
+    error_wrap(err, st, "another retrain.sh or mtps retrain is running here");
+    return error_hint(err, st, "wait for it to finish");
 }
 
 /* A log that has grown is recognised without preparing it for the last run. Objects count as empty, and
@@ -470,8 +467,8 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
 
 void runs_close(struct run_series *r)
 {
-    if (r->lock > 0) close(r->lock);
-    r->lock = 0;
+    lock_release(r->lock);
+    r->lock = NULL;
 }
 
 /* ---- choosing a run ---- */

@@ -1,6 +1,6 @@
 /* The folder of `mtps retrain --runs`, which only the leader opens.
  *
- *   lock               keeps a second command out
+ *   lock               keeps a second command out (common/store/lock.h)
  *   run-N/             a run directory, which also has these files:
  *     settings           a hash of the configuration, and the place of the versions
  *     train_bytes        the size and the number of the training files
@@ -11,6 +11,7 @@
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
  *   next -> run-N      exists only while that run's version is being published
+ *   copies/published/  the newest versions, if they go to an address; all runs share them
  *   cache/             prepared data, unless data.cache is set
  *
  * A version and the link `served` cannot appear in one step. So `next` is made first, and is renamed
@@ -24,6 +25,7 @@
 #include "serve/publish/served.h"
 
 #define RUNS_CURRENT "current"
+#define RUNS_COPIES "copies"
 #define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
 
 /* Callers may read the first five members. */
@@ -44,7 +46,7 @@ struct run_series {
     const char
         *own_source; /* the model that the configuration names for the first day, or "" */
     double began;
-    int lock; /* 0: it is not open */
+    struct lock *lock; /* or NULL */
 };
 
 /* ST_BUSY if another command has the folder. *r is zeroed before, and is closed also after a failure. */

@@ -29,6 +29,7 @@
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
 #include "common/base/os/shared_file.h"
+#include "common/base/work.h"
 
 enum {
     RECORD_BYTES = 512,
@@ -184,6 +185,7 @@ bool lock_is_held(const char *dir)
 static void *beat(void *lock)
 {
     struct lock *l = lock;
+    work_stop_counting();
     pthread_mutex_lock(&l->mutex);
     while (!l->stops) {
         (void)futimens(l->fd, NULL); /* if it fails for long, lock_is_ours() will tell */
@@ -341,11 +343,17 @@ void lock_stop_waiting_when(bool (*stopping)(void))
 enum status lock_take(const char *dir, double wait_s, struct lock **out,
                       struct error *err)
 {
-    if (strlen(dir) + sizeof "/LOCK" > PATH_MAX)
+    return lock_take_named(dir, "LOCK", wait_s, out, err);
+}
+
+enum status lock_take_named(const char *dir, const char *name, double wait_s,
+                            struct lock **out, struct error *err)
+{
+    if (strlen(dir) + strlen(name) + sizeof "/" > PATH_MAX)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", dir);
     struct lock *l = mem_zeroed(1, sizeof *l);
     if (!l) return mem_error(err, "lock", sizeof *l);
-    snprintf(l->path, sizeof l->path, "%s/LOCK", dir);
+    snprintf(l->path, sizeof l->path, "%s/%s", dir, name);
     long_wait_begin(&l->storage, "the file system of %s to answer", dir);
     double until = clock_seconds() + wait_s;
     enum status st;

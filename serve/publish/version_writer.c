@@ -595,6 +595,7 @@ enum status version_writer_commit(struct version_writer *w, struct error *err)
 {
     assert(*w->staged.folder);
     TRY(commit_staged(w, false, err));
+    destination_note_upload(&w->destination);
     remove_old(w, true, NULL);
     return ST_OK;
 }

@@ -117,6 +117,15 @@ static bool has_version(const struct bucket_files *f, const struct bucket_versio
     return same && file_exists(version_folder_bundle(&f->folder, v->number, path));
 }
 
+enum status bucket_files_note_source(const struct bucket_files *f,
+                                     const struct bucket_version *v, struct error *err)
+{
+    char path[PATH_MAX];
+    const uint64_t stamp = bucket_version_stamp(v);
+    stamp_path(f, v->number, path);
+    return file_write_atomic(path, &stamp, sizeof stamp, err);
+}
+
 /* Gives a temporary folder with a model file the version's number. If the store has replaced the
  * version, only that file is exchanged, so that readers never miss the number. A job reads from the
  * file's time which rows the version may have learnt. */
@@ -124,7 +133,6 @@ static enum status commit(const struct bucket_files *f, const struct bucket_vers
                           const char *temp, const char *model, struct error *err)
 {
     char path[PATH_MAX];
-    const uint64_t stamp = bucket_version_stamp(v);
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
                                      {.tv_sec = v->info.modified}};
     if (utimensat(AT_FDCWD, model, times, 0) != 0)
@@ -134,8 +142,7 @@ static enum status commit(const struct bucket_files *f, const struct bucket_vers
     else if (shared_file_rename(model,
                                 version_folder_bundle(&f->folder, v->number, path)) != 0)
         return file_error(ST_IO, err, "cannot create it", path);
-    stamp_path(f, v->number, path);
-    return file_write_atomic(path, &stamp, sizeof stamp, err);
+    return bucket_files_note_source(f, v, err);
 }
 
 /* Where a version stands in a chain of deltas. */
@@ -212,8 +219,11 @@ static enum status take_lock(struct bucket_files *f, struct error *err)
     if (file_lock(f->lock, FILE_LOCK_EXCLUSIVE) != FILE_LOCK_HELD) return ST_OK;
     close(f->lock);
     f->lock = -1;
-    return error_set(err, ST_BUSY, "%s: another process fetches versions into it",
-                     f->folder.dir);
+    error_set(err, ST_BUSY, "%s: another process fetches versions into it",
+              f->folder.dir);
+    return error_hint(err, ST_BUSY,
+                      "stop that process; if its host is down, remove " BUCKET_FILES_MARK
+                      " from the folder");
 }
 
 enum status bucket_files_restore(struct bucket_files *f, struct error *err)

@@ -37,6 +37,12 @@ enum status bucket_files_restore(struct bucket_files *f, struct error *err) MUST
 enum status bucket_files_fetch(struct bucket_files *f, const struct bucket_version *v,
                                bool is_alone, struct error *err) MUST_USE;
 
+/* Notes that the folder's version of this number is the original of that object, which then need
+ * not be downloaded. */
+enum status bucket_files_note_source(const struct bucket_files *f,
+                                     const struct bucket_version *v,
+                                     struct error *err) MUST_USE;
+
 /* Rewrites an error about a local copy so that it names the original. Gives st back. */
 enum status bucket_name_original(struct error *err, enum status st, const char *copy,
                                  const char *original);

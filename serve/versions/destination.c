@@ -16,6 +16,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/base/os/scratch.h"
+#include "common/base/work.h"
 #include "common/store/lock.h"
 
 #define CLAIM_FILE "STARTED"
@@ -29,6 +30,7 @@ static void *await_store(void *destination)
     struct destination *d = destination;
     struct bucket_index index;
     struct error why;
+    work_stop_counting();
     remote_set_patience((struct remote_patience){INFINITY, &d->outage.stop});
     enum status ignored = bucket_index_read(d->address, &index, &why);
     (void)ignored; /* a refusal is an answer too, and the next upload reports it */
@@ -364,4 +366,23 @@ enum status destination_commit(struct destination *d, const struct new_version *
 {
     if (*d->address) TRY(upload_unless_down(d, v, err));
     return version_folder_commit(&d->folder, v->temp, v->number, err);
+}
+
+void destination_note_upload(struct destination *d)
+{
+    struct bucket_index now;
+    struct error why;
+    if (!*d->address) return;
+    const struct remote_patience before =
+        remote_set_patience((struct remote_patience){.seconds = DESTINATION_PATIENCE_S});
+    enum status st = bucket_index_read(d->address, &now, &why);
+    remote_set_patience(before);
+    const struct bucket_version *v =
+        st == ST_OK ? bucket_index_version(&now, d->uploaded) : NULL;
+    if (v && v->generation == d->generation)
+        st = bucket_files_note_source(&d->cache.files, v, &why);
+    if (st != ST_OK)
+        log_line(LOG_DETAIL, "publish", "the next job will download this version: %s",
+                 why.text);
+    bucket_index_close(&now);
 }

@@ -85,6 +85,10 @@ struct new_version {
 enum status destination_commit(struct destination *d, const struct new_version *v,
                                struct error *err) MUST_USE;
 
+/* Spares the next job with this local folder the download of the version that was just committed.
+ * It costs a listing, and a failure only costs that download. */
+void destination_note_upload(struct destination *d);
+
 /* A job removes all but the newest `keep` published versions after each commit. Then it removes the
  * parts that neither a version nor in_use names; in_use may be NULL. Exported versions stay. At
  * any other time pass DESTINATION_KEEP_ALL, which leaves an address alone. */
