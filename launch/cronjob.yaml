@@ -22,6 +22,8 @@ spec:
       parallelism: 4
       successPolicy: {rules: [{succeededIndexes: "0"}]}
       backoffLimit: 6
+      # A night ends after 23 hours, or a pod that stays pending would block all later nights.
+      activeDeadlineSeconds: 82800
       podFailurePolicy:
         rules:
           # A pod that was drained, preempted or deleted is replaced, and uses up no retry.

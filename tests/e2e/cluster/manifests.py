@@ -50,6 +50,8 @@ def check_cron_job(cron, service):
     job = cron["jobTemplate"]["spec"]
     check_indexed_job(job, service)
     assert cron["concurrencyPolicy"] == "Forbid"
+    # A night that never ends must be gone when the next one is due.
+    assert job["activeDeadlineSeconds"] + job["template"]["spec"]["terminationGracePeriodSeconds"] < 24 * 3600
     assert actions_on(job, WORSE) == ["FailJob"]
 
 
