@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/launch/daemon_guard.h"
@@ -177,6 +178,23 @@ static double exit_wait_s(const struct attempt *a, const struct job_status *s)
                : 0;
 }
 
+/* `mtps retrain` may go on for long after its run has ended, to clean the cache and to publish removals.
+ * Until it is through, it touches the lock of its runs every second. */
+static bool retrain_goes_on(const struct attempt *a, struct timespec *touched)
+{
+    char path[4096];
+    struct stat lock;
+    if (!a->verdict_code || host_lost) return false;
+    snprintf(path, sizeof path, "%s/../lock", a->run_dir);
+    const int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return false;
+    const bool is_touched = !fstat(fd, &lock) && (lock.st_mtim.tv_sec != touched->tv_sec ||
+                                                  lock.st_mtim.tv_nsec != touched->tv_nsec);
+    close(fd);
+    if (is_touched) *touched = lock.st_mtim;
+    return is_touched;
+}
+
 /* Until it has ranks, a job cannot say what it is waiting for. */
 static void note_slow_start(const struct stderr_relay *relay, double began,
                             double *noted_at)
@@ -194,6 +212,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
 {
     double stop_sent_at = 0, ended_at = 0;
     double began = clock_seconds(), noted_at = began;
+    struct timespec touched = {0};
     struct child_exit end;
     while (!child_poll(mpirun, &end)) {
         struct job_status s;
@@ -207,7 +226,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
         forward_signals(a->mpirun, mpirun, begun, a->hosts_join, &stop_sent_at);
         if (!limit)
             ended_at = 0;
-        else if (!ended_at)
+        else if (!ended_at || retrain_goes_on(a, &touched))
             ended_at = clock_seconds();
         if (ended_at && clock_seconds() - ended_at > limit) {
             *killed = true;

@@ -218,11 +218,11 @@ int cmd_retrain(int argc, char **argv)
     enum status st = retrain_config_read(argc, argv, &r.config, &err);
     st = job_open(&r.job, r.config.written, o->servers, st, &err);
     if (st == ST_OK) st = retrain(&r, &is_worse, &err);
+    runs_close(&r.runs); /* while the lock is held, `mtps launch` waits for the job */
     int code = job_close(&r.job, st, &err);
     if (!code && is_worse) code = retrain_exit_worse(o);
     json_decref(r.promotion.test);
     json_decref(r.promotion.comparison);
-    runs_close(&r.runs);
     settings_destroy(r.settings);
     retrain_config_close(&r.config);
     return code;

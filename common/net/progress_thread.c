@@ -3,10 +3,10 @@
  * so whenever this thread gets the mutex, nobody else is serving. It then sends held
  * messages, receives others, sends heartbeats and reports progress.
  *
- * A rank makes progress while its own thread uses CPU time or any thread calls
- * transport_progress(). It is given `patience` seconds without either, since one call of
- * a file system may take that long. After that it still sends heartbeats, but reports no
- * progress. */
+ * A rank makes progress while its own thread or a working one (common/base/work.h) uses CPU
+ * time, or any thread calls transport_progress(). It is given `patience` seconds without
+ * either, since one call of a file system may take that long. After that it still sends
+ * heartbeats, but reports no progress. */
 #include <assert.h>
 #include <math.h>
 #include <sys/eventfd.h>
@@ -15,6 +15,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/long_wait.h"
+#include "common/base/work.h"
 #include "common/net/transport_impl.h"
 
 static const double MAX_INTERVAL = 0.5; /* seconds between two polls */
@@ -26,19 +27,19 @@ static const double TRANSFER_INTERVAL = 1e-3, AWAIT_INTERVAL = 16e-3;
  * that time, which repay a wake-up. */
 static const double PROMPT_INTERVAL = 200e-6;
 
-/* The CPU time of the rank's own thread. */
-static double owner_cpu_s(const struct progress_thread *p)
+/* The CPU time of the rank's own thread, and of those that it may be waiting for. */
+static double working_cpu_s(const struct progress_thread *p)
 {
     struct timespec t;
     clock_gettime(p->owner, &t);
-    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+    return (double)t.tv_sec + 1e-9 * ((double)t.tv_nsec + (double)work_done_ns());
 }
 
 static void report_progress(struct transport *t)
 {
     struct progress_thread *p = &t->progress_thread;
     uint64_t progress = transport_own_progress(t);
-    double cpu_s = owner_cpu_s(p);
+    double cpu_s = working_cpu_s(p);
     if (progress != p->progress || cpu_s > p->cpu_s) {
         p->last_active = t->now;
         p->warned_at = 0;
@@ -128,6 +129,7 @@ static void *run(void *arg)
     struct transport *t = arg;
     const bool can_listen = t->ops->listen && t->progress_thread.alarm >= 0;
     double reported = 0;
+    work_stop_counting();
     for (struct traffic last = {0}; nap(t, last);) {
         last.moving = false;
         last.served = pthread_mutex_trylock(&t->mutex) != 0;

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/base/work.h"
 #include "common/remote/remote.h"
 #include "common/store/mirror/copier.h"
 
@@ -130,6 +131,7 @@ static void *run(void *mirror)
     struct mirror *m = mirror;
     struct round r;
     double retry_s = 0;
+    work_stop_counting();
     remote_set_patience((struct remote_patience){.stop = &m->stop});
     while (await_round(m, retry_s > 0 ? retry_s : IDLE_ROUND_S, &r)) {
         run_round(m, &r);

@@ -18,6 +18,7 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/work.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/follow/pass_maker.h"
 
@@ -462,6 +463,7 @@ static enum status restore_and_follow(struct intake *in, struct error *err)
 static void *run_thread(void *intake)
 {
     struct intake *in = intake;
+    work_stop_counting();
     enum status st = restore_and_follow(in, &in->err);
     pthread_mutex_lock(&in->lock);
     in->status = st;

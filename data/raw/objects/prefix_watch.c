@@ -9,6 +9,7 @@
 
 #include "common/base/background.h"
 #include "common/base/clock.h"
+#include "common/base/work.h"
 #include "data/raw/objects/prefix_plan.h"
 
 /* A shorter outage is only a matter of retries. */
@@ -62,6 +63,7 @@ static void *watch_main(void *watch)
     struct error why;
     bool changed = false;
     enum status st = ST_OK;
+    work_stop_counting();
     remote_set_patience((struct remote_patience){PATIENCE_SECONDS, &w->stop});
     for (double next = clock_seconds() + w->poll_seconds;
          sleep_until(w, next), !w->stop;) {
