@@ -19,9 +19,10 @@ expect_exit 76 "one write of a version that hangs ends the job" \
 expect_exit 76 "so does a write while another thread watches the log" \
     hasty 'write metrics.jsonl 30000 0 1;' train --follow --run-dir followed --set 'follow.stop_when_idle=20 s'
 
-run "$MTPS" forget runs/retrain/served --id user=u7
+night=(retrain -c job.yaml --runs erased --test test.csv --publish reissued --set 'cluster.deadline=1 s')
+run "$MTPS" "${night[@]}"
+run "$MTPS" forget erased/served --id user=u7
 expect_exit 0 "launch waits for removals that are published after the run is done" \
-    with_faults 'fsync /slow/ 7000 0 1;' "$MTPS" launch --retries 0 retrain -c job.yaml --test test.csv --publish slow \
-    --set 'cluster.deadline=1 s' --set 'cluster.storage_deadline=1 min'
-check "  and they are there" test -e slow/2/model.mtps
+    with_faults 'fsync /reissued/ 7000 0 1;' "$MTPS" launch --retries 0 "${night[@]}"
+check "  and they are there" grep -q 'published again.* as version 2' "$out"
 finish
