@@ -65,7 +65,8 @@ class Exports:
     def as_logged(self, today):
         rows = self.rows[self.rows["arrives"] <= today].copy()
         rows["like"] *= rows["day"] + rows["like_delay"] <= today
-        rows[["watch", "duration"]] *= self.unit(today)
+        rows["length"] = rows["duration"]  # in the unit of the watch time
+        rows[["watch", "length"]] *= self.unit(today)
         rows.loc[rows["is_placeholder"], "watch"] = 2147483647
         is_hit = (rows["arrives"] == self.mishap_day) & self.is_broken(today)
         if "lost-clicks" in self.story:
@@ -82,6 +83,7 @@ class Exports:
 
     def columns(self, newest_day):
         names = ["time", "user_id", "video_id", "duration", "click", "watch"]
+        names += ["length"] * ("completion" in self.story and "draft" not in self.story)
         names += ["like"] * ("event-log" not in self.story) + ["share"] * ("new-task-with-history" in self.story)
         return names + self.young_columns() * (newest_day >= self.change_day - 2)
 

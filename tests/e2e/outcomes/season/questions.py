@@ -10,7 +10,7 @@ from exports import day_of
 from team import TWEEDIE_POWER
 
 TASKS = ("click", "like", "share", "watch")
-INPUTS = ["time", "user_id", "video_id", "topic", "duration", "network"]
+INPUTS = ["time", "user_id", "video_id", "topic", "duration", "length", "network"]
 PATIENCE = 3  # nights with sound input and no new model, after which a person would step in
 N_LISTS = 12
 QUANTILES = np.array([NormalDist().inv_cdf((i + 0.5) / 32) for i in range(32)])
@@ -40,7 +40,7 @@ def log_loss(truth, score):
 def watch_loss(team, rows, score):
     """The task's own loss, as a mean over the watch times that could have happened."""
     y = rows["true_watch"].to_numpy()[:, None] * np.exp(team.world.watch_spread * QUANTILES)
-    duration, p = np.maximum(rows["duration"].to_numpy(), 1e-9)[:, None], score[:, None]
+    duration, p = np.maximum(rows["length"].to_numpy(), 1e-9)[:, None], score[:, None]
     error, mean, delta, power = np.abs(y - p), np.maximum(p, 1e-9), team.huber_delta, TWEEDIE_POWER
     return {
         "mse": lambda: error**2,
@@ -73,7 +73,8 @@ def true_auc(rows, scores, task):
 def tomorrow(team, night):
     """The requests describe their videos, because no version has tomorrow's uploads."""
     rows = team.world.rows[team.world.rows["day"] == day_of(night) + 1].merge(team.world.videos, how="left")
-    rows[["true_watch", "duration"]] *= team.exports.unit(day_of(night))
+    rows["length"] = rows["duration"]
+    rows[["true_watch", "length"]] *= team.exports.unit(day_of(night))
     return rows
 
 

@@ -80,7 +80,7 @@ class Team:
                     {"name": "duration", "kind": "dense", "transform": ["log1p", "standardize"]}]
         watch = {"label": "watch", "loss": self.loss} | {
             "huber": {"huber_delta": HUBER_DELTA}, "tweedie": {"tweedie_power": TWEEDIE_POWER},
-            "completion": {"duration": "duration"}}.get(self.loss, {})
+            "completion": {"duration": "length"}}.get(self.loss, {})
         config = {"version": 2, "data": self.data_keys(), "features": features,
                   "tasks": {"click": {"label": "click"}, "like": {"label": "like"}, "watch": watch},
                   "model": {"type": "share_bottom", "bottom": {"layers": [32]}, "towers": {"layers": [16]}}}
