@@ -166,6 +166,20 @@ static void add_rows(struct text_table *t, const struct decision *d, const char 
     }
 }
 
+/* What changes the model or its rows comes first, then the training, and last what changes no result. */
+enum { OF_MODEL_OR_ROWS, OF_TRAINING, OF_OPERATION, N_GROUPS };
+
+static int group_of(const char *name)
+{
+    if (!strncmp(name, "checkpoint.", strlen("checkpoint.")) ||
+        !strncmp(name, "log.", strlen("log.")))
+        return OF_OPERATION;
+    return !strncmp(name, "train.", strlen("train.")) ||
+                   !strncmp(name, "cluster.", strlen("cluster."))
+               ? OF_TRAINING
+               : OF_MODEL_OR_ROWS;
+}
+
 void decisions_file_print(const struct settings *s, const char *heading)
 {
     enum { SHOWN_DIGITS = 4, REASON_COLUMNS = 52, NEVER_SPLIT = 1000 };
@@ -175,12 +189,15 @@ void decisions_file_print(const struct settings *s, const char *heading)
     text_table_cell(&t, "%s", heading);
     text_table_cell(&t, "value");
     text_table_cell(&t, "reason [the key to set, if it has another name]");
-    for (const struct decision *d = decisions_first(s); d; d = d->next) {
-        buffer_clear(&value);
-        put_value(&value, d, SHOWN_DIGITS);
-        if (!value.failed)
-            add_rows(&t, d, d->type == DECISION_TEXT ? d->text : value.text,
-                     REASON_COLUMNS);
+    for (int group = 0; group < N_GROUPS; group++) {
+        for (const struct decision *d = decisions_first(s); d; d = d->next) {
+            if (group_of(d->name) != group) continue;
+            buffer_clear(&value);
+            put_value(&value, d, SHOWN_DIGITS);
+            if (!value.failed)
+                add_rows(&t, d, d->type == DECISION_TEXT ? d->text : value.text,
+                         REASON_COLUMNS);
+        }
     }
     putchar('\n');
     text_table_print(&t, stdout);
