@@ -4,6 +4,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/base/text/raw_text.h"
+#include "data/raw/format/table_start.h"
 #include "data/raw/io/source_lines.h"
 
 enum { LINE_BYTES = 4096 };
@@ -31,14 +33,6 @@ static void read_first_line(const struct source_cfg *source, char out[LINE_BYTES
     if (source_lines_next(lines, &kind, &t, &ignored) == ST_OK && kind == LINE_OK)
         snprintf(out, LINE_BYTES, "%.*s", (int)t.n, t.s);
     source_lines_close(lines);
-}
-
-static const char *delimiter_in(const char *line)
-{
-    static const char *const known[] = {"\t", ";", ",", "|"};
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strstr(line, known[i])) return known[i];
-    return NULL;
 }
 
 static void set_format(struct source_cfg *source, enum source_format format)
@@ -70,5 +64,8 @@ void input_format_adapt(struct source_cfg *source)
     if (!is_delimited)
         set_format(source, has_suffix(path, ".tsv") ? SOURCE_TSV : SOURCE_CSV);
     if (!source->header || source->skip_lines || strstr(line, source->delimiter)) return;
-    if (delimiter_in(line)) source->delimiter = delimiter_in(line);
+    /* The line may be a title. As CSV, the file is searched for its header and its delimiter. */
+    const char *other = table_start_other_delimiter(raw_text_of(line), source->delimiter);
+    if (has_suffix(path, ".csv")) source->format = SOURCE_CSV;
+    if (other) source->delimiter = other;
 }

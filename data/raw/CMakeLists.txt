@@ -15,9 +15,9 @@ mtps_library(raw
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
     later_columns.c raw_path.c raw_range.c raw_reader.c row_sample.c schema_check.c
     convert/raw_command.c convert/raw_convert.c convert/raw_items.c
-    format/plain_row.c format/plain_row_avx512.c
+    format/named_columns.c format/plain_row.c format/plain_row_avx512.c
     format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
-    format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
+    format/raw_sparse.c format/raw_split.c format/raw_text_rows.c format/table_start.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_input.c io/source_lines.c
     io/source_readahead.c

@@ -23,6 +23,9 @@ static enum status check_side_table(const struct source_cfg *source, const char 
     if (!delimited || own->n != 1 || !strcmp(own->v[0], key) || strchr(source->files.v[0], '=')) return ST_OK;
     raw_text_print(raw_text_of(own->v[0]), 60, shown, sizeof shown);
     error_set(err, ST_DATA, "%s: has no column '%s'; its only column is '%s'", source->files.v[0], key, shown);
+    struct raw_columns none = {0};
+    if (!source->command.n && raw_missing_column_describe(source, &none, NULL) == ST_OK && *none.cause)
+        return error_hint(err, ST_DATA, "%s", none.cause);
     return error_hint(err, ST_DATA, "the first line must name the columns, separated by the side table's "
                                     "delimiter");
 }

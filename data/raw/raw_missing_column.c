@@ -9,6 +9,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
+#include "data/raw/format/named_columns.h"
 #include "data/raw/io/source_lines.h"
 #include "data/raw/parquet/raw_parquet.h"
 
@@ -156,6 +157,19 @@ static void list_names(const char *path, const struct raw_columns *c, char *out,
         snprintf(out + at, size - at, " and %zu more", own - NAMES_SHOWN);
 }
 
+/* Whether the reader has found the header, so that a column is really missing. */
+static enum status has_header(const struct source_cfg *source,
+                              const struct raw_columns *c, bool *out, struct error *err)
+{
+    struct named_columns named;
+    enum status st = named_columns_open(&named, source, err);
+    *out = false;
+    for (size_t i = 0; i < c->n && c->owner[i] == -1; i++)
+        *out |= named_columns_has(&named, raw_text_of(c->names[i]));
+    named_columns_close(&named);
+    return st;
+}
+
 static enum status describe(const struct raw_form *form, const char *path, size_t n_files,
                             struct raw_columns *c, struct error *err)
 {
@@ -171,6 +185,10 @@ static enum status describe(const struct raw_form *form, const char *path, size_
                  " (list fields that the first rows lack in data.columns)");
     if (source_names_values(form->source.format) && form->source.format != SOURCE_JSONL)
         return ST_OK;
+    bool is_found = false;
+    if (form->source.header && !form->source.columns.n)
+        TRY(has_header(&form->source, c, &is_found, err));
+    if (is_found) return ST_OK;
     struct file_start *h = mem_zeroed(1, sizeof *h);
     if (!h) return mem_error(err, path, sizeof *h);
     enum status st = read_first_lines(form, path, h, err);

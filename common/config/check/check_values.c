@@ -1,7 +1,11 @@
 /* Gives every source and expression a pointer to data.values, so that code which parses one
  * of them does not need the whole settings. */
+#include <stddef.h>
+#include <stdio.h>
+
 #include "common/config/check/splits.h"
 #include "common/config/config.h"
+#include "common/config/source_settings.h"
 
 static void link_task(struct task_cfg *t, const struct values_cfg *values)
 {
@@ -21,6 +25,23 @@ static void link_source(struct source_cfg *source, const struct settings *s)
     source->cache = s->data.cache;
     source->features = s->features;
     source->n_features = s->n_features;
+}
+
+/* Only binding gives a source its key, and link_source() then points it into the settings. */
+const struct settings *source_settings(const struct source_cfg *source)
+{
+    if (!source->key || !source->values) return NULL;
+    const char *values = (const char *)source->values;
+    return (const void *)(values - offsetof(struct settings, data.values));
+}
+
+bool source_delimiter_is_open(const struct source_cfg *source)
+{
+    const struct settings *s = source_settings(source);
+    char key[128];
+    snprintf(key, sizeof key, "%s.delimiter", source->key);
+    return source->format == SOURCE_CSV && !config_given(s, key) &&
+           !config_given(s, "data.delimiter");
 }
 
 void check_values(struct settings *s)

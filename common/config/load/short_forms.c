@@ -194,27 +194,33 @@ static bool says_format(const struct node *map)
            node_get(map, "command");
 }
 
-static enum status add_format(struct arena *a, struct node **source, struct error *err)
+static enum status add_format(struct arena *a, struct node **source, bool with_tsv,
+                              struct error *err)
 {
     const struct node *file =
         (*source)->kind == NODE_MAP ? node_get(*source, "files") : *source;
     if (file && file->kind == NODE_LIST && file->n) file = file->items[0];
     if (!file || !is_word(file) || says_format(*source)) return ST_OK;
-    bool is_tsv = has_extension(file->text, ".tsv");
+    bool is_tsv = with_tsv && has_extension(file->text, ".tsv");
     if (!is_tsv && !has_extension(file->text, ".jsonl")) return ST_OK;
+    if (!with_tsv &&
+        (has_extension(file->text, ".csv") || has_extension(file->text, ".tsv")))
+        return ST_OK;
     if ((*source)->kind != NODE_MAP) TRY(wrap(a, source, "files", err));
     return derived_put_text(a, *source, "format", is_tsv ? "tsv" : "jsonl", by_default,
                             err);
 }
 
-static enum status add_formats(struct arena *a, struct node *data, struct error *err)
+static enum status add_formats(struct arena *a, struct node *data, bool with_tsv,
+                               struct error *err)
 {
     if (!data || data->kind != NODE_MAP || says_format(data)) return ST_OK;
     for (size_t i = 0; i < data->n; i++) {
         const struct option *o = option_find(&option_data, data->keys[i]->text);
-        if (o && o->flags & OPTION_SOURCE) TRY(add_format(a, &data->items[i], err));
+        if (o && o->flags & OPTION_SOURCE)
+            TRY(add_format(a, &data->items[i], with_tsv, err));
         for (size_t k = 0; o && o->flags & OPTION_JOIN && k < data->items[i]->n; k++)
-            TRY(add_format(a, &data->items[i]->items[k], err));
+            TRY(add_format(a, &data->items[i]->items[k], with_tsv, err));
     }
     return ST_OK;
 }
@@ -222,13 +228,15 @@ static enum status add_formats(struct arena *a, struct node *data, struct error 
 enum status short_forms_complete(struct arena *a, struct node *root, struct error *err)
 {
     TRY(add_labels(a, node_get(root, "tasks"), err));
-    /* Files of older releases have no plain columns, so these defaults cannot change their models. */
-    if (!open_keys_among(node_get(root, "features"))) return ST_OK;
+    /* Files of older releases have no plain columns, so these defaults cannot change their models.
+     * They may read a file named .tsv with commas, but could never read JSON Lines as CSV. */
+    if (!open_keys_among(node_get(root, "features")))
+        return add_formats(a, node_get(root, "data"), false, err);
     if (!node_get(root, "version")) {
         struct node *version = node_scalar(a, "2", 1, true, by_default);
         if (!version || !node_put(a, root, "version", by_default, version))
             return config_no_memory(err);
         version->is_open = true;
     }
-    return add_formats(a, node_get(root, "data"), err);
+    return add_formats(a, node_get(root, "data"), true, err);
 }

@@ -16,12 +16,14 @@
 #include "data/raw/raw_reader.h"
 #include "data/raw/format/plain_row.h"
 #include "data/raw/format/raw_split.h"
+#include "data/raw/format/table_start.h"
 
 enum { FIRST_CELLS = 64, HEADER_LINES = 256 };
 
 struct raw_csv {
     struct arena arena; /* owns the arrays */
     struct raw_wanted want;
+    struct named_columns named; /* empty unless the header names the columns */
     struct raw_split split; /* cells [n_fields + 1] while rows are read */
     struct text header;     /* line of the file just begun; empty without */
     struct buffer header_copy; /* outlives that line, to recognize it among the rows */
@@ -65,6 +67,7 @@ enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
     ARENA_ARRAY(&c->arena, c->texts, n);
     ARENA_ARRAY(&c->arena, c->fields, n);
     enum status st = arena_status(&c->arena, "csv columns", err);
+    if (st == ST_OK && !want->source->columns.n) st = named_columns_open(&c->named, want->source, err);
     if (st != ST_OK) {
         raw_csv_destroy(c);
         return st;
@@ -91,6 +94,7 @@ void raw_csv_destroy(struct raw_csv *c)
     mem_free(c->split.cells);
     mem_free(c->plain.starts);
     buffer_close(&c->header_copy);
+    named_columns_close(&c->named);
     arena_close(&c->arena);
     mem_free(c);
 }
@@ -141,6 +145,17 @@ static struct text header_name(struct raw_csv *c, size_t i)
 static struct text name_of(struct raw_csv *c, size_t i)
 {
     return c->by_header ? header_name(c, i) : raw_text_of(c->want.source->columns.v[i]);
+}
+
+static enum status respell_header(struct raw_csv *c, struct error *err)
+{
+    const struct list_cfg wanted = {.v = (const char **)c->want.names, .n = c->want.n};
+    struct text *names = mem_array(c->split.n + 1, sizeof *names);
+    if (!names) return mem_error(err, "header", c->split.n);
+    for (size_t i = 0; i < c->split.n; i++) names[i] = header_name(c, i);
+    named_columns_respell(&c->named, c->path, &wanted, names, c->split.n);
+    mem_free(names);
+    return ST_OK;
 }
 
 /* Is each name of the header one of `columns`, too? Then the file has its own order. A name
@@ -236,7 +251,11 @@ static enum status no_column(struct raw_csv *c, const char *path, const char *na
     } else if (st == ST_OK) {
         st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);
         const char *near = nearest_word(name, known.v, known.n);
-        if (near)
+        const char *other = table_start_other_delimiter(c->header, c->split.delimiter);
+        if (other && c->n_fields == 1)
+            error_hint(err, st, "the file seems to be separated by '%s', which is not the configured delimiter",
+                       *other == '\t' ? "\\t" : other);
+        else if (near)
             error_hint(err, st, "did you mean '%s'?", near);
         else
             error_hint(err, st, "add the column, which may be empty, or leave the file out");
@@ -322,6 +341,8 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
     *kind = LINE_OK;
     c->header = (struct text){"", 0};
     c->path = path;
+    c->split.delimiter = delimiter_of(source);
+    c->split.n_delimiter = strlen(c->split.delimiter);
     buffer_clear(&c->header_copy);
     if (!source->header && !source->columns.n)
         return error_hint(
@@ -343,6 +364,7 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
         if (zero)
             return binary_header(path, source_lines_number(lines), (size_t)(zero - record->s) + 1,
                                  err);
+        TRY(table_start_find(&c->named, lines, &c->split, record, err));
         TRY(extend_header(c, lines, record, err));
         c->header = *record;
         buffer_add(&c->header_copy, record->s, record->n);
@@ -351,6 +373,7 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
     c->by_header = !source->columns.n;
     if (source->header && (c->by_header || source->columns.n == count_header(c))) {
         TRY(split_header(c, path, source_lines_number(lines), err));
+        if (c->named.settings) TRY(respell_header(c, err));
         c->by_header |= header_has_order(c);
     }
     c->n_fields = c->by_header ? c->split.n : source->columns.n;
@@ -473,8 +496,13 @@ static void describe(const struct raw_csv *c, enum raw_split_end end, struct tex
         fault->offset = c->split.at;
     } else {
         size_t n = c->split.n;
-        snprintf(fault->why, sizeof fault->why, "found %zu columns, expected %zu", n,
-                 c->n_fields);
+        int at = snprintf(fault->why, sizeof fault->why, "found %zu columns, expected %zu", n,
+                          c->n_fields);
+        /* Without a header, only the rows can show that the delimiter is wrong. */
+        const char *other = c->by_header ? NULL : table_start_other_delimiter(record, c->split.delimiter);
+        if (other)
+            snprintf(fault->why + at, sizeof fault->why - (size_t)at, "; if '%s' separates them, set `delimiter`",
+                     *other == '\t' ? "\\t" : other);
         fault->offset = n > c->n_fields ? c->split.cells[c->n_fields].begin : record.n;
     }
 }

@@ -160,19 +160,19 @@ expect_exit 0 "with data.values: normalized" "$MTPS" data stats "${orders[@]}" -
 check "they are kept" grep -qE '^order +id .* 40 distinct' "$out"
 
 # A column that is not found: the message says what the file has, and why.
-missing() { # FILE PATTERN-OF-THE-HINT SENTENCE
-    expect_error 64 "there is no column 'click'; $1 has the column" "$3" "$MTPS" config check -c small.yaml --set "data.train.files=[$1]"
+missing() { # FILE PATTERN-OF-THE-HINT SENTENCE [OPTION...]
+    expect_error 64 "there is no column 'click'; $1 has the column" "$3" "$MTPS" config check -c small.yaml --set "data.train.files=[$1]" "${@:4}"
     check "with what to do" grep -q "^hint: $2" "$err"
 }
 tr , ';' <train.csv >semicolons.csv
-missing semicolons.csv "the file seems to be separated by ';': set delimiter: \";\"" "another separator is named"
+missing semicolons.csv "the file seems to be separated by ';': set delimiter: \";\"" "another separator is named" --set 'data.delimiter=","'
 tr , '\t' <train.csv >tabs.csv
-missing tabs.csv 'the file seems to be separated by tabs: set format: tsv' "so are tabs"
-{ echo Clicks of January,,,,,,,,; cat train.csv; } >title.csv
-missing title.csv 'the file.s first line looks like a title: set skip_lines: 1' "so is a title line"
+missing tabs.csv 'the file seems to be separated by tabs: set format: tsv' "so are tabs" --set 'data.delimiter=","'
+{ echo Clicks of January,,,,,,,,; echo By day,,,,,,,,; cat train.csv; } >title.csv
+missing title.csv 'the file.s first line looks like a title: set skip_lines: 2' "so is a title line" --set data.skip_lines=1
 printf '{"user":"a","click":1}\n{"user":"b","click":0}\n' >rows.jsonl
 expect_error 65 'rows.jsonl:1:.*: malformed quotes in the header line' "JSON Lines read as csv are refused" \
-    "$MTPS" config check -c small.yaml --set "data.train.files=[rows.jsonl]"
+    "$MTPS" config check -c small.yaml --set "data.train.files=[rows.jsonl]" --set data.format=csv
 check "with what to do" grep -q '^hint: the file looks like JSON Lines: set format: jsonl' "$err"
 
 # What the decoder refuses to read is no bad row, and nothing of it is kept.

@@ -195,7 +195,7 @@ for option in "--where 'floor == \"f1\"'" "--keep shelf"; do
 done
 expect_exit 0 "(an export without the side tables)" "$MTPS" export --ckpt runs/sides -o b/no-sides
 cp kinds.csv alone
-for change in "65 s/,/;/g" "65 1iItems of May" "64 1s/kind/sort/"; do
+for change in "65 s/,/:/g" "64 1s/kind/sort/"; do
     sed "${change#* }" items.csv >alone/items.csv
     expect_error "${change%% *}" 'items.csv: .*has no column' "a side table is named after ${change#* }" \
         bash -c "cd alone && '$MTPS' predict --bundle ../b/no-sides --input plain.csv -o x.csv"

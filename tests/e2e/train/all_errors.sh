@@ -44,7 +44,7 @@ one_error() { # SED PATTERN
     check "  which says: $2" grep -qF -e "$2" "$err"
 }
 tr , ';' <log.csv >semicolons.csv
-one_error 's/log.csv/semicolons.csv/' "separated by ';'"
+one_error 's/log.csv/{files: semicolons.csv, delimiter: ","}/' "separated by ';'"
 one_error 's/item/itme, {name: pair, cross: [user, item]}/' 'mean "item"'
 one_error 's/like/lik/; s/mmoe/{type: esmm, funnel: [click, like]}/' "column 'like'"
 one_error 's/log.csv/{files: log.csv, where: dya > 1}, eval: 0.2/' "expression 'dya > 1'"

@@ -1,0 +1,15 @@
+/* Leads from any source, even a side table or a followed file, to the configuration that names it. */
+#ifndef MTPS_COMMON_CONFIG_SOURCE_SETTINGS_H
+#define MTPS_COMMON_CONFIG_SOURCE_SETTINGS_H
+
+#include "common/config/settings.h"
+
+/* NULL for a source that no configuration has, such as one that `init` drafts. A copy of a
+ * configured source must keep its `values`, or else drop its `key`. */
+const struct settings *source_settings(const struct source_cfg *source);
+
+/* Whether the configuration leaves the delimiter of a configured source open. `format: csv` does,
+ * because it is the default, which every stored configuration spells out. */
+bool source_delimiter_is_open(const struct source_cfg *source);
+
+#endif

@@ -1,0 +1,33 @@
+/* The columns that a configuration names. They show which line of a file is its header, and how
+ * a name is spelt that the file has in other capitals. */
+#ifndef MTPS_DATA_RAW_FORMAT_NAMED_COLUMNS_H
+#define MTPS_DATA_RAW_FORMAT_NAMED_COLUMNS_H
+
+#include "common/config/settings.h"
+#include "data/raw/raw_names.h"
+
+/* A zeroed struct names nothing. */
+struct named_columns {
+    const struct settings *settings;
+    const struct source_cfg *source;
+    struct raw_names names;    /* without those of columns that mtps makes */
+    struct raw_names patterns; /* of groups of features */
+};
+
+/* Borrows the source. Call named_columns_close() even if this fails. */
+enum status named_columns_open(struct named_columns *c, const struct source_cfg *source,
+                               struct error *err) MUST_USE;
+void named_columns_close(struct named_columns *c);
+
+bool named_columns_has(const struct named_columns *c, struct text name);
+bool named_columns_has_in_any_case(const struct named_columns *c, struct text name);
+bool named_columns_has_pattern(const struct named_columns *c, struct text name);
+
+/* Rewrites in place those of the file's n names that differ from a configured one only in their
+ * capitals, unless that could take a column from its present owner. `wanted` are further names,
+ * which a reader has from the patterns. */
+void named_columns_respell(const struct named_columns *c, const char *path,
+                           const struct list_cfg *wanted, const struct text *header,
+                           size_t n);
+
+#endif
