@@ -9,7 +9,7 @@ mtps_library(worker
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c
     ckpt/imported_tables.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
-    counters/fates.c counters/inherit.c counters/stored.c
+    counters/counted_files.c counters/fates.c counters/inherit.c counters/learnt_whole.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c
     erase/erasure.c erase/old_rows.c
     eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c

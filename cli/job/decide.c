@@ -14,6 +14,7 @@
 #include "common/kinds/loss.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
+#include "data/raw/listing/left_out.h"
 #include "worker/counters/inherit.h"
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
@@ -23,6 +24,7 @@ void decide_close(struct run_start *start)
     hot_start_close(&start->hot);
     ckpt_close(start->ckpt);
     mem_free(start->resume);
+    counted_files_close(&start->counted);
     start->ckpt = NULL;
     start->resume = NULL;
 }
@@ -60,7 +62,11 @@ static enum status open_origin(struct job *j, struct run_start *start,
     struct run_parts state = {.settings = s, .carried = *carried};
     const struct state_origin origin = {.resumed = start->ckpt, .hot = start->hot.ckpt};
     TRY(state_start(STATE_BEFORE_DATA, &state, origin, err));
-    if (start->ckpt || !start->erasures_from) return ST_OK;
+    if (start->ckpt) return ST_OK;
+    const struct counted_files *c = &start->counted;
+    TRY(carried_set_counted(*carried, (struct text){c->stored.text, c->stored.n},
+                            c->starts_at_zero, err));
+    if (!start->erasures_from) return ST_OK;
     return inherit_erased_ids(s, start->erasures_from, start->known_until, *carried, err);
 }
 
@@ -139,13 +145,28 @@ static enum status open_own_files(struct job *j, struct run_start *start,
     return own_files_open(j, &spec, err);
 }
 
+static enum status plan_counted_files(const struct settings *s, struct run_start *start,
+                                      struct error *err)
+{
+    struct counted_files *c = &start->counted;
+    counted_files_close(c);
+    TRY(left_out_set(NULL, err));
+    TRY(start->ckpt
+            ? counted_files_recall(s, start->ckpt, c, err)
+            : counted_files_plan(s, start->hot.ckpt, start->keeps_settings, c, err));
+    return left_out_set(c->left_out.n ? c->left_out.text : NULL, err);
+}
+
 static enum status open_data(struct job *j, struct run_start *start, struct error *err)
 {
     struct ckpt *of_first = NULL;
     enum status st =
         j->leader ? open_checkpoint(j->settings, start, &of_first, err) : ST_OK;
     bool has_begun = start->resume || of_first;
+    if (st == ST_OK && j->leader && start->lists_counted_files)
+        st = plan_counted_files(j->settings, start, err);
     st = job_agree(j, st, "opening the checkpoint", err);
+    if (st == ST_OK && start->lists_counted_files) st = own_files_share(j, err);
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun)
         st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);

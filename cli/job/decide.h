@@ -13,6 +13,7 @@
 
 #include "cli/job/job.h"
 #include "common/config/shape.h"
+#include "worker/counters/counted_files.h"
 
 /* What a training starts from. A zeroed struct stands for a new run. */
 struct run_start {
@@ -30,12 +31,15 @@ struct run_start {
     /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
+    /* For `mtps retrain` (worker/counters/counted_files.h). The second is at the leader. */
+    bool lists_counted_files, keeps_settings;
 
     struct hot_start hot;
     struct ckpt *ckpt; /* at `resume`; on workers */
     /* At the leader. */
     struct resume_facts then; /* of that checkpoint */
     bool asks_for_auto;       /* in place of its batch */
+    struct counted_files counted;
 };
 void decide_close(struct run_start *start);
 

@@ -273,11 +273,8 @@ static enum status judge(struct search *s, const struct session *session, enum s
     return blame_lists(s, has_other_digest ? refuse(s, err) : st, err);
 }
 
-/* Collective. */
-static enum status share_left_out(struct job *j, const struct search *s,
-                                  struct error *err)
+enum status own_files_share(struct job *j, struct error *err)
 {
-    TRY(job_agree(j, j->leader ? leave_out(s, err) : ST_OK, "listing the files", err));
     char *list = j->leader ? (char *)left_out_list() : NULL;
     TRY(job_tell(j, &list, err));
     enum status st = j->leader ? ST_OK : left_out_set(list, err);
@@ -291,7 +288,8 @@ static enum status try_all(struct job *j, struct search *s, struct error *err)
     TRY(job_agree(j, leads ? begin(s, j->settings, err) : ST_OK, "listing the files",
                   err));
     for (;;) {
-        TRY(share_left_out(j, s, err));
+        TRY(job_agree(j, leads ? leave_out(s, err) : ST_OK, "listing the files", err));
+        TRY(own_files_share(j, err));
         enum status st = s->spec->open_data(j, s->spec->arg, err);
         if (st == ST_PEER || st == ST_STOPPED) return st;
         st = leads ? judge(s, j->session, st, err) : ST_OK;

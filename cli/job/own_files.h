@@ -23,4 +23,7 @@ struct own_files_spec {
 enum status own_files_open(struct job *j, const struct own_files_spec *spec,
                            struct error *err) MUST_USE;
 
+/* Collective. Gives all ranks the leader's list of data/raw/listing/left_out.h. */
+enum status own_files_share(struct job *j, struct error *err) MUST_USE;
+
 #endif

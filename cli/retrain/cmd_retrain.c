@@ -67,9 +67,12 @@ static enum status train_current(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
     const struct retrain_options *o = &r->config.options;
-    struct place place = {.start.needs_all_files = true};
+    struct place place = {
+        .start = {.needs_all_files = true, .lists_counted_files = true}};
     char source[PATH_MAX] = "";
     if (j->leader) find_source(&r->runs, source);
+    place.start.keeps_settings = j->leader && !strcmp(source, r->runs.served) &&
+                                 runs_served_is_unchanged(&r->runs);
     if (*r->runs.source) {
         place.start.erasures_from = r->runs.source;
         place.start.known_until = runs_tested_until(&r->runs);

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "data/counters/arithmetic/rows.h"
 
 /* The largest shares of the rows that are believed to be late, and to continue the time at which the
@@ -22,6 +23,8 @@ void overlap_close(struct overlap *o)
     for (size_t e = 0; e < OVERLAP_ERAS; e++) {
         key_set_close(&o->pending[e].identities);
         mem_free(o->pending[e].unrepeated);
+        key_set_close(&o->pending[e].rows);
+        mem_free(o->pending[e].marked);
     }
     key_set_close(&o->keys);
     mem_free(o->groups);
@@ -30,7 +33,10 @@ void overlap_close(struct overlap *o)
 void overlap_clear(struct overlap *o)
 {
     key_set_clear(&o->keys);
-    for (size_t e = 0; e < OVERLAP_ERAS; e++) key_set_clear(&o->pending[e].identities);
+    for (size_t e = 0; e < OVERLAP_ERAS; e++) {
+        key_set_clear(&o->pending[e].identities);
+        key_set_clear(&o->pending[e].rows);
+    }
 }
 
 /* ---- eras ---- */
@@ -106,6 +112,26 @@ struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era,
     return counter_kept_begin(o->cfg, key, g->states[era], g->marks[era]);
 }
 
+static enum status list_marked_row(struct overlap_pending *p, uint64_t key,
+                                   uint64_t fingerprint, double known, struct error *err)
+{
+    TRY(ARRAY_NEED(p->marked, p->max_marked, p->rows.n + 1, "counters", err));
+    uint32_t i = key_set_add(&p->rows, hash_pair(key, fingerprint_identity(fingerprint)));
+    if (i == SET_NONE) return no_memory(err);
+    p->marked[i] =
+        (struct overlap_marked_row){known, (uint32_t)fingerprint_version(fingerprint), 0};
+    return ST_OK;
+}
+
+static struct overlap_marked_row *find_marked_row(const struct overlap_pending *p,
+                                                  uint64_t key, uint64_t fingerprint)
+{
+    if (!fingerprint || !p->rows.n) return NULL;
+    uint32_t i =
+        key_set_find(&p->rows, hash_pair(key, fingerprint_identity(fingerprint)));
+    return i == SET_NONE ? NULL : &p->marked[i];
+}
+
 static enum status list_pending(struct overlap *o, size_t era, uint64_t key,
                                 struct error *err)
 {
@@ -118,6 +144,7 @@ static enum status list_pending(struct overlap *o, size_t era, uint64_t key,
         uint32_t i = key_set_add(&p->identities, counter_mark_identity(mark));
         if (i == SET_NONE) return no_memory(err);
         p->unrepeated[i] = i == n ? 1 : p->unrepeated[i] + 1;
+        if (o->replaces && mark.row) TRY(list_marked_row(p, key, mark.row, e.known, err));
     }
     return ST_OK;
 }
@@ -141,11 +168,36 @@ static bool take_repeated(struct overlap *o, size_t era, const struct counter_ro
     return !o->are_new && take_pending(p, (struct counter_mark){event, 0});
 }
 
+/* An unchanged row without an event has only lost its event log or side row, so its event stays. */
+static bool note_changed(struct overlap *o, size_t era, const struct counter_row *row)
+{
+    struct overlap_marked_row *m =
+        find_marked_row(&o->pending[era], row->key, row->fingerprint);
+    /* In a large group, a later row may have the same identity by chance. */
+    if (!m || row->event.time > m->known) return false;
+    if (isnan(row->event.known) && m->version == fingerprint_version(row->fingerprint))
+        return false;
+    m->n_changed++;
+    return true;
+}
+
+static bool take_changed(struct overlap *o, size_t era, uint64_t key,
+                         struct counter_mark mark)
+{
+    struct overlap_marked_row *m = find_marked_row(&o->pending[era], key, mark.row);
+    if (!m || !m->n_changed) return false;
+    m->n_changed--;
+    if (o->replaced) buffer_add(o->replaced, &mark, sizeof mark);
+    return true;
+}
+
 bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept,
                              struct counter_event *out)
 {
     for (struct counter_mark mark; counter_kept_next(kept, out, &mark);)
-        if (take_pending(&o->pending[era], mark)) return true;
+        if (take_pending(&o->pending[era], mark) &&
+            !take_changed(o, era, kept->key, mark))
+            return true;
     return false;
 }
 
@@ -180,11 +232,13 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
 }
 
 /* A followed job forgets groups, so an old row may have counted although no state has it. Snapshots
- * that stem from such a job have no origin. */
+ * that stem from such a job have no origin. A finished run forgets only groups from its folded time. */
 static bool may_be_forgotten(const struct overlap *o, double time)
 {
     const struct snapshot_times *t = &overlap_newest(o)->times;
-    return !o->are_new && isnan(t->origin) && time <= t->latest;
+    const bool expires = o->cfg->gap > 0 || o->cfg->window > 0 || o->cfg->half_life > 0;
+    if (o->are_new) return false;
+    return isnan(t->origin) ? time <= t->latest : expires && time < t->folded;
 }
 
 void overlap_note_later(struct overlap *o, double time)
@@ -204,15 +258,18 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row,
     TRY(find_group(o, row, &out->group, err));
     overlap_note_later(o, event->time);
     o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
-    if (isnan(event->known)) return ST_OK;
     struct overlap_group *g = &o->groups[out->group];
-    for (size_t e = 1; e <= newest; e++)
-        out->repeats[e] =
-            !overlap_has_folded(o, g, e, event->known) && take_repeated(o, e, row);
+    bool is_changed = false; /* in the newest snapshot, which comes last */
+    for (size_t e = 1; e <= newest; e++) {
+        const bool is_folded = overlap_has_folded(o, g, e, event->known);
+        out->repeats[e] = !isnan(event->known) && !is_folded && take_repeated(o, e, row);
+        is_changed = !out->repeats[e] && !is_folded && note_changed(o, e, row);
+    }
+    if (isnan(event->known)) return ST_OK;
     o->evidence.n_repeated += out->repeats[newest];
     compare_with_folded(o, g, event->known);
-    bool is_counted =
-        out->repeats[newest] || overlap_has_folded(o, g, newest, event->known);
+    bool is_counted = out->repeats[newest] || is_changed ||
+                      overlap_has_folded(o, g, newest, event->known);
     out->adds_to_prior = !is_counted && !may_be_forgotten(o, event->time);
     return ST_OK;
 }

@@ -6,7 +6,8 @@
  * state in snapshot e - 1. An era ends where the next snapshot has folded its last event. The
  * group's state comes from its last era alone. The others only give values to rows that come again.
  *
- * A pending event with a mark is recognised by it. Other events cannot be recognised one by one, so
+ * A pending event with a mark is recognised by it. If the rows deliver a period again, one with other labels *replaces*
+ * the event that it gave before. Otherwise it is a row of its own, such as a late conversion. Other events cannot be recognised one by one, so
  * the rows are noted twice: first for the evidence, and then with the verdict of overlap_are_new(). */
 #ifndef MTPS_DATA_COUNTERS_OVERLAP_H
 #define MTPS_DATA_COUNTERS_OVERLAP_H
@@ -43,6 +44,15 @@ struct overlap_pending {
     struct key_set identities;
     uint32_t *unrepeated; /* [identities.n] how many of these no row has repeated */
     size_t capacity;
+    /* If rows replace events: the marks' rows, by their group and fingerprint_identity(). */
+    struct key_set rows;
+    struct overlap_marked_row {
+        double known;
+        uint32_t version;
+        uint32_t
+            n_changed; /* rows that have come with this identity, and repeat no event */
+    } * marked;        /* [rows.n] */
+    size_t max_marked;
 };
 
 /* Set the first members, and zero the rest. */
@@ -54,6 +64,8 @@ struct overlap {
     size_t counter;      /* in those tables */
     struct text columns; /* of the rows' fingerprints */
     bool are_new;        /* the verdict; false while it is not known */
+    bool replaces;       /* the rows deliver a period again */
+    struct buffer *replaced; /* gets the marks of the replaced events; or NULL */
 
     struct key_set keys;
     struct overlap_group *groups; /* [keys.n] */
@@ -109,7 +121,7 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row,
 
 /* Does the same for a row after counter_snapshot_end(), which needs no state and is new to the prior. */
 void overlap_note_later(struct overlap *o, double time);
-/* These go through the pending events of a noted group that no row has repeated. Each comes once. */
+/* These go through the pending events of a noted group that no row has repeated or replaced. Each comes once. */
 struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era,
                                           uint64_t key);
 bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept,

@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/layout.h"
+#include "data/counters/arithmetic/reader.h"
 
 struct stored_snapshot {
     uint64_t definition;
@@ -142,8 +143,9 @@ bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double
     if (time > fmax(t->folded, s->totals.unmarked) ||
         (time != t->first && time != t->origin))
         return false;
-    bool is_first = time == t->first && row == t->first_row;
-    return !is_first && !(time == t->origin && row == t->origin_row);
+    bool is_first = time == t->first && fingerprint_version(row ^ t->first_row) == 0;
+    return !is_first &&
+           !(time == t->origin && fingerprint_version(row ^ t->origin_row) == 0);
 }
 
 bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text columns,

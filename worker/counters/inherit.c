@@ -346,6 +346,8 @@ static struct hot_note describe_snapshots(const struct hot_plan *p,
 {
     const struct counter_snapshots before = counter_past_find(c->before.snapshots, cfg);
     const struct counter_snapshots after = counter_past_find(c->after.snapshots, cfg);
+    if (c->is_recounted)
+        return note_restarted("data.train has all files that were counted", false);
     if (!before.n) return note_restarted("the checkpoint has no states of it", true);
     const struct counter_snapshot *s = &before.v[before.n - 1];
     const size_t n = s->totals.n_groups + (s->prior.n > 0);

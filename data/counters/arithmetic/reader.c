@@ -47,6 +47,7 @@ struct counter_reader {
     const char **columns;
     size_t n_columns, max_columns;
     size_t *fingerprinted, n_fingerprinted; /* among the columns */
+    bool *is_outcome;                       /* [n_fingerprinted] */
 };
 
 void counter_reader_destroy(struct counter_reader *r)
@@ -266,6 +267,36 @@ static bool is_of_files(const struct raw_columns *known, const char *name)
     return false;
 }
 
+/* Whoever evaluates an expression reports its faults. */
+static enum status note_outcomes(struct counter_reader *r,
+                                 const struct raw_columns *known,
+                                 const struct text_cfg *text, struct error *err)
+{
+    struct expr *e = NULL;
+    if (!text->text) return ST_OK;
+    enum status st = expr_parse(text, known->names, known->n, &e, NULL);
+    for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
+        for (size_t k = 0; k < r->n_fingerprinted; k++)
+            r->is_outcome[k] |=
+                !strcmp(r->columns[r->fingerprinted[k]], expr_column(e, i));
+    expr_destroy(e);
+    return st == ST_NOMEM ? mem_error(err, "counters", strlen(text->text)) : ST_OK;
+}
+
+/* Labels, sums and means may be filled in or repaired later. */
+static enum status find_outcomes(struct counter_reader *r,
+                                 const struct raw_columns *known, struct error *err)
+{
+    const struct settings *s = r->data->train.settings;
+    if (!s) return ST_OK;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        TRY(note_outcomes(r, known, &s->tasks[k].label, err));
+    for (size_t i = 0; i < s->data.n_counters; i++)
+        if (s->data.counters[i].kind != COUNTER_LIST)
+            TRY(note_outcomes(r, known, &s->data.counters[i].value, err));
+    return ST_OK;
+}
+
 static enum status add_fingerprinted(struct counter_reader *r,
                                      const struct counter_reader_spec *spec,
                                      struct error *err)
@@ -278,10 +309,11 @@ static enum status add_fingerprinted(struct counter_reader *r,
     for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1, n++)
         if (!is_of_files(spec->known, names.s + at)) return ST_OK;
     ARENA_ARRAY(&r->arena, r->fingerprinted, n + 1);
+    ARENA_ARRAY(&r->arena, r->is_outcome, n + 1);
     TRY(arena_status(&r->arena, "counters", err));
     for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1)
         TRY(add_column(r, names.s + at, &r->fingerprinted[r->n_fingerprinted++], err));
-    return ST_OK;
+    return n ? find_outcomes(r, spec->known, err) : ST_OK;
 }
 
 bool counter_reader_has_fingerprints(const struct counter_reader *r)
@@ -621,7 +653,7 @@ static enum status read_once(struct counter_reading *x, const struct read_counte
 static uint64_t fingerprint_of_row(struct counter_reading *x)
 {
     const struct counter_reader *r = x->reader;
-    uint64_t h = 0;
+    uint64_t h = 0, identity = 0;
     if (x->fingerprint || !r->n_fingerprinted) return x->fingerprint;
     for (size_t k = 0; k < r->n_fingerprinted; k++) {
         const struct raw_field *f = &x->fields[r->fingerprinted[k]];
@@ -631,9 +663,10 @@ static uint64_t fingerprint_of_row(struct counter_reading *x)
             if (!f->v[i].n) continue;
             const struct text id = values_id_by(&r->data->values, f->v[i], canonical);
             h = hash_bytes(id.s, id.n, h);
+            if (!r->is_outcome[k]) identity = hash_bytes(id.s, id.n, identity + k);
         }
     }
-    return x->fingerprint = h | 1;
+    return x->fingerprint = identity << 32 | fingerprint_version(h) | 1;
 }
 
 enum status counter_read_event(struct counter_reading *x, size_t i,

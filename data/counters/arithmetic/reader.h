@@ -62,6 +62,18 @@ void counter_reading_destroy(struct counter_reading *x);
 void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields,
                            const double *happened);
 
+/* A fingerprint has two halves. The *identity* leaves out the labels, so it stays when these are filled in. The
+ * *version* covers all columns. Fingerprints of releases up to 0.8.0 have the same version, but no identity. */
+static inline uint64_t fingerprint_identity(uint64_t fingerprint)
+{
+    return fingerprint >> 32;
+}
+
+static inline uint64_t fingerprint_version(uint64_t fingerprint)
+{
+    return fingerprint & UINT32_MAX;
+}
+
 /* What it points to is valid until the next row begins. */
 struct counter_row {
     uint64_t key; /* 0: the row lacks its time or a value of `of`, and has no value */

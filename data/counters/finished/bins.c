@@ -47,6 +47,7 @@ void bin_worker_close(struct bin_worker *w)
     for (size_t i = 0; w->counters && i < w->job->plan->n; i++) {
         counter_first_events_close(&w->counters[i].unseen);
         buffer_close(&w->counters[i].marks);
+        buffer_close(&w->counters[i].replaced_marks);
         buffer_close(&w->counters[i].found_marks);
         buffer_close(&w->counters[i].state);
     }
@@ -97,8 +98,10 @@ static void clear_groups(struct bin_worker *w)
     group_table_begin(&w->made, f->family, f->is_by_key);
     key_set_clear(&w->old_groups);
     buffer_clear(&w->idle);
-    for (size_t i = 0; i < f->family.n; i++)
+    for (size_t i = 0; i < f->family.n; i++) {
         buffer_clear(&w->counters[f->first + i].marks);
+        buffer_clear(&w->counters[f->first + i].replaced_marks);
+    }
     w->group = 0;
 }
 
@@ -243,6 +246,7 @@ static struct counter_merge_spec merge_of(const struct bin_worker *w, size_t cou
                                        .spool = spool,
                                        .bin = bin,
                                        .are_new = w->job->are_new[w->f->first + counter],
+                                       .replaces = w->job->replaces,
                                        .before = w->job->cut.before,
                                        .memory = w->job->memory};
 }
@@ -251,7 +255,7 @@ static enum status run_old(struct bin_worker *w, const struct spool *spool,
                            struct error *err)
 {
     for (w->alone = 0; w->alone < w->f->family.n; w->alone++) {
-        const struct counter_merge_spec merge = merge_of(w, w->alone, spool, OLD_GROUPS);
+        struct counter_merge_spec merge = merge_of(w, w->alone, spool, OLD_GROUPS);
         struct counter_rows_spec rows = {.family = {w->f->family.counters + w->alone, 1},
                                          .priors =
                                              w->job->priors + w->f->first + w->alone,
@@ -261,6 +265,7 @@ static enum status run_old(struct bin_worker *w, const struct spool *spool,
         if (w->job->values) TRY(counter_merge_run(&merge, &rows, err));
         rows.take_values = NULL;
         rows.take_state = take_state;
+        merge.replaced = &w->counters[w->f->first + w->alone].replaced_marks;
         if (gives_states(w)) TRY(counter_merge_run(&merge, &rows, err));
     }
     return ST_OK;
@@ -304,6 +309,14 @@ static enum status settle(struct bin_worker *w, size_t counter, struct marked_st
     return ST_OK;
 }
 
+/* Otherwise a chain of runs would keep every group that it has ever had. */
+static bool has_expired(const struct bin_worker *w, const struct counter_cfg *cfg,
+                        struct text state)
+{
+    const double horizon = w->job->cut.horizon;
+    return state.n && isfinite(horizon) && counter_state_expiry(cfg, state) < horizon;
+}
+
 /* The state of a group to which no row has given an event. */
 static enum status carry_over(struct bin_worker *w, size_t group, size_t counter,
                               struct marked_state *out, struct error *err)
@@ -318,6 +331,7 @@ static enum status carry_over(struct bin_worker *w, size_t group, size_t counter
         if (counter_state_folded(out->state) >= cut.before)
             *out = (struct marked_state){0};
     }
+    if (has_expired(w, cfg, out->state)) *out = (struct marked_state){0};
     if (counter_state_is_settled(cfg, out->state, cut)) return ST_OK;
     return settle(w, counter, out, err);
 }
@@ -347,7 +361,8 @@ static enum status unite_marks(struct bin_worker *w, size_t counter, struct erro
         counter_marks_list(w->f->family.counters[counter],
                            group_table_key(w->stored, group, c->seed),
                            group_table_get(w->stored, group, counter), &w->room);
-    return counter_marks_unite(&c->marks, &w->room, &c->n_repeated, err);
+    return counter_marks_unite(&c->marks, &w->room, &c->replaced_marks, &c->n_repeated,
+                               err);
 }
 
 static enum status write_group(struct bin_worker *w, size_t group, struct error *err)
@@ -385,6 +400,10 @@ static enum status decode_idle(struct bin_worker *w, uint64_t *words, bool *is_s
             return state_files_damaged(plan->data->counter_past->files, from->blocks,
                                        err);
         words += s->state.n / sizeof *words + s->n_marks;
+        if (has_expired(w, cfg, s->state)) {
+            *s = (struct marked_state){0};
+            *is_same = false;
+        }
         const bool loses_marks = s->n_marks && !w->counters[w->f->first + i].keeps_marks;
         const bool is_settled = counter_state_is_settled(cfg, s->state, w->job->cut);
         if (loses_marks) s->n_marks = 0;

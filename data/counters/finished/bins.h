@@ -22,6 +22,7 @@ struct bins_job {
     uint64_t memory;     /* of each thread */
     struct text *priors; /* [plan->n] */
     bool *are_new;       /* [plan->n] the verdicts */
+    bool replaces;       /* as in struct overlap */
     bool *is_surveyed;   /* [plan->n] by bin_survey() */
     struct counter_cut cut;
     bool has_marks; /* the new states */
@@ -41,7 +42,7 @@ struct bin_counter {
     struct counter_first_events unseen; /* the same, if it learns its prior */
     uint64_t n_repeated;                /* marks of the newest snapshot */
     bool keeps_marks;                   /* of that snapshot */
-    struct buffer marks, found_marks, state;
+    struct buffer marks, replaced_marks, found_marks, state;
 };
 
 struct bin_worker {

@@ -37,7 +37,10 @@ enum status file_counting_open(struct file_counting *g, struct error *err)
     while (g->n_workers < n_threads)
         TRY(bin_worker_open(job, &g->workers[g->n_workers++], err));
     TRY(counter_records_open(plan, &g->records, err));
-    if (g->keeper || job->take) g->records.timeline = &g->timeline;
+    bool has_snapshots = false;
+    for (size_t f = 0; f < plan->n_families; f++)
+        has_snapshots |= plan->families[f].has_snapshots;
+    if (g->keeper || job->take || has_snapshots) g->records.timeline = &g->timeline;
     return ST_OK;
 }
 
@@ -389,6 +392,9 @@ static enum status count_and_keep(struct file_counting *g, struct error *err)
 
 enum status file_counting_run(struct file_counting *g, struct error *err)
 {
+    if (file_counting_has_old_rows(g))
+        TRY(counter_timeline_repeats(&g->timeline, g->job.plan, g->job.team,
+                                     &g->job.replaces, err));
     TRY(find_verdicts(g, err));
     TRY(find_priors(g, err));
     return g->keeper ? count_and_keep(g, err) : count_bins(g, ST_OK, err);

@@ -59,7 +59,9 @@ static struct counter_merge begin_merge(const struct counter_merge_spec *spec,
                                               .tables = spec->tables,
                                               .counter = spec->counter,
                                               .columns = spec->records->columns,
-                                              .are_new = spec->are_new},
+                                              .are_new = spec->are_new,
+                                              .replaces = spec->replaces,
+                                              .replaced = spec->replaced},
                                   .eras = {.memory = spec->memory / 2, .dir = plan->dir}};
 }
 

@@ -184,7 +184,8 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag,
         &t->bins[family * n_bins + positions_part_of(ALL_POSITIONS, rows->key, n_bins)];
     const size_t at = out->n;
     counter_record_add(f->family, rows, tag, out);
-    if (has_events && rows->fingerprint)
+    /* An old row may have lost the event that it had. */
+    if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;
     return out->failed ? mem_error(err, "counters", out->n) : ST_OK;
@@ -203,7 +204,7 @@ static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated
         if (s->spec->before && time >= *s->spec->before) continue;
         if (tag != COUNTER_WITHHELD)
             widen(&seen->spans[k], &seen->first_rows[k],
-                  (struct extent){{time, time}, rows->fingerprint});
+                  (struct extent){{time, time}, fingerprint_version(rows->fingerprint)});
         counter_pause_add(&seen->pauses[k], time, t->lines != NULL);
         if (t->lines) counter_pause_renew(&seen->pauses[k], rows, f->family.n);
         size_t n_events = choose_events(t, f, tag, is_repeated);

@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/smaller.h"
 
 enum {
     PERIOD_S = SNAPSHOT_PERIOD_S,
     FAR_AHEAD_S = 86400,
     LEAST_PENDING = 1 << 16, /* so many events cost a run no time worth saving */
+    REPEATED_ONE_IN = 8,
     FEW_ONE_IN = 100 /* events; more than that are a log that goes on after a pause */
 };
 
@@ -115,23 +117,61 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     return NAN;
 }
 
+/* Collective. Fills an empty timeline with the events of all members, and the pending ones. */
+static enum status gather(const struct counter_timeline *t,
+                          const struct counter_plan *plan, const struct team *team,
+                          struct counter_timeline *all, struct error *err)
+{
+    struct buffer periods = {.failed = t->failed};
+    if (t->keys.n) buffer_add(&periods, t->periods, t->keys.n * sizeof *t->periods);
+    enum status st = team_concatenate(team, &periods, err);
+    const struct timeline_period *v = (const void *)periods.text;
+    for (size_t i = 0; st == ST_OK && i < periods.n / sizeof *v; i++)
+        add_period(all, v[i]);
+    buffer_close(&periods);
+    TRY(st);
+    counter_timeline_add_pending(all, plan);
+    return team_agree(team, all->failed ? mem_error(err, "counters", all->keys.n) : ST_OK,
+                      err);
+}
+
 enum status counter_timeline_horizon(const struct counter_timeline *t,
                                      const struct counter_plan *plan,
                                      const struct team *team, uint64_t most, double *out,
                                      struct error *err)
 {
-    struct buffer periods = {.failed = t->failed};
     struct counter_timeline all = {0};
-    if (t->keys.n) buffer_add(&periods, t->periods, t->keys.n * sizeof *t->periods);
-    enum status st = team_concatenate(team, &periods, err);
-    const struct timeline_period *v = (const void *)periods.text;
-    for (size_t i = 0; st == ST_OK && i < periods.n / sizeof *v; i++)
-        add_period(&all, v[i]);
-    buffer_close(&periods);
-    TRY(st);
-    counter_timeline_add_pending(&all, plan);
-    st = all.failed ? mem_error(err, "counters", all.keys.n) : ST_OK;
+    enum status st = gather(t, plan, team, &all, err);
     if (st == ST_OK) *out = find_horizon(&all, most);
     counter_timeline_close(&all);
-    return team_agree(team, st, err);
+    return st;
+}
+
+/* Late conversions are a small part of their periods. Two days that overlap by some hours fill whole periods,
+ * but these are a small part of the rows. Rows from before the first pending event tell nothing. */
+static bool repeats_periods(const struct counter_timeline *t)
+{
+    double first = INFINITY;
+    uint64_t n_read = 0, n_again = 0;
+    for (size_t i = 0; i < t->keys.n; i++)
+        if (t->periods[i].n_earlier) first = fmin(first, t->periods[i].begin);
+    for (size_t i = 0; i < t->keys.n; i++) {
+        const struct timeline_period *p = &t->periods[i];
+        if (p->begin >= first) n_read += p->n_read;
+        if (3 * p->n_read >= 2 * p->n_earlier)
+            n_again += smaller(p->n_read, p->n_earlier);
+    }
+    return n_again > n_read / REPEATED_ONE_IN;
+}
+
+enum status counter_timeline_repeats(const struct counter_timeline *t,
+                                     const struct counter_plan *plan,
+                                     const struct team *team, bool *out,
+                                     struct error *err)
+{
+    struct counter_timeline all = {0};
+    enum status st = gather(t, plan, team, &all, err);
+    *out = st == ST_OK && repeats_periods(&all);
+    counter_timeline_close(&all);
+    return st;
 }

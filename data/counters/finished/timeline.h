@@ -32,6 +32,12 @@ enum status counter_timeline_horizon(const struct counter_timeline *t,
                                      const struct team *team, uint64_t most, double *out,
                                      struct error *err) MUST_USE;
 
+/* Collective. Whether the rows deliver a stretch of the snapshots' time again, and do not just add a few rows to it. */
+enum status counter_timeline_repeats(const struct counter_timeline *t,
+                                     const struct counter_plan *plan,
+                                     const struct team *team, bool *out,
+                                     struct error *err) MUST_USE;
+
 /* The time at which the log ends if a few events lie far ahead of all others, as from a wrong clock,
  * and otherwise NaN. Nothing can be added to the timeline afterwards. */
 double counter_timeline_usual_end(struct counter_timeline *t);

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/order.h"
 #include "common/base/smaller.h"
+#include "data/counters/arithmetic/reader.h"
 
 enum { NEAR_MARKS = 4 };
 
@@ -25,7 +26,7 @@ uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e)
 
 uint64_t counter_mark_identity(struct counter_mark mark)
 {
-    return mark.row ? hash_pair(mark.event, mark.row) : mark.event;
+    return mark.row ? hash_pair(mark.event, fingerprint_version(mark.row)) : mark.event;
 }
 
 struct counter_kept counter_kept_begin(const struct counter_cfg *cfg, uint64_t key,
@@ -59,7 +60,9 @@ static int compare_marks(const void *a, const void *b)
 {
     const struct counter_mark *x = a, *y = b;
     int order = order_u64(&x->event, &y->event);
-    return order ? order : order_u64(&x->row, &y->row);
+    const uint64_t versions[] = {fingerprint_version(x->row),
+                                 fingerprint_version(y->row)};
+    return order ? order : order_u64(&versions[0], &versions[1]);
 }
 
 static uint64_t event_of_mark(const struct counter_mark *mark)
@@ -85,22 +88,36 @@ enum status counter_marks_sort(struct buffer *marks, struct error *err)
     return ST_OK;
 }
 
+/* Both are sorted. Returns how many it has removed. */
+static size_t remove_marks(struct buffer *from, const struct buffer *these)
+{
+    struct counter_mark *v = (void *)from->text;
+    const struct counter_mark *gone = (const void *)these->text;
+    const size_t n = from->n / sizeof *v, n_gone = these->n / sizeof *v;
+    size_t n_left = 0;
+    for (size_t i = 0, at = 0; i < n; i++) {
+        while (at < n_gone && compare_marks(&gone[at], &v[i]) < 0) at++;
+        if (at < n_gone && !compare_marks(&gone[at], &v[i]))
+            at++;
+        else
+            v[n_left++] = v[i];
+    }
+    from->n = n_left * sizeof *v;
+    return n - n_left;
+}
+
 enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier,
-                                uint64_t *n_repeated, struct error *err)
+                                struct buffer *replaced, uint64_t *n_repeated,
+                                struct error *err)
 {
     TRY(counter_marks_sort(marks, err));
     TRY(counter_marks_sort(earlier, err));
-    const struct counter_mark *old = (const void *)earlier->text;
-    const size_t n_own = marks->n / sizeof *old;
-    for (size_t i = 0, at = 0; i < earlier->n / sizeof *old; i++) {
-        const struct counter_mark *own = (const void *)marks->text;
-        while (at < n_own && compare_marks(&own[at], &old[i]) < 0) at++;
-        bool is_repeated = at < n_own && !compare_marks(&own[at], &old[i]);
-        if (!is_repeated) buffer_add(marks, &old[i], sizeof *old);
-        at += is_repeated;
-        *n_repeated += is_repeated;
-    }
-    return earlier->n ? counter_marks_sort(marks, err) : ST_OK;
+    TRY(counter_marks_sort(replaced, err));
+    *n_repeated += remove_marks(earlier, marks);
+    *n_repeated += remove_marks(earlier, replaced);
+    if (!earlier->n) return ST_OK;
+    buffer_add(marks, earlier->text, earlier->n);
+    return counter_marks_sort(marks, err);
 }
 
 /* ---- finding ---- */

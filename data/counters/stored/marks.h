@@ -33,10 +33,11 @@ bool counter_kept_next(struct counter_kept *k, struct counter_event *event,
 void counter_marks_list(const struct counter_cfg *cfg, uint64_t key,
                         struct marked_state state, struct buffer *marks);
 enum status counter_marks_sort(struct buffer *marks, struct error *err) MUST_USE;
-/* Sorts the marks of a run's rows, and adds the earlier ones that no row has repeated. It adds the
- * number of the others to *n_repeated. */
+/* Sorts the marks of a run's rows, and adds the earlier ones that no row has repeated or replaced. It
+ * adds the number of the others to *n_repeated. */
 enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier,
-                                uint64_t *n_repeated, struct error *err) MUST_USE;
+                                struct buffer *replaced, uint64_t *n_repeated,
+                                struct error *err) MUST_USE;
 /* Gives a state those of the sorted marks that are its events'. They lie in `room`, which remembers a
  * failure. */
 struct marked_state counter_marks_find(struct text marks, const struct counter_cfg *cfg,

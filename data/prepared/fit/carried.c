@@ -17,6 +17,7 @@
 
 #define BEFORE_ARRAY "counters_before"
 #define AFTER_ARRAY "counters_after"
+#define COUNTED_ARRAY "counters_files"
 
 static const uint64_t STATES_MARK = 0x3374736170;   /* "past3" */
 static const uint64_t RELEASED_MARK = 0x3274736170; /* "past2", up to release 0.7.0 */
@@ -132,6 +133,21 @@ enum status carried_set_erased(struct carried *c, struct erased_ids erased,
         until[i] = erased.until ? erased.until[i] : (double)INFINITY;
     }
     c->erased = (struct erased_ids){fingerprints, erased.n, until};
+    renew_past(c);
+    return ST_OK;
+}
+
+enum status carried_set_counted(struct carried *c, struct text list, bool starts_at_zero,
+                                struct error *err)
+{
+    if (!list.n) return ST_OK;
+    char *bytes = arena_take(c->arena, list.n, 1);
+    if (!bytes) return mem_error(err, "the list of counted files", list.n);
+    c->counted = (struct text){memcpy(bytes, list.s, list.n), list.n};
+    if (!starts_at_zero) return ST_OK;
+    c->is_recounted = true;
+    c->before = (struct carried_states){0};
+    carried_trim_files(c);
     renew_past(c);
     return ST_OK;
 }
@@ -258,12 +274,19 @@ static enum status read_states(struct carried *c, struct ckpt *ckpt, const char 
                      name);
 }
 
+struct text carried_stored_counted(struct ckpt *ckpt)
+{
+    const struct named_array *a = ckpt_find_state(ckpt, COUNTED_ARRAY);
+    return a && a->type == DTYPE_U8 ? (struct text){a->data, a->rows} : (struct text){0};
+}
+
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err)
 {
     TRY(ckpt_read_state(ckpt, err));
     TRY(open_files(c, ckpt, err));
     TRY(read_states(c, ckpt, BEFORE_ARRAY, &c->before, err));
     TRY(read_states(c, ckpt, AFTER_ARRAY, &c->after, err));
+    TRY(carried_set_counted(c, carried_stored_counted(ckpt), false, err));
     return carried_set_erased(c, ckpt_erased_ids(ckpt), err);
 }
 
@@ -277,6 +300,7 @@ size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_AR
     size_t n = 0;
     if (c->before.stored.n) out[n++] = array_of(BEFORE_ARRAY, c->before.stored);
     if (c->after.stored.n) out[n++] = array_of(AFTER_ARRAY, c->after.stored);
+    if (c->counted.n) out[n++] = array_of(COUNTED_ARRAY, c->counted);
     return n + ckpt_erased_arrays(c->erased, out + n);
 }
 

@@ -22,6 +22,8 @@ struct carried {
     struct carried_states after;  /* the training files; a followed job has none */
     struct state_files files;     /* with the blocks of both */
     struct erased_ids erased;
+    struct text counted; /* the list of worker/counters/counted_files.h, or empty */
+    bool is_recounted;   /* by that list, the run needs no `before` */
     bool is_followed;
     struct counter_past past;     /* of `before` and `erased` */
     struct counter_keeper keeper; /* from carried_expect() to carried_finish() */
@@ -39,6 +41,12 @@ enum status carried_set_states(struct carried *c, struct carried_states *states,
                                struct text snapshots, struct error *err) MUST_USE;
 enum status carried_set_erased(struct carried *c, struct erased_ids erased,
                                struct error *err) MUST_USE;
+
+/* This copies the list too. With `starts_at_zero`, it drops `before`. */
+enum status carried_set_counted(struct carried *c, struct text list, bool starts_at_zero,
+                                struct error *err) MUST_USE;
+/* The list of a checkpoint whose state has been read. */
+struct text carried_stored_counted(struct ckpt *ckpt);
 
 /* Says that a followed job uses it. To such a job, every later row of an id that it has erased is
  * new. So it skips rows only for the ids whose `until` is finite, which a hot start has brought. */
@@ -63,7 +71,7 @@ bool carried_is_computed(const struct raw_columns *columns,
 double carried_latest(const struct data_cfg *data, struct text snapshots);
 
 /* Gives the arrays that a checkpoint must have, which borrow from `c`, and returns their number. */
-enum { CARRIED_ARRAYS = 4 };
+enum { CARRIED_ARRAYS = 5 };
 size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS]);
 
 /* Lists the files that those refer to, in the arena. */

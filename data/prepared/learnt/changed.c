@@ -56,6 +56,7 @@ struct search {
     struct learnt *record; /* an entry that has been found gets 0 bytes */
     struct key_set heads;  /* of the current file */
     struct buffer newer;   /* of names */
+    size_t n_others;       /* files that are not intact */
     struct arena *arena;
     struct own_files *out;
 };
@@ -80,6 +81,15 @@ static enum status look_at(struct search *s, const char *path, struct error *err
         is_same = is_intact && e->bytes == state.bytes;
         if (is_intact) e->bytes = 0;
     }
+    /* A night may leave out the files of earlier runs, which its states have all the same. */
+    for (size_t i = 0; !is_intact && i < s->record->n_earlier; i++) {
+        const struct learnt_file *e = &s->record->files[i];
+        if (e->bytes != state.bytes) continue;
+        if (key_set_find(&s->heads, e->head) == SET_NONE) continue;
+        TRY(learnt_file_continues(e, path, state.bytes, &is_same, err));
+        if (is_same) return ST_OK;
+    }
+    s->n_others += !is_intact;
     log_file_pattern(path, pattern);
     const char *name = arena_strdup(s->arena, pattern);
     if (!is_same) pack(&s->newer, (const void *)&name, sizeof name);
@@ -112,6 +122,10 @@ static enum status look_at_all(struct search *s, const struct source_cfg *source
         mem_free((void *)files);
     }
     s->out->n_lost = s->out->n - s->out->intact.n;
+    /* A window of days loses its oldest file for each that it gains. */
+    s->out->has_deleted =
+        s->out->n_lost > s->n_others ||
+        (s->out->intact.n && s->record->files[s->record->n_earlier].bytes);
     TRY(st);
     TRY(packed_status(&s->newer, "learnt files", err));
     struct list_cfg *newer = &s->out->newer;

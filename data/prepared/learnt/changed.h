@@ -16,6 +16,7 @@ struct own_files {
     struct list_cfg
         newer;         /* the same for all files of the source but the unchanged ones */
     const char *other; /* a file of the source that is not intact, or NULL */
+    bool has_deleted;  /* not all lost files can have been rewritten */
 };
 /* Looks for them among the files that the source has now. The arena gets the names. */
 enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source,

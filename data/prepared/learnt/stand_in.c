@@ -49,5 +49,7 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
-    return carried_stand_in(c, own.newer, own.n_lost && are_gone(&data->train), err);
+    /* Counting the remaining files again would lose the rows of the deleted ones. */
+    const bool lacks_files = own.has_deleted || (own.n_lost && are_gone(&data->train));
+    return carried_stand_in(c, own.newer, lacks_files, err);
 }

@@ -1,0 +1,29 @@
+/* The files that a chain of `mtps retrain` has counted. As long as data.train still has them all, a night can do
+ * better than to compare rows with the stored states (data/counters/overlap.h):
+ *
+ *   - if none has changed, it leaves them out, and goes on from the states with the new files alone;
+ *   - otherwise it counts all files from zero, which is exact whatever has changed.
+ *
+ * All functions are for the leader. */
+#ifndef MTPS_WORKER_COUNTERS_COUNTED_FILES_H
+#define MTPS_WORKER_COUNTERS_COUNTED_FILES_H
+
+#include "data/prepared/fit/carried.h"
+
+struct counted_files {
+    struct buffer stored; /* for carried_set_counted(); empty if the run keeps no list */
+    struct buffer left_out; /* for left_out_set() */
+    bool starts_at_zero;
+};
+void counted_files_close(struct counted_files *c);
+
+/* Decides for a new run, while no file is left out. `hot` may be NULL. `keeps_settings`: it has the user's settings
+ * of that run. Files that cannot be read are left for the training to report. */
+enum status counted_files_plan(const struct settings *s, struct ckpt *hot,
+                               bool keeps_settings, struct counted_files *out,
+                               struct error *err) MUST_USE;
+/* Gives `left_out` for a resume: the files that the run has left out, unless they have changed since. */
+enum status counted_files_recall(const struct settings *s, struct ckpt *resumed,
+                                 struct counted_files *out, struct error *err) MUST_USE;
+
+#endif
