@@ -104,7 +104,7 @@ for d in 1 2 3 4; do
     day $d 35000 | sed "s/,u/,u$d-/" | put log/today.csv
     night "new users" "${visits[@]}"
 done
-n_states=$("$MTPS" hotstart plan -c m.yaml --from runs/retrain/served "${visits[@]}" | awk '$2 == "counter/views" { print $3 }')
+n_states=$("$MTPS" hotstart plan -c m.yaml --from runs/retrain/served --set hot_start.mode=all "${visits[@]}" 2>/dev/null | awk '$2 == "counter/views" { print $3 }')
 check "the states have the users of about two days, not of four" test "$n_states" -ge 35000 -a "$n_states" -le 80000
 
 # ---- scoring after training files were deleted
