@@ -99,13 +99,13 @@ serves "its counts have them" < <(cat log/*.csv | grep -v time && day 3)
 
 # ---- users who never return are forgotten after their gap
 begin
-visits=(--set 'data.counters=[{name: views, of: user, gap: 1 h}]' --set 'features=[{name: views, kind: dense}]')
+visits=(--set 'data.counters=[{name: views, of: user, gap: 1 h}]' --set 'features=[{name: video}, {name: views, kind: dense}]')
 for d in 1 2 3 4; do
     day $d 35000 | sed "s/,u/,u$d-/" | put log/today.csv
-    night "new users" "${visits[@]}"
+    MTPS_VERBOSE=1 night "new users" "${visits[@]}"
 done
-n_states=$("$MTPS" hotstart plan -c m.yaml --from runs/retrain/served --set hot_start.mode=all "${visits[@]}" 2>/dev/null | awk '$2 == "counter/views" { print $3 }')
-check "the states have the users of about two days, not of four" test "$n_states" -ge 35000 -a "$n_states" -le 80000
+n_states=$(sed -nE 's,.*loaded +counter/views +([0-9]+) states.*,\1,p' "$err")
+check "the last night begins with the users of about two days, not of three" test "$n_states" -ge 35000 -a "$n_states" -le 80000
 
 # ---- scoring after training files were deleted
 begin
