@@ -111,9 +111,9 @@ check "the last night begins with the users of about two days, not of three" tes
 begin
 for d in 1 2 3; do day $d | put log/$d.csv; done
 expect_exit 0 "(a run on three days)" "$MTPS" train m.yaml --run-dir run --set data.eval_counters=continued
-{ day 4 | head -n 1 && day 3 | tail -n 1 | sed 's/,u[0-9]*,v./,late,v9/'; } | put later.csv
+{ day 4 | sed -n 1p && day 3 | tail -n 1 | sed 's/,u[0-9]*,v./,late,v9/'; } | put later.csv
 first_count() { "$MTPS" predict run -i later.csv --keep views -q 2>/dev/null | sed -n '2s/[.,].*//p'; }
-wanted=$(cat log/*.csv | grep -c "$(day 4 | head -n 1 | cut -d, -f3)")
+wanted=$(cat log/*.csv | grep -c "$(day 4 | sed -n 1p | cut -d, -f3)")
 rm log/[12].csv
 same "one late row does not drop the deleted days" "$wanted" "$(first_count)"
 finish
