@@ -22,6 +22,8 @@ struct carried {
     struct carried_states after;  /* the training files; a followed job has none */
     struct state_files files;     /* with the blocks of both */
     struct erased_ids erased;
+    struct text counted; /* the list of worker/counters/counted_files.h, or empty */
+    bool is_recounted;   /* by that list, the run needs no `before` */
     bool is_followed;
     bool
         awaits_old_rows; /* later runs will have more old rows of erased ids, so this one lists none */
@@ -41,6 +43,12 @@ enum status carried_set_states(struct carried *c, struct carried_states *states,
                                struct text snapshots, struct error *err) MUST_USE;
 enum status carried_set_erased(struct carried *c, struct erased_ids erased,
                                struct error *err) MUST_USE;
+
+/* This copies the list too. With `starts_at_zero`, it drops `before`. */
+enum status carried_set_counted(struct carried *c, struct text list, bool starts_at_zero,
+                                struct error *err) MUST_USE;
+/* The list of a checkpoint whose state has been read. */
+struct text carried_stored_counted(struct ckpt *ckpt);
 
 /* Says that a followed job uses it. Such a job skips rows only for the ids whose `until` is finite: in a log
  * without times, every row that it has not read yet is new. */
