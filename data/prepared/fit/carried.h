@@ -25,8 +25,8 @@ struct carried {
     struct text counted; /* the list of worker/counters/counted_files.h, or empty */
     bool is_recounted;   /* by that list, the run needs no `before` */
     bool is_followed;
-    bool
-        awaits_old_rows; /* later runs will have more old rows of erased ids, so this one lists none */
+    /* Later runs will have more old rows of erased ids, so this one lists none. */
+    bool awaits_old_rows;
     struct counter_past past;     /* of `before` and `erased` */
     struct counter_keeper keeper; /* from carried_expect() to carried_finish() */
 };

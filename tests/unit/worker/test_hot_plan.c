@@ -509,7 +509,7 @@ static void moved_values_are_noticed(void **state)
     pair_close(&p);
     const char *label = "tasks.like={label: 'if(age < 38, age, 1000 * age)', loss: mse}";
     pair_open(&p, SETS(label, young), SETS(ALL, label, old));
-    says(&p, "task/like", "restarted", "mean target has moved");
+    says(&p, "task/like", "shifted", "converted to that unit");
     pair_close(&p);
     pair_open(&p, SETS(label, young), SETS(ALL, label, old, "hot_start.rename={task/like: task/like}"));
     says(&p, "task/like", "kept", "mean target has moved");

@@ -10,6 +10,7 @@
 
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
+#include "common/math/fmath.h"
 #include "common/math/target.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/schema_compare.h"
@@ -23,6 +24,7 @@
 enum {
     MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
     MOVED_SPREAD = 30,   /* the same for the spread, which rare amounts make unsteady */
+    MOVED_SHAPE = 3,     /* the same for the spread over the mean, in another unit */
     STEADY_LABELS = 20,  /* effective labels whose mean is no accident */
     DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
     LONGER_LISTS = 2,    /* factor by which pooled inputs may grow or shrink */
@@ -397,20 +399,23 @@ static void carry_scale(struct comparing *g, size_t k, struct hot_task *t)
             fitted.spread, kept, t->note.name);
 }
 
+/* Whether an amount goes on with its loaded output, on labels of the same examples. */
+static bool continues_amount(const struct comparing *g, size_t k, size_t old)
+{
+    return label_rules_apply_to(&g->settings->tasks[k]) &&
+           fit_labels(g->fit, k) == FIT_LABELS_GIVEN && may_load_output(g, k) &&
+           !schema_other_examples(g->c->now, k, g->c->then, old);
+}
+
 /* Whether the loaded output is both useless for the new labels and too far from them to be trained there.
  * A rare large amount never does that, because it moves the mean by less than the spread, and
  * leaves few effective labels. */
 static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
 {
     const struct task_cfg *t = &g->settings->tasks[k];
-    if (!loss_grows_with_label(t->loss) || fit_labels(g->fit, k) != FIT_LABELS_GIVEN)
-        return false;
-    if (!may_load_output(g, k) || schema_other_examples(g->c->now, k, g->c->then, old))
-        return false;
+    if (!loss_outputs_label(t->loss)) return false;
     const double from = fit_base(g->old_fit, old), to = fit_base(g->fit, k);
     const bool is_steady = label_rules_facts(g->fit, k)->n_effective >= STEADY_LABELS;
-    if (!loss_outputs_label(t->loss))
-        return is_steady && fmax(to / from, from / to) > MOVED_SPREAD;
     const struct label_scale now = fit_label_scale(g->fit, k),
                              then = fit_label_scale(g->old_fit, old);
     if (!label_scale_is_set(now)) return false; /* it may be a single label */
@@ -420,6 +425,41 @@ static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
     const bool is_clear = distance > kept && (distance > spread || is_steady);
     if (!was_all_zero && !(has_moved(t->loss, from, to) && is_clear)) return false;
     return fmax(fmax(spread, distance) / kept, kept / spread) > MOVED_SPREAD;
+}
+
+/* Whether the labels are the old ones times a large factor. Behind a logarithm, any such factor is a mere shift.
+ * Standardised labels must also have kept their shape, which a changed meaning would not. */
+static bool has_other_unit(const struct comparing *g, size_t k, size_t old)
+{
+    const struct task_cfg *t = &g->settings->tasks[k];
+    const struct label_facts *facts = label_rules_facts(g->fit, k);
+    const double from = fit_base(g->old_fit, old), to = fit_base(g->fit, k);
+    if (from <= 0 || to <= 0 || facts->n_effective < STEADY_LABELS) return false;
+    if (loss_entries[t->loss]->link == LINK_EXPM1)
+        return fabs(to - from) > fmath_log(MOVED_LABELS);
+    if (!loss_grows_with_label(t->loss) || fmax(to / from, from / to) <= MOVED_LABELS)
+        return false;
+    if (!loss_outputs_label(t->loss)) return true;
+    const struct label_scale then = fit_label_scale(g->old_fit, old);
+    if (!label_scale_is_set(then)) return false;
+    const double change = facts->measured.spread / (then.spread * to / from);
+    return change < MOVED_SHAPE && change > 1.0 / MOVED_SHAPE;
+}
+
+/* The loaded output keeps its order of the rows, which a few steps of a restarted one would not reach. */
+static void convert_unit(struct comparing *g, size_t k, struct hot_task *t)
+{
+    const enum loss_kind loss = g->settings->tasks[k].loss;
+    const double from = fit_base(g->old_fit, t->old), to = fit_base(g->fit, k);
+    t->other_labels = true;
+    if (loss_outputs_label(loss))
+        fit_convert_task(g->fit, k, g->old_fit, t->old, to / from);
+    else
+        t->bias_shift = target_logit(loss, to) - target_logit(loss, from);
+    say(g, &t->note, "shifted", true,
+        "its mean target has moved from %.3g to %.3g, so its output is converted to that unit; "
+        "if the label's meaning has changed, add %s to hot_start.exclude",
+        from, to, t->note.name);
 }
 
 static enum status no_labels(struct comparing *g, size_t k, const char *key)
@@ -456,7 +496,12 @@ static enum status compare_task(struct comparing *g, size_t k)
     const char *label = schema_other_label(c->now, k, c->then, old);
     if (declared && !other_scale) label = NULL;
     const char *key = other_output(g, k, old);
-    const bool out_of_reach = !key && !label && !declared && is_out_of_reach(g, k, old);
+    const bool continues = !key && !label && !declared && continues_amount(g, k, old);
+    if (continues && has_other_unit(g, k, old)) {
+        convert_unit(g, k, t);
+        return ST_OK;
+    }
+    const bool out_of_reach = continues && is_out_of_reach(g, k, old);
     if (out_of_reach) label = "label";
     t->other_labels = label || other_scale;
     t->other_output = label || key;
