@@ -12,6 +12,7 @@
 #include "common/config/seen.h"
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/match.h"
+#include "data/prepared/learnt/means.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/replaced.h"
 #include "data/prepared/learnt/verdict.h"
@@ -66,11 +67,9 @@ static enum status hand_on(struct session *s, const struct settings *then,
 {
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
-    bool may_lack_labels = false;
     l->skipped_by_sample = l->plan.skips && !l->after.tasks.n;
-    if (l->skipped_by_sample) TRY(learnt_has_replaced_files(l, &may_lack_labels, err));
-    const bool needs_files =
-        is_finished && keeps_model && !l->after.tasks.n && !may_lack_labels;
+    if (l->skipped_by_sample) TRY(learnt_has_replaced_files(l, &l->may_lack_labels, err));
+    const bool needs_files = is_finished && keeps_model && !l->after.tasks.n;
     learnt_hand_on_periods(l, is_finished, keeps_model);
     l->was_cut_short = !is_finished && !l->plan.is_idle;
     l->plan = (struct learnt_plan){.skips = keeps_model && !now->follow.enabled};
@@ -116,6 +115,7 @@ struct choice {
     struct learnt_plan *plan;
     struct learnt_slots before;
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
+    bool may_lack_labels, trusts_sample;
     struct learnt *files; /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
@@ -131,6 +131,7 @@ static enum status share_record(struct choice *c, struct error *err)
         pack_u64(&c->message, s->learnt->frozen_tasks);
         pack_u64(&c->message, s->learnt->frozen_in_files);
         pack_u64(&c->message, s->learnt->tasks_of_files);
+        pack_u64(&c->message, s->learnt->may_lack_labels);
         slots_pack(&s->learnt->before, &c->message);
     }
     TRY(team_tell(s->team, &c->message, err));
@@ -138,6 +139,7 @@ static enum status share_record(struct choice *c, struct error *err)
     c->frozen_tasks = unpack_u64(&u);
     c->frozen_in_files = unpack_u64(&u);
     c->tasks_of_files = unpack_u64(&u);
+    c->may_lack_labels = unpack_u64(&u) != 0;
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n)
         st = slots_set_tasks(&c->before, s->spec.settings, err);
@@ -155,14 +157,13 @@ static enum status judge(const struct choice *c, uint64_t tasks,
 }
 
 /* A task with the weight 0 learns nothing. */
-static enum status compare(struct choice *c, const struct learnt *files,
-                           struct tally spec, struct error *err)
+static enum status compare_listed(struct choice *c, struct tally spec, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
-    mem_free(c->listed);
-    TRY(overlap_list_by_files(files, c->session->train, &c->listed, err));
-    buffer_close(&c->tally.entries);
+    tally_release(&c->tally);
     c->tally = spec;
+    c->tally.chunk_level = tally_chunk_level(c->session->train, &c->before);
+    slots_raise_chunk_level(&c->before, c->tally.chunk_level);
     c->tally.record = &c->before;
     c->tally.listed = c->listed;
     for (size_t k = 0; k < s->n_tasks && k < 63; k++)
@@ -171,11 +172,40 @@ static enum status compare(struct choice *c, const struct learnt *files,
     return judge(c, UINT64_MAX, &c->verdict, err);
 }
 
+static enum status list_files(struct choice *c, const struct learnt *files,
+                              struct error *err)
+{
+    mem_free(c->listed);
+    return overlap_list_by_files(files, c->session->train, &c->listed, err);
+}
+
+static enum status compare(struct choice *c, struct error *err)
+{
+    const struct learnt earlier = learnt_earlier(c->session->learnt);
+    TRY(list_files(c, &earlier, err));
+    return compare_listed(c, (struct tally){.frozen_at_first = c->frozen_tasks}, err);
+}
+
 static void swap_periods(struct learnt_slots *a, struct learnt_slots *b)
 {
     const struct learnt_slots was = *a;
     *a = *b;
     *b = was;
+}
+
+/* No file of a rolling export is left from the night before, so only the sample knows its rows. Later
+ * releases store no sums only if they have read the files in one pass, and their samples are partial. */
+static enum status list_sampled_rows(struct choice *c, struct error *err)
+{
+    struct session *s = c->session;
+    const struct learnt none = {0};
+    const struct learnt *record = c->files->needs_stamps ? &none : c->files;
+    uint64_t steady;
+    TRY(learnt_find_steady_tasks(record, s->hot, s->train, &steady, err));
+    c->trusts_sample = (c->tasks_of_files & steady) != 0;
+    if (c->trusts_sample) c->tasks_of_files &= steady;
+    return c->trusts_sample ? overlap_list_by_samples(record, s->train, &c->listed, err)
+                            : ST_OK;
 }
 
 /* One pass, a followed job and releases up to 0.7.0 store no sums. They are taken now, from those files of
@@ -190,10 +220,14 @@ static enum status recover_sums(struct choice *c, struct error *err)
         st = learnt_match_whole(c->files, s->train, &c->message, err);
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
+    TRY(list_files(c, c->files, err));
+    if (!c->listed && !s->spec.settings->data.one_pass) TRY(list_sampled_rows(c, err));
+    if (c->may_lack_labels && !c->trusts_sample) c->tasks_of_files = 0;
+    if (!c->tasks_of_files) return ST_OK;
     const struct tally spec = {.whole_files = (const bool *)c->message.text,
                                .ignored_tasks = ~c->tasks_of_files,
                                .frozen_throughout = c->frozen_in_files};
-    TRY(compare(c, c->files, spec, err));
+    TRY(compare_listed(c, spec, err));
     swap_periods(&c->before, &c->verdict.after);
     return ST_OK;
 }
@@ -261,8 +295,9 @@ static void warn_of_trust(const struct choice *c)
     if (c->plan->skips || c->plan->is_idle)
         log_line(
             LOG_WARN, "hot",
-            "hot start: the unchanged files of this chain of release 0.7.0 count as learnt; "
-            "if that release had late labels or an added task to learn from old rows, train anew once");
+            "hot start: the %s of this chain of release 0.7.0 count as learnt; "
+            "if that release had late labels or an added task to learn from old rows, train anew once",
+            c->trusts_sample ? "known rows" : "unchanged files");
 }
 
 static const char *why_skipped(const struct choice *c, bool may_skip)
@@ -329,6 +364,13 @@ static void log_choice(const struct learnt_plan *plan, const struct learnt_verdi
                  "hot start: %" PRIu64 " rows are learnt again, "
                  "because rows or labels of their periods have changed",
                  v->n_again);
+    if (v->n_spared)
+        log_line(LOG_INFO, "hot",
+                 "hot start: about %" PRIu64
+                 " late rows in rewritten files are skipped too, "
+                 "because they cannot be told from the learnt rows around them; "
+                 "late rows at the end of a file, or in a new file, are always learnt",
+                 v->n_spared);
 }
 
 /* ---- choosing ---- */
@@ -438,10 +480,8 @@ static enum status apply(struct choice *c, struct error *err)
 
 static enum status restore(struct choice *c, struct error *err)
 {
-    const struct learnt earlier = learnt_earlier(c->session->learnt);
     if (c->plan->skips && c->before.tasks.n) {
-        TRY(compare(c, &earlier, (struct tally){.frozen_at_first = c->frozen_tasks},
-                    err));
+        TRY(compare(c, err));
         TRY(find_repeats(c, err));
     }
     return apply(c, err);
@@ -452,14 +492,12 @@ static enum status choose(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
     const struct hot_start_cfg *hot = &s->spec.settings->hot_start;
-    const struct learnt earlier = learnt_earlier(s->learnt);
     const bool may_skip = c->plan->skips && !hot->relearn;
     const bool reads = !s->spec.settings->data.one_pass || (may_skip && hot->has_relearn);
     c->plan->skips = may_skip && reads;
     if (reads) {
         if (c->tasks_of_files) TRY(recover_sums(c, err));
-        TRY(compare(c, &earlier, (struct tally){.frozen_at_first = c->frozen_tasks},
-                    err));
+        TRY(compare(c, err));
         TRY(decide(c, err));
         TRY(record_frozen(c, err));
         TRY(apply(c, err));
@@ -484,7 +522,7 @@ enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan 
     learnt_destroy(c.files);
     buffer_close(&c.message);
     mem_free(c.listed);
-    buffer_close(&c.tally.entries);
+    tally_release(&c.tally);
     learnt_verdict_close(&c.verdict);
     learnt_verdict_close(&c.partial);
     return st;

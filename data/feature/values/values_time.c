@@ -276,13 +276,14 @@ static enum values_result take_date_time(const struct values_cfg *cfg, struct te
 
 enum values_result values_time_of_number(double number, double *seconds)
 {
-    double size = fabs(number), whole = floor(number);
+    double size = fabs(number);
     /* A number that looks like a date is read as one: as a Unix time it would lie in
      * August 1970 or in the year 2612, which nobody means. */
     static const double parts[] = {1, 1e4, 1e6}; /* yyyymmdd, ...hhmm, ...hhmmss */
-    for (size_t i = 0; i < 3 && whole == number; i++) {
+    for (size_t i = 0; i < 3; i++) {
+        if (number < 19000101 * parts[i] || number >= 21001232 * parts[i]) continue;
+        if (floor(number) != number) break;
         double date = floor(number / parts[i]);
-        if (date < 19000101 || date > 21001231) continue;
         int64_t day = (int64_t)date, clock = (int64_t)(number - date * parts[i]);
         if (i == 1) clock *= 100;
         int64_t h = clock / 10000, min = clock / 100 % 100, s = clock % 100;

@@ -24,8 +24,8 @@ struct search {
     struct dataset *data;
     uint64_t least_rows; /* that must remain; 0: none are left out */
     uint64_t new_tasks;
-    bool by_files;
-    uint64_t **bits;       /* of overlap_list() */
+    bool by_files, by_samples; /* either searches all accepted rows */
+    uint64_t **bits;           /* of overlap_list() */
     struct dataset *wider; /* the same with more kept columns, if the splits need them */
     struct buffer message; /* from the leader */
     struct learnt *splits; /* a record without files */
@@ -54,7 +54,9 @@ static enum status pack_spans(const struct learnt *l, struct search *s, struct e
     if (s->by_files)
         splits = (struct learnt){.splits = l->splits, .n_splits = l->n_splits};
     struct buffer spans = {0};
-    enum status st = learnt_match(l, s->data, s->by_files, &spans, &s->is_uncertain, err);
+    enum status st = s->by_samples ? ST_OK
+                                   : learnt_match(l, s->data, s->by_files, &spans,
+                                                  &s->is_uncertain, err);
     pack_u64(&s->message, s->is_uncertain);
     pack_u64(&s->message, spans.n / sizeof *s->spans);
     pack(&s->message, spans.text, spans.n);
@@ -275,9 +277,10 @@ static enum status mark_share(struct search *s, struct error *err)
 {
     const struct dataset *d = s->wider ? s->wider : s->data;
     const struct team *team = d->spec.team;
+    const bool reads_all = s->by_files || s->by_samples;
     const struct range own =
-        partition_part(s->by_files ? dataset_rows_all(d) : dataset_rows(d),
-                       team_self(team), team_size(team));
+        partition_part(reads_all ? dataset_rows_all(d) : dataset_rows(d), team_self(team),
+                       team_size(team));
     TRY(open_filters(s, &d->inputs.layout, err));
     for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
         if (s->copies[k].are_found)
@@ -285,9 +288,8 @@ static enum status mark_share(struct search *s, struct error *err)
                                      &s->fingerprinters[k], err));
     TRY(cursor_open(d, &s->cursor, err));
     enum status st =
-        s->by_files
-            ? cursor_walk_all(s->cursor, own.first, own.end, mark_slice, s, err)
-            : cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
+        reads_all ? cursor_walk_all(s->cursor, own.first, own.end, mark_slice, s, err)
+                  : cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
     cursor_close(s->cursor);
     flush_marks(s, 0, 0);
     return st;
@@ -418,6 +420,15 @@ enum status overlap_list_by_files(const struct learnt *l, struct dataset *d,
     struct learnt_overlap unused;
     *bits = NULL;
     return find(l, (struct search){.data = d, .bits = bits, .by_files = true}, &unused,
+                err);
+}
+
+enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d,
+                                    uint64_t **bits, struct error *err)
+{
+    struct learnt_overlap unused;
+    *bits = NULL;
+    return find(l, (struct search){.data = d, .bits = bits, .by_samples = true}, &unused,
                 err);
 }
 

@@ -31,6 +31,10 @@ enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **b
 enum status overlap_list_by_files(const struct learnt *l, struct dataset *d,
                                   uint64_t **bits, struct error *err) MUST_USE;
 
+/* The same by the samples alone. */
+enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d,
+                                    uint64_t **bits, struct error *err) MUST_USE;
+
 /* Resumes a hot start of release 0.7.0. That left out the learnt training rows, except in files with a
  * label of its new tasks. */
 enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d,

@@ -18,6 +18,7 @@
 
 #define WHAT "the record of learnt files"
 
+enum { PERIODS_OF_0_8_0 = 1, PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
 static_assert(sizeof(struct learnt_file) == 96, "checkpoints store this struct");
 
@@ -239,7 +240,7 @@ enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct er
 
 void learnt_pack_periods(const struct learnt *l, struct buffer *out)
 {
-    pack_u64(out, FORMAT);
+    pack_u64(out, PERIODS_FORMAT);
     slots_pack(&l->before, out);
     slots_pack(&l->after, out);
     if (l->frozen_tasks) pack_u64(out, l->frozen_tasks);
@@ -247,9 +248,12 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
 
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
 {
-    const bool is_known = unpack_u64(u) == FORMAT;
-    TRY(slots_unpack(u, &l->before, err));
-    TRY(slots_unpack(u, &l->after, err));
+    const uint64_t format = unpack_u64(u);
+    const bool is_known = format == PERIODS_FORMAT || format == PERIODS_OF_0_8_0;
+    struct learnt_slots *both[] = {&l->before, &l->after};
+    for (size_t i = 0; i < 2; i++)
+        TRY(format == PERIODS_OF_0_8_0 ? slots_unpack_released(u, both[i], err)
+                                       : slots_unpack(u, both[i], err));
     if (u->left) l->frozen_tasks = unpack_u64(u);
     if (is_known && !u->bad) return ST_OK;
     return error_set(err, ST_NOINPUT,
@@ -274,6 +278,7 @@ void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model
     }
     slots_close(&l->after);
     if (!keeps_model) slots_close(&l->before);
+    l->before.joins_void_periods = false;
 }
 
 static void forget_oldest(struct learnt *l)

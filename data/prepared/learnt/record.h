@@ -92,6 +92,7 @@ struct learnt {
     /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
      * run before, and the tasks that were frozen in it. */
     uint64_t tasks_of_files, frozen_in_files;
+    bool may_lack_labels;   /* its files prove nothing (replaced.h) */
     bool was_cut_short;     /* that run did not finish an epoch */
     bool skipped_by_sample; /* as release 0.7.0 did */
     /* Set by learnt_read_own_files(). Releases up to 0.7.0 have no stamps, and get a time instead. */

@@ -10,12 +10,14 @@ void slots_close(struct learnt_slots *p)
     buffer_close(&p->tasks);
     buffer_close(&p->timed);
     buffer_close(&p->files);
+    buffer_close(&p->chunks);
     *p = (struct learnt_slots){0};
 }
 
 enum status slots_status(const struct learnt_slots *p, struct error *err)
 {
-    if (!p->tasks.failed && !p->timed.failed && !p->files.failed) return ST_OK;
+    if (!p->tasks.failed && !p->timed.failed && !p->files.failed && !p->chunks.failed)
+        return ST_OK;
     return mem_error(err, "the record of learnt periods", p->timed.n + p->files.n);
 }
 
@@ -25,6 +27,18 @@ double slots_cell(double time, unsigned level)
     static const double SECONDS[SLOTS_LEVEL_OF_DAYS] = {1, 10, 60, 300, 900, 3600, 14400};
     if (level < SLOTS_LEVEL_OF_DAYS) return floor(time / SECONDS[level]);
     return floor(time / ldexp(86400, (int)level - SLOTS_LEVEL_OF_DAYS));
+}
+
+double sketch_distance(uint64_t a, uint64_t b)
+{
+    double squares = 0;
+    uint64_t rest = a - b;
+    for (size_t i = 0; i < 4; i++) {
+        const int64_t counter = (int64_t)((rest + 0x8000) & 0xffff) - 0x8000;
+        squares += (double)(counter * counter);
+        rest = (rest - (uint64_t)counter) >> 16;
+    }
+    return squares / 4;
 }
 
 /* ---- tasks ---- */
@@ -46,9 +60,9 @@ static void copy_slots(const struct learnt_slots *from, const struct buffer *lis
     for (size_t i = 0; i < slots_count(from, list); i++) {
         const struct learnt_slot *s = slots_at(from, list, i);
         pack(out, s, sizeof *s);
-        for (size_t half = 0; half < 2; half++)
+        for (size_t row = 0; row <= SLOT_LISTS; row++)
             for (size_t k = 0; k < slots_width(to); k++)
-                pack_u64(out, sum_for(to, k, from, s->sums + half * slots_width(from)));
+                pack_u64(out, sum_for(to, k, from, s->sums + row * slots_width(from)));
     }
 }
 
@@ -61,18 +75,31 @@ enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s,
                             struct error *err)
 {
     struct learnt_slots old = *p;
-    *p = (struct learnt_slots){0};
+    *p = (struct learnt_slots){.chunk_level = old.chunk_level,
+                               .joins_void_periods = old.joins_void_periods};
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
         pack_u64(&p->tasks, hash_pair(hash_of(t->name), hash_of(t->label.text)));
     copy_slots(&old, &old.timed, p, &p->timed);
     copy_slots(&old, &old.files, p, &p->files);
+    copy_slots(&old, &old.chunks, p, &p->chunks);
     slots_close(&old);
     return slots_status(p, err);
 }
 
 /* ---- size ---- */
 
-/* The oldest slots are joined first. Two periods become one only if whole days are too many. */
+static void add_slot(const struct learnt_slots *p, const struct learnt_slot *s,
+                     struct learnt_slot *to)
+{
+    to->last = s->last;
+    to->n_offered += s->n_offered;
+    if (to->fraction != s->fraction) to->fraction = 0;
+    for (size_t k = 0; k < (1 + SLOT_LISTS) * slots_width(p); k++)
+        to->sums[k] += s->sums[k];
+}
+
+/* The oldest slots are joined first, and the newest, which still get late rows, never. Two periods become
+ * one only if whole days are too many. */
 static void join_slots(struct learnt_slots *p, unsigned level)
 {
     const size_t n = slots_count(p, &p->timed);
@@ -80,17 +107,13 @@ static void join_slots(struct learnt_slots *p, unsigned level)
     for (size_t i = 1; i < n; i++) {
         struct learnt_slot *to = slots_at(p, &p->timed, kept - 1);
         const struct learnt_slot *s = slots_at(p, &p->timed, i);
-        const bool joins = kept + n - i > SLOTS_MOST &&
+        const bool joins = kept + n - i > SLOTS_MOST && n - i > SLOTS_MOST / 2 &&
                            (to->period == s->period || level >= SLOTS_LEVEL_OF_DAYS) &&
                            slots_cell(to->first, level) == slots_cell(s->last, level);
-        if (!joins) {
+        if (joins)
+            add_slot(p, s, to);
+        else
             memmove(slots_at(p, &p->timed, kept++), s, slots_stride(p));
-            continue;
-        }
-        to->last = s->last;
-        to->n_offered += s->n_offered;
-        if (to->fraction != s->fraction) to->fraction = 0;
-        for (size_t k = 0; k < 2 * slots_width(p); k++) to->sums[k] += s->sums[k];
     }
     p->timed.n = kept * slots_stride(p);
 }
@@ -101,6 +124,20 @@ void slots_compact(struct learnt_slots *p)
         join_slots(p, level);
 }
 
+void slots_raise_chunk_level(struct learnt_slots *p, uint64_t level)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < slots_count(p, &p->chunks); i++) {
+        const struct learnt_slot *s = slots_at(p, &p->chunks, i);
+        if (kept && !slots_begins_chunk((uint64_t)s->first, level))
+            add_slot(p, s, slots_at(p, &p->chunks, kept - 1));
+        else
+            memmove(slots_at(p, &p->chunks, kept++), s, slots_stride(p));
+    }
+    p->chunks.n = kept * slots_stride(p);
+    p->chunk_level = level;
+}
+
 /* ---- as bytes ---- */
 
 void slots_pack(const struct learnt_slots *p, struct buffer *out)
@@ -108,20 +145,30 @@ void slots_pack(const struct learnt_slots *p, struct buffer *out)
     pack_text(out, p->tasks.text, p->tasks.n);
     pack_text(out, p->timed.text, p->timed.n);
     pack_text(out, p->files.text, p->files.n);
+    pack_text(out, p->chunks.text, p->chunks.n);
+    pack_u64(out, p->chunk_level);
+    pack_u64(out, p->joins_void_periods);
 }
 
-static void unpack_list(struct unpacker *u, size_t item_bytes, struct buffer *out)
+/* Each item is filled up with so many words of 0. */
+static void unpack_list(struct unpacker *u, size_t item_bytes, size_t n_lacking,
+                        struct buffer *out)
 {
     const struct text t = unpack_text(u);
-    u->bad |= t.n % item_bytes != 0;
-    if (!u->bad) pack(out, t.s, t.n);
+    const size_t stored_bytes = item_bytes - n_lacking * sizeof(uint64_t);
+    u->bad |= t.n % stored_bytes != 0;
+    for (size_t at = 0; !u->bad && at < t.n; at += stored_bytes) {
+        pack(out, t.s + at, stored_bytes);
+        for (size_t i = 0; i < n_lacking; i++) pack_u64(out, 0);
+    }
 }
 
-enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err)
+static void unpack_slots(struct unpacker *u, size_t n_lists, struct learnt_slots *out)
 {
-    unpack_list(u, sizeof(uint64_t), &out->tasks);
-    unpack_list(u, slots_stride(out), &out->timed);
-    unpack_list(u, slots_stride(out), &out->files);
+    unpack_list(u, sizeof(uint64_t), 0, &out->tasks);
+    const size_t n_lacking = (SLOT_LISTS - n_lists) * slots_width(out);
+    unpack_list(u, slots_stride(out), n_lacking, &out->timed);
+    unpack_list(u, slots_stride(out), n_lacking, &out->files);
     double before = -(double)INFINITY;
     for (size_t i = 0; i < slots_count(out, &out->timed); i++) {
         const struct learnt_slot *s = slots_at(out, &out->timed, i);
@@ -129,5 +176,26 @@ enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct er
                     isfinite(s->period));
         before = s->last;
     }
+}
+
+enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err)
+{
+    unpack_slots(u, SLOT_LISTS, out);
+    unpack_list(u, slots_stride(out), 0, &out->chunks);
+    out->chunk_level = unpack_u64(u);
+    out->joins_void_periods = unpack_u64(u);
+    u->bad |= out->chunk_level >= 64;
+    for (size_t i = 0; i < slots_count(out, &out->chunks); i++) {
+        const struct learnt_slot *s = slots_at(out, &out->chunks, i);
+        u->bad |= !(s->first >= 0 && s->first < 0x1p53 && isfinite(s->period));
+    }
+    return slots_status(out, err);
+}
+
+enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out,
+                                  struct error *err)
+{
+    unpack_slots(u, 1, out);
+    out->joins_void_periods = true;
     return slots_status(out, err);
 }

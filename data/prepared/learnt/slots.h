@@ -1,9 +1,10 @@
 /* The exact record of the labels that each task has learnt (docs/internals/checkpoint-format.md).
  *
- * A *period* is the part of a day that one run was the first to read, or a file's rows without a time.
+ * A *period* is the part of a day that one run was the first to read, or that part of a file without times.
  * If any of its labels changes, all of it is learnt again: the changed rows alone would be a biased
  * sample. A period of time is stored as short *slots*, so that it is still recognised when a rolling
- * export or a split cuts it in two.
+ * export or a split cuts it in two. Without times, *chunks* serve that purpose. A chunk begins where the
+ * hash of the last few rows is a multiple of 2^level, so the same rows are cut alike wherever they stand.
  *
  * The *sums* of a set of rows are [1 + n_tasks] sums of hashes: one of the rows, and one for each task
  * of its labelled rows with their labels. They ignore the order, add up, and are 0 for no rows. */
@@ -16,21 +17,45 @@
 /* Beyond this number, neighbouring slots are joined. */
 enum { SLOTS_MOST = 1 << 13 };
 
+/* A set of rows is described by these lists of slots_width() numbers, which all add up. Index 0 is for
+ * the rows, and 1 + k for the labelled rows of task k. */
+enum slot_list {
+    SLOT_SUMS,
+    SLOT_LABELLED, /* the number of rows */
+    SLOT_POSITIVE, /* of those with a label above 0 */
+    SLOT_SKETCH,   /* see sketch_of() */
+    SLOT_LISTS
+};
+
+/* Four 16-bit counters, each of which a hash raises or lowers by one (Alon, Matias and Szegedy, 1996). */
+static inline uint64_t sketch_of(uint64_t hash)
+{
+    const uint64_t ones = UINT64_C(0x0001000100010001);
+    return 2 * (hash & ones) - ones;
+}
+/* Estimates how many rows are in only one of two sets, from the sums of their sketches. */
+double sketch_distance(uint64_t a, uint64_t b);
+
 struct learnt_slot {
-    double first, last; /* the times of its rows; 0 for a file */
-    double period;      /* the first time of its period */
-    double fraction;    /* of its rows that went to validation by their numbers */
+    /* The times of its rows. A file has 0, and a chunk the hash at which it begins, or 0. */
+    double first, last;
+    double period;   /* the first time of its period; for a chunk, a serial number */
+    double fraction; /* of its rows that went to validation by their numbers */
     uint64_t n_offered;
-    /* The sums of the learnt rows, and then those of the *offered* rows: all that `where` has
-     * selected, with the validation rows. */
+    /* The sums of the learnt rows, and then the lists of the *offered* rows: all that `where` has
+     * selected, with the validation rows. Release 0.8.0 has only the first list. */
     uint64_t sums[];
 };
 
 /* A zeroed struct is an empty record. */
 struct learnt_slots {
-    struct buffer tasks; /* the hashes of their names and label expressions */
-    struct buffer timed; /* slots, ascending and disjoint */
-    struct buffer files; /* slots, the oldest first */
+    struct buffer tasks;  /* the hashes of their names and label expressions */
+    struct buffer timed;  /* slots, ascending and disjoint */
+    struct buffer files;  /* slots, the oldest first */
+    struct buffer chunks; /* slots: those of the last run, in its order */
+    uint64_t chunk_level;
+    /* Release 0.8.0 has chosen the rows of this record's run, so a resume must follow its rule. */
+    uint64_t joins_void_periods;
 };
 void slots_close(struct learnt_slots *p);
 
@@ -41,10 +66,11 @@ static inline size_t slots_width(const struct learnt_slots *p)
 
 static inline size_t slots_stride(const struct learnt_slots *p)
 {
-    return sizeof(struct learnt_slot) + 2 * slots_width(p) * sizeof(uint64_t);
+    return sizeof(struct learnt_slot) +
+           (1 + SLOT_LISTS) * slots_width(p) * sizeof(uint64_t);
 }
 
-/* `list` is p->timed or p->files. */
+/* `list` is p->timed, p->files or p->chunks. */
 static inline size_t slots_count(const struct learnt_slots *p, const struct buffer *list)
 {
     return list->n / slots_stride(p);
@@ -66,10 +92,20 @@ enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s,
 /* Joins slots of time until they are few enough. The sums stay exact. */
 void slots_compact(struct learnt_slots *p);
 
+static inline bool slots_begins_chunk(uint64_t hash, uint64_t level)
+{
+    return !(hash & ((UINT64_C(1) << level) - 1));
+}
+/* Joins the chunks that are one at this level, which is no lower than the record's. */
+void slots_raise_chunk_level(struct learnt_slots *p, uint64_t level);
+
 enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_USE;
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
 /* Fills an empty record with a copy. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out,
                          struct error *err) MUST_USE;
+/* The same for the bytes of release 0.8.0. */
+enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out,
+                                  struct error *err) MUST_USE;
 
 #endif

@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/base/parallel.h"
 #include "common/config/seen.h"
+#include "data/prepared/cache/cache_file.h"
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/pass/feed.h"
@@ -16,13 +17,47 @@
 
 #define WHAT "the checksums of the training rows"
 
-/* One day then has slots of five minutes, and a month has hours. */
-enum { MOST_NEW_CELLS = 1024 };
+/* One day then has slots of a minute, and a week of five minutes. */
+enum { MOST_NEW_CELLS = 2048 };
+/* A chunk has at least 32 rows on average, and the hash at which it begins covers four. */
+enum { MOST_CHUNKS = 2048, LEAST_CHUNK_LEVEL = 5, ANCHOR_ROWS = 4 };
+
+void tally_release(struct tally *t)
+{
+    buffer_close(&t->entries);
+    buffer_close(&t->chunks);
+    for (size_t i = 0; t->places && i < t->n_segments; i++) buffer_close(&t->places[i]);
+    mem_free(t->places);
+    t->places = NULL;
+}
+
+/* One pass can skip only whole ranges. The level never falls, since recorded chunks cannot be divided. */
+uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record)
+{
+    if (d->spec.one_pass || seen_clock(&d->spec.schema->settings->data)) return 0;
+    uint64_t level = record->chunk_level ? record->chunk_level : LEAST_CHUNK_LEVEL;
+    while (dataset_rows_all(d) >> level > MOST_CHUNKS) level++;
+    return level;
+}
+
+size_t tally_chunk_of(const struct tally *t, uint64_t row)
+{
+    const uint64_t *starts = (const void *)t->chunks.text;
+    size_t low = 0;
+    for (size_t high = t->chunks.n / sizeof *starts; low + 1 < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (starts[middle] <= row)
+            low = middle;
+        else
+            high = middle;
+    }
+    return low;
+}
 
 static size_t entry_bytes(const struct tally *t)
 {
     return sizeof(struct tally_entry) +
-           TALLY_LISTS * slots_width(t->record) * sizeof(uint64_t);
+           SLOT_LISTS * slots_width(t->record) * sizeof(uint64_t);
 }
 
 size_t tally_count(const struct tally *t)
@@ -78,7 +113,7 @@ struct table {
 static struct table table_like(const struct tally *t, unsigned level)
 {
     struct table out = {.t = *t};
-    out.t.entries = (struct buffer){0};
+    out.t.entries = out.t.chunks = (struct buffer){0};
     out.t.level = level;
     return out;
 }
@@ -93,14 +128,15 @@ static void table_close(struct table *t)
 /* Adds all but the sums, and gives the index of the entry. SET_NONE if memory is short. */
 static uint32_t table_add(struct table *t, const struct tally_entry *e)
 {
-    const uint64_t cell = (uint64_t)llrint(tally_cell(&t->t, e));
+    const uint64_t cell =
+        (uint64_t)llrint(t->t.chunk_level ? e->first : tally_cell(&t->t, e));
     const size_t n = t->keys.n;
     const uint32_t i = key_set_add(&t->keys, hash_pair(8 * e->place + e->kind, cell));
     struct buffer *entries = &t->t.entries;
     entries->failed |= i == SET_NONE;
     if (i == n) {
         pack(entries, e, sizeof *e);
-        for (size_t k = 0; k < TALLY_LISTS * slots_width(t->t.record); k++)
+        for (size_t k = 0; k < SLOT_LISTS * slots_width(t->t.record); k++)
             pack_u64(entries, 0);
         if (is_gap(&t->t, e->place))
             entries->failed |= key_set_add(&t->new_cells, hash_mix(cell)) == SET_NONE;
@@ -120,7 +156,7 @@ static void table_add_all(struct table *t, struct text entries)
          at += entry_bytes(&t->t)) {
         const struct tally_entry *e = (const void *)(entries.s + at);
         const uint32_t i = table_add(t, e);
-        for (size_t k = 0; i != SET_NONE && k < TALLY_LISTS * slots_width(t->t.record);
+        for (size_t k = 0; i != SET_NONE && k < SLOT_LISTS * slots_width(t->t.record);
              k++)
             tally_at(&t->t, i)->sums[k] += e->sums[k];
     }
@@ -161,6 +197,9 @@ struct reader {
     struct census_taker identity;
     struct filter filter, dropper;
     struct row_expr time;
+    uint64_t context;             /* the hash of the last rows */
+    uint64_t chunk_start, anchor; /* the first counts from the segment's first row */
+    uint64_t n_anchors_left;
     /* By the rows of a page. */
     uint8_t kinds[PAGE_ROWS];
     uint32_t entries[PAGE_ROWS];
@@ -230,21 +269,36 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
         if (plan->weight.expr) hash = hash_mix(hash + bits_at(c + l->weights, i));
         if (plan->duration.expr) hash = hash_mix(hash + bits_at(c + l->durations, i));
         uint64_t *sums = tally_at(&r->table.t, r->entries[i])->sums + 1 + task;
-        sums[TALLY_SUMS * width] += hash;
-        sums[TALLY_LABELLED * width]++;
-        sums[TALLY_POSITIVE * width] += label > 0;
+        sums[SLOT_SUMS * width] += hash;
+        sums[SLOT_LABELLED * width]++;
+        sums[SLOT_POSITIVE * width] += label > 0;
+        sums[SLOT_SKETCH * width] += sketch_of(hash);
     }
+}
+
+/* Rows that repeat in a short cycle might all begin chunks, so a segment has a limit. */
+static void cut_chunk(struct reader *r, uint64_t hash, uint64_t row_in_segment)
+{
+    r->context = (r->context << 64 / ANCHOR_ROWS) + hash_mix(hash);
+    const uint64_t anchor = hash_mix(r->context) >> 11; /* a double must hold it */
+    if (!slots_begins_chunk(anchor, r->table.t.chunk_level)) return;
+    if (!anchor || row_in_segment + 1 < ANCHOR_ROWS) return;
+    r->n_anchors_left--;
+    r->chunk_start = row_in_segment;
+    r->anchor = anchor;
 }
 
 static void add_row(struct reader *r, const struct page_slice *all, size_t i)
 {
     const struct tally *t = &r->table.t;
     const uint64_t number = all->first_row + i;
-    const double time = row_expr_time(&r->time, i), at = isfinite(time) ? time : 0;
+    const double time = row_expr_time(&r->time, i);
+    const double at = isfinite(time) ? time : (double)r->chunk_start;
     const struct tally_entry e = {place_of(t, time, r->file),
                                   r->kinds[i],
                                   at,
                                   at,
+                                  r->anchor,
                                   1,
                                   !filter_drops(&r->dropper, all->page, i, number)};
     if (e.kind == TALLY_LISTED && is_gap(t, e.place)) return;
@@ -252,7 +306,12 @@ static void add_row(struct reader *r, const struct page_slice *all, size_t i)
     if (!r->identity.n_features && !isfinite(time)) r->hashes[i] = number - r->first_row;
     r->hashes[i] = fingerprint_finish(r->hashes[i] + 1, time);
     r->entries[i] = table_add(&r->table, &e);
-    if (r->entries[i] != SET_NONE) tally_at(t, r->entries[i])->sums[0] += r->hashes[i];
+    if (r->entries[i] == SET_NONE) return;
+    uint64_t *sums = tally_at(t, r->entries[i])->sums;
+    const size_t width = slots_width(t->record);
+    sums[SLOT_SUMS * width] += r->hashes[i];
+    sums[SLOT_LABELLED * width]++;
+    sums[SLOT_SKETCH * width] += sketch_of(r->hashes[i]);
 }
 
 static enum status add_page(void *reader, const struct page_slice *all, struct error *err)
@@ -266,6 +325,8 @@ static enum status add_page(void *reader, const struct page_slice *all, struct e
     row_expr_begin(&r->time, all->page);
     for (size_t i = 0; i < all->n; i++) {
         r->entries[i] = SET_NONE;
+        if (r->n_anchors_left)
+            cut_chunk(r, r->hashes[i], all->first_row + i - r->first_row);
         if (r->kinds[i]) add_row(r, all, i);
     }
     for (size_t k = 0; k + 1 < slots_width(r->table.t.record); k++)
@@ -280,19 +341,21 @@ struct reading {
     const struct dataset *data;
     const struct tally *spec;
     struct table total;
+    struct source_hash key;  /* of the results that no record has a part in */
     struct parsers *parsers; /* of one pass */
     pthread_mutex_t lock;    /* of its `total` and `n_pages` */
     uint64_t n_pages;
 };
 
-static enum status read_segment(void *reading, struct cursor *c, size_t segment,
-                                struct buffer *out, struct error *err)
+static enum status read_rows(const struct tally *t, struct cursor *c, size_t segment,
+                             struct buffer *out, struct error *err)
 {
     const struct data_segment *s = &c->d->segments[segment];
     struct reader r;
-    enum status st =
-        reader_open(&r, c->d, ((struct reading *)reading)->spec, segment, err);
+    enum status st = reader_open(&r, c->d, t, segment, err);
     r.first_row = s->first_row;
+    if (r.table.t.chunk_level && r.identity.n_features)
+        r.n_anchors_left = 8 + 4 * (s->n_rows >> r.table.t.chunk_level);
     if (st == ST_OK)
         st =
             cursor_walk_all(c, s->first_row, s->first_row + s->n_rows, add_page, &r, err);
@@ -300,7 +363,84 @@ static enum status read_segment(void *reading, struct cursor *c, size_t segment,
     return st;
 }
 
-/* A cached result may be from a time when its file had another index. */
+static bool depends_on_record(const struct tally *t)
+{
+    return t->record->timed.n || t->listed || t->whole_files;
+}
+
+/* Moves the entries of a tally without a record into the record's slots. False if one does not fit. */
+static bool place_listed(const struct tally *t, const struct buffer *plain,
+                         struct buffer *out)
+{
+    struct unpacker u = unpacker_of(plain);
+    unpack_u64(&u); /* the grid only divides gaps */
+    const struct text entries = unpack_text(&u);
+    struct tally moved = {.record = t->record};
+    pack(&moved.entries, entries.s, entries.n);
+    bool fits = !u.bad && !moved.entries.failed;
+    for (size_t i = 0; fits && i < tally_count(&moved); i++) {
+        struct tally_entry *e = tally_at(&moved, i);
+        const bool is_timed = !e->place;
+        e->kind |= TALLY_LISTED;
+        e->place = is_timed ? place_of(t, e->first, 0) : tally_place_of_file(t, 0);
+        fits = !is_timed ||
+               (e->place % 2 &&
+                e->last <= slots_at(t->record, &t->record->timed, e->place / 2)->last);
+    }
+    if (fits) pack_u64(out, 0);
+    if (fits) pack_text(out, moved.entries.text, moved.entries.n);
+    buffer_close(&moved.entries);
+    return fits;
+}
+
+/* A learnt file comes again every night, so its sums are kept in the cache. */
+static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment,
+                               struct buffer *plain, struct error *err)
+{
+    const struct learnt_slots only_tasks = {.tasks = r->spec->record->tasks};
+    const struct tally t = {.record = &only_tasks,
+                            .ignored_tasks = r->spec->ignored_tasks,
+                            .chunk_level = r->spec->chunk_level};
+    char path[PATH_MAX];
+    survey_result_path(c, segment, r->key, "sums", path);
+    if (!c->d->spec.force && cache_file_read(path, plain)) return ST_OK;
+    buffer_clear(plain);
+    TRY(read_rows(&t, c, segment, plain, err));
+    TRY(packed_status(plain, WHAT, err));
+    cache_file_write(path, plain);
+    return ST_OK;
+}
+
+/* A filter may change from night to night, and its sums would then only fill the cache. */
+static enum status read_segment(void *reading, struct cursor *c, size_t segment,
+                                struct buffer *out, struct error *err)
+{
+    const struct reading *r = reading;
+    const struct tally *t = r->spec;
+    const struct data_segment *s = &c->d->segments[segment];
+    if (t->listed && !t->whole_files && !s->memory.s && filter_selects_all(&c->filter) &&
+        count_row_bits(t->listed, s->first_row, s->first_row + s->n_rows) == s->n_rows) {
+        struct buffer plain = {0};
+        enum status st = read_learnt(r, c, segment, &plain, err);
+        const bool is_done = st != ST_OK || place_listed(t, &plain, out);
+        buffer_close(&plain);
+        if (is_done) return st;
+    }
+    return read_rows(t, c, segment, out, err);
+}
+
+static void note_places(const struct tally *own, uint64_t n_rows, struct buffer *out)
+{
+    uint64_t n_offered = 0;
+    for (size_t i = 0; i < tally_count(own); i++) {
+        const struct tally_entry *e = tally_at(own, i);
+        if (e->kind & TALLY_OFFERED) n_offered += e->n_all;
+        pack_u64(out, e->place);
+    }
+    if (n_offered < n_rows || out->failed) buffer_close(out);
+}
+
+/* A cached result may be from a time when its file had another index, and its rows other numbers. */
 static enum status take_segment(void *reading, size_t segment, struct unpacker *u,
                                 struct error *err)
 {
@@ -308,10 +448,14 @@ static enum status take_segment(void *reading, size_t segment, struct unpacker *
     struct table own = table_like(r->spec, (unsigned)unpack_u64(u));
     const struct text entries = unpack_text(u);
     pack(&own.t.entries, entries.s, entries.n);
-    for (size_t i = 0; i < tally_count(&own.t); i++)
-        if (tally_at(&own.t, i)->place >= tally_place_of_file(r->spec, 0))
-            tally_at(&own.t, i)->place =
-                tally_place_of_file(r->spec, r->data->inputs.ranges[segment].file);
+    for (size_t i = 0; i < tally_count(&own.t); i++) {
+        struct tally_entry *e = tally_at(&own.t, i);
+        if (e->place < tally_place_of_file(r->spec, 0)) continue;
+        e->place = tally_place_of_file(r->spec, r->data->inputs.ranges[segment].file);
+        if (r->spec->chunk_level)
+            e->last = e->first += (double)r->data->segments[segment].first_row;
+    }
+    note_places(&own.t, r->data->segments[segment].n_rows, &r->spec->places[segment]);
     table_coarsen(&r->total, own.t.level);
     table_add_all(&r->total, (struct text){own.t.entries.text, own.t.entries.n});
     table_coarsen(&r->total, 0);
@@ -325,13 +469,15 @@ static enum status read_prepared(struct reading *r, struct error *err)
 {
     const struct tally *t = r->spec;
     const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
-    const bool is_cached = !t->record->timed.n && !t->listed && !t->whole_files;
-    struct source_hash key = {2, t->ignored_tasks}; /* the version of the results */
+    struct source_hash key = {3, t->ignored_tasks}; /* the version of the results */
     struct fingerprint_kind kinds[N_IDENTITIES];
     census_kinds(r->data->spec.schema, kinds);
     source_hash_add(&key, kinds, sizeof kinds);
+    source_hash_add(&key, &t->chunk_level, sizeof t->chunk_level);
     source_hash_text(&key, time ? time->text : "");
-    const struct survey s = {is_cached ? &key : NULL, read_segment, take_segment, r};
+    r->key = key;
+    const struct survey s = {!depends_on_record(t) ? &key : NULL, read_segment,
+                             take_segment, r};
     return survey_run_as(r->data, &s, "sums", err);
 }
 
@@ -408,6 +554,19 @@ static int compare_entries(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
+/* A chunk goes on in the next segment of its file. */
+static void list_chunks(struct tally *t)
+{
+    for (size_t i = 0; t->chunk_level && i < tally_count(t); i++) {
+        const struct tally_entry *e = tally_at(t, i),
+                                 *before = i ? tally_at(t, i - 1) : NULL;
+        if (!before || before->place != e->place ||
+            (e->anchor && before->first != e->first))
+            pack_u64(&t->chunks, (uint64_t)e->first);
+    }
+    t->entries.failed |= t->chunks.failed;
+}
+
 static enum status share(struct table *own, const struct team *team,
                          struct buffer *message, struct tally *out, struct error *err)
 {
@@ -422,6 +581,7 @@ static enum status share(struct table *own, const struct team *team,
     pack(&out->entries, entries.s, entries.n);
     if (out->entries.n)
         qsort(out->entries.text, tally_count(out), entry_bytes(out), compare_entries);
+    list_chunks(out);
     return team_agree(team, packed_status(&out->entries, WHAT, err), err);
 }
 
@@ -429,7 +589,11 @@ enum status tally_take(const struct dataset *d, struct tally *t, struct error *e
 {
     struct reading r = {d, t, table_like(t, 0), .lock = PTHREAD_MUTEX_INITIALIZER};
     struct buffer message = {0};
-    enum status st = d->spec.one_pass ? read_raw(&r, err) : read_prepared(&r, err);
+    t->n_segments = d->n_segments;
+    t->places = mem_zeroed(d->n_segments + 1, sizeof *t->places);
+    enum status st = team_agree(
+        d->spec.team, t->places ? ST_OK : mem_error(err, WHAT, d->n_segments), err);
+    if (st == ST_OK) st = d->spec.one_pass ? read_raw(&r, err) : read_prepared(&r, err);
     if (st == ST_OK) st = share(&r.total, d->spec.team, &message, t, err);
     table_close(&r.total);
     buffer_close(&message);
@@ -445,7 +609,7 @@ struct marking {
         *words; /* of each segment: the index of its first word, and its words */
     /* In a segment's own copy. */
     struct row_expr time;
-    size_t file;
+    size_t file, n_files;
     uint64_t *bits, first_word;
 };
 
@@ -456,13 +620,22 @@ static enum status mark_slice(void *marking, const struct page_slice *s,
     row_expr_begin(&m->time, s->page);
     for (size_t i = 0; i < s->n; i++) {
         const uint64_t row = s->first_row + s->rows[i];
-        const size_t place =
-            place_of(m->tally, row_expr_time(&m->time, s->rows[i]), m->file);
-        if (m->skipped[place] & TALLY_OFFERED ||
-            (m->skipped[place] && is_listed(m->tally, row)))
+        uint8_t skipped =
+            m->skipped[place_of(m->tally, row_expr_time(&m->time, s->rows[i]), m->file)];
+        if (skipped == TALLY_BY_CHUNK)
+            skipped = m->skipped[tally_place_of_file(m->tally, m->n_files) +
+                                 tally_chunk_of(m->tally, row)];
+        if (skipped & TALLY_OFFERED || (skipped && is_listed(m->tally, row)))
             m->bits[row / 64 - m->first_word] |= UINT64_C(1) << row % 64;
     }
     return ST_OK;
+}
+
+static bool skips_all(const struct marking *m, const struct buffer *places)
+{
+    for (struct unpacker u = unpacker_of(places); u.left;)
+        if (m->skipped[unpack_u64(&u)] != TALLY_OFFERED) return false;
+    return places->n > 0;
 }
 
 static enum status mark_segment(void *marking, struct cursor *c, size_t segment,
@@ -478,6 +651,16 @@ static enum status mark_segment(void *marking, struct cursor *c, size_t segment,
     m.bits = pack_space(out, n_words * sizeof *m.bits);
     if (!m.bits) return mem_error(err, WHAT, n_words * sizeof *m.bits);
     memset(m.bits, 0, n_words * sizeof *m.bits);
+    const bool selects_offered =
+        !c->filter.negatives &&
+        (c->filter.overrides.is_unsplit || !filter_splits(&c->filter));
+    if (selects_offered && skips_all(&m, &m.tally->places[segment])) {
+        const uint64_t n_after = 64 * n_words - s->first_row % 64 - s->n_rows;
+        memset(m.bits, 0xff, n_words * sizeof *m.bits);
+        m.bits[0] &= UINT64_MAX << s->first_row % 64;
+        m.bits[n_words - 1] &= UINT64_MAX >> n_after;
+        return ST_OK;
+    }
     enum status st = row_expr_open_time(&c->d->inputs.layout, &m.time, err);
     if (st == ST_OK) st = cursor_walk_segment(c, segment, mark_slice, &m, err);
     row_expr_close(&m.time);
@@ -513,7 +696,8 @@ enum status tally_mark(const struct dataset *d, const struct tally *t,
 {
     const struct team *team = d->spec.team;
     struct buffer words = {0};
-    struct marking m = {.tally = t, .skipped = skipped, .words = &words};
+    struct marking m = {
+        .tally = t, .skipped = skipped, .words = &words, .n_files = d->inputs.n_files};
     enum status st =
         survey_run(d, &(struct survey){NULL, mark_segment, take_marks, &m}, err);
     if (st == ST_OK) st = team_concatenate(team, &words, err);

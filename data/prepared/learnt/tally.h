@@ -2,7 +2,8 @@
  *
  * With n recorded slots of time, a row's *place* is 2i + 1 within slot i, 2i in the gap before it, and
  * 2n after the last. Without a time, it is 2n + 1 + the row's file. Gaps are divided by the finest grid
- * that gives few enough entries. The result does not depend on who has read a row. */
+ * that gives few enough entries. The places of chunks follow those of the files, and only say which rows
+ * are skipped. The result does not depend on who has read a row. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_TALLY_H
 #define MTPS_DATA_PREPARED_LEARNT_TALLY_H
 
@@ -13,19 +14,19 @@
 enum {
     TALLY_OFFERED = 1,  /* `where` selects it */
     TALLY_SELECTED = 2, /* and it is no validation row */
-    TALLY_LISTED = 4    /* the list of learnt files says that a run has trained on it */
+    TALLY_LISTED = 4,   /* the list of learnt files says that a run has trained on it */
+    TALLY_BY_CHUNK =
+        8 /* only in `skipped`: the place of the row's chunk has the answer */
 };
-
-/* An entry has three lists of slots_width() numbers: the sums, and at each task's index its labelled rows
- * and those with a label above 0. */
-enum { TALLY_SUMS, TALLY_LABELLED, TALLY_POSITIVE, TALLY_LISTS };
 
 struct tally_entry {
     uint64_t place, kind;
-    double first, last;
+    double first,
+        last; /* times; in a chunk, the number of the row at which the entry begins */
+    uint64_t anchor; /* the hash at which a chunk begins there, or 0 */
     uint64_t n_all;
     uint64_t n_rows; /* without the negative ones that training drops */
-    uint64_t sums[];
+    uint64_t sums[]; /* the lists of slots.h */
 };
 
 /* The caller sets the first members, which are borrowed, and zeroes the others. */
@@ -38,11 +39,21 @@ struct tally {
     /* For the verdict: the tasks that are frozen at the first step, and for the whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
 
+    uint64_t chunk_level; /* from tally_chunk_level() */
+
     struct buffer entries; /* by place, and then by time */
     unsigned level;        /* of the grid */
+    /* NULL, or by segment: the places of its rows, if this worker has read it and all are offered. */
+    struct buffer *places;
+    size_t n_segments;
+    struct buffer chunks; /* the numbers of their first rows, ascending */
 };
+void tally_release(struct tally *t);
 
-/* Collective. The data set leaves out no learnt rows yet. Close t->entries also after a failure. */
+/* The level at which the data set's rows are cut into chunks, or 0 if they are not. */
+uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record);
+
+/* Collective. The data set leaves out no learnt rows yet. Close the tally also after a failure. */
 enum status tally_take(const struct dataset *d, struct tally *t,
                        struct error *err) MUST_USE;
 size_t tally_count(const struct tally *t);
@@ -54,6 +65,9 @@ static inline size_t tally_place_of_file(const struct tally *t, size_t file)
 {
     return 2 * slots_count(t->record, &t->record->timed) + 1 + file;
 }
+
+/* The index of the chunk that has an accepted row. */
+size_t tally_chunk_of(const struct tally *t, uint64_t row);
 
 /* Collective. Makes the data set leave out the rows that have a flag of skipped[their place]. */
 enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped,

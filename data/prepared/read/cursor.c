@@ -115,6 +115,10 @@ static enum status select_rows(struct cursor *c, struct error *err)
 enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *take,
                                 void *arg, struct error *err)
 {
+    const struct data_segment *s = &c->d->segments[segment];
+    const uint64_t n_excluded = count_row_bits(c->filter.overrides.excluded, s->first_row,
+                                               s->first_row + s->n_rows);
+    if (n_excluded && n_excluded == s->n_rows) return ST_OK;
     TRY(open_segment(c, segment, err));
     for (size_t i = 0; i < c->reader.n_pages; i++) {
         TRY(dataset_check_stop(&c->d->spec, err));

@@ -32,6 +32,18 @@ struct row_overrides {
     uint64_t hash;   /* of all this */
 };
 
+/* How many of the rows [first, end) have their bit set. There are none if `bits` is NULL. */
+static inline uint64_t count_row_bits(const uint64_t *bits, uint64_t first, uint64_t end)
+{
+    uint64_t n = 0;
+    for (uint64_t row = first; bits && row < end; row = (row / 64 + 1) * 64) {
+        uint64_t word = bits[row / 64] >> row % 64;
+        if (end - row < 64) word &= (UINT64_C(1) << (end - row)) - 1;
+        n += (uint64_t)__builtin_popcountll(word);
+    }
+    return n;
+}
+
 static inline uint64_t split_number_of(const struct row_overrides *o, uint64_t row)
 {
     size_t low = 0;

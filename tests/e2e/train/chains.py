@@ -109,7 +109,7 @@ class Chain:
         if later and before.time + 1 < min(*later, end):
             row = self.add_row(before.time + 1, before.file, 1)
             row.labels["follow"] = before.labels["follow"]
-            row.period, row.is_late = before.period, self.timed  # otherwise, the file has only grown
+            row.period, row.is_late = before.period, True
 
     def add_task(self, _):
         self.tasks = ["follow", "click", "like"]
@@ -220,7 +220,10 @@ class Chain:
             if holds_out:
                 continue
             assert lacking[task] <= trained[task], f"{lacking[task] - trained[task]} are lost for {task}"
-            if any(r.is_late or task in r.learnt for r in lacking[task]):
+            if masks and lacking[task] and all(r.is_late for r in lacking[task]):
+                assert trained[task] & rows == lacking[task], f"late rows make {task} repeat their period"
+                seen["joined periods"] += 1
+            if any(task in r.learnt for r in lacking[task]):
                 labelled = {r for r in rows if r.labels[task] != ""}
                 assert labelled <= trained[task], f"{task} learns only a part of a changed period"
                 seen["changed periods"] += 1

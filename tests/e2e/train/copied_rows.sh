@@ -44,8 +44,8 @@ for time in null 'floor(time / 86400)' time; do
     hot=('hot_start={from: first, mode: all}' "data.time=$time")
     train "  a hot start on the new rows" alone "${hot[@]}" data.train=new.csv data.shuffle=false
     train "  one on the export" window "${hot[@]}" data.train=window.csv data.shuffle=false
-    # The export cuts the only file, or the only day, in two. A sample cannot prove that the rest is learnt.
-    [ "$time" = time ] || says 'about 3000 of the 4000 training rows are learnt a second time'
+    # The export cuts the only day in two. A sample cannot prove that the rest is learnt.
+    [[ $time != floor* ]] || says 'about 3000 of the 4000 training rows are learnt a second time'
 done
 says '3000 of the 4000 training rows are skipped'
 same "  gives the same model" "$(digest alone)" "$(digest window)"

@@ -3,7 +3,7 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 . "$TOP/tests/e2e/ckpt/released_lib.sh"
 
-# Row n is 10 n seconds after a midnight, so a day has 8,640 rows, and a slot of five minutes has 30.
+# Row n is 10 n seconds after a midnight, so a day has 8,640 rows. A run of three days has slots of 30 rows.
 log() { # FIRST END [AWK]: the statement may change t, click and like, or `continue`
     awk -v first="$1" -v end="$2" 'BEGIN { print "time,user,click,like,page"
         for (n = first; n < end; n++) { t = 10 * n; click = n % 3 == 0; like = n % 7 == 0; '"${3:-}"'
@@ -74,7 +74,7 @@ log $old $all >log/b.csv
 log $((old - 300)) $old 't += 5' >log/c.csv
 trains $((day + 300)) "a new day that overlaps the last hour" first
 log 9000 9002 't += 5; click = 1' >log/c.csv
-trains $((2 * day + 2)) "two late clicks in a file of their own" first
+trains $((day + 2)) "two late clicks in a file of their own" first
 rm log/[bc].csv
 
 untimed=--set=data.time=null
@@ -98,7 +98,7 @@ check "  trains on a part of the new day" test "$(json rows <next/result.json)" 
 mv next shared
 log 1020 $all >log/a.csv
 train "  and then without validation" next "$(from shared)"
-check "  learns the slots that held rows out" test "$(json rows <next/result.json)" -gt $((all - 1200))
+check "  learns the slots that held rows out" test "$(json rows <next/result.json)" -gt $((all * 9 / 10))
 log 1000 $all >log/a.csv
 train "  with other negative rows" next "$(from thin)" $thin
 check "  trains on a part of the new day" test "$(json rows <next/result.json)" -lt $day

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/hash.h"
 #include "data/prepared/learnt/record.h"
 
 static const struct settings followed = {.follow.enabled = true};
@@ -65,7 +66,7 @@ static void check_compaction(uint64_t step, bool keeps_periods)
         pack(&s.timed, &(struct learnt_slot){time, time, (double)period, 0, 1},
              sizeof(struct learnt_slot));
         pack_u64(&s.timed, i);
-        pack_u64(&s.timed, 2 * i);
+        for (size_t list = 0; list < SLOT_LISTS; list++) pack_u64(&s.timed, 2 * i);
     }
     slots_compact(&s);
     assert_int_equal(slots_count(&s, &s.timed), SLOTS_MOST);
@@ -76,6 +77,8 @@ static void check_compaction(uint64_t step, bool keeps_periods)
         assert_int_equal(v->n_offered, n);
         assert_int_equal(v->sums[0], n * (next + last) / 2);
         assert_int_equal(v->sums[1], n * (next + last));
+        assert_int_equal(v->sums[SLOT_LISTS], v->sums[1]);
+        assert_true(n == 1 || i < SLOTS_MOST / 2);
         assert_true(!keeps_periods || next / 1000 == last / 1000);
         next = last + 1;
     }
@@ -89,12 +92,30 @@ static void test_joined_slots_keep_exact_sums(UNUSED void **state)
     check_compaction(1440, false);
 }
 
+/* The sets share many rows, so the counters overflow into each other. */
+static void test_sketches_estimate_the_differing_rows(UNUSED void **state)
+{
+    enum { TRIALS = 400, DIFFERING = 50 };
+    uint64_t row = 0, shared = 0;
+    double sum = 0;
+    for (size_t trial = 0; trial < TRIALS; trial++) {
+        for (size_t i = 0; i < 1000; i++) shared += sketch_of(hash_mix(++row));
+        uint64_t sets[2] = {shared, shared};
+        assert_true(sketch_distance(shared + sketch_of(hash_mix(++row)), shared) == 1);
+        for (size_t i = 0; i < DIFFERING; i++)
+            sets[i % 5 == 0] += sketch_of(hash_mix(++row));
+        sum += sketch_distance(sets[0], sets[1]);
+    }
+    assert_in_range((uint64_t)(sum / TRIALS), DIFFERING - 6, DIFFERING + 6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_many_files_keep_the_newest),
         cmocka_unit_test(test_adjacent_passes_of_a_file_are_one_entry),
         cmocka_unit_test(test_joined_slots_keep_exact_sums),
+        cmocka_unit_test(test_sketches_estimate_the_differing_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,90 @@
+/* Finds today's chunks in the record, by the hashes at which they begin. */
+#include "common/base/hash.h"
+#include "data/prepared/learnt/judge.h"
+
+#define WHAT "the chunks of learnt files"
+
+struct alignment {
+    const struct judge *judge;
+    size_t n_slots;
+    struct key_set anchors; /* of the slots */
+    bool *is_taken;         /* by slot: it stands for one chunk only */
+    size_t next;            /* the slot after the one that was taken last */
+};
+
+static const struct learnt_slot *slot_at(const struct alignment *a, size_t i)
+{
+    return slots_at(a->judge->record, &a->judge->record->chunks, i);
+}
+
+static void take(struct alignment *a, size_t i, struct group *g)
+{
+    a->is_taken[i] = true;
+    g->slot = slot_at(a, i);
+}
+
+/* Gives the index of the slot, or n_slots. */
+static size_t find_slot(struct alignment *a, struct group *g)
+{
+    if (key_set_find(&a->anchors, hash_mix((uint64_t)g->first)) == SET_NONE)
+        return a->n_slots;
+    for (size_t step = 0; step < a->n_slots; step++) {
+        const size_t i = (a->next + step) % a->n_slots;
+        if (a->is_taken[i] || slot_at(a, i)->first != g->first) continue;
+        take(a, i, g);
+        a->next = i + 1;
+        return i;
+    }
+    return a->n_slots;
+}
+
+/* Only what lies between unchanged chunks belongs to a recorded period. The rest of the file is new,
+ * at whichever end the export grows. */
+static void set_periods(const struct judge *j, struct group *first, struct group *end)
+{
+    while (first < end && judge_has_other_rows(j, first)) first++;
+    while (first < end && judge_has_other_rows(j, end - 1)) end--;
+    for (struct group *g = first; g < end; g++) {
+        g->period = g->slot ? g->slot->period : g[-1].period;
+        g->is_fresh = false;
+    }
+}
+
+/* A file's first chunk has no hash, so it gets the slot before that of the second. */
+static void align_file(struct alignment *a, struct group *first, struct group *end)
+{
+    for (struct group *g = first; g < end; g++) {
+        const size_t i = g->first != 0 ? find_slot(a, g) : a->n_slots;
+        if (g == first + 1 && !first->slot && i && i < a->n_slots && !a->is_taken[i - 1])
+            take(a, i - 1, first);
+    }
+    set_periods(a->judge, first, end);
+}
+
+static void align_files(struct alignment *a, bool are_known)
+{
+    struct group *all_end = a->judge->chunks + a->judge->n_chunks;
+    for (struct group *first = a->judge->chunks, *end = first; first < all_end;
+         first = end) {
+        while (end < all_end && end->file == first->file) end++;
+        if ((first->file->slot != NULL) == are_known) align_file(a, first, end);
+    }
+}
+
+/* Known files come first, so that another file with the same rows counts as new while they remain. */
+enum status judge_align_chunks(struct judge *j, struct error *err)
+{
+    struct alignment a = {j, .n_slots = slots_count(j->record, &j->record->chunks)};
+    ARENA_ARRAY(&j->arena, a.is_taken, a.n_slots + 1);
+    enum status st = arena_status(&j->arena, WHAT, err);
+    for (size_t i = 0; st == ST_OK && i < a.n_slots; i++)
+        if (key_set_add(&a.anchors, hash_mix((uint64_t)slot_at(&a, i)->first)) ==
+            SET_NONE)
+            st = mem_error(err, WHAT, a.n_slots * sizeof(uint64_t));
+    if (st == ST_OK) {
+        align_files(&a, true);
+        align_files(&a, false);
+    }
+    key_set_close(&a.anchors);
+    return st;
+}

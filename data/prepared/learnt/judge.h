@@ -1,0 +1,81 @@
+/* The inside of a verdict (verdict.h). */
+#ifndef MTPS_DATA_PREPARED_LEARNT_JUDGE_H
+#define MTPS_DATA_PREPARED_LEARNT_JUDGE_H
+
+#include "data/prepared/learnt/record.h"
+#include "data/prepared/learnt/verdict.h"
+
+enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
+
+/* Today's rows of one slot. */
+struct group {
+    size_t place;
+    double first, last;                     /* as in a slot */
+    uint64_t *sums[N_SETS], n_rows[N_SETS]; /* the first are the lists of slots.h */
+    uint64_t n_offered;             /* with the negative rows that training drops */
+    const struct learnt_slot *slot; /* in the record, or NULL */
+    double period;                  /* in the record, or NaN */
+    struct group *file;             /* of a chunk */
+    bool is_fresh;                  /* its rows begin a new period */
+    bool
+        is_spared; /* it is not repeated for the few rows in which it differs from its slot */
+    uint8_t skipped; /* the kind of rows that are learnt, or 0 */
+};
+
+struct judge {
+    const struct tally *tally;
+    const struct learnt_slots *record;
+    size_t width, n_slots; /* of time */
+    uint8_t training;      /* the kind of those rows */
+    double fraction;       /* as in a slot */
+    uint64_t tasks, frozen_tasks;
+    size_t seam; /* see find_seam() */
+    struct group *groups;
+    size_t n_groups, n_timed; /* those of files come last */
+    struct group *chunks;
+    size_t n_chunks;
+    bool *is_replaced; /* by slot of a file */
+    struct learnt_verdict *out;
+    struct arena arena;
+};
+
+static inline bool judge_is_of_tasks(size_t k, uint64_t tasks)
+{
+    return k && tasks & learnt_task_bit(k - 1);
+}
+
+/* Whether index k of the lists takes part in this verdict. */
+static inline bool judge_counts(const struct judge *j, size_t k)
+{
+    return !k || judge_is_of_tasks(k, j->tasks);
+}
+
+static inline bool judge_has_other_rows(const struct judge *j, const struct group *g)
+{
+    return !g->slot || g->sums[OFFERED][0] != g->slot->sums[j->width];
+}
+
+static inline bool judge_is_shortened(const struct group *g)
+{
+    return g->slot && g->n_offered < g->slot->n_offered;
+}
+
+/* ---- what the sums prove (verdict.c) ---- */
+
+bool judge_offers_the_same(const struct judge *j, const struct group *g);
+/* The kind of the group's rows that sum k of its slot proves to be learnt, or 0. */
+uint8_t judge_proven_by(const struct judge *j, const struct group *g, size_t k);
+
+/* ---- late_rows.c ---- */
+
+/* Sets `skipped` for the slots of time, or for chunks. Those of one period are neighbours. */
+void judge_periods(const struct judge *j, struct group *groups, size_t n);
+/* Sets it for a file that has a slot. */
+void judge_known_file(const struct judge *j, struct group *g);
+
+/* ---- chunks.c ---- */
+
+/* Gives the chunks their slots and periods. Their files have been judged. */
+enum status judge_align_chunks(struct judge *j, struct error *err) MUST_USE;
+
+#endif

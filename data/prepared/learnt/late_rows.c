@@ -1,0 +1,269 @@
+/* Decides what is learnt again of a period that has changed. A second pass over rows overfits, so late
+ * rows are learnt without their period, unless the task would then see a biased sample. */
+#include <math.h>
+
+#include "common/math/divergence.h"
+#include "data/prepared/learnt/judge.h"
+
+/* Chance gives such a difference less often than e^-14. */
+static const double LEAST_EVIDENCE = 14;
+/* A slot that differs in less than this share of its rows may be spared. Repeating such slots may add
+ * the same share to a run's new rows. */
+static const double FEW = 0.25;
+
+/* ---- shares of positive labels ---- */
+
+struct labels {
+    double n, positive;
+};
+
+static struct labels labels_in(const struct judge *j, const uint64_t *lists, size_t k)
+{
+    return (struct labels){(double)lists[SLOT_LABELLED * j->width + k],
+                           (double)lists[SLOT_POSITIVE * j->width + k]};
+}
+
+static struct labels sum_of(struct labels a, struct labels b)
+{
+    return (struct labels){a.n + b.n, a.positive + b.positive};
+}
+
+static double share_of(struct labels l)
+{
+    return (l.positive + 0.5) / (l.n + 1);
+}
+
+static double odds_ratio(struct labels a, struct labels b)
+{
+    return share_of(a) * (1 - share_of(b)) / (share_of(b) * (1 - share_of(a)));
+}
+
+static bool differ_beyond_chance(struct labels part, struct labels other)
+{
+    return fmin(part.n, other.n) * share_divergence(share_of(part), share_of(other)) >=
+           LEAST_EVIDENCE;
+}
+
+/* Those of the training rows that remain if this kind is skipped. */
+static struct labels labels_left(const struct judge *j, const struct group *g,
+                                 uint8_t skipped, size_t k)
+{
+    if (skipped == TALLY_OFFERED) return (struct labels){0};
+    if (!skipped) return labels_in(j, g->sums[TRAINING], k);
+    const struct labels all = labels_in(j, g->sums[LISTED_OR_TRAINING], k);
+    const struct labels listed = labels_in(j, g->sums[LISTED], k);
+    return (struct labels){all.n - listed.n, all.positive - listed.positive};
+}
+
+/* ---- one slot ---- */
+
+static const uint64_t *recorded_lists(const struct judge *j, const struct group *g)
+{
+    return g->slot->sums + j->width;
+}
+
+static double distance(const struct judge *j, const struct group *g, size_t k)
+{
+    const size_t at = SLOT_SKETCH * j->width + k;
+    return sketch_distance(g->sums[OFFERED][at], recorded_lists(j, g)[at]);
+}
+
+static double n_gained(const struct group *g)
+{
+    return (double)g->n_offered - (double)g->slot->n_offered;
+}
+
+/* Whether the slot's rows were learnt for index k, but for a share or for rows that are still held out.
+ * The counts of a frozen task are 0. */
+static bool was_learnt(const struct judge *j, const struct group *g, size_t k)
+{
+    const struct learnt_slot *s = g->slot;
+    if (!s || !s->sums[k] || labels_in(j, recorded_lists(j, g), k).n == 0) return false;
+    return s->sums[k] == recorded_lists(j, g)[k] || s->fraction > 0 ||
+           g->sums[TRAINING][0] != g->sums[OFFERED][0];
+}
+
+/* Whether a few of the group's rows may be unlearnt, and nothing tells them from the others. With as many
+ * rows as before, some have been repaired. */
+static bool differs_little(const struct judge *j, const struct group *g)
+{
+    if (!was_learnt(j, g, 0) || judge_proven_by(j, g, 0)) return false;
+    if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered)
+        return false; /* release 0.8.0 has not counted some of them */
+    if (n_gained(g) == 0 && judge_has_other_rows(j, g)) return false;
+    const double share =
+        fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
+    return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;
+}
+
+static uint8_t learnt_by(const struct judge *j, const struct group *g, size_t k)
+{
+    const uint8_t proven = judge_proven_by(j, g, k);
+    if (proven || j->record->joins_void_periods || !was_learnt(j, g, k)) return proven;
+    if (!judge_has_other_rows(j, g))
+        return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k]
+                   ? TALLY_OFFERED
+                   : 0;
+    if (g->is_spared) return TALLY_OFFERED;
+    /* A day's file has been deleted, and its late rows remain in the unchanged files of later days. */
+    const bool is_left_over = judge_is_shortened(g) && g->sums[LISTED][0];
+    if (!is_left_over) return 0;
+    return g->sums[LISTED][0] == g->sums[LISTED_OR_TRAINING][0] ? TALLY_OFFERED
+                                                                : TALLY_LISTED;
+}
+
+static uint8_t find_learnt(const struct judge *j, const struct group *g)
+{
+    uint8_t kind = TALLY_OFFERED;
+    for (size_t k = 0; kind && k < j->width; k++)
+        if (judge_counts(j, k) && learnt_by(j, g, k) != TALLY_OFFERED)
+            kind = learnt_by(j, g, k);
+    return kind;
+}
+
+/* Whether the slot has all its recorded rows, and their labels are not the learnt ones. */
+static bool has_other_labels(const struct judge *j, const struct group *g)
+{
+    if (g->skipped == TALLY_OFFERED || judge_offers_the_same(j, g)) return false;
+    if (!judge_has_other_rows(j, g)) return true;
+    if (j->record->joins_void_periods) return !g->is_fresh && !judge_is_shortened(g);
+    return !g->skipped && g->slot && g->sums[LISTED][0] &&
+           g->sums[LISTED][0] == g->slot->sums[0];
+}
+
+/* ---- one period ---- */
+
+static struct group *end_of_period(struct group *first, const struct group *all_end)
+{
+    struct group *end = first + 1;
+    while (end < all_end && end->period == first->period) end++;
+    return end;
+}
+
+/* No sum can prove the labels of spared slots. They count as changed if far more labels than rows differ,
+ * or if the rows that came and went do not explain the number of positive ones. */
+static bool hides_labels(const struct judge *j, const struct group *first,
+                         const struct group *end, size_t k)
+{
+    static const double LEAST_FACTOR = 3, LEAST_SHARE = 0.02;
+    struct labels then = {0}, now = {0};
+    double n_rows = 0, n_labels = 0; /* that differ */
+    for (const struct group *g = first; g < end; g++) {
+        if (!g->is_spared || !was_learnt(j, g, k)) continue;
+        then = sum_of(then, labels_in(j, recorded_lists(j, g), k));
+        now = sum_of(now, labels_in(j, g->sums[OFFERED], k));
+        n_rows += fmax(fabs(n_gained(g)), distance(j, g, 0));
+        n_labels += distance(j, g, k);
+    }
+    if (then.n == 0) return false;
+    const double share = then.positive / then.n;
+    const double excess = fabs(now.positive - share * now.n);
+    const double variance = n_rows * share_of(then) * (1 - share_of(then));
+    return n_labels > LEAST_FACTOR * n_rows ||
+           (excess > LEAST_SHARE * then.positive &&
+            excess * excess > LEAST_EVIDENCE * variance);
+}
+
+static bool has_changed(const struct judge *j, const struct group *first,
+                        const struct group *end)
+{
+    for (const struct group *g = first; g < end; g++)
+        if (has_other_labels(j, g)) return true;
+    for (size_t k = 1; k < j->width; k++)
+        if (judge_counts(j, k) && hides_labels(j, first, end, k)) return true;
+    return false;
+}
+
+static bool has_late_rows(const struct judge *j, const struct group *g)
+{
+    return !g->is_fresh && judge_has_other_rows(j, g) &&
+           learnt_by(j, g, 0) != TALLY_OFFERED;
+}
+
+static bool was_joined(const struct judge *j, const struct group *first,
+                       const struct group *end)
+{
+    for (const struct group *g = first; g < end; g++)
+        if (has_late_rows(j, g)) return true;
+    return false;
+}
+
+/* ---- all periods ---- */
+
+/* Slots are repeated for the sake of their late rows if that adds little to the run. They are also repeated
+ * if those rows are much of the news, as when the times are dates and the day goes on. */
+static void spare_slots(const struct judge *j, struct group *groups, size_t n)
+{
+    double n_fresh = 0, n_late = 0, n_again = 0;
+    for (const struct group *g = groups; g < groups + n; g++) {
+        if (differs_little(j, g)) {
+            n_again += (double)g->n_offered;
+            n_late += fmax(n_gained(g), 0);
+        } else if (g->is_fresh && !judge_proven_by(j, g, 0)) {
+            n_fresh += (double)g->n_offered;
+        }
+    }
+    if (n_again <= FEW * n_fresh || 2 * n_late > n_fresh) return;
+    for (struct group *g = groups; g < groups + n; g++)
+        g->is_spared = differs_little(j, g);
+}
+
+/* Late positive rows are harmless if they only make up for those that the new rows still lack. They bias
+ * a task if they move its odds in this run away from those of the new rows, and of their whole periods. */
+static bool is_biased(const struct judge *j, struct group *groups, size_t n, size_t k)
+{
+    static const double MOST_FACTOR = 1.1;
+    struct labels fresh = {0}, late = {0}, whole = {0};
+    for (struct group *first = groups, *end; first < groups + n; first = end) {
+        end = end_of_period(first, groups + n);
+        const bool is_joined = was_joined(j, first, end);
+        for (const struct group *g = first; g < end; g++) {
+            const struct labels left = labels_left(j, g, learnt_by(j, g, 0), k);
+            if (g->is_fresh) fresh = sum_of(fresh, left);
+            if (has_late_rows(j, g)) late = sum_of(late, left);
+            if (is_joined && !g->is_fresh) whole = sum_of(whole, labels_left(j, g, 0, k));
+        }
+    }
+    const double to_whole = odds_ratio(sum_of(fresh, late), whole);
+    const double to_fresh =
+        fresh.n > 0 ? odds_ratio(sum_of(fresh, late), fresh) : to_whole;
+    return differ_beyond_chance(late, whole) &&
+           (fmin(to_whole, to_fresh) > MOST_FACTOR ||
+            fmax(to_whole, to_fresh) < 1 / MOST_FACTOR);
+}
+
+void judge_periods(const struct judge *j, struct group *groups, size_t n)
+{
+    const bool is_released = j->record->joins_void_periods;
+    bool needs_periods = false;
+    spare_slots(j, groups, n);
+    for (struct group *g = groups; g < groups + n; g++) {
+        g->skipped = find_learnt(j, g);
+        if (is_released && g->skipped == TALLY_LISTED && !g->is_fresh &&
+            !judge_offers_the_same(j, g))
+            g->skipped = 0;
+    }
+    for (size_t k = 1; !is_released && k < j->width; k++)
+        needs_periods |= judge_counts(j, k) && is_biased(j, groups, n, k);
+    for (struct group *first = groups, *end; first < groups + n; first = end) {
+        end = end_of_period(first, groups + n);
+        if (has_changed(j, first, end) || (needs_periods && was_joined(j, first, end)))
+            for (struct group *g = first; g < end; g++) g->skipped = 0;
+    }
+}
+
+/* Without times, late conversions look like new traffic. They show in the odds of a positive label, which
+ * then differ from those of the file's learnt rows by a large factor, and by more than chance. */
+void judge_known_file(const struct judge *j, struct group *g)
+{
+    static const double LEAST_FACTOR = 2;
+    g->skipped = find_learnt(j, g);
+    for (size_t k = 1; g->skipped == TALLY_LISTED && k < j->width; k++) {
+        const struct labels old = labels_in(j, g->sums[LISTED], k);
+        const struct labels added = labels_left(j, g, TALLY_LISTED, k);
+        const double factor = odds_ratio(added, old);
+        if (judge_counts(j, k) && fmax(factor, 1 / factor) >= LEAST_FACTOR &&
+            differ_beyond_chance(added, old))
+            g->skipped = 0;
+    }
+}
