@@ -342,6 +342,7 @@ static const char *rescaled_task(const struct session *session)
     const struct settings *s = session->spec.settings;
     for (size_t k = 0; session->changes && k < s->n_tasks; k++)
         if (loss_grows_with_label(s->tasks[k].loss) &&
+            !session->changes->tasks[k].is_converted &&
             (session->changes->tasks[k].other_labels ||
              fit_labels(session->fit, k) == FIT_LABELS_EQUAL))
             return s->tasks[k].name;

@@ -451,7 +451,7 @@ static void convert_unit(struct comparing *g, size_t k, struct hot_task *t)
 {
     const enum loss_kind loss = g->settings->tasks[k].loss;
     const double from = fit_base(g->old_fit, t->old), to = fit_base(g->fit, k);
-    t->other_labels = true;
+    t->other_labels = t->is_converted = true;
     if (loss_outputs_label(loss))
         fit_convert_task(g->fit, k, g->old_fit, t->old, to / from);
     else

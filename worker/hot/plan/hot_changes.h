@@ -30,6 +30,7 @@ struct hot_task {
     bool other_labels; /* their definition or their scale has changed */
     bool other_output; /* its output layer does not apply */
     bool other_units;  /* nor does its tower, which computed in the old label's units */
+    bool is_converted; /* to another unit, so its output fits the labels as before */
     double bias_shift; /* added to its output bias */
 };
 

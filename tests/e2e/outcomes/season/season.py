@@ -28,7 +28,6 @@ from questions import INPUTS, TASKS, live, tomorrow, true_auc
 from team import Team
 
 NIGHTS, DAY_ROWS = 7, 5000
-MAY_COST = 0.02  # of one season's AUC, which also differs by chance
 
 
 def parser_of_options(description):
@@ -41,6 +40,8 @@ def parser_of_options(description):
     parser.add_argument("--without", dest="unwanted", **names, help="no season has these")
     parser.add_argument("--only", action="store_true", help="draw no everyday fault, mishap, change or option")
     parser.add_argument("--no-tidy", action="store_true", help="leave out the tidy chain, which takes half of the time")
+    parser.add_argument("--may-cost", type=float, default=0.02, metavar="AUC",
+                        help="how far one season may fall behind the tidy chain, also by chance (default: 0.02)")
     parser.add_argument("--anew", action="store_true", help="compare the tidy chain with training anew")
     parser.add_argument("--old", nargs="+", default=[], type=os.path.abspath, metavar="MTPS",
                         help="earlier releases, which begin the seasons with an upgrade")
@@ -80,7 +81,8 @@ def one_season(world, story, folder, args):
         tidy = answers if story.tidy() == story else live(team("tidy", story.tidy()), NIGHTS, is_asked=False)
         answers.ask("the tidy chain runs", NIGHTS, len(tidy.auc) == NIGHTS, tidy.faults)
         against["tidy"] = gains(answers.final_auc(), tidy.final_auc())
-        answers.ask("the AUC is near the tidy chain's", NIGHTS, min(against["tidy"].values(), default=0) > -MAY_COST,
+        is_near = min(against["tidy"].values(), default=0) > -args.may_cost
+        answers.ask("the AUC is near the tidy chain's", NIGHTS, is_near,
                     {task: round(gain, 4) for task, gain in against["tidy"].items()})
         if args.anew and "hot" in story and "draft" not in story:
             anew = replace(story.tidy(), kinds=story.tidy().kinds - {"hot"} | {"anew"})
