@@ -21,6 +21,8 @@
 
 /* Days may overlap by so many seconds. If more than a few rows are older, training needs the rest of their days. */
 enum { OVERLAP_S = 3 * 3600, LATE_ONE_IN = 100 };
+/* Repairing a time zone moves a file by at most this, and a daily export moves further. */
+enum { ZONE_S = 15 * 3600 };
 
 struct entry {
     uint64_t name, bytes, stamp; /* the first is a hash of the path */
@@ -36,7 +38,7 @@ struct file {
     struct entry now;
     const struct entry *then; /* of the same name, or NULL */
     bool is_unchanged;
-    bool has_same_head, is_of_same_time; /* if it has changed */
+    bool is_rewritten; /* it has changed, and still stands for the same rows */
     double head_middle;
 };
 
@@ -47,7 +49,7 @@ struct comparison {
     size_t n_then;
     bool was_complete;
     struct file *files;
-    size_t n, n_unchanged;
+    size_t n, n_unchanged, n_new;
     /* Of the stored states; NaN if a counter has none. */
     double latest, folded;
 };
@@ -127,6 +129,7 @@ static enum status describe_all(struct comparison *c, const char **paths,
         if (k != SET_NONE) f->then = &c->then[places[k]];
         TRY(describe(f, err));
         c->n_unchanged += f->is_unchanged;
+        c->n_new += !f->then;
     }
     return ST_OK;
 }
@@ -159,6 +162,25 @@ static enum status read_times(struct comparison *c, struct ckpt *hot, struct err
     return st;
 }
 
+/* A rolling export, or today's file under yesterday's name, has lost rows that still count. It begins later, and has
+ * the new day's rows. A repaired day may begin with other rows too, but it keeps its period among other files. */
+static enum status judge_change(const struct comparison *c, struct file *f,
+                                const char *pattern, struct glance *g, struct error *err)
+{
+    const struct entry *then = f->then;
+    const double latest_start = then->head_last + ZONE_S;
+    f->is_rewritten = then->n_head <= g->n_head && g->heads[then->n_head] == then->head;
+    if (f->is_rewritten || c->n_then < 2) return ST_OK;
+    f->is_rewritten = c->n_unchanged && g->head_last <= c->latest &&
+                      g->head_middle <= (c->n_new ? latest_start : then->head_last);
+    if (f->is_rewritten || !c->was_complete || !(g->first <= c->latest)) return ST_OK;
+    /* The head says little if the rows have another order. */
+    TRY(glance_at(&c->s->data, pattern, c->latest + OVERLAP_S, g, err));
+    f->is_rewritten =
+        g->first <= latest_start && g->n_rows - g->n_early <= g->n_rows / LATE_ONE_IN;
+    return ST_OK;
+}
+
 /* Reads the heads of the new and changed files, or all their rows. *all gets the totals. */
 static enum status glance_at_others(struct comparison *c, bool reads_all,
                                     struct glance *all, struct error *err)
@@ -178,23 +200,12 @@ static enum status glance_at_others(struct comparison *c, bool reads_all,
         all->first = fmin(all->first, g.first);
         all->n_rows += g.n_rows;
         all->n_early += g.n_early;
-        if (!f->then) continue;
-        f->has_same_head =
-            f->then->n_head <= g.n_head && g.heads[f->then->n_head] == f->then->head;
-        f->is_of_same_time =
-            g.head_middle <= f->then->head_last && g.head_last <= c->latest;
+        if (f->then) TRY(judge_change(c, f, pattern, &g, err));
     }
     return ST_OK;
 }
 
 /* ---- whether all are there ---- */
-
-/* A rolling export, or today's file under yesterday's name, has lost rows that still count. It begins with other
- * rows, and has later ones. A repaired day may begin with other rows too, but it lies among unchanged days. */
-static bool is_rewritten(const struct comparison *c, const struct file *f)
-{
-    return f->has_same_head || (f->is_of_same_time && c->n_unchanged);
-}
 
 static bool has_bytes(const struct comparison *c, uint64_t bytes, uint64_t hash)
 {
@@ -209,7 +220,7 @@ static enum status has_listed_files(struct comparison *c, bool *out, struct erro
     ARENA_ARRAY(&c->arena, is_there, c->n_then + 1);
     TRY(arena_status(&c->arena, WHAT, err));
     for (const struct file *f = c->files; f < c->files + c->n; f++)
-        if (f->then && (f->is_unchanged || is_rewritten(c, f)))
+        if (f->then && (f->is_unchanged || f->is_rewritten))
             is_there[f->then - c->then] = true;
     *out = c->was_complete;
     for (size_t i = 0; *out && i < c->n_then; i++)
@@ -235,7 +246,7 @@ static enum status has_learnt_files(const struct comparison *c, struct ckpt *hot
 static void warn_of_folded_rows(const struct comparison *c)
 {
     for (const struct file *f = c->files; f < c->files + c->n; f++) {
-        if (f->is_unchanged || !is_rewritten(c, f) || !(f->head_middle <= c->folded))
+        if (f->is_unchanged || !f->is_rewritten || !(f->head_middle <= c->folded))
             continue;
         log_line(
             LOG_WARN, "hot",

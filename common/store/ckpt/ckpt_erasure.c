@@ -45,7 +45,8 @@ struct erased_ids ckpt_erased_ids(struct ckpt *c)
                                rows ? rows->data : NULL, rows ? rows->rows : 0};
 }
 
-size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[3])
+size_t ckpt_erased_arrays(struct erased_ids ids,
+                          struct named_array out[CKPT_ERASED_ARRAYS])
 {
     if (!ids.n) return 0;
     out[0] = (struct named_array){ERASED_IDS_ARRAY,        DTYPE_U64, ids.n, 0, 0,

@@ -40,7 +40,9 @@ bool erased_is_listed(const struct erased_ids *ids, uint64_t kind, uint64_t fing
 
 struct erased_ids ckpt_erased_ids(struct ckpt *c);
 /* Gives the arrays that store them, and returns their number. They have `until`. */
-size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[3]);
+enum { CKPT_ERASED_ARRAYS = 3 };
+size_t ckpt_erased_arrays(struct erased_ids ids,
+                          struct named_array out[CKPT_ERASED_ARRAYS]);
 /* The `until` of an id, or NaN if it is not erased. */
 double erased_until(const struct erased_ids *ids, uint64_t fingerprint);
 /* id_hash is hash_id() of the id's text. */

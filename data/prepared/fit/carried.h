@@ -75,7 +75,7 @@ bool carried_is_computed(const struct raw_columns *columns,
 double carried_latest(const struct data_cfg *data, struct text snapshots);
 
 /* Gives the arrays that a checkpoint must have, which borrow from `c`, and returns their number. */
-enum { CARRIED_ARRAYS = 5 };
+enum { CARRIED_ARRAYS = 3 + CKPT_ERASED_ARRAYS };
 size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS]);
 
 /* Lists the files that those refer to, in the arena. */

@@ -84,18 +84,36 @@ serves "and their old rows are gone" < <(cat log/*.csv | grep -v time)
 night "many late rows"
 check "are trained with the files of their days" reads_all
 
+cp log/5.csv sound.csv
+repaired() { # WHAT, with the broken day on the standard input
+    put log/5.csv
+    night "$1"
+    cp sound.csv log/5.csv
+    day "$((++later))" | put "log/later-$later.csv"
+    night "its repair"
+    serves "leaves nothing of it" < <(cat log/*.csv | grep -v time)
+}
+later=4
+repaired "a day with every row twice" < <(sed 1d sound.csv | sed p)
+repaired "a day in the wrong time zone" < <(awk -F, -v OFS=, 'NR > 1 { $1 -= 8 * 3600; print }' sound.csv)
+sed -i /,u7,/d log/*.csv
+night "a user is deleted from every file"
+serves "and from the counts" < <(cat log/*.csv | grep -v time)
+cp -a runs erased
+expect_exit 0 "a user can be erased from that chain" "$MTPS" forget erased/retrain/served --id user=u8
+
 # ---- a window that has lost its first day
 rm log/3.csv
-day 6 | put log/6.csv
+day 7 | put log/7.csv
 night "a file is deleted"
-serves "its rows still count" < <(cat log/*.csv | grep -v time && day 3)
+serves "its rows still count" < <(cat log/*.csv | grep -v time && day 3 | grep -v ,u7,)
 day 8 30000 | put log/8.csv
 day 9 30000 | put log/9.csv
 night "a window" --set 'data.train=[log/8.csv, log/9.csv]'
 day 10 30000 | put log/10.csv
 day 9 30000 | unliked | put log/9.csv
 night "which moves on, and has other labels" --set 'data.train=[log/9.csv, log/10.csv]'
-serves "its counts have them" < <(cat log/*.csv | grep -v time && day 3)
+serves "its counts have them" < <(cat log/*.csv | grep -v time && day 3 | grep -v ,u7,)
 
 # ---- users who never return are forgotten after their gap
 begin
