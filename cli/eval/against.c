@@ -18,7 +18,7 @@ static const double MOST_COVERED = 0.1;
 
 struct side {
     struct from_bundle_spec spec;
-    struct row_limits limits;
+    struct scored_limits limits;
     struct row_outcomes outcomes;
 };
 

@@ -41,7 +41,7 @@ struct testing {
     const struct from_bundle_spec *spec;
     const struct test_slices *slices;
     struct row_outcomes *out;
-    struct row_limits limits;
+    struct scored_limits limits;
     struct row_scoring *scoring;
     struct expr *time;    /* NULL: the bundle knows no time */
     const char **columns; /* [n_columns] of the time */
@@ -219,7 +219,7 @@ static void add_slices(void *testing, void *tally)
 }
 
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,
-                             const struct test_slices *slices, struct row_limits limits,
+                             const struct test_slices *slices, struct scored_limits limits,
                              struct row_outcomes *out, struct error *err)
 {
     struct testing s = {spec, slices, out, limits, .told_at = clock_seconds()};

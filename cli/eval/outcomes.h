@@ -36,13 +36,13 @@ struct row_outcomes {
         needs_whole_files; /* the files cannot be read in ranges, so there is no result */
 };
 /* Either may be NaN. */
-struct row_limits {
+struct scored_limits {
     double log_end;   /* no later row counts as covered or early */
     double old_until; /* the rows up to this time lose their labels */
 };
 /* Collective. *out is zeroed, or has earlier outcomes. Close it also after a failure. */
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,
-                             const struct test_slices *slices, struct row_limits limits,
+                             const struct test_slices *slices, struct scored_limits limits,
                              struct row_outcomes *out, struct error *err) MUST_USE;
 void outcomes_close(struct row_outcomes *o);
 

@@ -224,7 +224,7 @@ static double share_arrived(const struct survey *v, size_t task, double from)
     double parts[MOST_PARTS], earlier[ARRIVAL_TESTS];
     const double tests_in_log =
         (double)v->log.n * v->log.stride / fmax((double)v->test.n * v->test.stride, 1);
-    struct arrival a = {.tonight =
+    struct label_arrival a = {.tonight =
                             mean_label(&v->test, task, (struct range){0, v->test.n},
                                        (struct time_span){from, NAN}),
                         .parts = parts,

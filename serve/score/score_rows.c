@@ -4,6 +4,7 @@
 
 #include <math.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
@@ -120,11 +121,25 @@ static enum status unknown_kept(const struct row_scoring *s, const char *name, s
     return score_columns_fault(&s->files, ST_USAGE, err);
 }
 
+/* The reader gives a column the capitals of the configuration, but the user may name it as the file does. */
+static const char *kept_name(const struct row_scoring *s, size_t i)
+{
+    const char *name = s->spec->keep[i], *alike = NULL;
+    const struct raw_columns *c = &s->files.columns;
+    if (score_columns_have(&s->files, name)) return name;
+    for (size_t k = 0; k < c->n; k++) {
+        if (strcasecmp(c->names[k], name) != 0) continue;
+        if (alike) return name;
+        alike = c->names[k];
+    }
+    return alike ? alike : name;
+}
+
 static enum status check_keep(const struct row_scoring *s, struct error *err)
 {
     if (source_is_sparse(s->spec->settings->data.train.format)) return ST_OK;
     for (size_t i = 0; i < s->spec->n_keep; i++)
-        if (!score_columns_have(&s->files, s->spec->keep[i])) return unknown_kept(s, s->spec->keep[i], err);
+        if (!score_columns_have(&s->files, kept_name(s, i))) return unknown_kept(s, s->spec->keep[i], err);
     return ST_OK;
 }
 
@@ -252,7 +267,7 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
         where[i] = need_column(s, expr_column(s->where.expr, i), NULL);
     for (size_t i = 0; i < s->spec->n_keep; i++) {
         s->keep_states[i] = column_of_states(s, s->spec->keep[i]);
-        s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, s->spec->keep[i], NULL) : SIZE_MAX;
+        s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, kept_name(s, i), NULL) : SIZE_MAX;
     }
     for (size_t i = 0; i < s->n_values; i++) TRY(need_input(s, i, err));
     return ST_OK;

@@ -301,8 +301,8 @@ static enum status plan(struct comparison *c, struct ckpt *hot, bool keeps_setti
     if (may_leave_out && others.first > c->folded &&
         others.n_early <= others.n_rows / LATE_ONE_IN)
         leave_out_unchanged(c);
-    else
-        out->starts_at_zero = hot && is_complete;
+    else if (hot && is_complete)
+        TRY(learnt_whole_counts_stay(&c->s->data, &out->starts_at_zero, err));
     if (!is_complete) warn_of_folded_rows(c);
     return write_lists(c, is_complete, out, err);
 }

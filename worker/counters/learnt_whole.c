@@ -45,6 +45,26 @@ static enum status labels_stay(const struct settings *s, bool *out, struct error
     return ST_OK;
 }
 
+enum status learnt_whole_counts_stay(const struct data_cfg *data, bool *out,
+                                     struct error *err)
+{
+    struct raw_columns all;
+    *out = true;
+    if (!data->n_joins) return ST_OK;
+    TRY(raw_columns_read(data, &data->train, &all, err));
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_cfg *c = &data->counters[i];
+        const struct text_cfg texts[] = {c->time, c->where, c->sum,
+                                         c->mean, c->value, c->once_per};
+        for (size_t k = 0; k < sizeof texts / sizeof *texts; k++)
+            *out &= depends_on_file_alone(&all, &texts[k]);
+        for (size_t k = 0; k < c->of.n; k++)
+            *out &= depends_on_file_alone(&all, &(struct text_cfg){.text = c->of.v[k]});
+    }
+    raw_columns_close(&all);
+    return ST_OK;
+}
+
 /* The first hot start also learns the rows that the first run has held out. */
 static bool needs_validation_rows(const struct settings *s, const struct learnt *l)
 {

@@ -9,4 +9,9 @@
 enum status learnt_whole_stays(const struct settings *s, struct ckpt *hot, bool *out,
                                struct error *err) MUST_USE;
 
+/* *out is true if no counter reads a side table, which may have dropped the rows of old days. Only then does counting
+ * the old files again give their old counts. */
+enum status learnt_whole_counts_stay(const struct data_cfg *data, bool *out,
+                                     struct error *err) MUST_USE;
+
 #endif

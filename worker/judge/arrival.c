@@ -22,7 +22,7 @@ static size_t sort_known(double *v, size_t n, double most)
 
 /* A doubled day looks like one whose labels have filled in, so each median leans away from it, and one test with one
  * part proves nothing. */
-double arrival_share(struct arrival *a)
+double arrival_share(struct label_arrival *a)
 {
     const size_t n_parts = sort_known(a->parts, a->n_parts, INFINITY);
     const size_t n_earlier = sort_known(a->earlier, a->n_earlier, MOST_RATIO);

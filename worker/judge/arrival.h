@@ -11,7 +11,7 @@
 enum { ARRIVAL_TESTS = 7 }; /* earlier ones that are remembered */
 
 /* Of one task. A value that is unknown is NaN. */
-struct arrival {
+struct label_arrival {
     double tonight; /* the test's mean label */
     double *parts;  /* the mean labels of the log, in parts as large as the test */
     size_t n_parts;
@@ -21,6 +21,6 @@ struct arrival {
 };
 
 /* The share of the test's labels that has arrived; 1 unless the log shows otherwise. It reorders the arrays. */
-double arrival_share(struct arrival *a);
+double arrival_share(struct label_arrival *a);
 
 #endif

@@ -17,8 +17,8 @@ struct group {
     double period;                  /* in the record, or NaN */
     struct group *file;             /* of a chunk */
     bool is_fresh;                  /* its rows begin a new period */
-    bool
-        is_spared; /* it is not repeated for the few rows in which it differs from its slot */
+    bool is_spared;  /* it is not repeated for the few rows in which it differs */
+    bool is_remnant; /* it has only lost rows, and the rest would be a biased sample */
     uint8_t skipped; /* the kind of rows that are learnt, or 0 */
 };
 

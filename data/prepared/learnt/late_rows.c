@@ -104,7 +104,7 @@ static uint8_t learnt_by(const struct judge *j, const struct group *g, size_t k)
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k]
                    ? TALLY_OFFERED
                    : 0;
-    if (g->is_spared) return TALLY_OFFERED;
+    if (g->is_spared || g->is_remnant) return TALLY_OFFERED;
     /* A day's file has been deleted, and its late rows remain in the unchanged files of later days. */
     const bool is_left_over = judge_is_shortened(g) && g->sums[LISTED][0];
     if (!is_left_over) return 0;
@@ -174,6 +174,26 @@ static bool has_changed(const struct judge *j, const struct group *first,
     return false;
 }
 
+/* When a day's views leave an export, its late likes may stay for another night. The period's shortened slots
+ * then have no more positive labels than before, but a far higher share of them. */
+static void find_remnants(const struct judge *j, struct group *first,
+                          const struct group *end)
+{
+    bool is_biased = false;
+    for (size_t k = 1; k < j->width; k++) {
+        struct labels then = {0}, now = {0};
+        for (const struct group *g = first; judge_counts(j, k) && g < end; g++) {
+            if (!judge_is_shortened(g) || !was_learnt(j, g, k)) continue;
+            then = sum_of(then, labels_in(j, recorded_lists(j, g), k));
+            now = sum_of(now, labels_in(j, g->sums[OFFERED], k));
+        }
+        is_biased |= now.positive <= then.positive && share_of(now) > share_of(then) &&
+                     differ_beyond_chance(now, then);
+    }
+    for (struct group *g = first; is_biased && g < end; g++)
+        g->is_remnant = judge_is_shortened(g);
+}
+
 static bool has_late_rows(const struct judge *j, const struct group *g)
 {
     return !g->is_fresh && judge_has_other_rows(j, g) &&
@@ -237,6 +257,10 @@ void judge_periods(const struct judge *j, struct group *groups, size_t n)
     const bool is_released = j->record->joins_void_periods;
     bool needs_periods = false;
     spare_slots(j, groups, n);
+    for (struct group *first = groups, *end; first < groups + n; first = end) {
+        end = end_of_period(first, groups + n);
+        find_remnants(j, first, end);
+    }
     for (struct group *g = groups; g < groups + n; g++) {
         g->skipped = find_learnt(j, g);
         if (is_released && g->skipped == TALLY_LISTED && !g->is_fresh &&

@@ -115,6 +115,16 @@ day 9 30000 | unliked | put log/9.csv
 night "which moves on, and has other labels" --set 'data.train=[log/9.csv, log/10.csv]'
 serves "its counts have them" < <(cat log/*.csv | grep -v time && day 3 | grep -v ,u7,)
 
+# ---- likes from a side table that has only the newest days
+begin
+for d in 1 2 3; do
+    { echo time,user,video && day $d | cut -d, -f1-3; } >log/$d.csv
+    { echo time,user,like && day $d | cut -d, -f1,2,4 && day 20 | cut -d, -f1,2,4; } >likes.csv
+    cut -d, -f1-3 test.csv >views.csv
+    night "a side table of one day" --test views.csv --set 'data.joins=[{files: likes.csv, key: [time, user]}]'
+done
+serves "the old days keep their likes" < <(for d in 1 2 3; do day $d; done)
+
 # ---- users who never return are forgotten after their gap
 begin
 visits=(--set 'data.counters=[{name: views, of: user, gap: 1 h}]' --set 'features=[{name: video}, {name: views, kind: dense}]')

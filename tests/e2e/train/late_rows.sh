@@ -92,6 +92,11 @@ masks click like
 log 4000 28000 "$many; if (day == 3) video += 500" >log/export.csv
 trains 8000 8800 "  a day with repaired videos among them" first
 
+log 0 8000 >log/export.csv
+train "an export of two days" two-days
+log 0 12000 'if (day == 0 && !like) continue' >log/export.csv
+trains 4000 4050 "  does not repeat the likes that are left of a day" two-days
+
 way=(--set 'data.time=floor(time / 86400)')
 log 0 3600 >log/export.csv
 train "an export whose times are dates" dated

@@ -188,7 +188,7 @@ static void test_missing_positives_are_told_from_a_bad_model(void **state)
 static enum judge_verdict verdict_in_log(double tonight, double last_day, double earlier,
                                          double last_test)
 {
-    struct arrival a = {tonight, (double[]){1, 1, last_day}, 3,
+    struct label_arrival a = {tonight, (double[]){1, 1, last_day}, 3,
                         (double[]){earlier, last_test}, 2};
     struct judging j = {.task = &click, .has_served = true, .arrived = arrival_share(&a)};
     judge_rows(&j, rows, ROWS);
