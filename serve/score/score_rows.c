@@ -4,7 +4,6 @@
 
 #include <math.h>
 #include <string.h>
-#include <strings.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
@@ -121,18 +120,9 @@ static enum status unknown_kept(const struct row_scoring *s, const char *name, s
     return score_columns_fault(&s->files, ST_USAGE, err);
 }
 
-/* The reader gives a column the capitals of the configuration, but the user may name it as the file does. */
 static const char *kept_name(const struct row_scoring *s, size_t i)
 {
-    const char *name = s->spec->keep[i], *alike = NULL;
-    const struct raw_columns *c = &s->files.columns;
-    if (score_columns_have(&s->files, name)) return name;
-    for (size_t k = 0; k < c->n; k++) {
-        if (strcasecmp(c->names[k], name) != 0) continue;
-        if (alike) return name;
-        alike = c->names[k];
-    }
-    return alike ? alike : name;
+    return known_spelling(s->spec->keep[i], s->files.columns.names, s->files.columns.n);
 }
 
 static enum status check_keep(const struct row_scoring *s, struct error *err)

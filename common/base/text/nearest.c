@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 enum { MAX_WORD = 64 };
 
@@ -50,4 +51,16 @@ const char *nearest_word(const char *word, const char *const *known, size_t n)
         best = known[i];
     }
     return best;
+}
+
+const char *known_spelling(const char *word, const char *const *known, size_t n)
+{
+    const char *alike = word;
+    size_t n_alike = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (strcasecmp(known[i], word) != 0) continue;
+        alike = known[i];
+        n_alike++;
+    }
+    return n_alike == 1 ? alike : word;
 }

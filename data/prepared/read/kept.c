@@ -3,6 +3,16 @@
 #include "data/prepared/read/cursor.h"
 
 #include <assert.h>
+#include <strings.h>
+
+/* A column may have been requested in other capitals (known_spelling()). */
+static size_t find_kept(const struct layout *l, const char *column)
+{
+    size_t kept = layout_kept(l, column);
+    for (size_t i = 0; kept == SIZE_MAX && i < l->n_kept; i++)
+        if (!strcasecmp(l->kept[i].name, column)) kept = i;
+    return kept;
+}
 
 static const char missing[] = "";
 
@@ -18,7 +28,7 @@ static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
 enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
                          struct text *out, struct error *err)
 {
-    size_t kept = layout_kept(&d->inputs.layout, column);
+    size_t kept = find_kept(&d->inputs.layout, column);
     if (kept == SIZE_MAX)
         return error_set(err, ST_INTERNAL,
                          "column \"%s\" is not stored in the prepared data", column);
@@ -61,7 +71,7 @@ struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *
 {
     const struct cursor *c = d->skipped;
     assert(c); /* dataset_skipped_at() has found the row */
-    size_t kept = layout_kept(&d->inputs.layout, column);
+    size_t kept = find_kept(&d->inputs.layout, column);
     if (kept == SIZE_MAX) return (struct text){"", 0};
     /* In a page, the texts of the skipped rows follow those of the accepted ones. */
     return text_at(c, kept, c->page.n_rows + i - c->first_skipped);

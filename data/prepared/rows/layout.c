@@ -112,11 +112,12 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
                                  struct error *err)
 {
     for (size_t i = 0; i < keep->n; i++) {
+        const char *name = known_spelling(keep->names[i], c->columns.names, c->columns.n);
         size_t j = 0;
-        while (j < c->columns.n && strcmp(c->columns.names[j], keep->names[i]) != 0) j++;
+        while (j < c->columns.n && strcmp(c->columns.names[j], name) != 0) j++;
         if (j == c->columns.n)
             return not_in_data(&c->columns, keep->option, keep->names[i], err);
-        TRY(add(c, (struct kept_column){.name = keep->names[i]}, err));
+        TRY(add(c, (struct kept_column){.name = name}, err));
     }
     return ST_OK;
 }

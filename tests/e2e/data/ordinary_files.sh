@@ -96,8 +96,12 @@ same "  which stay two columns" "$(digest rank)" "$(digest other)"
 expect_exit 0 "a group of features in capitals" "${train[@]}" --set data.train.files='[../capitals/first.csv, second.csv]' \
     --set 'features=[{names: ["us*", item, shelf]}]'
 same "  gives the same model" "$(digest rank)" "$(digest other)"
-printf 'user,item,Click\nu1,i1,7\n' >kept.csv
-same "--keep takes a column as the file spells it" "Click 7" "$("$MTPS" predict -q rank kept.csv --keep Click | cut -d, -f1 | xargs)"
+printf 'user,item,Click\nu1,i1,1\n' >kept.csv
+expect_exit 0 "a model without side tables" "${train[@]}" --set data.joins= --set tasks.like= --set 'features=[{name: user}]'
+expect_exit 0 "  is exported" "$MTPS" export other -o other-bundle
+for model in other other-bundle; do
+    same "  $model keeps a column as the file spells it" "Click 1" "$("$MTPS" predict -q $model kept.csv --keep Click | cut -d, -f1 | xargs)"
+done
 
 refused() { # SENTENCE CAUSE SETTING...
     local sets=()
