@@ -219,8 +219,9 @@ static void add_slices(void *testing, void *tally)
 }
 
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,
-                             const struct test_slices *slices, struct scored_limits limits,
-                             struct row_outcomes *out, struct error *err)
+                             const struct test_slices *slices,
+                             struct scored_limits limits, struct row_outcomes *out,
+                             struct error *err)
 {
     struct testing s = {spec, slices, out, limits, .told_at = clock_seconds()};
     struct tally t = {0};

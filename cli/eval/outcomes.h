@@ -42,8 +42,9 @@ struct scored_limits {
 };
 /* Collective. *out is zeroed, or has earlier outcomes. Close it also after a failure. */
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,
-                             const struct test_slices *slices, struct scored_limits limits,
-                             struct row_outcomes *out, struct error *err) MUST_USE;
+                             const struct test_slices *slices,
+                             struct scored_limits limits, struct row_outcomes *out,
+                             struct error *err) MUST_USE;
 void outcomes_close(struct row_outcomes *o);
 
 struct user_outcomes {

@@ -188,8 +188,9 @@ static bool retrain_goes_on(const struct attempt *a, struct timespec *touched)
     snprintf(path, sizeof path, "%s/../lock", a->run_dir);
     const int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return false;
-    const bool is_touched = !fstat(fd, &lock) && (lock.st_mtim.tv_sec != touched->tv_sec ||
-                                                  lock.st_mtim.tv_nsec != touched->tv_nsec);
+    const bool is_touched =
+        !fstat(fd, &lock) && (lock.st_mtim.tv_sec != touched->tv_sec ||
+                              lock.st_mtim.tv_nsec != touched->tv_nsec);
     close(fd);
     if (is_touched) *touched = lock.st_mtim;
     return is_touched;

@@ -224,13 +224,13 @@ static double share_arrived(const struct survey *v, size_t task, double from)
     double parts[MOST_PARTS], earlier[ARRIVAL_TESTS];
     const double tests_in_log =
         (double)v->log.n * v->log.stride / fmax((double)v->test.n * v->test.stride, 1);
-    struct label_arrival a = {.tonight =
-                            mean_label(&v->test, task, (struct range){0, v->test.n},
-                                       (struct time_span){from, NAN}),
-                        .parts = parts,
-                        .n_parts = (size_t)fmin(fmax(round(tests_in_log), 1), MOST_PARTS),
-                        .earlier = earlier,
-                        .n_earlier = json_array_size(v->tests)};
+    struct label_arrival a = {
+        .tonight = mean_label(&v->test, task, (struct range){0, v->test.n},
+                              (struct time_span){from, NAN}),
+        .parts = parts,
+        .n_parts = (size_t)fmin(fmax(round(tests_in_log), 1), MOST_PARTS),
+        .earlier = earlier,
+        .n_earlier = json_array_size(v->tests)};
     for (size_t i = 0; i < a.n_parts; i++)
         parts[i] =
             mean_label(&v->log, task, partition_part(v->log.n, i, a.n_parts), ALL_TIMES);

@@ -431,11 +431,12 @@ void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t 
         now->weight_caps[task] = old->weight_caps[old_task];
 }
 
-void fit_convert_task(struct fit *now, size_t task, const struct fit *old, size_t old_task,
-                      double factor)
+void fit_convert_task(struct fit *now, size_t task, const struct fit *old,
+                      size_t old_task, double factor)
 {
     const struct label_scale then = old->label_scales[old_task];
-    now->label_scales[task] = (struct label_scale){factor * then.mean, factor * then.spread};
+    now->label_scales[task] =
+        (struct label_scale){factor * then.mean, factor * then.spread};
 }
 
 enum status fit_relist(struct fit *f, struct error *err)

@@ -43,8 +43,8 @@ enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *o
 /* Gives a task the scale of its old output, and its old cap too if the new labels do not vary. */
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task);
 /* Gives a task the scale of its old output, for labels that are `factor` times the old ones. */
-void fit_convert_task(struct fit *now, size_t task, const struct fit *old, size_t old_task,
-                      double factor);
+void fit_convert_task(struct fit *now, size_t task, const struct fit *old,
+                      size_t old_task, double factor);
 enum status fit_relist(struct fit *f, struct error *err) MUST_USE;
 
 #endif

@@ -34,8 +34,9 @@ static const struct option reading_rows[] = {
              "If `columns` is also set, that line is skipped."},
     {"delimiter", OPTION_STRING, .def_text = "a comma for csv, a tab for tsv",
      AT(source_cfg, delimiter), .flags = OPTION_NOT_EMPTY,
-     .help = "Field delimiter: one or more characters. Without this key, a csv file's header "
-             "may also show that it has tabs, semicolons or bars."},
+     .help =
+         "Field delimiter: one or more characters. Without this key, a csv file's header "
+         "may also show that it has tabs, semicolons or bars."},
     {"skip_lines", OPTION_COUNT, .def = "0", .max = 1e6, .unit = "lines",
      AT(source_cfg, skip_lines), .help = "Lines to skip at the start of every file."},
     {"trim", OPTION_BOOL, .def = "false", AT(source_cfg, trim),

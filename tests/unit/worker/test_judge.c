@@ -189,7 +189,7 @@ static enum judge_verdict verdict_in_log(double tonight, double last_day, double
                                          double last_test)
 {
     struct label_arrival a = {tonight, (double[]){1, 1, last_day}, 3,
-                        (double[]){earlier, last_test}, 2};
+                              (double[]){earlier, last_test}, 2};
     struct judging j = {.task = &click, .has_served = true, .arrived = arrival_share(&a)};
     judge_rows(&j, rows, ROWS);
     return judge_verdict(&j.evidence, true, TOLERANCE);

@@ -127,9 +127,12 @@ def ask_seen(team, night, answers, rows, time):
 
 def ask_removals(team, night, answers, rows):
     if team.erased:
-        pair = [team.table("predict", "served", rows[INPUTS][:3].assign(user_id=user)).filter(TASKS)
-                for user in (team.erased, "nobody")]
-        answers.ask("an erased user is a stranger", night, np.allclose(*pair, rtol=0.002))  # initial weights differ
+        # An unknown id gets small random weights, so strangers differ a little.
+        users = [team.erased, *(f"stranger{k}" for k in range(40))]
+        scores = team.table("predict", "served", rows[INPUTS].iloc[[0] * len(users)].assign(user_id=users)).filter(TASKS)
+        distance = (scores.iloc[0] - scores[1:].mean()).abs()
+        answers.ask("an erased user is a stranger", night, (distance <= 5 * scores[1:].std() + 1e-6).all(),
+                    distance.to_dict())
     if team.taken_down:
         listed = {video for _, video in lists_of(team, ["nobody"], rows["time"].min())}
         answers.ask("a removed video is in no list", night, listed and team.taken_down not in listed)
