@@ -157,7 +157,7 @@ def live_night(team, night, answers, is_asked):
         waits = all(answers.codes[-PATIENCE:]) and not any(exports.is_broken(today - k) for k in range(PATIENCE))
         answers.ask("a night needs no person", night, code in (0, 1) and not waits, done.stderr.strip()[-400:])
     # The truth has no order of videos, so it cannot tell whether a feed's recall has fallen.
-    is_feed_refused = comparison.get("tasks", {}).get("next", {}).get("worse")
+    is_feed_refused = comparison.get("tasks", {}).get("next", {}).get("verdict") == "worse"
     candidate = team.folder / "runs/current/candidate"
     if old is not None and has_sound_test and not is_feed_refused and (code == 0 or code == 1 and candidate.exists()):
         new = team.table("predict", candidate, rows[INPUTS]) if code else scores
