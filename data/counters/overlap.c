@@ -144,7 +144,8 @@ static enum status list_pending(struct overlap *o, size_t era, uint64_t key,
         uint32_t i = key_set_add(&p->identities, counter_mark_identity(mark));
         if (i == SET_NONE) return no_memory(err);
         p->unrepeated[i] = i == n ? 1 : p->unrepeated[i] + 1;
-        if (o->replaces && mark.row) TRY(list_marked_row(p, key, mark.row, e.known, err));
+        if (o->again.happens && mark.row)
+            TRY(list_marked_row(p, key, mark.row, e.known, err));
     }
     return ST_OK;
 }
@@ -174,7 +175,7 @@ static bool note_changed(struct overlap *o, size_t era, const struct counter_row
     struct overlap_marked_row *m =
         find_marked_row(&o->pending[era], row->key, row->fingerprint);
     /* In a large group, a later row may have the same identity by chance. */
-    if (!m || row->event.time > m->known) return false;
+    if (!m || row->event.time > m->known || row->event.time < o->again.from) return false;
     if (isnan(row->event.known) && m->version == fingerprint_version(row->fingerprint))
         return false;
     m->n_changed++;

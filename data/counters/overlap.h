@@ -55,6 +55,12 @@ struct overlap_pending {
     size_t max_marked;
 };
 
+/* Whether the rows deliver a period again, and the time at which the first such period begins. */
+struct redelivery {
+    bool happens;
+    double from;
+};
+
 /* Set the first members, and zero the rest. */
 struct overlap {
     const struct counter_cfg *cfg;
@@ -64,7 +70,7 @@ struct overlap {
     size_t counter;      /* in those tables */
     struct text columns; /* of the rows' fingerprints */
     bool are_new;        /* the verdict; false while it is not known */
-    bool replaces;       /* the rows deliver a period again */
+    struct redelivery again;
     struct buffer *replaced; /* gets the marks of the replaced events; or NULL */
 
     struct key_set keys;

@@ -246,7 +246,7 @@ static struct counter_merge_spec merge_of(const struct bin_worker *w, size_t cou
                                        .spool = spool,
                                        .bin = bin,
                                        .are_new = w->job->are_new[w->f->first + counter],
-                                       .replaces = w->job->replaces,
+                                       .again = w->job->again,
                                        .before = w->job->cut.before,
                                        .memory = w->job->memory};
 }

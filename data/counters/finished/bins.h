@@ -22,8 +22,8 @@ struct bins_job {
     uint64_t memory;     /* of each thread */
     struct text *priors; /* [plan->n] */
     bool *are_new;       /* [plan->n] the verdicts */
-    bool replaces;       /* as in struct overlap */
-    bool *is_surveyed;   /* [plan->n] by bin_survey() */
+    struct redelivery again;
+    bool *is_surveyed; /* [plan->n] by bin_survey() */
     struct counter_cut cut;
     bool has_marks; /* the new states */
 

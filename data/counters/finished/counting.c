@@ -394,7 +394,7 @@ enum status file_counting_run(struct file_counting *g, struct error *err)
 {
     if (file_counting_has_old_rows(g))
         TRY(counter_timeline_repeats(&g->timeline, g->job.plan, g->job.team,
-                                     &g->job.replaces, err));
+                                     &g->job.again, err));
     TRY(find_verdicts(g, err));
     TRY(find_priors(g, err));
     return g->keeper ? count_and_keep(g, err) : count_bins(g, ST_OK, err);

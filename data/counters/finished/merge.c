@@ -60,7 +60,7 @@ static struct counter_merge begin_merge(const struct counter_merge_spec *spec,
                                               .counter = spec->counter,
                                               .columns = spec->records->columns,
                                               .are_new = spec->are_new,
-                                              .replaces = spec->replaces,
+                                              .again = spec->again,
                                               .replaced = spec->replaced},
                                   .eras = {.memory = spec->memory / 2, .dir = plan->dir}};
 }

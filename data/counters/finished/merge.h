@@ -12,8 +12,8 @@ struct counter_merge_spec {
     const struct group_table *tables; /* as in struct overlap */
     const struct spool *spool;        /* whose bin has the records */
     size_t bin;
-    bool are_new;  /* the verdict */
-    bool replaces; /* as in struct overlap */
+    bool are_new; /* the verdict */
+    struct redelivery again;
     struct buffer *replaced;
     double before; /* the states get no event of a row from this time on */
     uint64_t memory;

@@ -147,9 +147,26 @@ enum status counter_timeline_horizon(const struct counter_timeline *t,
     return st;
 }
 
+/* The first stretch in which the rows have over a third of the earlier events, and gain `least` on that. Before it,
+ * a window has only the late conversions of the day that has left. This sorts the periods. */
+static double first_full_stretch(struct counter_timeline *t, double least)
+{
+    double begin = -(double)INFINITY, gain = 0;
+    qsort(t->periods, t->keys.n, sizeof *t->periods, latest_first);
+    for (size_t i = t->keys.n; i > 0; i--) {
+        const struct timeline_period *p = &t->periods[i - 1];
+        if (!p->n_earlier) continue;
+        if (gain <= 0) begin = p->begin;
+        gain = fmax(gain, 0) + (double)smaller(p->n_read, p->n_earlier) -
+               (double)p->n_earlier / 3;
+        if (gain > least) return begin;
+    }
+    return -(double)INFINITY;
+}
+
 /* Late conversions are a small part of their periods. Two days that overlap by some hours fill whole periods,
  * but these are a small part of the rows. Rows from before the first pending event tell nothing. */
-static bool repeats_periods(const struct counter_timeline *t)
+static struct redelivery find_redelivery(struct counter_timeline *t)
 {
     double first = INFINITY;
     uint64_t n_read = 0, n_again = 0;
@@ -161,17 +178,18 @@ static bool repeats_periods(const struct counter_timeline *t)
         if (3 * p->n_read >= 2 * p->n_earlier)
             n_again += smaller(p->n_read, p->n_earlier);
     }
-    return n_again > n_read / REPEATED_ONE_IN;
+    if (n_again <= n_read / REPEATED_ONE_IN) return (struct redelivery){0};
+    return (struct redelivery){true, first_full_stretch(t, (double)n_again / FEW_ONE_IN)};
 }
 
 enum status counter_timeline_repeats(const struct counter_timeline *t,
                                      const struct counter_plan *plan,
-                                     const struct team *team, bool *out,
+                                     const struct team *team, struct redelivery *out,
                                      struct error *err)
 {
     struct counter_timeline all = {0};
     enum status st = gather(t, plan, team, &all, err);
-    *out = st == ST_OK && repeats_periods(&all);
+    *out = st == ST_OK ? find_redelivery(&all) : (struct redelivery){0};
     counter_timeline_close(&all);
     return st;
 }

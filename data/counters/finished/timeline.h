@@ -6,6 +6,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/team.h"
 #include "data/counters/finished/plan.h"
+#include "data/counters/overlap.h"
 
 /* A zeroed struct is empty. Like a buffer, it remembers that an allocation has failed. */
 struct counter_timeline {
@@ -35,7 +36,7 @@ enum status counter_timeline_horizon(const struct counter_timeline *t,
 /* Collective. Whether the rows deliver a stretch of the snapshots' time again, and do not just add a few rows to it. */
 enum status counter_timeline_repeats(const struct counter_timeline *t,
                                      const struct counter_plan *plan,
-                                     const struct team *team, bool *out,
+                                     const struct team *team, struct redelivery *out,
                                      struct error *err) MUST_USE;
 
 /* The time at which the log ends if a few events lie far ahead of all others, as from a wrong clock,

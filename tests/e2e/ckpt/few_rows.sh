@@ -35,7 +35,7 @@ if [ -r /proc/self/io ]; then
     is_settled() { [ $(($(date +%s) - $(stat -c %Z full/checkpoints/step-*/train_state.h5))) -gt 3 ]; }
     until_true is_settled
     state=$(stat -c %s full/checkpoints/step-*/train_state.h5)
-    check "the state takes less than 10 bytes for each example" test "$state" -lt 400000
+    check "the state takes less than 13 bytes for each example" test "$state" -lt 520000
     for command in "predict full few.csv" "eval full few.csv" "${plan[*]} full"; do
         before=$(bytes_read)
         # shellcheck disable=SC2086

@@ -54,6 +54,10 @@ night "only the new file"
 night "its second night"
 serves "a late conversion is a further row" < <(day 1 | unliked && own_likes && day 2)
 
+{ own_likes && day 2 && day 3; } | put log/today.csv
+night "that file is delivered again, with a further day"
+serves "the conversions replace no row of the day that has left" < <(day 1 | unliked && own_likes && day 2 && day 3)
+
 # ---- a growing folder, with more events than the states keep apart
 begin
 day 1 30000 | put log/1.csv
