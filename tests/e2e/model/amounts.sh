@@ -62,9 +62,12 @@ loss=mse
 train=("$MTPS" train -c job.yaml --set 'tasks.spent={label: "spent * shop", loss: mse}' --set 'tasks.second={label: shop}')
 expect_exit 0 "mse trains beside another task" "${train[@]}" --run-dir mse
 expect_exit 0 "  a hot start on the same rows in another unit" hot large.csv large
-check "  warns that the other task skips them" grep -q 'task second skips.*relearn: true' "$err"
+same "  converts the output, so the other task may skip them" 0 "$(grep -c 'task second skips' "$err")"
 check "  and predicts their mean" has_mean large 3000
+day zeros.csv 0
+expect_exit 0 "  a hot start on the same rows without their amounts" hot zeros.csv zeros
+check "  warns that the other task skips them" grep -q 'task second skips.*relearn: true' "$err"
 train+=(--set hot_start.relearn=true)
-expect_exit 0 "  with relearn" hot large.csv all
+expect_exit 0 "  with relearn" hot zeros.csv all
 same "  there is no such warning" 0 "$(grep -c 'task second skips' "$err")"
 finish
