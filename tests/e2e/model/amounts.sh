@@ -64,10 +64,10 @@ expect_exit 0 "mse trains beside another task" "${train[@]}" --run-dir mse
 expect_exit 0 "  a hot start on the same rows in another unit" hot large.csv large
 same "  converts the output, so the other task may skip them" 0 "$(grep -c 'task second skips' "$err")"
 check "  and predicts their mean" has_mean large 3000
-day zeros.csv 0
-expect_exit 0 "  a hot start on the same rows without their amounts" hot zeros.csv zeros
+expect_exit 0 "mse trains on amounts that are all 0" "${train[@]}" --run-dir mse --fresh --set data.train.files=log/0.csv
+expect_exit 0 "  a hot start on the repaired rows" hot large.csv repaired
 check "  warns that the other task skips them" grep -q 'task second skips.*relearn: true' "$err"
 train+=(--set hot_start.relearn=true)
-expect_exit 0 "  with relearn" hot zeros.csv all
+expect_exit 0 "  with relearn" hot large.csv all
 same "  there is no such warning" 0 "$(grep -c 'task second skips' "$err")"
 finish
