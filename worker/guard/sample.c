@@ -74,7 +74,8 @@ enum status sample_end(struct sample *s, struct error *err)
         size_t left = s->store->n - first, i = s->n_batches++;
         struct batch_rows rows = {.store = s->store,
                                   .order = s->order + first,
-                                  .n = left < SAMPLE_BATCH ? left : SAMPLE_BATCH};
+                                  .n = left < SAMPLE_BATCH ? left : SAMPLE_BATCH,
+                                  .omits_extremes = true};
         TRY(builder_build(s->builder, &rows, parts, s->buffers[i], err));
         s->batches[i] = batch_buffer_batch(s->buffers[i]);
     }

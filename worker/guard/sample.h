@@ -1,6 +1,7 @@
 /* Up to SAMPLE_ROWS rows from all over a pass, as batches. The pass is divided into equal
  * stretches, and one row of each is chosen by a hash, so any worker can tell from a row's
- * number whether it is in the sample. */
+ * number whether it is in the sample. The batches lack the extreme labels that training leaves
+ * out, because one of them would decide a correlation or a loss. */
 #ifndef MTPS_WORKER_GUARD_SAMPLE_H
 #define MTPS_WORKER_GUARD_SAMPLE_H
 

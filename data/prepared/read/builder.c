@@ -308,7 +308,7 @@ static void drop_extremes(const struct gathering *g, size_t task, struct batch_b
     for (size_t at = task; at < g->rows->n * tasks; at += tasks) {
         const float weight = s->plan->row_weights ? to->weights[at] : 1;
         if (!fit_is_extreme(limits, to->labels[at], weight)) continue;
-        if (!limits->were_reached)
+        if (g->rows->trains && !limits->were_reached)
             warn_of_extreme(s->settings->tasks[task].name, to->labels[at], weight);
         to->labels[at] = NAN;
     }
@@ -334,7 +334,8 @@ static void build_rest(const struct gathering *g, struct batch_buffer *to)
     gather_words(g->own, n, w->labels, tasks, to->labels, tasks);
     if (s->plan->row_weights)
         gather_words(g->own, n, w->weights, tasks, to->weights, tasks);
-    for (size_t k = 0; g->rows->trains && k < tasks; k++) drop_extremes(g, k, to);
+    if (g->rows->trains || g->rows->omits_extremes)
+        for (size_t k = 0; k < tasks; k++) drop_extremes(g, k, to);
     for (const struct label_mask *m = w->masks; m && m->rows; m++)
         mask_labels(m, n, tasks, to);
     bool has_factor = w->factor < w->bounds; /* only if negatives were sampled */

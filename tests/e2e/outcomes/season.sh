@@ -9,5 +9,7 @@ season "late rows and another unit cost no AUC" 1 --only --may-cost 0.005 \
     --with plain hot folder late-rows other-unit log_mse
 season "a feed keeps its counts through late labels, a broken day and an erasure" 2 --only --no-tidy \
     --with feed hot window count-test late-labels inverted-clicks erasure
+season "placeholder labels make a followed job set no day aside" 1086 --only --no-tidy \
+    --with counters followed folder placeholders tweedie
 season "a season that the seed draws" 3 --no-tidy
 finish
