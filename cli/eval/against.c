@@ -390,11 +390,11 @@ static enum status compare_with(struct comparison *c, const struct against_spec 
 enum status against_compare(const struct against_spec *spec, json_t **result,
                             struct error *err)
 {
-    static const struct test_facts unknown = {NAN, NAN, .old_until = NAN};
+    static const struct test_facts unknown = {.log_end = NAN, .old_until = NAN};
     const struct test_facts *facts = spec->facts ? spec->facts : &unknown;
     struct comparison c = {
         .facts = facts,
-        .served.limits = {facts->served_end, facts->old_until},
+        .served.limits = {facts->log_end, facts->old_until},
         .team = spec->team,
         .slices = {spec->team, .n_threads = outcomes_threads(spec->candidate.settings)},
         .candidate = {spec->candidate, .limits = {facts->log_end, facts->old_until}}};

@@ -130,13 +130,6 @@ static enum status reissue(struct retraining *r, enum status night, struct error
     if (st == ST_OK && *r->runs.live && newest.number == r->runs.version)
         st = reissue_if_due(&r->runs, &r->reissue, &why);
     if (r->reissue) p->version = r->reissue;
-    /* A night is repeated for its removals, and the served version may have counted its test. */
-    if (r->reissue && p->status == ST_DATA && runs_repeats_test(&r->runs)) {
-        log_line(LOG_WARN, "retrain", "the model of %s is not published: %s",
-                 r->runs.current, err->text);
-        p->outcome = PROMOTION_UNCHANGED;
-        night = ST_OK;
-    }
     if (r->reissue && night != ST_OK)
         log_line(LOG_WARN, "retrain", REISSUED, r->runs.live,
                  (unsigned long long)r->reissue);

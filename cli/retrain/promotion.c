@@ -10,6 +10,7 @@
 #include "cli/job/scoring.h"
 #include "cli/retrain/candidate.h"
 #include "cli/retrain/counted.h"
+#include "cli/retrain/reissue.h"
 #include "cli/retrain/survey.h"
 #include "common/base/os/shared_file.h"
 #include "common/config/config.h"
@@ -291,13 +292,14 @@ static enum status compare_in(const struct work *w, const struct folders *f,
 }
 
 /* The folder of versions may be on the leader's own disk. It then compares alone. */
-static enum status compare(const struct work *w, struct error *err)
+static enum status compare_with(const struct work *w, const char *stand_in,
+                                struct error *err)
 {
     struct folders f = {0};
     if (leads(w->run)) {
         const struct staged_version *staged = publisher_staged(w->publisher);
         snprintf(f.candidate, sizeof f.candidate, "%s", staged->folder);
-        snprintf(f.served, sizeof f.served, "%s", staged->served);
+        snprintf(f.served, sizeof f.served, "%s", stand_in ? stand_in : staged->served);
     }
     TRY(crew_tell(w->run->spec->crew, &f, sizeof f, "the new version", err));
     shared_file_refresh(f.candidate);
@@ -310,6 +312,22 @@ static enum status compare(const struct work *w, struct error *err)
     if (!leads(w->run)) return ST_OK;
     log_line(LOG_INFO, "retrain", "%s, so one worker compares the versions", err->text);
     return compare_in(w, &f, NULL, err);
+}
+
+/* A served version that has counted today's test would know its outcomes. */
+static enum status compare(const struct work *w, struct error *err)
+{
+    char copy[PATH_MAX];
+    struct error why;
+    const bool needs_copy = leads(w->run) && runs_has_counted_test(w->p->runs);
+    runs_path(copy, w->settings->run_dir, RUNS_UNCOUNTED);
+    enum status st = needs_copy ? file_remove_tree(copy, err) : ST_OK;
+    if (st == ST_OK && needs_copy) st = reissue_without_test(w->p->runs, copy, err);
+    st = agree(w, st, err);
+    if (st == ST_OK) st = compare_with(w, needs_copy ? copy : NULL, err);
+    if (needs_copy && file_remove_tree(copy, &why) != ST_OK)
+        log_line(LOG_WARN, "retrain", "%s", why.text);
+    return st;
 }
 
 /* With other settings, the scoring itself warns that the counters start at zero. */

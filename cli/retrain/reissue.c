@@ -193,16 +193,22 @@ static enum status export_with_counted(struct reissue *g, const struct export_sp
     return export_bundle(plain, out, err);
 }
 
+static struct export_spec spec_of_run(const struct reissue *g, const char *dir)
+{
+    struct export_spec spec = export_spec_of_published(g->model.settings);
+    spec.ckpt = ckpt_path(g->ckpt);
+    spec.dir = dir;
+    spec.warn = warn;
+    spec.build = MTPS_BUILD_ID;
+    spec.skips_newer_files = true;
+    return spec;
+}
+
 static enum status make(struct reissue *g, uint64_t *version, struct error *err)
 {
     char path[PATH_MAX];
     struct export_result result;
-    struct export_spec spec = export_spec_of_published(g->model.settings);
-    spec.ckpt = ckpt_path(g->ckpt);
-    spec.dir = g->runs->options->publish;
-    spec.warn = warn;
-    spec.build = MTPS_BUILD_ID;
-    spec.skips_newer_files = true;
+    struct export_spec spec = spec_of_run(g, g->runs->options->publish);
     TRY(runs_announce_reissue(g->runs, &spec.version, err));
     TRY(export_with_counted(g, &spec, &result, err));
     mem_free(result.path);
@@ -211,25 +217,53 @@ static enum status make(struct reissue *g, uint64_t *version, struct error *err)
                              g->now.n, err);
 }
 
+/* ---- the whole ---- */
+
+static enum status open_live_run(struct reissue *g, struct error *err)
+{
+    char *path;
+    TRY(ckpt_resolve_to_load(g->runs->live, NULL, NULL, &path, err));
+    enum status st = ckpt_open_to_load(path, &g->ckpt, err);
+    mem_free(path);
+    return st == ST_OK ? ckpt_read_state(g->ckpt, err) : st;
+}
+
+static void reissue_close(struct reissue *g)
+{
+    buffer_close(&g->served);
+    buffer_close(&g->now);
+    histories_close(&g->histories);
+    catalogue_destroy(g->catalogue);
+    erasure_model_close(&g->model);
+    ckpt_close(g->ckpt);
+}
+
 enum status reissue_if_due(const struct run_series *r, uint64_t *version,
                            struct error *err)
 {
     struct reissue g = {.runs = r};
-    char *path;
     bool is_due = false;
     *version = 0;
     if (!*r->live) return ST_OK;
-    TRY(ckpt_resolve_to_load(r->live, NULL, NULL, &path, err));
-    enum status st = ckpt_open_to_load(path, &g.ckpt, err);
-    mem_free(path);
-    if (st == ST_OK) st = ckpt_read_state(g.ckpt, err);
+    enum status st = open_live_run(&g, err);
     if (st == ST_OK) st = find_if_due(&g, &is_due, err);
     if (st == ST_OK && is_due) st = make(&g, version, err);
-    buffer_close(&g.served);
-    buffer_close(&g.now);
-    histories_close(&g.histories);
-    catalogue_destroy(g.catalogue);
-    erasure_model_close(&g.model);
-    ckpt_close(g.ckpt);
+    reissue_close(&g);
+    return st;
+}
+
+enum status reissue_without_test(const struct run_series *r, const char *dir,
+                                 struct error *err)
+{
+    struct reissue g = {.runs = r};
+    struct export_result result = {0};
+    enum status st = open_live_run(&g, err);
+    if (st == ST_OK) st = erasure_model_open(g.ckpt, &g.model, err);
+    if (st == ST_OK) {
+        const struct export_spec spec = spec_of_run(&g, dir);
+        st = export_bundle(&spec, &result, err);
+    }
+    mem_free(result.path);
+    reissue_close(&g);
     return st;
 }

@@ -214,7 +214,8 @@ enum status runs_note_test(const struct run_series *r, double last, struct error
     return isfinite(last) ? write_note(r->current, "tested_until", note, err) : ST_OK;
 }
 
-bool runs_repeats_test(const struct run_series *r)
+/* Whether the current run's test has ended at the same time as the live run's. */
+static bool repeats_test(const struct run_series *r)
 {
     char *note = read_note(r->current, "tested_until");
     const bool does = note && *r->live && note_begins_with(r->live, "tested_until", note);
@@ -234,8 +235,8 @@ bool runs_has_known_test(const struct run_series *r)
 bool runs_has_counted_test(const struct run_series *r)
 {
     char path[PATH_MAX];
-    return runs_repeats_test(r) && (address_is(r->options->test) ||
-                                    file_is_dir(runs_path(path, r->live, "counted")));
+    return repeats_test(r) && (address_is(r->options->test) ||
+                               file_is_dir(runs_path(path, r->live, "counted")));
 }
 
 double runs_tested_until(const struct run_series *r)

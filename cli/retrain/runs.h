@@ -29,6 +29,8 @@
 #define RUNS_CURRENT "current"
 #define RUNS_COPIES "copies"
 #define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
+#define RUNS_UNCOUNTED                                                                   \
+    "uncounted" /* in a run, while it is compared: see reissue_without_test() */
 
 /* Callers may read the first five members. */
 struct run_series {
@@ -89,8 +91,6 @@ double runs_tested_until(const struct run_series *r);
  * whether the served version has counted them. */
 bool runs_has_known_test(const struct run_series *r);
 bool runs_has_counted_test(const struct run_series *r);
-/* Whether the current run's test has ended at the same time as the live run's. */
-bool runs_repeats_test(const struct run_series *r);
 
 bool runs_is_in_series(const char *run);
 /* Calls `visit` for `run`. If that is one of a series, it does so under the series' lock, and then also for each

@@ -267,9 +267,8 @@ enum status survey_test(const struct session *s, const struct run_series *runs,
     if (st == ST_OK) {
         /* The ends may be late rows, or have wrong clocks. */
         v.period = (struct time_span){quantile(&v.test, 0.1), quantile(&v.test, 0.9)};
-        out->log_end = out->served_end = find_log_end(&v);
+        out->log_end = find_log_end(&v);
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
-        if (runs_has_counted_test(runs)) out->served_end = NAN;
         st = survey_labels(&v, describe_test(&v), out, err);
     }
     if (st == ST_OK) st = write_tests(&v, runs, err);

@@ -63,6 +63,15 @@ expect_exit 0 "the second night" night --hot
 serves "  likewise" "" log/* test.csv
 cp -a runs served log videos test.csv saved
 
+# ---- a repair on the same day
+next_day 4 && cp log/3.csv sound.csv
+seq -f "1700270%03g,$(grep -m 1 -o 'u1,v.*' sound.csv)" 1 30 >>log/3.csv
+expect_exit 0 "a night publishes the rows of a bot" night --hot --force
+cp sound.csv log/3.csv
+expect_exit 0 "  and is repeated with the same test once they are deleted" night --hot
+serves "  which takes them out of the counts" "" log/* test.csv
+restore
+
 # ---- an erasure
 expect_exit 0 "a user is erased" "$MTPS" forget runs/served --id user=u7
 expect_exit 0 "the same night again" night --hot
@@ -157,7 +166,7 @@ restore && sed -i /^v21,/d videos/all.csv
 expect_exit 0 "a row is deleted on the same day" night --hot
 serves "  and its video leaves" v21 log/* test.csv
 rm -r served/[23]
-expect_exit 66 "  also in a night without a test, after a rollback" night --hot --test none.csv
+expect_exit 0 "  also after a rollback" night --hot
 serves "  to the first night" v21 log/*
 
 restore

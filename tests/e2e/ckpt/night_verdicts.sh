@@ -168,8 +168,8 @@ for d in 8 9; do
     expect_exit 0 "  nor on day $d by a fifth of the clocks" night --hot --count-test
     [ $d = 9 ] || mv test.csv log/$d.csv
 done
-expect_error 65 'no later than' "  refuses that test for another model" night --hot --count-test --set train.epochs=2
-expect_error 65 'no later than' "  and any test that it has counted" "$MTPS" eval served log/7.csv --against served
+expect_exit 0 "  tests another model on the rows that it has counted" night --hot --count-test --set train.epochs=2
+expect_error 65 'no later than' "  while eval refuses any test that a version has counted" "$MTPS" eval served log/7.csv --against served
 
 # ---- a run and its bundle have the same labels
 day 1 | edit 'if (!$4 && NR % 4) next' >sampled.csv
