@@ -88,8 +88,10 @@ def ask_verdict(team, night, answers, code, rows, old, new):
 
 
 def counted_rows(team, has_test):
+    """A late row may have left a rolling export before any night could read it."""
     exports = team.exports
-    rows = pd.concat([exports.present if "anew" in team.story else exports.history, exports.test[: None if has_test else 0]])
+    log = exports.present if "anew" in team.story else exports.history[exports.history.index.isin(team.delivered)]
+    rows = pd.concat([log, exports.test[: None if has_test else 0]])
     return rows[rows["user_id"] != team.erased]
 
 

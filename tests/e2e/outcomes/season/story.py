@@ -22,6 +22,7 @@ EXCLUDES = {
     "event-log": {"late-positives", "draft"},
     "late-labels": {"late-positives"},
     "draft": {"new-column"},
+    "upgrade": {"tweedie"},  # release 0.7.0 lacks that loss
     # A followed job reads each file once, has no test, and keeps its model.
     "followed": {*KINDS["arrival"][1:], *KINDS["mishap"][1:], *KINDS["change"][:3], "late-labels", "draft",
                  "count-test"},

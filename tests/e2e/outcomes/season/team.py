@@ -35,6 +35,7 @@ class Team:
         self.old = old if "upgrade" in story else None
         self.exports = Exports(world, story, folder)
         self.first_unlearnt = {}  # for each version, the first day that its chain lacks
+        self.delivered = pd.Index([])  # the rows that were in the files of a published night
         self.erased = self.taken_down = self.published_day = None
         self.loss, self.huber_delta = story.of("loss"), HUBER_DELTA
         self.has_counters = "counters" in story or "feed" in story
@@ -164,10 +165,13 @@ class Team:
         else:
             words = [*self.commands[self.program_of(night)], "--test", "test.csv", "--runs", "runs"]
             words += [f"--{kind}" for kind in ("hot", "count-test") if kind in self.story]
+            # Earlier releases refuse a first test that has late positives.
+            words += ["--force"] * (night == 1 and self.program_of(night) == self.old)
         before = self.version()
         done = self.run(*words, "-c", "m.yaml", "--publish", "served", *self.settings(night), must=False)
         if not done.returncode:
             self.published_day = day_of(night)
+            self.delivered = self.delivered.union(self.exports.present.index)
         if self.version() > before:
             earlier = self.first_unlearnt.get(before, 0)
             self.first_unlearnt[self.version()] = earlier if done.returncode else day_of(night)
