@@ -54,6 +54,12 @@ size_t compactor_plan(const struct chain_part *parts, size_t n)
     return inputs;
 }
 
+bool compactor_is_overdue(const struct compactor *c)
+{
+    return c->n &&
+           (compactor_plan(c->chain, c->n) == c->n || count_layers(c) >= LONGEST_CHAIN);
+}
+
 static void *run_compaction(void *arg)
 {
     struct compaction *job = arg;

@@ -50,6 +50,9 @@ void compactor_collect(struct compactor *c);
 bool compactor_has_finished(const struct compactor *c);
 /* Adds the newest part, after compactor_collect(). */
 void compactor_add(struct compactor *c, const struct chain_part *part);
+/* Whether a full version should replace the chain. A writer that publishes once and ends never finishes a
+ * merge, so the next one asks this before it adds a layer. */
+bool compactor_is_overdue(const struct compactor *c);
 /* Starts a merge if one is due. */
 void compactor_start(struct compactor *c);
 

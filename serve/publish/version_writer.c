@@ -239,6 +239,7 @@ static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
         memcpy(part.file.id, p->bundle->id, sizeof part.file.id);
         compactor_add(&w->rows, &part);
     }
+    if (compactor_is_overdue(&w->rows)) compactor_clear(&w->rows);
     if (fits) side_parts_adopt(&w->sides, m);
     w->has_adopted = true;
     loaded_release(m);

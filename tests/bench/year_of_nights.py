@@ -22,7 +22,8 @@ from story import Story
 from team import COUNTERS, Team
 from world import generate
 
-DAY_ROWS, EXPIRY_DAYS = 500, 10
+# With so many rows a day, the bounded sample of learnt rows is full after half a year.
+DAY_ROWS, EXPIRY_DAYS = 1500, 10
 
 
 def megabytes(folder: Path) -> float:
