@@ -77,6 +77,8 @@ add_test(NAME lint.rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
 mtps_test_properties(lint.rules LABELS lint)
 add_test(NAME lint.tidy_passes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_tidy.py)
 mtps_test_properties(lint.tidy_passes EXTENDED "needs clang-tidy" LABELS lint)
+add_test(NAME lint.shell_passes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_shell.py)
+mtps_test_properties(lint.shell_passes EXTENDED "needs shellcheck" LABELS lint)
 add_test(NAME lint.headers
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
                  -DGENERATED=${CMAKE_BINARY_DIR}/generated -DMPI_HEADERS=${MPI_C_HEADER_DIR}

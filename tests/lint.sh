@@ -84,9 +84,13 @@ formatted() {
     return $ok
 }
 
-# This takes minutes on one core, so it runs beside the checks of C.
+# This can take minutes on one core, so it runs beside the checks of C.
 (
-    check shellcheck -x -s bash -S warning -P . -- "${scripts[@]}"
+    if ! command -v shellcheck >/dev/null; then
+        cannot "shell scripts" "shellcheck is not installed (launch/install.sh extended)"
+    else
+        check tests/lint/shell.py -- "${scripts[@]}"
+    fi
     exit $verdict
 ) &
 shell_check=$!
