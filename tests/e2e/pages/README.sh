@@ -4,6 +4,9 @@ before() {
     own_data
     few_rows
     few_events
+    # Unlike mtps, pandas believes a file's name.
+    local log=datasets/kuairand-pure/log_standard_20220425_to_0505.csv
+    mv $log.zst $log && zstd -q --rm $log
     use_plain_mpirun
     [ "$mpi" = open_mpi ] || shrink ' --oversubscribe' ''
     mv train.csv train1.csv
@@ -27,11 +30,25 @@ after() {
     check "every row has a score" test "$(wc -l <scores.csv)" = 1001
 
     check "the second mpirun has resumed" grep -rq 'resumed from' runs/base/logs
-    expect_exit 0 "one process trains the same job" "$MTPS" train -c configs/kuairand-hot-base.yaml --set train.lanes=2 --run-dir runs/alone
-    same "and gives the same model" "$(digest runs/alone)" "$(digest runs/base)"
+    same "and gives the model of one process" "$(digest runs/clips)" "$(digest runs/base)"
     same "the hot start has loaded the embeddings" table "$(loaded_kinds runs/added)"
     check "and leaves the tutorial its folders" test ! -e runs/like -a ! -e runs/video
     check "and has learnt the new task" grep -q '^like  *auc' printed
     same "five types are compared" 5 "$(grep -c ',click,auc,' runs/kuairand-road-compare/compare.csv)"
-    same "and three ways to add the task" 3 "$(grep -c ',like,auc,' runs/kuairand-hot-compare/compare.csv)"
+    python_example
+}
+
+python_example() {
+    local python library=${BUILD:?}/serve/libmtps_infer.so
+    if ! python=$(python_with pandas zstandard); then
+        skip_cases "no Python has pandas and zstandard (launch/install.sh test)"
+    elif nm -D "$library" | grep -qE '__(asan|tsan)_init'; then
+        skip_cases "the library needs a sanitizer's runtime"
+    else
+        expect_exit 0 "the lines of Python run" \
+            env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" "$python" -B clips.py
+        # shellcheck disable=SC2016 # the program is awk's
+        check "and print three probabilities, of which a like's is the lowest" \
+            awk '{ gsub(/[][]/, "") } END { exit !(NF == 3 && 0 < $3 && $3 < $1 && $3 < $2 && $1 < 1 && $2 < 1) }' "$out"
+    fi
 }
