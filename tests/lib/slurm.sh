@@ -76,7 +76,7 @@ crashed_in_mpi_init() {
         END { exit !(crashes && faults == crashes && in_init == crashes) }' "$1"
 }
 
-# direct_srun ARGUMENT...: srun on the first node. After Open MPI's rare crash (docs/train/cluster.md), it
+# direct_srun ARGUMENT...: srun on the first node. After Open MPI's rare crash (docs/troubleshooting.md), it
 # starts the job once more, as a user would. Any other failure stands, and so does a second crash.
 direct_srun() {
     local code=0 first=$TMPDIR/first-start
