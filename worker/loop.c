@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "worker/ckpt/spares.h"
 #include "worker/lane_moves.h"
 #include "worker/progress.h"
 #include "worker/report/wait_times.h"
@@ -44,7 +45,8 @@ static uint32_t due_by_time(const struct train_run *r)
     if (r->spec->session->valid && elapsed(&s->train.eval_every, r->last_valid_s))
         due |= WIRE_VALIDATE;
     /* The full checkpoint that ends a chain may take many intervals: training does not wait. */
-    if (!r->saving && elapsed(&s->checkpoint.every, r->last_commit_s))
+    const bool is_busy = r->saving || spares_are_on_their_way(r->spares);
+    if (!is_busy && elapsed(&s->checkpoint.every, r->last_commit_s))
         due |= WIRE_CHECKPOINT;
     if (elapsed(&s->log.every, r->reported_s)) due |= WIRE_REPORT;
     return due;

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/config/shape.h"
 #include "data/prepared/learnt/record.h"
+#include "worker/ckpt/spares.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
 #include "worker/report/old_tasks.h"
@@ -220,7 +221,10 @@ static enum status serve(void *run, uint32_t requests, struct error *err)
     TRY(validate_and_save(r, requests, err));
     if (paused(r)) TRY(look_at_pause(r, err));
     if (paused(r) && !(requests & WIRE_STOP)) TRY(wait_at_pause(r, &requests, err));
-    if (!(requests & WIRE_STOP) || r->state.step == r->total_steps) return ST_OK;
+    const uint64_t step = r->state.step;
+    if (step == r->total_steps) return ST_OK;
+    if (!(requests & WIRE_STOP))
+        return r->last_commit == step && !r->state.stopped_early ? spares_begin(r->spares, step, err) : ST_OK;
     TRY(run_settle(r, err));
     error_set(err, ST_STOPPED, "stopped at step %llu of %llu after saving a checkpoint",
               (unsigned long long)r->state.step, (unsigned long long)r->expected_end);
@@ -244,7 +248,9 @@ static enum status train(struct train_run *r, struct error *err)
     }
     report_state(r->spec->report, "running", r->state.step, NULL);
     /* A run that resumes beyond its pause stops without a step. */
-    return paused(r) ? serve(r, WIRE_STOP, err) : loop_train(r, &feed, err);
+    if (paused(r)) return serve(r, WIRE_STOP, err);
+    TRY(spares_begin(r->spares, CKPT_NO_STEP, err));
+    return loop_train(r, &feed, err);
 }
 
 /* ---- the end ---- */
@@ -330,11 +336,19 @@ static enum status look_at_end(struct train_run *r, struct error *err)
     return saver_mark_best(&saver, &r->state, err);
 }
 
+struct result_model {
+    struct train_run *run;
+    uint64_t step;
+};
+
 /* Only the result is published: an unfinished model must not replace the served one. */
-static enum status publish_result(struct train_run *r, uint64_t step, struct error *err)
+static enum status publish_result(void *result_model, struct error *err)
 {
-    struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = step,
-                                      .skew = &r->skew};
+    const struct result_model *model = result_model;
+    struct train_run *r = model->run;
+    struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = model->step,
+                                      .skew = &r->skew, .has_packers = true};
+    if (!r->spec->publisher) return ST_OK;
     TRY(run_measure_skew(r, r->spec->session->calibration, err));
     TRY(publisher_publish(r->spec->publisher, &request, err));
     enum status st = publisher_wait(r->spec->publisher, err);
@@ -361,13 +375,13 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (r->spec->session->eval && !r->spec->skips_eval)
         TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
     if (!r->spec->session->eval) TRY(validation_compare(r, err));
-    if (!leads(r)) return run_sequel(r, scored, err);
     const struct session *s = r->spec->session;
-    if (s->valid && !s->eval && r->valid_step == scored) {
+    if (leads(r) && s->valid && !s->eval && r->valid_step == scored) {
         loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
         if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
     }
-    if (r->spec->publisher) TRY(publish_result(r, scored, err));
+    TRY(publisher_lead(s, publish_result, &(struct result_model){r, scored}, err));
+    if (!leads(r)) return run_sequel(r, scored, err);
     *result = result_json(r, scored);
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)

@@ -11,6 +11,7 @@
 #include "common/base/notice.h"
 #include "common/base/step_shapes.h"
 #include "model/assemble/calibration.h"
+#include "worker/ckpt/spares.h"
 #include "worker/lane_moves.h"
 #include "worker/report/wait_times.h"
 #include "worker/session/kernels.h"
@@ -121,6 +122,7 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
      * one. */
     saver.parts.calibration = session_follows(session) ? session->calibration : maps;
     saver.base = &r->base;
+    saver.spares = spares_folder(r->spares);
     /* The last checkpoint of a run stands alone. */
     saver.full = r->state.step == r->total_steps || r->state.stopped_early;
     saver.parts.stale = stale_state;
@@ -138,6 +140,7 @@ enum status run_commit(struct train_run *r, bool must, struct error *err)
 {
     struct calibration *maps;
     if (leads(r)) TRY(run_settle(r, err));
+    TRY(spares_end(r->spares, err));
     enum status st = validation_calibrate(r, &maps, err);
     if (st == ST_OK) st = commit(r, maps, must, err);
     calibration_destroy(maps);
@@ -197,6 +200,7 @@ enum status run_open(struct train_run *r, struct error *err)
     if (ckpt && leads(r))
         kernels_compare_resumed(&r->settings->train, ckpt_meta(ckpt)->kernels);
     TRY(lane_moves_open(r, err));
+    TRY(spares_create(spec->session, spec->run_dir, &r->spares, err));
     TRY(dwa_create(spec->session, spec->crew, r->lane_table, &r->dwa, err));
     r->parts = (struct run_parts){.settings = r->settings,
                                   .carried = spec->session->spec.carried,
@@ -210,6 +214,7 @@ enum status run_open(struct train_run *r, struct error *err)
 void run_close(struct train_run *r, enum status st)
 {
     leave_saving(r, st);
+    spares_destroy(r->spares);
     trainer_destroy(r->trainer);
     stale_state_destroy(r->parts.stale);
     wait_times_destroy(r->waits);

@@ -31,6 +31,7 @@ struct train_run {
     struct train_state saved; /* what it holds */
     bool must_save;           /* without it the run ends */
     struct saver_base base;   /* what the next one may build on */
+    struct spares *spares; /* copies for the next one (worker/ckpt/spares.h), or NULL */
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;

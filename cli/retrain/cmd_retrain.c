@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/eval/against.h"
+#include "cli/job/lead.h"
 #include "cli/job/training/training.h"
 #include "cli/retrain/promotion.h"
 #include "cli/retrain/reissue.h"
@@ -19,6 +20,7 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* of the current run */
     struct promotion promotion;
+    bool is_new;      /* the chosen run */
     uint64_t reissue; /* the version, or 0 */
 };
 
@@ -92,21 +94,21 @@ static enum status train_current(struct retraining *r, struct error *err)
     return st;
 }
 
-static enum status choose_run(struct retraining *r, bool *is_new, struct error *err)
+static enum status choose_run(void *retraining, struct error *err)
 {
+    struct retraining *r = retraining;
     TRY(runs_open(&r->runs, &r->config, err));
-    return runs_choose(&r->runs, is_new, err);
+    return runs_choose(&r->runs, &r->is_new, err);
 }
 
 /* The last run resumes, unless it refuses today's files. */
 static enum status train(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
-    bool is_new = false;
-    TRY(job_agree(j, j->leader ? choose_run(r, &is_new, err) : ST_OK, "--runs", err));
-    TRY(job_tell_flag(j, &is_new, err));
+    TRY(job_lead(j, choose_run, r, "--runs", err));
+    TRY(job_tell_flag(j, &r->is_new, err));
     enum status st = train_current(r, err);
-    if (st != ST_MISMATCH || is_new || j->serving) return st;
+    if (st != ST_MISMATCH || r->is_new || j->serving) return st;
     if (j->leader)
         log_line(LOG_DETAIL, "retrain", "%s does not resume: %s", r->runs.current,
                  err->text);

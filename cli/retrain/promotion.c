@@ -192,7 +192,8 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
                                             .client = w->run->spec->client,
                                             .step = w->step,
                                             .skew = &w->run->skew,
-                                            .is_staged = true};
+                                            .is_staged = true,
+                                            .has_packers = true};
     if (counts_test) attach_test(w, true);
     enum status st = publisher_publish(w->publisher, &request, err);
     if (st == ST_OK) st = publisher_wait(w->publisher, err);
@@ -201,8 +202,9 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
 }
 
 /* Counters that had the test rows would know their outcomes, so only --force adds them at once. */
-static enum status stage_first(struct work *w, struct error *err)
+static enum status stage_first(void *work, struct error *err)
 {
+    struct work *w = work;
     char path[PATH_MAX];
     const struct retrain_options *o = w->p->options;
     TRY(file_remove_tree(runs_path(path, w->settings->run_dir, RUNS_CANDIDATE), err));
@@ -237,8 +239,9 @@ static bool trusts_test_rows(const struct work *w)
     return !task;
 }
 
-static enum status publish(struct work *w, struct error *err)
+static enum status publish(void *work, struct error *err)
 {
+    struct work *w = work;
     const struct retrain_options *o = w->p->options;
     const bool counts = o->counts_test &&
                         (w->settings->data.n_counters || w->session->catalogue) &&
@@ -355,6 +358,17 @@ static enum status share_outcome(const struct work *w, enum status mine,
                      "the verdict", err);
 }
 
+/* Collective. `counts_test` is what the leader's `work` gives stage(), since the others read the same files. */
+static enum status lead_staging(struct work *w, packing_work *work, bool counts_test,
+                                struct error *err)
+{
+    const bool attaches = counts_test && !leads(w->run);
+    if (attaches) attach_test(w, true);
+    const enum status st = publisher_lead(w->session, work, w, err);
+    if (attaches) detach_test(w);
+    return agree(w, st, err);
+}
+
 static enum status promote(struct work *w, struct error *err)
 {
     const bool is_leader = leads(w->run);
@@ -363,7 +377,8 @@ static enum status promote(struct work *w, struct error *err)
     TRY(test(w, err));
     TRY(begin_phase(w, "exporting the new version", err));
     if (w->p->options->force) TRY(collect_test_rows(w, err));
-    TRY(agree(w, is_leader ? stage_first(w, err) : ST_OK, err));
+    TRY(lead_staging(w, stage_first, w->p->options->counts_test && w->p->options->force,
+                     err));
     if (!w->p->options->force) {
         TRY(begin_phase(w, "comparing the new version with the served one", err));
         enum status st = compare(w, err);
@@ -372,7 +387,7 @@ static enum status promote(struct work *w, struct error *err)
         TRY(collect_test_rows(w, err));
     }
     TRY(begin_phase(w, "publishing the version", err));
-    return agree(w, is_leader ? publish(w, err) : ST_OK, err);
+    return lead_staging(w, publish, true, err);
 }
 
 static enum status run_promotion(void *promotion, struct train_run *r, uint64_t step,

@@ -14,7 +14,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/phase.h"
-#include "common/store/sha256.h"
+#include "common/store/sha256_stream.h"
 
 enum { READ_BYTES = 1 << 20, SHA256_BYTES = 32 };
 
@@ -39,7 +39,50 @@ void bytes_sha256(const void *data, size_t bytes, char hex[SHA256_HEX])
     to_hex(out, hex);
 }
 
-static enum status hash_fd(int fd, const char *path, EVP_MD_CTX *context, void *buffer,
+struct sha256_stream {
+    EVP_MD_CTX *context;
+    const char *name;
+};
+
+void sha256_stream_destroy(struct sha256_stream *s)
+{
+    if (s) EVP_MD_CTX_free(s->context);
+    mem_free(s);
+}
+
+enum status sha256_stream_create(const char *name, struct sha256_stream **out, struct error *err)
+{
+    struct sha256_stream *s = mem_alloc(sizeof *s);
+    if (!s) return mem_error(err, name, sizeof *s);
+    *s = (struct sha256_stream){EVP_MD_CTX_new(), name};
+    enum status st = ST_OK;
+    if (!s->context)
+        st = mem_error(err, name, sizeof *s);
+    else if (EVP_DigestInit_ex(s->context, EVP_sha256(), NULL) != 1)
+        st = error_set(err, ST_INTERNAL, "%s: libcrypto has no SHA-256", name);
+    if (st == ST_OK)
+        *out = s;
+    else
+        sha256_stream_destroy(s);
+    return st;
+}
+
+enum status sha256_stream_add(struct sha256_stream *s, const void *data, size_t bytes, struct error *err)
+{
+    if (EVP_DigestUpdate(s->context, data, bytes) == 1) return ST_OK;
+    return error_set(err, ST_INTERNAL, "%s: SHA-256 failed", s->name);
+}
+
+enum status sha256_stream_finish(struct sha256_stream *s, char hex[SHA256_HEX], struct error *err)
+{
+    unsigned char out[SHA256_BYTES];
+    if (EVP_DigestFinal_ex(s->context, out, NULL) != 1)
+        return error_set(err, ST_INTERNAL, "%s: SHA-256 failed", s->name);
+    to_hex(out, hex);
+    return ST_OK;
+}
+
+static enum status hash_fd(int fd, const char *path, struct sha256_stream *stream, void *buffer,
                            void (*progress)(void *, uint64_t bytes), void *arg,
                            struct error *err)
 {
@@ -53,8 +96,7 @@ static enum status hash_fd(int fd, const char *path, EVP_MD_CTX *context, void *
         if (n < 0)
             return error_set(err, ST_IO, "%s: cannot read it: %s", path, strerror(errno));
         if (n == 0) return ST_OK;
-        if (EVP_DigestUpdate(context, buffer, (size_t)n) != 1)
-            return error_set(err, ST_INTERNAL, "%s: SHA-256 failed", path);
+        TRY(sha256_stream_add(stream, buffer, (size_t)n, err));
         total += (uint64_t)n;
         if (progress) progress(arg, total);
         phase_tell(&phase, total);
@@ -65,19 +107,12 @@ static enum status hash_rest(int fd, const char *path, char hex[SHA256_HEX],
                         void (*progress)(void *, uint64_t bytes), void *arg,
                         struct error *err)
 {
-    unsigned char out[SHA256_BYTES];
+    struct sha256_stream *stream = NULL;
     void *buffer = mem_alloc(READ_BYTES);
-    EVP_MD_CTX *context = EVP_MD_CTX_new();
-    enum status st = ST_OK;
-    if (!buffer || !context)
-        st = mem_error(err, path, READ_BYTES);
-    else if (EVP_DigestInit_ex(context, EVP_sha256(), NULL) != 1)
-        st = error_set(err, ST_INTERNAL, "%s: libcrypto has no SHA-256", path);
-    if (st == ST_OK) st = hash_fd(fd, path, context, buffer, progress, arg, err);
-    if (st == ST_OK && EVP_DigestFinal_ex(context, out, NULL) != 1)
-        st = error_set(err, ST_INTERNAL, "%s: SHA-256 failed", path);
-    if (st == ST_OK) to_hex(out, hex);
-    EVP_MD_CTX_free(context);
+    enum status st = buffer ? sha256_stream_create(path, &stream, err) : mem_error(err, path, READ_BYTES);
+    if (st == ST_OK) st = hash_fd(fd, path, stream, buffer, progress, arg, err);
+    if (st == ST_OK) st = sha256_stream_finish(stream, hex, err);
+    sha256_stream_destroy(stream);
     mem_free(buffer);
     return st;
 }

@@ -20,6 +20,7 @@
 #include "data/prepared/learnt/stand_in.h"
 #include "data/raw/same_stream.h"
 #include "serve/export/export_impl.h"
+#include "serve/export/packing_team.h"
 #include "serve/infer/packed_states.h"
 
 /* Those of data.counters, and the one that retrieve.seen may add. */
@@ -303,6 +304,7 @@ struct counted_rows {
     double before;
     size_t which[MOST_COUNTERS], n;
     bool packs;
+    const struct packing_team *team; /* which helps with that, or NULL */
 };
 
 /* Evaluation files that go on from the training files are the newest part of the same log. */
@@ -359,8 +361,8 @@ static enum status list_priors(const struct counter_keeper *k, struct file_listi
 /* A checkpoint's blocks cannot simply be copied: they have marks, more pending events than a server should fold
  * in each request, and counters that the model does not read. */
 static enum status count_packed(struct finished_counts_states spec,
-                                struct file_listing *l, struct snapshot_times *times,
-                                struct error *err)
+                                const struct packing_team *team, struct file_listing *l,
+                                struct snapshot_times *times, struct error *err)
 {
     struct counter_keeper keeper = {.which = spec.which,
                                     .n = spec.n,
@@ -368,7 +370,7 @@ static enum status count_packed(struct finished_counts_states spec,
                                     .is_for_bundle = true};
     spec.take = NULL;
     spec.keeper = &keeper;
-    enum status st = finished_counts_final_states(&spec, times, err);
+    enum status st = packing_team_pack(team, &spec, times, err);
     if (st == ST_OK) st = list_priors(&keeper, l, err);
     if (st == ST_OK)
         st = packed_source_add(&l->lists->packed, &l->export->settings->data, &keeper,
@@ -395,7 +397,7 @@ static enum status count_rows(const struct export *e, const struct counted_rows 
                                                 .take = list_final_state,
                                                 .arg = &listing};
     struct snapshot_times times[MOST_COUNTERS];
-    enum status st = r->packs ? count_packed(spec, &listing, times, err)
+    enum status st = r->packs ? count_packed(spec, r->team, &listing, times, err)
                               : finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < r->n; i++) out->until = fmax(out->until, times[i].latest);
@@ -407,6 +409,7 @@ static enum status count_rows(const struct export *e, const struct counted_rows 
 }
 
 enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
+                                   const struct packing_team *team,
                                    struct state_lists *out, struct error *err)
 {
     struct counted_rows rows;
@@ -414,6 +417,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     TRY(state_lists_open(e->counters.n, out, err));
     state_lists_limit(out, data->join_memory / 4, state_files_temporary_folder(data));
     rows.packs = export_packs_files(e, data);
+    rows.team = team;
     return count_rows(e, &rows, out, err);
 }
 

@@ -128,7 +128,8 @@ bool export_needs_counters(const struct export *e);                 /* that rele
 struct followed_counts;
 enum status export_states_of_counts(const struct export *e, const struct followed_counts *counts, bool only_changed,
                                     struct state_lists *out, struct error *err) MUST_USE;
-enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
+struct packing_team; /* may be NULL */
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data, const struct packing_team *team,
                                    struct state_lists *out, struct error *err) MUST_USE;
 /* Whether that function packs them. */
 bool export_packs_files(const struct export *e, const struct data_cfg *data);

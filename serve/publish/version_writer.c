@@ -338,7 +338,7 @@ enum status version_writer_list_counters(const struct version_writer *w,
     assert(!only_changed || source.counts);
     TRY(source.counts
             ? export_states_of_counts(model, source.counts, only_changed, out, err)
-            : export_states_of_files(model, source.data, out, err));
+            : export_states_of_files(model, source.data, source.packers, out, err));
     TRY(export_add_histories(model, source.histories, only_changed, out, err));
     if (source.counts) followed_counts_restart_changes(source.counts);
     histories_restart_changes(source.histories);

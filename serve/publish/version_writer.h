@@ -65,9 +65,10 @@ enum status version_writer_take_catalogue(struct version_writer *w,
                                           struct error *err) MUST_USE;
 /* Where the states of counters come from. */
 struct counter_source {
-    struct followed_counts *counts; /* of a followed job; else NULL, and ... */
-    const struct data_cfg *data;    /* ... they are computed from its files */
-    struct histories *histories;    /* of the lists without times */
+    struct followed_counts *counts;     /* of a followed job; else NULL, and ... */
+    const struct data_cfg *data;        /* ... they are computed from its files */
+    struct histories *histories;        /* of the lists without times */
+    const struct packing_team *packers; /* or NULL */
 };
 /* With publish.with_counters, copies these states. The changed ones are those since the last call.
  * Close *out also after a failure. */

@@ -14,6 +14,7 @@
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_recheck.h"
+#include "common/store/ckpt/ckpt_spares.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/lock.h"
 #include "worker/ckpt/base_check.h"
@@ -338,6 +339,8 @@ static enum status begin_in(struct saving *g, const char *dir, struct error *err
     TRY(add_padding(g, &bytes, err));
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
     enum status st = take_snapshot(g, err);
+    if (st == ST_OK && g->spec.spares)
+        ckpt_spares_take(g->save, g->spec.spares, g->arrays.attached, g->arrays.n_attached);
     if (st == ST_OK)
         st = background_start(&g->thread, "checkpoint", "the thread that writes the checkpoint",
                               write_checkpoint, g, err);

@@ -40,6 +40,7 @@ struct saver_spec {
     const char *build; /* id of this program */
     struct run_parts parts; /* saver_begin() sets its `progress`, and takes its `stale` over */
     struct saver_base *base; /* renewed by saver_end */
+    const char *spares;      /* the folder with copies of the files of counters (spares.h), or NULL */
     bool full;               /* all rows are written, whatever the configuration says */
 };
 

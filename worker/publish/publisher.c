@@ -386,13 +386,29 @@ static enum status copy_rows(struct publication *v, const struct publish_request
     return ST_OK;
 }
 
+static struct packing_team packers_of(const struct session *s)
+{
+    const struct settings *settings = s->spec.settings;
+    return (struct packing_team){s->team, s->spec.threads, &settings->data,
+                                 settings->run_dir};
+}
+
+enum status publisher_lead(const struct session *session, packing_work *work, void *arg,
+                           struct error *err)
+{
+    const struct packing_team packers = packers_of(session);
+    return packing_team_lead(&packers, work, arg, err);
+}
+
 /* Servers own ascending ranges of the mixed hash, so their rows follow one another. */
 static enum status copy_tables(struct publisher *p, const struct publish_request *r,
                                struct error *err)
 {
     struct publication *v = &p->current;
+    const struct packing_team packers = packers_of(r->session);
     const struct counter_source counters = {r->counts, &r->session->spec.settings->data,
-                                            &r->session->histories};
+                                            &r->session->histories,
+                                            r->has_packers ? &packers : NULL};
     TRY(list_rows(p, r, err));
     TRY(write_slices(p, r, err));
     TRY(version_writer_list_counters(p->writer, counters, v->rows, &v->counters, err));

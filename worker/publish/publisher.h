@@ -7,12 +7,13 @@
  * changes by comparing their rows with the published ones. A rollback therefore only needs to load
  * its checkpoint and publish again. After an erasure, a version is a full one.
  *
- * Only the leader has a publisher, and only its main thread calls these functions. */
+ * Only the leader has a publisher, and only its main thread calls the functions that take one. */
 #ifndef MTPS_WORKER_PUBLISH_PUBLISHER_H
 #define MTPS_WORKER_PUBLISH_PUBLISHER_H
 
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/skew.h"
+#include "serve/export/packing_team.h"
 #include "serve/publish/served.h"
 #include "worker/client/client.h"
 #include "worker/session/session.h"
@@ -64,7 +65,12 @@ struct publish_request {
     bool takes_uploads, has_same_model; /* as in a side_source (side_parts.h) */
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct followed_counts *counts;
+    bool has_packers; /* the request is made within publisher_lead() */
 };
+/* Collective, and for all workers. The leader calls `work`, while the others stand by to pack their shares of the
+ * counters' states. */
+enum status publisher_lead(const struct session *session, packing_work *work, void *arg,
+                           struct error *err) MUST_USE;
 /* Call it while the servers have no step to do (trainer_settle). It fails only if a server
  * is lost. Any other failure is a notice, which lasts until a version is written. */
 enum status publisher_publish(struct publisher *p, const struct publish_request *r,

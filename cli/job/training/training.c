@@ -10,6 +10,7 @@
 #include "cli/job/inherit.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
+#include "cli/job/lead.h"
 #include "cli/job/training/old_model.h"
 #include "cli/job/training/training_result.h"
 #include "common/base/os/file.h"
@@ -46,10 +47,20 @@ static enum status lock(struct training_options *own, const struct settings *s,
     return ST_OK;
 }
 
+/* What a step of a training needs, for the functions that call one back. */
+struct training {
+    const struct training_options *args;
+    struct job *job;
+    struct place *place;
+};
+
 /* Leader. */
-static enum status enter(const struct training_options *a, struct job *j, struct place *p,
-                         struct error *err)
+static enum status enter(void *training, struct error *err)
 {
+    const struct training *t = training;
+    const struct training_options *a = t->args;
+    struct job *j = t->job;
+    struct place *p = t->place;
     struct settings *s = j->settings;
     if (a->fresh && !a->dry_run) TRY(fresh_start(j, a->fresh_id, err));
     TRY(place_open(a, j, p, err));
@@ -75,7 +86,7 @@ static enum status take_place(const struct training_options *a, struct job *j,
                   "run directory", err));
     TRY(job_tell_flag(j, &displaces, err));
     if (displaces && !a->dry_run) TRY(dry_run_check(&own, j, err));
-    return job_agree(j, j->leader ? enter(&own, j, p, err) : ST_OK, "run directory", err);
+    return job_lead(j, enter, &(struct training){&own, j, p}, "run directory", err);
 }
 
 /* ---- the trainings before the run's own ---- */
@@ -125,9 +136,11 @@ static enum status pretrain(const struct training_options *a, struct job *j,
 }
 
 /* Leader. The first training has to run if p->held_out stays NULL. */
-static enum status plan_holdout(const struct settings *s, struct place *p,
-                                struct error *err)
+static enum status plan_holdout(void *training, struct error *err)
 {
+    const struct training *t = training;
+    const struct settings *s = t->job->settings;
+    struct place *p = t->place;
     if (p->start.resume) TRY(shape_set(s->holdout, shape_of(s), err));
     TRY(holdout_drop_if_stale(s, &p->start.hot, err));
     TRY(holdout_find(s, p->start.resume, &p->held_out, err));
@@ -181,7 +194,7 @@ static enum status hold_out(const struct training_options *a, struct job *j,
                             struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
-    TRY(job_agree(j, j->leader ? plan_holdout(s, p, err) : ST_OK, "data.holdout", err));
+    TRY(job_lead(j, plan_holdout, &(struct training){a, j, p}, "data.holdout", err));
     bool trains = !p->held_out;
     TRY(job_tell_flag(j, &trains, err));
     if (trains) TRY(train_first(a, j, p, err));
@@ -344,15 +357,9 @@ static enum status train(const struct training_options *a, struct job *j, struct
 
 /* ---- following a log ---- */
 
-struct pretraining {
-    const struct training_options *args;
-    struct job *job;
-    struct place *place;
-};
-
 static enum status pretrain_stage(void *arg, struct error *err)
 {
-    const struct pretraining *t = arg;
+    const struct training *t = arg;
     return pretrain(t->args, t->job, t->place, err);
 }
 
@@ -411,7 +418,7 @@ static enum status follow(const struct training_options *a, struct job *j,
                                     .hot = &p->start.hot,
                                     .settings = &p->stage_settings,
                                     .pretrain = pretrain_stage,
-                                    .arg = &(struct pretraining){a, j, p}};
+                                    .arg = &(struct training){a, j, p}};
     enum status st = follow_job_run(&spec, &result, err);
     if (st == ST_OK && result) training_result_print(result, a->json);
     json_decref(result);

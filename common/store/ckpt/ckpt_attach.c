@@ -16,12 +16,15 @@
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
 #include "common/store/ckpt/ckpt_internal.h"
+#include "common/store/ckpt/ckpt_spares.h"
+#include "common/store/ckpt/ckpt_team.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/ckpt/verified_files.h"
+#include "common/store/sha256_stream.h"
 
 #define PREFIX "counters-"
 #define SUFFIX ".bin"
-enum { ID_DIGITS = 16, COPIED_BYTES = 1 << 16 };
+enum { ID_DIGITS = 16, COPIED_BYTES = 1 << 16, HASHED_BYTES = 1 << 20, NAME_BYTES = 64 };
 
 bool ckpt_attachment_id(const char *name, uint64_t *id)
 {
@@ -31,6 +34,27 @@ bool ckpt_attachment_id(const char *name, uint64_t *id)
     return strspn(name, "0123456789abcdef") == ID_DIGITS &&
            !strcmp(name + ID_DIGITS, SUFFIX);
 }
+
+static const char *name_of(const struct ckpt_attachment *a, char out[NAME_BYTES])
+{
+    snprintf(out, NAME_BYTES, PREFIX "%016" PRIx64 SUFFIX, a->id);
+    return out;
+}
+
+static bool has_size(const char *path, uint64_t bytes)
+{
+    struct stat file;
+    return !shared_file_stat(path, &file) && (uint64_t)file.st_size == bytes;
+}
+
+bool ckpt_attachments_are_large(const struct ckpt_attachment *v, size_t n)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < n; i++) bytes += v[i].bytes;
+    return bytes >= CKPT_LINKED_BYTES;
+}
+
+/* ---- copying ---- */
 
 /* With copy_file_range(), a file server copies without sending the bytes. Not all file systems have it. */
 enum status ckpt_copy_file(int from, uint64_t bytes, int to, const char *to_path,
@@ -51,54 +75,99 @@ enum status ckpt_copy_file(int from, uint64_t bytes, int to, const char *to_path
     return ST_OK;
 }
 
-static enum status copy_from(int from, const struct ckpt_attachment *a, const char *path,
-                             struct error *err)
+struct copying {
+    const struct ckpt_attachment *file;
+    const char *path;        /* of the copy */
+    const atomic_bool *stop; /* or NULL */
+};
+
+/* The bytes are hashed on their way, so the copy is not read back. */
+static enum status copy_pieces(const struct copying *c, int from, int to, char *piece,
+                               struct sha256_stream *stream, struct error *err)
 {
     char hash[SHA256_HEX];
-    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    if (fd < 0) return file_error(ST_IO, err, "cannot create it", path);
-    enum status st = ckpt_copy_file(from, a->bytes, fd, path, err);
-    if (close(fd) && st == ST_OK) return file_error(ST_IO, err, "cannot close it", path);
-    TRY(st);
-    TRY(file_sha256(path, hash, NULL, NULL, err));
-    if (!strcmp(hash, a->sha256)) return ST_OK;
+    for (uint64_t at = 0; at < c->file->bytes; at += HASHED_BYTES) {
+        const size_t n = smaller(HASHED_BYTES, c->file->bytes - at);
+        if (c->stop && atomic_load(c->stop))
+            return error_set(err, ST_STOPPED, "%s: the copying was stopped", c->path);
+        errno = ENODATA;
+        if (full_read(from, piece, n, at) != (ssize_t)n)
+            return file_error(ST_IO, err, "cannot read the file of which it is a copy",
+                              c->path);
+        TRY(sha256_stream_add(stream, piece, n, err));
+        TRY(file_write_all(to, c->path, piece, n, err));
+    }
+    TRY(sha256_stream_finish(stream, hash, err));
+    if (!strcmp(hash, c->file->sha256)) return ST_OK;
     error_set(err, ST_IO, "%s: the states of counters were damaged while the job ran",
-              path);
+              c->path);
     return error_hint(err, ST_IO, "run the same command again");
 }
 
-/* The open file may have been damaged or lost since the job began, so earlier checkpoints step in. */
-static enum status copy(const struct ckpt_attachment *a, char earlier[2][CKPT_PATH],
-                        const char *path, struct error *err)
+static enum status copy_from(const struct copying *c, int from, struct error *err)
 {
-    enum status st = copy_from(a->fd, a, path, err);
-    for (size_t i = 0; st != ST_OK && i < 2; i++) {
+    struct sha256_stream *stream = NULL;
+    const int to = shared_file_create(c->path, O_WRONLY | O_TRUNC | O_CLOEXEC, 0666);
+    if (to < 0) return file_error(ST_IO, err, "cannot create it", c->path);
+    char *piece = mem_alloc(HASHED_BYTES);
+    enum status st = piece ? sha256_stream_create(c->path, &stream, err)
+                           : mem_error(err, c->path, HASHED_BYTES);
+    if (st == ST_OK) st = copy_pieces(c, from, to, piece, stream, err);
+    sha256_stream_destroy(stream);
+    mem_free(piece);
+    if (close(to) && st == ST_OK)
+        return file_error(ST_IO, err, "cannot close it", c->path);
+    return st;
+}
+
+/* The open file may have been damaged or lost since the job began, so earlier checkpoints step in. */
+static enum status copy(const struct copying *c, char earlier[2][CKPT_PATH],
+                        struct error *err)
+{
+    enum status st = copy_from(c, c->file->fd, err);
+    for (size_t i = 0; st != ST_OK && st != ST_STOPPED && i < 2; i++) {
         const int fd = open(earlier[i], O_RDONLY | O_CLOEXEC);
         if (fd < 0) continue;
-        st = copy_from(fd, a, path, err);
+        st = copy_from(c, fd, err);
         close(fd);
     }
     return st;
 }
 
-/* Gives the file's paths in the two newest checkpoints. Where one of them has been skipped as damaged, the
- * older path is empty. */
-static enum status find_earlier(const char *dir, const char *name,
+/* ---- linking ---- */
+
+static bool looks_whole(const char *dir, const char *checkpoint)
+{
+    char folder[CKPT_PATH];
+    struct manifest m;
+    if (manifest_path(dir, checkpoint, folder, sizeof folder, NULL) != ST_OK ||
+        manifest_read(folder, &m, NULL) != ST_OK)
+        return false;
+    const bool is_whole = ckpt_looks_whole(folder, &m);
+    manifest_close(&m);
+    return is_whole;
+}
+
+/* Gives the file's paths in the two newest checkpoints, of which the `unfinished` one is the first. Where a damaged one
+ * lies among them, the older path is empty. */
+static enum status find_earlier(const char *dir, uint64_t unfinished, const char *name,
                                 char paths[2][CKPT_PATH], struct error *err)
 {
-    char mark[CKPT_PATH];
     const char **names;
     size_t n, n_found = 0;
     uint64_t step;
     bool has_damage = false;
+    paths[0][0] = paths[1][0] = '\0';
     TRY(file_list(dir, &names, &n, err));
+    if (unfinished != CKPT_NO_STEP)
+        snprintf(paths[n_found++], CKPT_PATH, "%s/step-%012" PRIu64 "/%s", dir,
+                 unfinished, name);
     while (n_found < 2 && n--) {
-        if (!ckpt_parse_name(names[n], &step)) continue;
-        snprintf(mark, sizeof mark, "%s/%s/" CKPT_SKIPPED, dir, names[n]);
-        if (file_exists(mark))
-            has_damage = true;
-        else
+        if (!ckpt_parse_name(names[n], &step) || step == unfinished) continue;
+        if (looks_whole(dir, names[n]))
             snprintf(paths[n_found++], CKPT_PATH, "%s/%s/%s", dir, names[n], name);
+        else
+            has_damage = true;
     }
     if (has_damage) paths[1][0] = '\0';
     mem_free((void *)names);
@@ -118,27 +187,66 @@ static bool is_untouched(const char *path)
     return file.st_mtim.tv_nsec <= listed.st_mtim.tv_nsec;
 }
 
-static enum status link_or_copy(const struct ckpt_save *s,
-                                const struct ckpt_attachment *a, const char *name,
-                                const char *path, struct error *err)
+static bool try_link(const struct ckpt_attachment *a, char earlier[2][CKPT_PATH],
+                     const char *path)
 {
-    char earlier[2][CKPT_PATH] = {"", ""}, open_file[32];
-    TRY(find_earlier(s->dir, name, earlier, err));
-    if (a->bytes < CKPT_LINKED_BYTES) return copy(a, earlier, path, err);
+    char open_file[32];
     snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", a->fd);
     /* The open file has been verified when the job began, which is recent enough only for a first checkpoint. */
     const char *source = !*earlier[0]               ? open_file
                          : is_untouched(earlier[1]) ? earlier[1]
                                                     : "";
-    if (!file_is_same(source, earlier[0]) &&
-        !linkat(AT_FDCWD, source, AT_FDCWD, path, AT_SYMLINK_FOLLOW))
-        return ST_OK;
-    return copy(a, earlier, path, err);
+    return !file_is_same(source, earlier[0]) &&
+           !linkat(AT_FDCWD, source, AT_FDCWD, path, AT_SYMLINK_FOLLOW);
 }
+
+/* ---- spares ---- */
+
+/* Only a trial tells whether a link is possible. The checkpoint makes its own, when it knows more of the source. */
+bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a)
+{
+    char name[NAME_BYTES], earlier[2][CKPT_PATH], trial[CKPT_PATH];
+    if (find_earlier(s->dir, s->unfinished, name_of(a, name), earlier, NULL) != ST_OK ||
+        manifest_path(s->folder, "trial", trial, sizeof trial, NULL) != ST_OK)
+        return false;
+    if (!try_link(a, earlier, trial)) return true;
+    unlink(trial);
+    return false;
+}
+
+enum status ckpt_spare_make(const struct ckpt_spares *s, const struct ckpt_attachment *a,
+                            const atomic_bool *stop, struct error *err)
+{
+    char name[NAME_BYTES], earlier[2][CKPT_PATH], path[CKPT_PATH], part[CKPT_PATH + 8];
+    TRY(find_earlier(s->dir, s->unfinished, name_of(a, name), earlier, err));
+    TRY(manifest_path(s->folder, name, path, sizeof path, err));
+    snprintf(part, sizeof part, "%s.part", path);
+    enum status st = copy(&(struct copying){a, part, stop}, earlier, err);
+    if (st == ST_OK) st = file_fsync(part, err);
+    if (st == ST_OK && shared_file_rename(part, path))
+        st = file_error(ST_IO, err, "cannot rename it", part);
+    if (st != ST_OK) unlink(part);
+    return st;
+}
+
+void ckpt_spares_take(struct ckpt_save *save, const char *folder,
+                      const struct ckpt_attachment *v, size_t n)
+{
+    for (const struct ckpt_attachment *a = v; a < v + n; a++) {
+        char name[NAME_BYTES], from[CKPT_PATH], to[CKPT_PATH];
+        if (manifest_path(folder, name_of(a, name), from, sizeof from, NULL) == ST_OK &&
+            manifest_path(save->temp, name, to, sizeof to, NULL) == ST_OK &&
+            has_size(from, a->bytes))
+            shared_file_rename(from, to);
+    }
+}
+
+/* ---- attaching ---- */
 
 struct attaching {
     struct ckpt_save *save;
     const struct ckpt_attachment *v;
+    bool are_large;
 };
 
 static enum status attach(void *attaching, UNUSED size_t thread, size_t i,
@@ -148,27 +256,36 @@ static enum status attach(void *attaching, UNUSED size_t thread, size_t i,
     const struct ckpt_attachment *a = &all->v[i];
     const struct ckpt_save *s = all->save;
     struct ckpt_file_info *info = &s->attached[s->n_attached + i];
-    char path[CKPT_PATH];
+    char name[NAME_BYTES], path[CKPT_PATH], earlier[2][CKPT_PATH];
     *info = (struct ckpt_file_info){.bytes = a->bytes};
-    snprintf(info->name, sizeof info->name, PREFIX "%016" PRIx64 SUFFIX, a->id);
+    snprintf(info->name, sizeof info->name, "%s", name_of(a, name));
     memcpy(info->sha256, a->sha256, sizeof info->sha256);
-    TRY(manifest_path(s->temp, info->name, path, sizeof path, err));
-    TRY(link_or_copy(s, a, info->name, path, err));
+    TRY(manifest_path(s->temp, name, path, sizeof path, err));
+    if (all->are_large && has_size(path, a->bytes)) return ST_OK; /* it was a spare */
+    TRY(find_earlier(s->dir, CKPT_NO_STEP, name, earlier, err));
+    if (!all->are_large || !try_link(a, earlier, path))
+        TRY(copy(&(struct copying){a, path, NULL}, earlier, err));
     return file_fsync(path, err);
+}
+
+static enum status attach_all(struct ckpt_save *s, const struct ckpt_attachment *v,
+                              size_t n, bool are_large, struct error *err)
+{
+    if (!n) return ST_OK;
+    TRY(ARRAY_NEED(s->attached, s->max_attached, s->n_attached + n, "file list", err));
+    TRY(parallel_on(LEND_THREADS(are_large ? parallel_threads(0, n) : 1), n, attach,
+                    &(struct attaching){s, v, are_large}, err));
+    s->n_attached += n;
+    return ST_OK;
 }
 
 enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, size_t n,
                         struct error *err)
 {
-    size_t n_large = 0;
-    if (!n) return ST_OK;
-    for (size_t i = 0; i < n; i++) n_large += v[i].bytes >= CKPT_LINKED_BYTES;
-    TRY(ARRAY_NEED(s->attached, s->max_attached, s->n_attached + n, "file list", err));
-    TRY(parallel_on(LEND_THREADS(n_large ? parallel_threads(0, n_large) : 1), n, attach,
-                    &(struct attaching){s, v}, err));
-    s->n_attached += n;
-    return ST_OK;
+    return attach_all(s, v, n, ckpt_attachments_are_large(v, n), err);
 }
+
+/* ---- verifying ---- */
 
 static enum status check_attached(void *ckpt, UNUSED size_t thread, size_t i,
                                   struct error *err)
@@ -179,8 +296,9 @@ static enum status check_attached(void *ckpt, UNUSED size_t thread, size_t i,
 
 enum status ckpt_check_attached(struct ckpt *c, struct error *err)
 {
-    const struct manifest *m = ckpt_manifest(c);
+    struct manifest *m = ckpt_manifest(c);
     const size_t n = m->n_files - m->n_sparse - 2;
+    ckpt_team_verify(ckpt_path(c), m, m->n_files - n);
     return n ? parallel_for(0, n, check_attached, c, err) : ST_OK;
 }
 
@@ -196,10 +314,34 @@ enum status ckpt_hash_attached(int fd, const char *name, const char *expected,
     return ST_OK;
 }
 
+bool ckpt_find_sound_copy(const char *damaged, const char *sha256, char out[PATH_MAX])
+{
+    char dir[PATH_MAX], hash[SHA256_HEX];
+    const char *slash = strrchr(damaged, '/'), **names;
+    size_t n;
+    uint64_t id, step;
+    bool is_found = false;
+    if (!slash || !ckpt_attachment_id(slash + 1, &id)) return false;
+    const char *checkpoint = memrchr(damaged, '/', (size_t)(slash - damaged));
+    snprintf(dir, sizeof dir, "%.*s", checkpoint ? (int)(checkpoint - damaged) : 1,
+             checkpoint ? damaged : ".");
+    if (file_list(dir, &names, &n, NULL) != ST_OK) return false;
+    while (!is_found && n--)
+        is_found = ckpt_parse_name(names[n], &step) &&
+                   snprintf(out, PATH_MAX, "%s/%s%s", dir, names[n], slash) < PATH_MAX &&
+                   !file_is_same(out, damaged) &&
+                   file_sha256(out, hash, NULL, NULL, NULL) == ST_OK &&
+                   !strcmp(hash, sha256);
+    mem_free((void *)names);
+    return is_found;
+}
+
 enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err)
 {
     const struct manifest *m = ckpt_manifest(c);
+    uint64_t bytes = 0;
     TRY(ckpt_check_attached(c, err));
+    for (size_t i = m->n_sparse + 2; i < m->n_files; i++) bytes += m->files[i].info.bytes;
     for (const struct manifest_file *f = m->files; f < m->files + m->n_files; f++) {
         struct ckpt_attachment a = {.bytes = f->info.bytes};
         char path[CKPT_PATH];
@@ -208,7 +350,7 @@ enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *
         TRY(manifest_path(ckpt_path(c), f->info.name, path, sizeof path, err));
         a.fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
         if (a.fd < 0) return file_error(ST_NOINPUT, err, "cannot open it", path);
-        enum status st = ckpt_attach(s, &a, 1, err);
+        enum status st = attach_all(s, &a, 1, bytes >= CKPT_LINKED_BYTES, err);
         close(a.fd);
         TRY(st);
     }

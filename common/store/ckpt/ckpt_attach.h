@@ -1,14 +1,14 @@
 /* The files of counters' states in a checkpoint. They are complete before a save begins, and all checkpoints of
  * a run have the same ones.
  *
- * A large file is therefore linked if it can be. But a checkpoint never shares a file with the one before it, so
- * one of the newest two survives any damage to a single file. */
+ * Large files are therefore linked if they can be. But a checkpoint never shares a file with the one before it, so
+ * one of the newest two survives any damage to a single file. ckpt_spares.h makes the copies that this needs in advance. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 
 #include "common/store/ckpt/ckpt.h"
 
-enum { CKPT_LINKED_BYTES = 16 << 20 }; /* a smaller file is always copied */
+enum { CKPT_LINKED_BYTES = 16 << 20 }; /* files with fewer in all are always copied */
 
 struct ckpt_attachment {
     uint64_t id, bytes;
@@ -18,7 +18,7 @@ struct ckpt_attachment {
 
 /* Whether this is the name of such a file, and its id. */
 bool ckpt_attachment_id(const char *name, uint64_t *id);
-/* Puts files into the save's folder. Its commit lists them. */
+/* Puts files into the save's folder. A spare that is there already stays. The commit lists them. */
 enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, size_t n,
                         struct error *err) MUST_USE;
 /* The same for all those of another checkpoint, which are verified. */

@@ -3,6 +3,7 @@
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_internal.h"
+#include "common/store/ckpt/ckpt_team.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -92,6 +93,7 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     bytes = 0;
     for (size_t i = n; i < c->m.n_files; i++) bytes += c->m.files[i].info.bytes;
     if (hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES)) n = c->m.n_files;
+    if (hashes == HASH_ALL) ckpt_team_verify(c->path, &c->m, 0);
     return parallel_for(0, n, all ? compare_hash : compare_hash_unless_sparse, c, err);
 }
 

@@ -28,6 +28,19 @@ static uint64_t stamp_of(const char *folder, const char *name)
                : 0;
 }
 
+/* Later checkpoints link these files, and each link changes the time of a file's last change of status. */
+static uint64_t stamp_of_linked(const char *folder, const char *name)
+{
+    char path[CKPT_PATH];
+    struct stat s;
+    if (manifest_path(folder, name, path, sizeof path, NULL) != ST_OK ||
+        shared_file_stat(path, &s))
+        return 0;
+    const int64_t facts[] = {(int64_t)s.st_ino, s.st_size, s.st_mtim.tv_sec,
+                             s.st_mtim.tv_nsec};
+    return hash_bytes(facts, sizeof facts, 0) | 1;
+}
+
 uint64_t ckpt_stamp(const char *path, bool with_bases)
 {
     char link[CKPT_PATH];
@@ -36,8 +49,9 @@ uint64_t ckpt_stamp(const char *path, bool with_bases)
     snprintf(link, sizeof link, "%s", path);
     for (bool more = true; more && manifest_read(link, &m, NULL) == ST_OK;) {
         sum += stamp_of(link, MANIFEST_NAME) + stamp_of(link, CKPT_SKIPPED);
-        for (size_t i = 0; i < m.n_files; i++)
-            sum += stamp_of(link, m.files[i].info.name);
+        for (const struct manifest_file *f = m.files; f < m.files + m.n_files; f++)
+            sum += f->role == ROLE_COUNTERS ? stamp_of_linked(link, f->info.name)
+                                            : stamp_of(link, f->info.name);
         more = with_bases && go_to_base(link, &m);
         manifest_close(&m);
     }

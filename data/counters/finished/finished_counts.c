@@ -336,8 +336,9 @@ static enum status compute_states(struct file_counting *g,
         for (size_t i = plan->families[k].first;
              i < plan->families[k].first + plan->families[k].family.n; i++)
             times[plan->asked[i]] = file_counting_times(g, k, i);
-    if (spec->usual_end)
-        *spec->usual_end = find_usual_end(g, spec->past_is_own || rows->has_stand_in);
+    if (!spec->usual_end) return ST_OK;
+    TRY(counter_timeline_unite(&g->timeline, spec->team, err));
+    *spec->usual_end = find_usual_end(g, spec->past_is_own || rows->has_stand_in);
     return ST_OK;
 }
 

@@ -66,7 +66,7 @@ struct finished_counts_states {
     size_t n_sources;
     const struct team *team; /* NULL: one process */
     size_t threads;          /* as in struct raw_assignment */
-    double *usual_end;    /* gets counter_timeline_usual_end() of this member; or NULL */
+    double *usual_end;    /* gets counter_timeline_usual_end(); or NULL at all members */
     bool past_is_own;     /* the snapshots stand in for files, and count for usual_end */
     const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg

@@ -117,10 +117,9 @@ double counter_timeline_usual_end(struct counter_timeline *t)
     return NAN;
 }
 
-/* Collective. Fills an empty timeline with the events of all members, and the pending ones. */
-static enum status gather(const struct counter_timeline *t,
-                          const struct counter_plan *plan, const struct team *team,
-                          struct counter_timeline *all, struct error *err)
+/* Collective. Fills an empty timeline with the events of all members. */
+static enum status gather_read(const struct counter_timeline *t, const struct team *team,
+                               struct counter_timeline *all, struct error *err)
 {
     struct buffer periods = {.failed = t->failed};
     if (t->keys.n) buffer_add(&periods, t->periods, t->keys.n * sizeof *t->periods);
@@ -129,7 +128,25 @@ static enum status gather(const struct counter_timeline *t,
     for (size_t i = 0; st == ST_OK && i < periods.n / sizeof *v; i++)
         add_period(all, v[i]);
     buffer_close(&periods);
-    TRY(st);
+    return st;
+}
+
+enum status counter_timeline_unite(struct counter_timeline *t, const struct team *team,
+                                   struct error *err)
+{
+    struct counter_timeline all = {0};
+    const enum status st = gather_read(t, team, &all, err);
+    counter_timeline_close(t);
+    *t = all;
+    return st;
+}
+
+/* Collective. The same with the pending ones. */
+static enum status gather(const struct counter_timeline *t,
+                          const struct counter_plan *plan, const struct team *team,
+                          struct counter_timeline *all, struct error *err)
+{
+    TRY(gather_read(t, team, all, err));
     counter_timeline_add_pending(all, plan);
     return team_agree(team, all->failed ? mem_error(err, "counters", all->keys.n) : ST_OK,
                       err);

@@ -21,6 +21,9 @@ void counter_timeline_close(struct counter_timeline *t);
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
 void counter_timeline_merge(struct counter_timeline *to,
                             const struct counter_timeline *from);
+/* Collective. Gives every member the events of all. */
+enum status counter_timeline_unite(struct counter_timeline *t, const struct team *team,
+                                   struct error *err) MUST_USE;
 /* Adds the pending events of the plan's snapshots. */
 void counter_timeline_add_pending(struct counter_timeline *t,
                                   const struct counter_plan *plan);

@@ -8,8 +8,11 @@
 
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/config/config.h"
+#include "common/store/ckpt/ckpt_spares.h"
+#include "common/store/ckpt/ckpt_team.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/fit/mark_columns.h"
 #include "data/prepared/rows/packed.h"
@@ -140,28 +143,96 @@ static enum status tell_states(struct carried *c, const struct settings *s,
     return st;
 }
 
-/* Appends the id and the hash of each file that is this member's to verify. */
-static enum status hash_own_files(const struct state_files *files,
-                                  const struct team *team, struct buffer *out,
-                                  struct error *err)
+/* ---- verifying ---- */
+
+size_t carried_owner(const struct carried *c, uint64_t file, const struct team *team)
 {
-    for (size_t i = 0; i < files->n; i++) {
-        const struct state_file *f = &files->v[i];
-        char hash[SHA256_HEX];
-        size_t rank = 0;
-        for (size_t k = 0; k < files->n; k++)
-            rank += !files->v[k].is_shared && files->v[k].id < f->id;
-        if (f->is_shared || rank % team_size(team) != team_self(team)) continue;
-        TRY(ckpt_hash_attached(f->fd, f->path, f->sha256, hash, err));
-        if (*f->sha256 && strcmp(hash, f->sha256) != 0) {
-            error_set(err, ST_NOINPUT,
-                      "%s: changed after it was written (SHA-256 does not match)",
-                      f->path);
-            return error_hint(err, ST_NOINPUT,
-                              "restore the file, or use another checkpoint");
-        }
-        pack_u64(out, f->id);
-        pack_string(out, hash);
+    const struct text pasts[] = {c->before.snapshots, c->after.snapshots};
+    uint64_t first = UINT32_MAX, last = 0;
+    for (size_t k = 0; k < sizeof pasts / sizeof *pasts; k++) {
+        struct text rest = pasts[k];
+        for (struct counter_snapshot s; counter_past_next(&rest, &s);)
+            for (const struct snapshot_block *b = s.blocks; b < s.blocks + s.n_blocks;
+                 b++) {
+                if (b->file == file && b->first < first) first = b->first;
+                if (b->file == file && b->last > last) last = b->last;
+            }
+    }
+    return (first + last) / 2 * team_size(team) >> 32;
+}
+
+/* The files that were verified when the leader chose their checkpoint are not read again. */
+static enum status skip_verified(struct state_files *files, const struct team *team,
+                                 struct error *err)
+{
+    struct buffer ids = {0};
+    for (size_t i = 0; !team_self(team) && i < files->n; i++)
+        if (ckpt_team_has_verified(files->v[i].fd, files->v[i].sha256))
+            pack_u64(&ids, files->v[i].id);
+    const enum status st = team_tell(team, &ids, err);
+    for (struct unpacker u = unpacker_of(&ids); st == ST_OK && u.left;) {
+        struct state_file *f = state_files_find(files, unpack_u64(&u));
+        if (f) f->is_shared = true;
+    }
+    buffer_close(&ids);
+    return st;
+}
+
+/* Appends the file's id, its hash, and the path of a sound copy if it is damaged. */
+static enum status hash_file(const struct state_file *f, struct buffer *out,
+                             struct error *err)
+{
+    char hash[SHA256_HEX], copy[PATH_MAX] = "";
+    enum status st = ckpt_hash_attached(f->fd, f->path, f->sha256, hash, err);
+    if (st == ST_OK && *f->sha256 && strcmp(hash, f->sha256) != 0) {
+        error_set(err, ST_NOINPUT,
+                  "%s: changed after it was written (SHA-256 does not match)", f->path);
+        st = error_hint(err, ST_NOINPUT, "restore the file, or use another checkpoint");
+    }
+    const bool is_damaged = st == ST_NOINPUT || st == ST_IO;
+    if (st != ST_OK && !(is_damaged && ckpt_find_sound_copy(f->path, f->sha256, copy)))
+        return st;
+    pack_u64(out, f->id);
+    pack_string(out, *copy ? f->sha256 : hash);
+    pack_string(out, copy);
+    return ST_OK;
+}
+
+static enum status hash_own_files(const struct carried *c, const struct team *team,
+                                  struct buffer *out, struct error *err)
+{
+    for (size_t i = 0; i < c->files.n; i++) {
+        const struct state_file *f = &c->files.v[i];
+        if (!f->is_shared && carried_owner(c, f->id, team) == team_self(team))
+            TRY(hash_file(f, out, err));
+    }
+    return ST_OK;
+}
+
+static enum status open_copy(struct state_file *f, const char *copy, bool warns,
+                             struct error *err)
+{
+    const int fd = shared_file_open(copy, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return file_error(ST_NOINPUT, err, "cannot open " WHAT, copy);
+    if (warns)
+        log_line(LOG_WARN, "ckpt", "%s is damaged, so its copy %s is read instead",
+                 f->path, copy);
+    close(f->fd);
+    f->fd = fd;
+    snprintf(f->path, sizeof f->path, "%s", copy);
+    return ST_OK;
+}
+
+static enum status take_hashes(struct state_files *files, struct unpacker u, bool leads,
+                               struct error *err)
+{
+    while (u.left) {
+        struct state_file *f = state_files_find(files, unpack_u64(&u));
+        const char *hash = unpack_string(&u), *copy = unpack_string(&u);
+        if (!f) continue;
+        if (*copy) TRY(open_copy(f, copy, leads, err));
+        snprintf(f->sha256, sizeof f->sha256, "%s", hash);
+        f->is_shared = true;
     }
     return ST_OK;
 }
@@ -170,16 +241,14 @@ static enum status verify_files(struct carried *c, const struct team *team,
                                 struct error *err)
 {
     struct buffer hashes = {0};
+    TRY(skip_verified(&c->files, team, err));
     enum status st = team_agree(
-        team, hash_own_files(&c->files, c->is_followed ? NULL : team, &hashes, err), err);
+        team, hash_own_files(c, c->is_followed ? NULL : team, &hashes, err), err);
     if (st == ST_OK) st = team_concatenate(team, &hashes, err);
-    for (struct unpacker u = unpacker_of(&hashes); st == ST_OK && u.left;) {
-        struct state_file *f = state_files_find(&c->files, unpack_u64(&u));
-        const char *hash = unpack_string(&u);
-        if (!f) continue;
-        snprintf(f->sha256, sizeof f->sha256, "%s", hash);
-        f->is_shared = true;
-    }
+    if (st == ST_OK)
+        st = team_agree(
+            team, take_hashes(&c->files, unpacker_of(&hashes), !team_self(team), err),
+            err);
     buffer_close(&hashes);
     return st;
 }

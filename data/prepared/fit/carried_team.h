@@ -1,5 +1,5 @@
 /* How the workers of a training come by the counters' states (carried.h). Only summaries and the names of files
- * travel between them. All functions but the last are collective, and come in this order. */
+ * travel between them. All functions but the last two are collective, and come in this order. */
 #ifndef MTPS_DATA_PREPARED_FIT_CARRIED_TEAM_H
 #define MTPS_DATA_PREPARED_FIT_CARRIED_TEAM_H
 
@@ -27,5 +27,9 @@ enum status carried_finish(struct carried *c, const struct settings *s,
 enum status carried_count(struct carried *c, const struct settings *s,
                           const struct finished_counts_states *spec,
                           struct error *err) MUST_USE;
+
+/* The member that hashes and copies a file. It owns the positions in the middle of the file, so it has usually written
+ * or read the file itself, and its host still has it in memory. */
+size_t carried_owner(const struct carried *c, uint64_t file, const struct team *team);
 
 #endif

@@ -94,10 +94,9 @@ check "and its file is named" grep -q 'counters-.*bin' "$err"
 
 # ---- a large file is linked, but never between neighbours
 { echo user,ts,click,text && seq 2000 | awk '{ s = ""; for (i = 0; i < 500; i++) s = s "x" $1 * 1000 + i; print $1 "," 1700000000 + $1 "," $1 % 2 "," s s s }'; } >wide.csv
-large() {
-    "$MTPS" train m.yaml --run-dir large --set data.train=wide.csv --set 'features=[texts]' --set checkpoint.keep=9 \
-        --set 'data.counters=[{name: texts, of: user, value: text, last: 2}]' "$@"
-}
+wide=(--set data.train=wide.csv --set 'features=[texts]' --set checkpoint.keep=9
+    --set 'data.counters=[{name: texts, of: user, value: text, last: 2}]')
+large() { "$MTPS" train m.yaml --run-dir large "${wide[@]}" "$@"; }
 for step in 1 2 3; do expect_exit 75 "a run with large states saves step $step" large --until $step; done
 mapfile -t files < <(find large/checkpoints -name 'counters-*.bin' | sort)
 check "the first and the third share a file" test "${files[0]}" -ef "${files[2]}"
@@ -105,4 +104,38 @@ spoil "${files[2]}"
 expect_exit 0 "after damage to it, the run goes on" large
 check "from the second" grep -q 'step-0*3 skipped' "$err"
 expect_exit 0 "and its last checkpoint is sound" "$MTPS" ckpt verify "$(newest large/checkpoints/step-*)"
+
+# ---- the workers share the reading and the copying of large files
+measured() { # COMMAND...: on two workers and a server, whose traffic goes to io.RANK
+    ranks 3 bash -c '"$@"; code=$?; cat /proc/$$/io >"io.${OMPI_COMM_WORLD_RANK:-$PMI_RANK}"; exit $code' - "$@"
+}
+shares_evenly() { # rchar or wchar: another rank has moved a third of the states, and the leader at most 1.5 times as much
+    awk -v key="$1:" -v states="$(files_of pair | xargs cat | wc -c)" '
+        $1 == key { if (FILENAME == "io.0") leader = $2; else if ($2 > other) other = $2 }
+        END { exit !(3 * other > states && leader <= 1.5 * other) }' io.*
+}
+pair=("$MTPS" train m.yaml "${wide[@]}" --run-dir pair --set cluster.servers=1 --set data.cache=pair-cache)
+expect_exit 75 "two workers save a first checkpoint" ranks 3 "${pair[@]}" --until 1
+expect_exit 75 "and resume for three more" measured "${pair[@]}" --set 'checkpoint.every=1 steps' --until 4
+if [ -s io.0 ]; then
+    check "each reads its own share" shares_evenly rchar
+    check "and writes it" shares_evenly wchar
+fi
+same "there are two copies of each file" 4 "$(stat -c %i pair/checkpoints/*/counters-*.bin | sort -u | wc -l)"
+check "and no spare is left" test -z "$(find pair/checkpoints -name '.tmp*')"
+rm -r pair-cache
+cp -a pair other
+spoil "$(files_of pair | head -n 1)"
+spoil "$(files_of other | tail -n 1)"
+hot=("$MTPS" train m.yaml "${wide[@]}" --set data.train=few.csv --set cluster.servers=1)
+head -n 50 wide.csv | sed 's/,17000/,17001/' >few.csv
+expect_exit 0 "a hot start from a damaged file" ranks 3 "${hot[@]}" --run-dir heir --set 'hot_start={from: pair, mode: all}'
+check "reads its copy" grep -q 'step-0*4/counters.* is damaged, so its copy .*step-0*3/counters' "$err"
+expect_exit 0 "and saves a sound checkpoint" "$MTPS" ckpt verify heir
+for run in pair other; do
+    expect_exit 0 "a resume finds the damage in either worker's share" ranks 3 "${pair[@]/#pair/$run}"
+    check "and goes on from the checkpoint before" grep -q 'step-0*4 skipped' "$err"
+    same "to the bits of one process" "$(digest large)" "$(digest $run)"
+    expect_exit 0 "with sound states" "$MTPS" ckpt verify "$(newest $run/checkpoints/step-*)"
+done
 finish

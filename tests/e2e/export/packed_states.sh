@@ -54,6 +54,17 @@ expect_exit 0 "an export" export_as out 1
 check "packs them too" is_packed out/1
 same "with the same scores" "$(scores published/1)" "$(scores out/1)"
 
+# Workers pack their own groups. One row lies far ahead, and the leader is not the one who reads it.
+log_rows 5001 5200 >later.csv
+log_rows 90000 90000 >ahead.csv
+later=("$MTPS" train m.yaml --set 'data.eval={files: [later.csv, ahead.csv]}' --set train.max_steps=1 --set train.lanes=2)
+expect_exit 0 "one process packs further rows" "${later[@]}" --run-dir one --publish alone
+expect_exit 0 "and so do two workers" ranks 3 "${later[@]}" --set cluster.servers=1 --run-dir two --publish shared
+check "who see where the log ends" grep -q 'counters-before 2023-11-18T13:00:00Z' "$err"
+check "and need not leave it to the leader" test -z "$(grep "one worker packs" "$err")"
+same "the scores are the same" "$(scores alone/1)" "$(scores shared/1)"
+different "(and have those rows)" "$(scores published/1)" "$(scores shared/1)"
+
 log_rows 5001 5060 >log/b.csv
 expect_exit 1 "verify-export notices further rows" verify out/1
 check "(in the states)" grep -q 'FAILED: the states of counters differ' "$out"

@@ -1,0 +1,27 @@
+/* Lets all workers of a training pack the states of counters for the version that their leader publishes. Each packs its
+ * own range of the groups, so the bundle is the same as from one process. */
+#ifndef MTPS_SERVE_EXPORT_PACKING_TEAM_H
+#define MTPS_SERVE_EXPORT_PACKING_TEAM_H
+
+#include "data/counters/finished/finished_counts.h"
+
+struct packing_team {
+    const struct team *team;     /* NULL: one process */
+    size_t threads;              /* of this member, as in struct raw_assignment */
+    const struct data_cfg *data; /* which names the same files at all members */
+    const char *run_dir;         /* which all members share */
+};
+
+typedef enum status packing_work(void *arg, struct error *err);
+/* Collective. The leader calls `work`, which uses the team only through packing_team_pack(), and returns its outcome.
+ * The other members help until it ends, and fail only if a member is lost. */
+enum status packing_team_lead(const struct packing_team *p, packing_work *work, void *arg,
+                              struct error *err) MUST_USE;
+
+/* finished_counts_final_states() into a keeper for a bundle. `p` is NULL outside such work. If another member cannot
+ * read or write its files, the leader packs alone. */
+enum status packing_team_pack(const struct packing_team *p,
+                              const struct finished_counts_states *spec,
+                              struct snapshot_times *times, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,31 @@
+/* Two neighbouring checkpoints never share a file of counters, so a run needs a second copy of each. Where files cannot
+ * be linked, each checkpoint needs one. The workers make these copies (common/store/ckpt/ckpt_spares.h) while training
+ * goes on, each of its own files, and the next checkpoint only renames them.
+ *
+ * A failure here costs only time: the checkpoint then copies that file itself, and reports what is wrong. */
+#ifndef MTPS_WORKER_CKPT_SPARES_H
+#define MTPS_WORKER_CKPT_SPARES_H
+
+#include "common/store/ckpt/ckpt_spares.h"
+#include "worker/session/session.h"
+
+/* All functions accept NULL, and then do nothing. */
+struct spares;
+
+/* Collective. *out is NULL if the states are small, or the job follows a log. */
+enum status spares_create(const struct session *session, const char *run_dir,
+                          struct spares **out, struct error *err) MUST_USE;
+/* Stops the copying, and removes what no checkpoint has taken. */
+void spares_destroy(struct spares *s);
+
+/* Collective. Begins the copies that the next checkpoint will need. `unfinished` is as in struct ckpt_spares. */
+enum status spares_begin(struct spares *s, uint64_t unfinished,
+                         struct error *err) MUST_USE;
+/* Whether this worker is still copying. */
+bool spares_are_on_their_way(const struct spares *s);
+/* Collective. Waits for the copies of all workers. */
+enum status spares_end(struct spares *s, struct error *err) MUST_USE;
+/* At the leader: where they are, or NULL. It is valid until the next spares_begin(). */
+const char *spares_folder(const struct spares *s);
+
+#endif
