@@ -76,7 +76,10 @@ static enum status check_files(const char *folder, const struct manifest *m,
     for (size_t i = 0; i < m->n_files; i++) {
         if (how.stop && atomic_load(how.stop))
             return error_set(err, ST_STOPPED, "%s: the check was stopped", folder);
-        TRY(check_file(folder, &m->files[i], how.depth, err));
+        struct manifest_file *f = &m->files[i];
+        TRY(how.skips_counters && f->role == ROLE_COUNTERS
+                ? manifest_check_file(folder, f, false, err)
+                : check_file(folder, f, how.depth, err));
     }
     if (!stamp_of(folder, CKPT_SKIPPED)) return ST_OK;
     return error_set(err, ST_NOINPUT, "%s: an earlier check has found it damaged",

@@ -21,6 +21,7 @@ enum recheck_depth {
 struct ckpt_recheck {
     enum recheck_depth depth;
     bool with_bases;
+    bool skips_counters; /* of their files, only the sizes are checked */
     const atomic_bool
         *stop; /* ends the check after the current file, with ST_STOPPED; or NULL */
 };

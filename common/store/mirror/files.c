@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/store/ckpt/manifest.h"
 #include "common/store/journal.h"
 
 const char *const MIRROR_FOLDERS[] = {"checkpoints", JOURNAL_FOLDER, "passes",
@@ -73,6 +74,12 @@ struct mirror_file *mirror_files_under(const struct mirror_files *l, const char 
 bool mirror_file_is_under(const struct mirror_file *f, const char *prefix)
 {
     return !strncmp(f->path, prefix, strlen(prefix));
+}
+
+bool mirror_file_has_counters(const struct mirror_file *f)
+{
+    return *mirror_file_checkpoint(f).text &&
+           manifest_role(strrchr(f->path, '/') + 1) == ROLE_COUNTERS;
 }
 
 bool mirror_file_is_piece(const struct mirror_file *f)

@@ -44,6 +44,8 @@ struct mirror_file *mirror_files_under(const struct mirror_files *l, const char 
 
 bool mirror_file_is_under(const struct mirror_file *f, const char *prefix);
 bool mirror_file_is_piece(const struct mirror_file *f);
+bool mirror_file_has_counters(
+    const struct mirror_file *f); /* the states, in a checkpoint */
 
 /* The folder of a checkpoint, such as "step-000000012000"; "" is none. */
 struct checkpoint_name {

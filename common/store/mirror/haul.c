@@ -86,7 +86,11 @@ static enum status verify_upload(struct haul *h, struct error *err)
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/" MIRROR_CHECKPOINTS "%s", h->transfer.run_dir,
              mirror_file_checkpoint(h->upload.v).text);
+    bool has_counters = false;
+    for (size_t i = 0; i < h->upload.n; i++)
+        has_counters |= mirror_file_has_counters(&h->upload.v[i]);
     const struct ckpt_recheck how = {.depth = RECHECK_UNVERIFIED,
+                                     .skips_counters = !has_counters,
                                      .stop = h->transfer.stop};
     const uint64_t stamp = ckpt_stamp(path, false);
     const enum status st = ckpt_recheck(path, how, err);

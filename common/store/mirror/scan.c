@@ -53,10 +53,22 @@ static const char *known_hash(const struct scan *s, const struct mirror_file *f)
     return known && known->stamp == f->stamp ? known->sha256 : NULL;
 }
 
+/* The object of a file of counters that another checkpoint has linked, or NULL. No sweep deletes an object while it is
+ * known. Neighbours share no file, so they share no object either. */
+static const char *object_of_link(const struct scan *s, const struct mirror_file *f)
+{
+    if (!mirror_file_has_counters(f)) return NULL;
+    for (const struct mirror_file *k = s->known->v; k < s->known->v + s->known->n; k++)
+        if (k->object && k->stamp == f->stamp && !strcmp(k->sha256, f->sha256))
+            return k->object;
+    return NULL;
+}
+
 static enum status add(struct scan *s, struct mirror_file f, struct error *err)
 {
     const struct mirror_file *known = mirror_files_find(s->known, f.path, f.offset);
     if (known && !strcmp(known->sha256, f.sha256)) f.object = known->object;
+    if (!f.object) f.object = object_of_link(s, &f);
     return mirror_files_add(s->out, f, err);
 }
 

@@ -307,6 +307,7 @@ static enum status write_own_file(struct file_counting *g, struct buffer *own,
     struct state_writer writer;
     enum status st = state_writer_open(k->folder, k->is_named, &writer, err);
     if (st != ST_OK) return count_bins(g, st, err);
+    writer.watcher = k->watcher;
     g->job.writer = &writer;
     st = count_bins(g, open_drafts(g, err), err);
     g->job.writer = NULL;

@@ -15,6 +15,7 @@ struct counter_keeper {
     const char *folder; /* which all members share */
     bool is_named;      /* only one process alone can do without names for its files */
     bool is_for_bundle; /* the states get no marks, and `columns` is not read */
+    struct state_watcher *watcher; /* of this member's file, or NULL */
 
     /* The result, at the leader. The snapshots are empty until there is one. */
     struct buffer snapshots;

@@ -108,12 +108,24 @@ enum status state_writer_open(const char *folder, bool is_named, struct state_wr
     return atomic_file_open_unnamed(unfinished.path, 0666, &out->file, err);
 }
 
+static uint64_t take_place(struct state_writer *w, struct text bytes)
+{
+    struct state_watcher *watcher = w->watcher;
+    if (!watcher) return atomic_fetch_add(&w->bytes, bytes.n);
+    pthread_mutex_lock(&watcher->lock);
+    const uint64_t offset = atomic_fetch_add(&w->bytes, bytes.n);
+    watcher->id = 0;
+    watcher->see(watcher->arg, offset, bytes);
+    pthread_mutex_unlock(&watcher->lock);
+    return offset;
+}
+
 enum status state_writer_add(struct state_writer *w, struct text bytes,
                              struct snapshot_block *block, struct error *err)
 {
     block->bytes = bytes.n;
     block->checksum = hash_bytes(bytes.s, bytes.n, 0);
-    block->offset = atomic_fetch_add(&w->bytes, bytes.n);
+    block->offset = take_place(w, bytes);
     atomic_fetch_add(&w->id, hash_pair(block->offset, block->checksum));
     if (full_write(w->file.fd, bytes.s, bytes.n, block->offset) == bytes.n) return ST_OK;
     return file_error(ST_IO, err, "cannot write " WHAT, w->folder);
@@ -148,6 +160,7 @@ enum status state_writer_close(struct state_writer *w, enum status written,
                          : written;
     if (st == ST_OK && file.bytes) {
         name_blocks(snapshots, file.id);
+        if (w->watcher) w->watcher->id = file.id;
         if (w->is_named) return close_named(w, &file, files, err);
         st = state_files_add(files, &file, err);
     }

@@ -4,6 +4,7 @@
 #ifndef MTPS_DATA_COUNTERS_STORED_STATE_FILES_H
 #define MTPS_DATA_COUNTERS_STORED_STATE_FILES_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "common/base/os/atomic_file.h"
@@ -43,7 +44,16 @@ void state_file_name_in(struct state_file *file, const char *folder);
 
 /* ---- writing ---- */
 
+/* Sees the blocks of a file in their order while it is written, so that it need not be read for its hash. */
+struct state_watcher {
+    pthread_mutex_t lock;
+    void (*see)(void *arg, uint64_t offset, struct text bytes);
+    void *arg;
+    uint64_t id; /* of the file, once it is complete; else 0 */
+};
+
 struct state_writer {
+    struct state_watcher *watcher; /* may be set before the first block */
     const char *folder;
     bool is_named;
     struct atomic_file file;

@@ -12,6 +12,7 @@
 #include "common/base/hash.h"
 #include "common/config/column_name.h"
 #include "common/config/config.h"
+#include "common/store/sha256_stream.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/stored/rewrite.h"
 
@@ -89,6 +90,7 @@ static void close_files(void *carried)
 {
     struct carried *c = carried;
     state_files_close(&c->files);
+    sha256_stream_destroy(c->written);
     counter_keeper_clear(&c->keeper);
 }
 

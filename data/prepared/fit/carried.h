@@ -27,8 +27,10 @@ struct carried {
     bool is_followed;
     /* Later runs will have more old rows of erased ids, so this one lists none. */
     bool awaits_old_rows;
-    struct counter_past past;     /* of `before` and `erased` */
-    struct counter_keeper keeper; /* from carried_expect() to carried_finish() */
+    struct counter_past past;      /* of `before` and `erased` */
+    struct counter_keeper keeper;  /* from carried_expect() to carried_finish() */
+    struct state_watcher watcher;  /* of the file that this member writes for `after` */
+    struct sha256_stream *written; /* the hash of that file, or NULL */
 };
 
 /* Makes one that has nothing. `data` must not be used for counting once the arena is closed. */

@@ -13,6 +13,7 @@
 #include "common/config/config.h"
 #include "common/store/ckpt/ckpt_spares.h"
 #include "common/store/ckpt/ckpt_team.h"
+#include "common/store/sha256_stream.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/fit/mark_columns.h"
 #include "data/prepared/rows/packed.h"
@@ -178,12 +179,38 @@ static enum status skip_verified(struct state_files *files, const struct team *t
     return st;
 }
 
+static void drop_written(struct carried *c)
+{
+    sha256_stream_destroy(c->written);
+    c->written = NULL;
+}
+
+/* After a failure, the file is read for its hash. */
+static void hash_written(void *carried, uint64_t offset, struct text bytes)
+{
+    struct carried *c = carried;
+    if (!offset) drop_written(c);
+    if (!offset && sha256_stream_create(WHAT, &c->written, NULL) != ST_OK) return;
+    if (c->written && sha256_stream_add(c->written, bytes.s, bytes.n, NULL) != ST_OK)
+        drop_written(c);
+}
+
+static enum status find_hash(struct carried *c, const struct state_file *f,
+                             char hash[SHA256_HEX], struct error *err)
+{
+    if (*f->sha256 || !c->written || c->watcher.id != f->id)
+        return ckpt_hash_attached(f->fd, f->path, f->sha256, hash, err);
+    const enum status st = sha256_stream_finish(c->written, hash, err);
+    drop_written(c);
+    return st;
+}
+
 /* Appends the file's id, its hash, and the path of a sound copy if it is damaged. */
-static enum status hash_file(const struct state_file *f, struct buffer *out,
-                             struct error *err)
+static enum status hash_file(struct carried *c, const struct state_file *f,
+                             struct buffer *out, struct error *err)
 {
     char hash[SHA256_HEX], copy[PATH_MAX] = "";
-    enum status st = ckpt_hash_attached(f->fd, f->path, f->sha256, hash, err);
+    enum status st = find_hash(c, f, hash, err);
     if (st == ST_OK && *f->sha256 && strcmp(hash, f->sha256) != 0) {
         error_set(err, ST_NOINPUT,
                   "%s: changed after it was written (SHA-256 does not match)", f->path);
@@ -198,13 +225,13 @@ static enum status hash_file(const struct state_file *f, struct buffer *out,
     return ST_OK;
 }
 
-static enum status hash_own_files(const struct carried *c, const struct team *team,
+static enum status hash_own_files(struct carried *c, const struct team *team,
                                   struct buffer *out, struct error *err)
 {
     for (size_t i = 0; i < c->files.n; i++) {
         const struct state_file *f = &c->files.v[i];
         if (!f->is_shared && carried_owner(c, f->id, team) == team_self(team))
-            TRY(hash_file(f, out, err));
+            TRY(hash_file(c, f, out, err));
     }
     return ST_OK;
 }
@@ -294,6 +321,8 @@ enum status carried_expect(struct carried *c, const struct settings *s,
         return team_agree(spec->team,
                           carried_set_states(c, &c->after, (struct text){0}, err), err);
     TRY(set_keeper_up(c, s, spec, err));
+    c->watcher = (struct state_watcher){PTHREAD_MUTEX_INITIALIZER, hash_written, c, 0};
+    c->keeper.watcher = &c->watcher;
     bool has_cache = leads && can_use_cache(c);
     TRY(tell_answer(spec->team, &has_cache, err));
     c->keeper.is_named = has_cache || team_size(spec->team) > 1;

@@ -106,8 +106,8 @@ check "from the second" grep -q 'step-0*3 skipped' "$err"
 expect_exit 0 "and its last checkpoint is sound" "$MTPS" ckpt verify "$(newest large/checkpoints/step-*)"
 
 # ---- the workers share the reading and the copying of large files
-measured() { # COMMAND...: on two workers and a server, whose traffic goes to io.RANK
-    ranks 3 bash -c '"$@"; code=$?; cat /proc/$$/io >"io.${OMPI_COMM_WORLD_RANK:-$PMI_RANK}"; exit $code' - "$@"
+measured() { # COMMAND...: on two workers and a server, whose traffic goes to io.RANK. A stop must not end the others early.
+    ranks 3 bash -c '"$@"; code=$?; cat /proc/$$/io >"io.${OMPI_COMM_WORLD_RANK:-$PMI_RANK}"; test $code = 75' - "$@"
 }
 shares_evenly() { # rchar or wchar: another rank has moved a third of the states, and the leader at most 1.5 times as much
     awk -v key="$1:" -v states="$(files_of pair | xargs cat | wc -c)" '
@@ -116,7 +116,7 @@ shares_evenly() { # rchar or wchar: another rank has moved a third of the states
 }
 pair=("$MTPS" train m.yaml "${wide[@]}" --run-dir pair --set cluster.servers=1 --set data.cache=pair-cache)
 expect_exit 75 "two workers save a first checkpoint" ranks 3 "${pair[@]}" --until 1
-expect_exit 75 "and resume for three more" measured "${pair[@]}" --set 'checkpoint.every=1 steps' --until 4
+expect_exit 0 "and resume for three more" measured "${pair[@]}" --set 'checkpoint.every=1 steps' --until 4
 if [ -s io.0 ]; then
     check "each reads its own share" shares_evenly rchar
     check "and writes it" shares_evenly wchar
@@ -138,4 +138,17 @@ for run in pair other; do
     same "to the bits of one process" "$(digest large)" "$(digest $run)"
     expect_exit 0 "with sound states" "$MTPS" ckpt verify "$(newest $run/checkpoints/step-*)"
 done
+
+# ---- a mirror stores a linked file once
+if command -v rclone >/dev/null; then
+    mirrored=("$MTPS" train m.yaml "${wide[@]}" --run-dir copied --set checkpoint.mirror=rclone://store/b/large
+        --set 'checkpoint.every=1 steps')
+    large_objects() { find store/b/large -size +16M; }
+    expect_exit 75 "a mirrored run saves three checkpoints" "${mirrored[@]}" --until 3
+    same "with two copies of the states" 2 "$(large_objects | wc -l)"
+    spoil "$(large_objects | sort | head -n 1)"
+    rm -r copied
+    expect_exit 75 "it goes on from the mirror, although one is damaged" "${mirrored[@]}" --until 3
+    check "from the second checkpoint" grep -q 'resumed from .* at step 2' "$err"
+fi
 finish
