@@ -1,32 +1,25 @@
-/* Converts between a page and its form in a file (shared_vectors.h). In a page that is put back,
- * all columns of a vector have the same codes. */
+/* Converts between a page and its form in a file (shared_vectors.h). */
 #include "data/prepared/cache/shared_vectors.h"
+
+#include <assert.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/os/full_io.h"
-#include "common/math/transpose.h"
-#include "data/prepared/rows/page_format.h"
+#include "data/prepared/rows/page_vectors.h"
 
-enum { LEAST_WIDTH = 32 }; /* a shorter vector is not worth a read of its own */
 enum { RECENT_BYTES = 8 << 20 };
-
-static bool is_shared(const struct feature_plan *p)
-{
-    return p->store == STORE_NUMBER && p->owner >= 0 && p->width >= LEAST_WIDTH;
-}
 
 bool shared_vectors_apply(const struct layout *l)
 {
     for (size_t f = 0; f < l->schema->n_features; f++)
-        if (is_shared(&l->schema->plan->features[f])) return true;
+        if (page_vectors_apply(&l->schema->plan->features[f])) return true;
     return false;
 }
 
 void shared_vectors_close(struct shared_vectors *v)
 {
     key_set_close(&v->stored);
-    key_set_close(&v->of_page);
     mem_free(v->offsets);
     buffer_close(&v->vectors);
     buffer_close(&v->recent);
@@ -34,42 +27,29 @@ void shared_vectors_close(struct shared_vectors *v)
     *v = (struct shared_vectors){0};
 }
 
-/* ---- writing; the functions return false when memory is short ---- */
+/* ---- writing ---- */
 
-static bool find_distinct(struct shared_vectors *v, const struct column *columns,
-                          size_t width, uint16_t *codes)
-{
-    const size_t bytes = width * sizeof(float);
-    key_set_clear(&v->of_page);
-    buffer_clear(&v->vectors);
-    for (size_t r = 0; r < columns->n; r++) {
-        float *vector = (void *)buffer_extend(&v->vectors, bytes);
-        if (!vector) return false;
-        for (size_t j = 0; j < width; j++) vector[j] = column_number(&columns[j], r);
-        const uint32_t code = key_set_add(&v->of_page, hash_bytes(vector, bytes, 0));
-        if (code == SET_NONE) return false;
-        codes[r] = (uint16_t)code;
-        v->vectors.n = v->of_page.n * bytes;
-    }
-    return true;
-}
-
+/* Returns false when memory is short. */
 static bool pack_feature(struct shared_vectors *v, const struct column *columns,
                          size_t width, uint64_t page_offset)
 {
-    uint16_t codes[PAGE_ROWS];
-    if (!find_distinct(v, columns, width, codes)) return false;
-    const size_t n = v->of_page.n, bytes = width * sizeof(float);
+    const size_t n = columns->n_values, bytes = width * sizeof(float);
+    uint64_t hashes[PAGE_ROWS];
+    buffer_clear(&v->vectors);
+    char *vectors = buffer_extend(&v->vectors, n * bytes);
+    if (v->vectors.failed) return false;
     if (!ARRAY_RESERVE(v->offsets, v->max_offsets, v->stored.n + n + 1)) return false;
+    page_vectors_transpose(columns->numbers, width, n, vectors);
+    for (size_t i = 0; i < n; i++) hashes[i] = hash_bytes(vectors + i * bytes, bytes, 0);
     pack_u64(&v->page, n);
-    pack(&v->page, v->of_page.keys, n * sizeof *v->of_page.keys);
-    pack_text(&v->page, codes, columns->n * sizeof *codes);
+    pack(&v->page, hashes, n * sizeof *hashes);
+    pack_text(&v->page, columns->codes, columns->n * columns->code_bytes);
     /* The new vectors follow the n offsets, their own offset and their length. */
     const uint64_t first_new = page_offset + v->page.n + (n + 2) * sizeof(uint64_t);
     size_t new_bytes = 0;
     for (size_t i = 0; i < n; i++) {
         const size_t n_before = v->stored.n;
-        const uint32_t at = key_set_add(&v->stored, v->of_page.keys[i]);
+        const uint32_t at = key_set_add(&v->stored, hashes[i]);
         if (at == SET_NONE) return false;
         if (at == n_before) {
             v->offsets[at] = first_new + new_bytes;
@@ -91,14 +71,14 @@ enum status shared_vectors_take_out(struct shared_vectors *v, const struct page 
     buffer_clear(&v->page);
     for (size_t f = 0; f < l->schema->n_features; f++) {
         const struct feature_plan *plan = &l->schema->plan->features[f];
-        if (!is_shared(plan)) continue;
+        if (!page_vectors_apply(plan)) continue;
         const struct column *columns = &p->columns[layout_column(l, f)];
-        const char *begin = (const char *)columns->numbers - sizeof(struct column_header);
-        pack_text(&v->page, rest, (size_t)(begin - rest));
+        assert(page_vectors_width(columns, plan->width) == plan->width);
+        const struct text own = page_vectors_bytes(columns, plan->width);
+        pack_text(&v->page, rest, (size_t)(own.s - rest));
         if (!pack_feature(v, columns, plan->width, offset))
             return mem_error(err, "vectors of a page", v->vectors.n);
-        rest = columns[plan->width - 1]
-                   .texts; /* it has none, so the next column begins there */
+        rest = own.s + own.n;
     }
     pack_text(&v->page, rest, (size_t)(p->bytes.s + p->bytes.n - rest));
     return packed_status(&v->page, "a page of rows", err);
@@ -165,38 +145,6 @@ static enum status gather(struct shared_vectors *v, const struct listed *l, size
     return ST_OK;
 }
 
-/* Sets to[j, i] = from[i, j], for n vectors. */
-VECTOR_CLONES
-static void transpose(const float *from, size_t n, size_t width, float *to, size_t ld)
-{
-    const size_t whole_n = n - n % 8, whole_width = width - width % 8;
-    for (size_t i = 0; i < whole_n; i += 8)
-        for (size_t j = 0; j < whole_width; j += 8)
-            transpose_8x8(from + i * width + j, width, to + j * ld + i, ld);
-    for (size_t i = 0; i < n; i++)
-        for (size_t j = i < whole_n ? whole_width : 0; j < width; j++)
-            to[j * ld + i] = from[i * width + j];
-}
-
-static void pack_columns(struct buffer *page, const float *vectors, size_t n,
-                         size_t width, struct text codes)
-{
-    const struct column_header header = {.n = (uint32_t)(codes.n / sizeof(uint16_t)),
-                                         .n_values = (uint32_t)n,
-                                         .code_bytes = sizeof(uint16_t)};
-    const size_t begin = page->n;
-    for (size_t j = 0; j < width; j++) {
-        pack(page, &header, sizeof header);
-        pack_space(page, n * sizeof *vectors);
-        pack(page, codes.s, codes.n);
-    }
-    if (page->failed) return;
-    const size_t column_bytes =
-        sizeof header + packed_size(n * sizeof *vectors) + packed_size(codes.n);
-    transpose(vectors, n, width, (void *)(page->text + begin + sizeof header),
-              column_bytes / sizeof *vectors);
-}
-
 static enum status unpack_feature(struct shared_vectors *v, struct unpacker *u,
                                   size_t width, int fd, struct error *err)
 {
@@ -212,7 +160,9 @@ static enum status unpack_feature(struct shared_vectors *v, struct unpacker *u,
     void *read = buffer_extend(&v->vectors, n * bytes);
     TRY(packed_status(&v->vectors, "vectors of a page", err));
     TRY(gather(v, &l, n, fd, err));
-    pack_columns(&v->page, read, n, width, codes);
+    page_vectors_pack(&(struct page_vectors){read, n, width, (const void *)codes.s,
+                                             codes.n / sizeof(uint16_t)},
+                      &v->page);
     return ST_OK;
 }
 
@@ -229,7 +179,7 @@ enum status shared_vectors_put_back(struct shared_vectors *v, const struct layou
     buffer_clear(&v->page);
     for (size_t f = 0; f < l->schema->n_features; f++) {
         const struct feature_plan *plan = &l->schema->plan->features[f];
-        if (!is_shared(plan)) continue;
+        if (!page_vectors_apply(plan)) continue;
         copy_other_columns(v, &u);
         TRY(unpack_feature(v, &u, plan->width, fd, err));
     }

@@ -17,7 +17,6 @@ struct shared_vectors {
         stored; /* the hashes of a writer's vectors, or of a reader's recent ones */
     uint64_t *offsets; /* [stored.n] in the file, or in `recent` */
     size_t max_offsets;
-    struct key_set of_page;
     struct buffer vectors; /* the distinct ones of a page */
     struct buffer recent;  /* those that were read lately, from any segment */
     struct buffer page;    /* the result of either function */

@@ -63,6 +63,8 @@ void gather_words(const uint32_t *const *records, size_t n, size_t at, size_t wi
     char *row = to;
     for (size_t r = 0; r < n; r++, row += stride * sizeof(uint32_t)) {
         if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + width - 1);
+        for (size_t i = 0; r + AHEAD < n && i + LINE_WORDS < width; i += LINE_WORDS)
+            PREFETCH_FAR(records[r + AHEAD] + at + i);
         if (width == 1)
             memcpy(row, records[r] + at, sizeof(uint32_t));
         else

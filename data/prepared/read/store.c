@@ -12,6 +12,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/retrieval/histories.h"
+#include "data/prepared/rows/page_vectors.h"
 #include "data/prepared/rows/row_labels.h"
 
 /* The records of a tile stay in the first-level cache while all columns are copied. */
@@ -27,7 +28,7 @@ struct store_block {
 struct field {
     struct column column;
     size_t at,
-        words; /* more than KEY_WORDS: the next columns of keys are copied with it */
+        words; /* more than KEY_WORDS: a vector, or without codes several columns of keys */
 };
 
 /* The result for a number of a column. */
@@ -40,9 +41,10 @@ struct store_writer {
     size_t next; /* row */
     struct field *fields;
     size_t n_fields, max_fields;
-    uint64_t *keys;  /* of bucketized numbers */
-    uint32_t *words; /* of levels and dense columns */
-    size_t max_keys, max_words;
+    uint64_t *keys;      /* of bucketized numbers */
+    uint32_t *words;     /* of levels and dense columns */
+    uint32_t *by_column; /* of one vector, before they become its `words` */
+    size_t max_keys, max_words, max_by_column;
     struct cached *cache; /* [1 << CACHE_BITS], once there was a page in a writer */
 };
 
@@ -161,6 +163,7 @@ void store_destroy(struct store *s)
         mem_free(w->fields);
         mem_free(w->keys);
         mem_free(w->words);
+        mem_free(w->by_column);
         mem_free(w->cache);
     }
     for (size_t i = 0; i < s->n_blocks; i++) release_block(s->spares, s->blocks[i]);
@@ -280,8 +283,14 @@ static bool reserve_fields(struct store_writer *w, const struct page *p)
             n_keys += p->columns[layout_column(l, r->schema->plan->ids[id])].n_values;
     for (size_t o = 0; o < r->schema->n_one_hot; o++)
         n_words += p->columns[l->levels + o].n_values;
-    for (size_t k = 0; k < r->schema->n_dense; k++)
-        n_words += p->columns[l->numbers + k].n_values;
+    for (size_t k = 0, width; k < r->schema->n_dense; k += width) {
+        const struct column *c = &p->columns[l->numbers + k];
+        width = page_vectors_width(c, r->schema->n_dense - k);
+        n_words += width * c->n_values;
+        if (width > 1 &&
+            !ARRAY_RESERVE(w->by_column, w->max_by_column, width * c->n_values))
+            return false;
+    }
     w->n_fields = 0;
     if (page_is_in_writer(p) && !w->cache) {
         w->cache = mem_zeroed((size_t)1 << CACHE_BITS, sizeof *w->cache);
@@ -393,6 +402,17 @@ static void list_key_fields(struct store_writer *w, const struct page *p)
     if (r->group < r->row) add_key_field(w, &p->columns[p->layout->group], r->group);
 }
 
+/* Gives the distinct vectors of the dense columns from k on, one after another. */
+static void transform_vectors(const struct store_writer *w, const struct column *columns,
+                              size_t k, size_t width, uint32_t *vectors)
+{
+    const size_t n = columns->n_values;
+    for (size_t j = 0; j < width; j++)
+        fit_transform_many(&w->store->record->fit->columns[k + j], columns[j].numbers, n,
+                           w->by_column + j * n);
+    page_vectors_transpose(w->by_column, width, n, vectors);
+}
+
 static void list_word_fields(struct store_writer *w, const struct page *p)
 {
     const struct record *r = w->store->record;
@@ -406,14 +426,17 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
         add_mapped_field(w, c, words, r->levels + o, 1);
         words += c->n_values;
     }
-    for (size_t k = 0; k < r->schema->n_dense; k++) {
+    for (size_t k = 0, width; k < r->schema->n_dense; k += width) {
         const struct column *c = &p->columns[p->layout->numbers + k];
-        if (page_is_in_writer(p))
+        width = page_vectors_width(c, r->schema->n_dense - k);
+        if (width > 1)
+            transform_vectors(w, c, k, width, words);
+        else if (page_is_in_writer(p))
             map_numbers(w, p, p->layout->numbers + k, transform_of, k, words);
         else
             fit_transform_many(&r->fit->columns[k], c->numbers, c->n_values, words);
-        add_mapped_field(w, c, words, r->dense + k, 1);
-        words += c->n_values;
+        add_mapped_field(w, c, words, r->dense + k, width);
+        words += width * c->n_values;
     }
     /* Labels, weights and durations are in the same order in both. */
     for (size_t k = 0; k < r->group - r->labels; k++)
@@ -512,7 +535,10 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s,
         for (size_t end = line + w->fields[k].words * TILE / LINE_WORDS;
              line < end && line < n_lines; line++)
             PREFETCH(t.records[TILE] + line * LINE_WORDS);
-        if (w->fields[k].words > KEY_WORDS)
+        if (w->fields[k].words > KEY_WORDS && w->fields[k].column.code_bytes)
+            copy_cells(&t, &w->fields[k], w->fields[k].words,
+                       w->fields[k].column.code_bytes);
+        else if (w->fields[k].words > KEY_WORDS)
             copy_adjacent_keys(&t, &w->fields[k]);
         else if (w->fields[k].words == KEY_WORDS)
             copy_field(&t, &w->fields[k], KEY_WORDS);

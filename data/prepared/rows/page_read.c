@@ -1,6 +1,7 @@
 /* Finds the columns in a page's bytes, and checks every length and code, so that readers
  * need no checks of their own. */
 #include "data/prepared/rows/page_format.h"
+#include "data/prepared/rows/page_vectors.h"
 
 enum status page_open(const struct layout *l, struct page *out, struct error *err)
 {
@@ -45,11 +46,11 @@ static bool texts_fit(const struct column *c, uint32_t bytes)
     return c->n_values && c->words[c->n_values - 1] <= bytes;
 }
 
-static bool view_column(struct page *p, size_t column, struct unpacker *u)
+static bool view_column(struct page *p, size_t column, const struct column_header *h,
+                        struct unpacker *u)
 {
     struct column *c = &p->columns[column];
-    const struct column_header *h = unpack(u, 1, sizeof *h);
-    if (!h || h->code_bytes > 4 || h->code_bytes == 3) return false;
+    if (h->code_bytes > 4 || h->code_bytes == 3) return false;
     *c = (struct column){
         .n = h->n, .n_values = h->n_values, .code_bytes = h->code_bytes, .stride = 1};
     c->keys = unpack(u, c->n_values, column_value_bytes(p->layout, column));
@@ -60,6 +61,21 @@ static bool view_column(struct page *p, size_t column, struct unpacker *u)
         return c->n == p->n_rows + p->n_skipped && c->n_values <= c->n + 1 &&
                texts_fit(c, h->text_bytes);
     return c->n_values <= c->n && (column >= p->layout->items || c->n == p->n_rows);
+}
+
+/* Views the columns from `first` to the last. */
+static bool view_columns(struct page *p, size_t first, struct unpacker *u)
+{
+    for (size_t column = first, n; column < p->layout->n_columns; column += n) {
+        const struct column_header *h = unpack(u, 1, sizeof *h);
+        if (!h) return false;
+        if (h->code_bytes == VECTOR_CODES)
+            n = h->n == p->n_rows ? page_vectors_view(p, column, h->n_values, u) : 0;
+        else
+            n = view_column(p, column, h, u);
+        if (!n) return false;
+    }
+    return true;
 }
 
 static bool find_starts(struct page *p, size_t m)
@@ -88,8 +104,7 @@ bool page_view(struct page *p, struct text bytes)
     p->skipped = unpack(&u, p->n_skipped, sizeof *p->skipped);
     for (size_t i = 0; p->skipped && i < p->n_skipped; i++)
         if (p->skipped[i] > p->n_rows) return false;
-    for (size_t c = 0; c < p->layout->n_columns; c++)
-        if (!view_column(p, c, &u)) return false;
+    if (!view_columns(p, 0, &u)) return false;
     for (size_t m = 0; m < p->layout->schema->plan->n_multi; m++)
         if (!find_starts(p, m)) return false;
     return !u.bad && !u.left;
@@ -124,8 +139,7 @@ enum status page_view_writer(struct page *p, struct page_writer *w, struct buffe
     page_write_texts(w, texts);
     TRY(packed_status(texts, "a page of rows", err));
     struct unpacker u = unpacker_of(texts);
-    for (size_t c = l->texts; c < l->n_columns; c++) fits &= view_column(p, c, &u);
-    if (fits) return ST_OK;
+    if (fits && view_columns(p, l->texts, &u)) return ST_OK;
     return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
 }
 

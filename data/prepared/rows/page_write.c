@@ -2,7 +2,9 @@
 #include <assert.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "data/prepared/rows/page_format.h"
+#include "data/prepared/rows/page_vectors.h"
 
 /* Wide rows and long lists end a page at about this size. */
 enum { PAGE_BYTES = 4 << 20 };
@@ -13,6 +15,7 @@ struct page_dictionary {
     uint32_t *codes;          /* [capacity] */
     uint32_t *slots;          /* [4 * capacity] codes; UINT32_MAX is empty */
     size_t capacity;
+    struct buffer vectors; /* the distinct ones of a feature */
 };
 
 enum status page_writer_open(const struct layout *l, struct page_writer *out,
@@ -47,6 +50,7 @@ void page_writer_close(struct page_writer *w)
         mem_free(w->dictionary->values);
         mem_free(w->dictionary->codes);
         mem_free(w->dictionary->slots);
+        buffer_close(&w->dictionary->vectors);
     }
     arena_close(&w->arena);
     *w = (struct page_writer){0};
@@ -222,6 +226,54 @@ static void put_column(struct page_dictionary *d, const void *cells, size_t valu
     put_codes(d->codes, &h, out);
 }
 
+/* The same for `width` words of each row together, which their hash stands for. */
+static void put_vectors(struct page_writer *w, const uint32_t *words, size_t width,
+                        struct buffer *out)
+{
+    struct page_dictionary *d = w->dictionary;
+    const size_t n = w->n_rows, bytes = width * sizeof *words;
+    uint16_t codes[PAGE_ROWS];
+    if (!reserve(d, n + 1)) out->failed = true;
+    if (out->failed) return;
+    for (size_t r = 0; r < n; r++)
+        d->cells[r] = hash_bytes(words + r * w->n_words, bytes, 0);
+    const size_t n_distinct = find_values(d, n);
+    buffer_clear(&d->vectors);
+    for (size_t r = 0; r < n; r++) {
+        codes[r] = (uint16_t)d->codes[r];
+        if (codes[r] * bytes == d->vectors.n)
+            buffer_add(&d->vectors, words + r * w->n_words, bytes);
+    }
+    out->failed = d->vectors.failed;
+    if (!out->failed)
+        page_vectors_pack(
+            &(struct page_vectors){d->vectors.text, n_distinct, width, codes, n}, out);
+}
+
+/* Puts the columns of words [first, end) one by one. */
+static void put_words(struct page_writer *w, size_t first, size_t end, struct buffer *out)
+{
+    for (size_t c = first; c < end; c++)
+        put_column(w->dictionary, w->words + c, sizeof *w->words, w->n_words, w->n_rows,
+                   out);
+}
+
+static void put_all_words(struct page_writer *w, struct buffer *out)
+{
+    const struct layout *l = w->layout;
+    size_t done = 0;
+    for (size_t f = 0; f < l->schema->n_features; f++) {
+        const struct feature_plan *plan = &l->schema->plan->features[f];
+        if (!page_vectors_apply(plan)) continue;
+        const size_t first = layout_column(l, f) - l->numbers;
+        assert(first >= done);
+        put_words(w, done, first, out);
+        put_vectors(w, w->words + first, plan->width, out);
+        done = first + plan->width;
+    }
+    put_words(w, done, w->n_words, out);
+}
+
 static void put_texts(struct page_writer *w, struct text_column *c, struct buffer *out)
 {
     uint32_t codes[2 * PAGE_ROWS];
@@ -261,8 +313,7 @@ void page_write(struct page_writer *w, struct buffer *out)
     pack(out, w->skipped, w->n_skipped * sizeof *w->skipped);
     for (size_t c = 0; c < w->n_keys; c++)
         put_column(d, w->keys + c, sizeof *w->keys, w->n_keys, w->n_rows, out);
-    for (size_t c = 0; c < w->n_words; c++)
-        put_column(d, w->words + c, sizeof *w->words, w->n_words, w->n_rows, out);
+    put_all_words(w, out);
     for (size_t m = 0; m < n_lists; m++)
         put_column(d, w->lists[m].keys, sizeof(uint64_t), 1, w->lists[m].n, out);
     for (struct item_column *c = w->lists; c < w->lists + n_lists; c++)

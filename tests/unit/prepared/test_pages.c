@@ -219,6 +219,67 @@ static void test_very_wide_rows(void **state)
     scan_close(scan);
 }
 
+enum { SIDE_WIDTH = 37, SIDE_ITEMS = 50, SIDE_ROWS = PAGE_ROWS + 77 };
+
+static size_t side_item(size_t row)
+{
+    return row * row % SIDE_ITEMS;
+}
+
+/* Column j of both vectors side by side. Many items agree in the first vector alone. */
+static float side_number(size_t item, size_t j)
+{
+    return (float)((j < SIDE_WIDTH ? item % 9 : item) * 100 + j);
+}
+
+static void write_side_vectors(const struct data_sample *s)
+{
+    struct buffer side = {0}, log = {0};
+    buffer_puts(&side, "id,v,w\n");
+    for (size_t item = 0; item < SIDE_ITEMS; item++) {
+        buffer_printf(&side, "%zu", item);
+        for (size_t j = 0; j < 2 * SIDE_WIDTH; j++)
+            buffer_printf(&side, "%c%.0f", j % SIDE_WIDTH ? ' ' : ',',
+                          (double)side_number(item, j));
+        buffer_puts(&side, "\n");
+    }
+    write_buffer(s, "side.csv", &side);
+    buffer_puts(&log, "id,x,click\n");
+    for (size_t i = 0; i < SIDE_ROWS; i++)
+        buffer_printf(&log, "%zu,%zu,%zu\n", side_item(i), i, i % 2);
+    write_buffer(s, "a.csv", &log);
+}
+
+/* Two vectors of a side table, with a number between them, reach their rows through the cache, and
+ * each has its own transform. */
+static void test_vectors_of_a_side_table(void **state)
+{
+    struct data_sample *s = *state;
+    struct scan *scan;
+    const struct batch *b;
+    write_side_vectors(s);
+    data_sample_train(
+        s,
+        "data: {train: {files: [\"${dir}/a.csv\"]},\n"
+        "       joins: [{files: [\"${dir}/side.csv\"], key: id}]}\n"
+        "features: [{name: v, kind: dense, width: 37}, {name: x, kind: dense},\n"
+        "  {name: w, kind: dense, width: 37, transform: [{clip: [0, 3000]}]}]\n" TASKS,
+        NULL);
+    expect_ok(s, scan_open(s->data, s->fit, 0, SIDE_ROWS, SIDE_ROWS, &scan, &s->err));
+    expect_ok(s, scan_next(scan, &b, &s->err));
+    assert_int_equal(b->n_rows, SIDE_ROWS);
+    for (size_t i = 0; i < SIDE_ROWS; i++) {
+        const float *row = b->dense + i * b->n_dense;
+        assert_true(row[SIDE_WIDTH] == (float)i);
+        for (size_t j = 0; j < SIDE_WIDTH; j++) {
+            const float w = side_number(side_item(i), SIDE_WIDTH + j);
+            assert_true(row[j] == side_number(side_item(i), j));
+            assert_true(row[SIDE_WIDTH + 1 + j] == (w < 3000 ? w : 3000));
+        }
+    }
+    scan_close(scan);
+}
+
 /* ---- bad rows ---- */
 
 /* The number of bad rows before accepted row i. Some pages have no others. */
@@ -277,8 +338,11 @@ static void test_bad_rows_among_good_ones(void **state)
 int main(void)
 {
     log_setup("", 0, LOG_ERROR);
-    const struct CMUnitTest tests[] = {
-        TEST(test_round_trip), TEST(test_very_long_lists), TEST(test_store_of_few_rows),
-        TEST(test_very_wide_rows), TEST(test_bad_rows_among_good_ones)};
+    const struct CMUnitTest tests[] = {TEST(test_round_trip),
+                                       TEST(test_very_long_lists),
+                                       TEST(test_store_of_few_rows),
+                                       TEST(test_very_wide_rows),
+                                       TEST(test_vectors_of_a_side_table),
+                                       TEST(test_bad_rows_among_good_ones)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
