@@ -13,11 +13,10 @@ static size_t most_experts(const struct net *net)
 }
 
 /* A mix may read one expert several times. */
-static size_t most_uses(const struct net *net)
+static size_t all_uses(const struct net *net)
 {
-    size_t n = 1;
-    for (size_t i = 0; i < net->n_experts; i++)
-        if (net->experts[i].n_seen > n) n = net->experts[i].n_seen;
+    size_t n = 0;
+    for (size_t i = 0; i < net->n_experts; i++) n += net->experts[i].n_seen;
     return n;
 }
 
@@ -54,7 +53,8 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
     ARENA_ARRAY(&c->arena, c->pre, net->n_buffers);
     ARENA_ARRAY(&c->arena, c->norm, net->n_norms);
     ARENA_ARRAY(&c->arena, c->rows, most_experts(net));
-    ARENA_ARRAY(&c->arena, c->uses, most_uses(net));
+    ARENA_ARRAY(&c->arena, c->experts, net->n_experts);
+    ARENA_ARRAY(&c->arena, c->uses, all_uses(net));
     ARENA_ARRAY(&c->arena, c->scratch, net->scratch);
     if (rows > 0 && arena_status(&c->arena, "activations", err) == ST_OK) {
         size_t floats = place_buffers(net, backward, NULL, c);

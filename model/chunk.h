@@ -26,8 +26,9 @@ struct level_chunk {
     const uint64_t *keys;  /* [n] the rows' keys of dropout; NULL: none, as in scoring */
     float **norm;          /* [n_norms] memory of norm.h; NULL without a backward pass */
     struct mix_rows *rows; /* scratch: [most experts of a mix] */
-    struct mix_use *uses;  /* scratch: [most uses of an expert] */
-    float *scratch;        /* [net.scratch] for ops */
+    struct mix_expert *experts; /* scratch: [net.n_experts] */
+    struct mix_use *uses;       /* scratch: [the uses of all experts] */
+    float *scratch;             /* [net.scratch] for ops */
     /* Attention reads a list where it lies, so a list may have any length. The chunk's rows begin
      * at example `first` of the batch. */
     const struct batch *batch;

@@ -12,37 +12,35 @@ enum { MIX_ROWS = 8 }; /* rows whose experts and branches stay in the first-leve
 
 /* ---- blocks and layers ---- */
 
-/* Columns [col, col + n) of buffer number buf through their activation, and back. */
-static void activate(const struct net *net, const struct net_run *r, size_t buf,
-                     struct level_chunk *c)
+/* The layer's columns through its activation, and back. */
+static void activate(const struct net *net, const struct net_layer *l, struct level_chunk *c)
 {
-    size_t ld = net->buffers[buf].width;
-    float *y = c->act[buf] + r->col;
-    float *pre = r->keep != KEEP_NOTHING ? c->pre[buf] + r->col : NULL;
-    layers_activate(r->act, c->n, r->n, y, r->keep == KEEP_INPUT ? pre : NULL, ld);
-    for (size_t i = 0; i < c->n && r->keep == KEEP_OUTPUT; i++)
-        memcpy(pre + i * ld, y + i * ld, r->n * sizeof *y);
+    size_t ld = net->buffers[l->dst].width;
+    float *y = c->act[l->dst] + l->dst_col;
+    float *pre = l->keep != KEEP_NOTHING ? c->pre[l->dst] + l->dst_col : NULL;
+    layers_activate(l->act, c->n, l->out, y, l->keep == KEEP_INPUT ? pre : NULL, ld);
+    for (size_t i = 0; i < c->n && l->keep == KEEP_OUTPUT; i++)
+        memcpy(pre + i * ld, y + i * ld, l->out * sizeof *y);
 }
 
-static void activate_backward(const struct net *net, const struct net_run *r, size_t buf,
-                              struct level_chunk *c)
+static void activate_backward(const struct net *net, const struct net_layer *l, struct level_chunk *c)
 {
-    const float *y = c->act[buf] + r->col;
-    const float *pre = r->keep != KEEP_NOTHING ? c->pre[buf] + r->col : NULL;
-    layers_activate_backward(r->act, c->n, r->n, r->keep == KEEP_OUTPUT ? pre : y, pre,
-                             c->grad[buf] + r->col, net->buffers[buf].width);
+    const float *y = c->act[l->dst] + l->dst_col;
+    const float *pre = l->keep != KEEP_NOTHING ? c->pre[l->dst] + l->dst_col : NULL;
+    layers_activate_backward(l->act, c->n, l->out, l->keep == KEEP_OUTPUT ? pre : y, pre,
+                             c->grad[l->dst] + l->dst_col, net->buffers[l->dst].width);
 }
 
-static struct net_run run_of(const struct net_layer *l)
+static bool drops(const struct net_layer *l, const struct level_chunk *c)
 {
-    return (struct net_run){l->dst_col, l->out, l->act, l->keep};
+    return l->dropout.below != 0 && c->keys != NULL;
 }
 
 /* Of the layer's activations, or of their gradients: the same factors. */
 static void layer_dropout(const struct net *net, const struct net_layer *l,
                           const struct level_chunk *c, float *const *base)
 {
-    if (l->dropout.below == 0 || c->keys == NULL) return;
+    if (!drops(l, c)) return;
     dropout_apply(&l->dropout, c->n, l->out, c->keys, base[l->dst] + l->dst_col,
                   net->buffers[l->dst].width);
 }
@@ -72,7 +70,7 @@ static const struct net_layer *first_layer(const struct net *net,
 }
 
 /* A relu is computed by the products next to it: forward by that of its own layer, unless a
- * norm stands between; backward by that of the unit's next layer. */
+ * norm stands between; backward by that of the unit's next layer, or by the output's reader. */
 static bool is_relu(const struct net_layer *l)
 {
     return !l->linear && l->act == ACT_RELU;
@@ -84,8 +82,12 @@ static void after_product(const struct net *net, const struct net_layer *l, bool
 {
     layer_norm(net, l, params, c);
     if (l->linear) return;
-    struct net_run all = run_of(l);
-    if (!activated) activate(net, &all, l->dst, c);
+    if (!activated && is_relu(l) && drops(l, c)) {
+        dropout_apply_with_relu(&l->dropout, c->n, l->out, c->keys, c->act[l->dst] + l->dst_col,
+                                net->buffers[l->dst].width);
+        return;
+    }
+    if (!activated) activate(net, l, c);
     layer_dropout(net, l, c, c->act);
 }
 
@@ -93,10 +95,13 @@ static void after_product(const struct net *net, const struct net_layer *l, bool
 static void after_product_backward(const struct net *net, const struct net_layer *l, bool last,
                                    const float *params, struct level_chunk *c)
 {
-    if (!l->linear) {
-        struct net_run all = run_of(l);
+    if (is_relu(l)) {
+        if (!l->reader_derives && (last || drops(l, c)))
+            layers_relu_backward(dropout_scale(&l->dropout, c->keys), c->n, l->out, c->act[l->dst] + l->dst_col,
+                                 c->grad[l->dst] + l->dst_col, net->buffers[l->dst].width);
+    } else if (!l->linear) {
         layer_dropout(net, l, c, c->grad);
-        if (last || !is_relu(l)) activate_backward(net, &all, l->dst, c);
+        activate_backward(net, l, c);
     }
     layer_norm_backward(net, l, params, c);
 }
@@ -147,16 +152,6 @@ static bool block_fuses_forward(const struct net *net, const struct net_block *b
     return b->src != NET_X;
 }
 
-static bool block_fuses_backward(const struct net *net, const struct net_block *b)
-{
-    for (size_t i = 0; i < b->n_units; i++) {
-        const struct net_layer *l = first_layer(net, b, i);
-        bool has_next = net->units[b->first_unit + i].n_layers > 1;
-        if (!l->linear && !(is_relu(l) && has_next)) return false;
-    }
-    return true;
-}
-
 static struct layers_dense block_dense(const struct net *net, const struct net_block *b,
                                        const float *params, const struct level_chunk *c)
 {
@@ -179,11 +174,7 @@ static void block_forward(const struct net *net, const struct net_block *b,
         struct layers_dense d = block_dense(net, b, params, c);
         layers_dense_forward(&d, kind, fused, c->act[b->dst], net->buffers[b->dst].width);
     }
-    for (size_t i = 0; i < b->n_units; i++)
-        layer_norm(net, first_layer(net, b, i), params, c);
-    for (size_t i = 0; i < b->n_runs && !fused; i++) activate(net, &b->runs[i], b->dst, c);
-    for (size_t i = 0; i < b->n_units; i++)
-        layer_dropout(net, first_layer(net, b, i), c, c->act);
+    for (size_t i = 0; i < b->n_units; i++) after_product(net, first_layer(net, b, i), fused, params, c);
 }
 
 static void block_backward(const struct net *net, const struct net_block *b,
@@ -193,13 +184,8 @@ static void block_backward(const struct net *net, const struct net_block *b,
         narrow_y_backward(net, b, params, c);
         return;
     }
-    bool fused = block_fuses_backward(net, b);
     for (size_t i = 0; i < b->n_units; i++)
-        layer_dropout(net, first_layer(net, b, i), c, c->grad);
-    for (size_t i = 0; i < b->n_runs && !fused; i++)
-        activate_backward(net, &b->runs[i], b->dst, c);
-    for (size_t i = 0; i < b->n_units; i++)
-        layer_norm_backward(net, first_layer(net, b, i), params, c);
+        after_product_backward(net, first_layer(net, b, i), net->units[b->first_unit + i].n_layers == 1, params, c);
     if (b->src == NET_X || b->learns.end == 0) return;
     if (c->surgery != NULL && b->meeting) {
         surgery_towers(net, b, params, c);
@@ -261,7 +247,6 @@ static void mix_rows_forward(const struct net *net, const struct net_mix *m, siz
                              struct level_chunk *c)
 {
     struct mix_rows g = rows_of(net, c->act, m->gate_buf, m->gate_col, row);
-    vec_softmax_rows(n, m->n, g.p, g.ld);
     for (size_t i = 0; i < m->n; i++) {
         const struct net_expert *e = &net->experts[m->expert[i]];
         c->rows[i] = rows_of(net, c->act, e->buf, e->col, row);
@@ -273,6 +258,11 @@ static void mix_rows_forward(const struct net *net, const struct net_mix *m, siz
 static void mixes_forward(const struct net *net, const struct net_level *level,
                           struct level_chunk *c)
 {
+    for (size_t j = 0; j < level->n_mixes; j++) {
+        const struct net_mix *m = &net->mixes[level->first_mix + j];
+        const struct mix_rows g = rows_of(net, c->act, m->gate_buf, m->gate_col, 0);
+        vec_softmax_rows(c->n, m->n, g.p, g.ld);
+    }
     for (size_t row = 0; row < c->n; row += MIX_ROWS) {
         size_t n = c->n - row < MIX_ROWS ? c->n - row : MIX_ROWS;
         for (size_t j = 0; j < level->n_mixes; j++)
@@ -280,37 +270,46 @@ static void mixes_forward(const struct net *net, const struct net_level *level,
     }
 }
 
-static void expert_backward(const struct net *net, const struct net_expert *e, size_t row, size_t n,
-                            struct level_chunk *c)
+/* Fills uses[e->n_seen]. */
+static struct mix_expert expert_of(const struct net *net, const struct net_expert *e,
+                                   const struct level_chunk *c, struct mix_use *uses)
 {
+    const size_t width = net_round(e->width, NET_PAD);
     for (size_t i = 0; i < e->n_seen; i++) {
         const struct net_mix *m = &net->mixes[e->seen[i].mix];
-        size_t col = m->gate_col + e->seen[i].pos;
-        c->uses[i].g = rows_of(net, c->act, m->gate_buf, col, row);
-        c->uses[i].d = rows_of(net, c->grad, m->dst, 0, row);
-        c->uses[i].q = rows_of(net, c->grad, m->gate_buf, col, row);
-        c->uses[i].factor = e->meeting && c->surgery != NULL && m->task != NET_NONE
-                                ? (float)c->surgery->coef[m->task]
-                                : 1;
+        const size_t col = m->gate_col + e->seen[i].pos;
+        const bool is_weighed = e->meeting && c->surgery != NULL && m->task != NET_NONE;
+        assert(net->buffers[m->dst].width == width);
+        uses[i] = (struct mix_use){.g = c->act[m->gate_buf] + col,
+                                   .q = c->grad[m->gate_buf] + col,
+                                   .ld = net->buffers[m->gate_buf].width,
+                                   .d = c->grad[m->dst],
+                                   .factor = is_weighed ? (float)c->surgery->coef[m->task] : 1};
     }
-    mix_backward(n, e->n_seen, net_round(e->width, NET_PAD), rows_of(net, c->act, e->buf, e->col, row),
-                 c->uses, rows_of(net, c->grad, e->buf, e->col, row), e->add);
+    return (struct mix_expert){.f = c->act[e->buf] + e->col,
+                               .df = c->grad[e->buf] + e->col,
+                               .ld = net->buffers[e->buf].width,
+                               .width = width,
+                               .uses = uses,
+                               .n_uses = e->n_seen,
+                               .add = e->add,
+                               .relu_scale = e->relu != NULL ? dropout_scale(&e->relu->dropout, c->keys) : 0};
 }
 
 static void mixes_backward(const struct net *net, const struct net_level *level,
                            struct level_chunk *c)
 {
     if (c->surgery != NULL && level->meeting) surgery_mixes(net, level, c);
-    for (size_t row = 0; row < c->n; row += MIX_ROWS) {
+    for (size_t i = 0, used = 0; i < level->n_experts; used += c->experts[i++].n_uses)
+        c->experts[i] = expert_of(net, &net->experts[level->first_expert + i], c, c->uses + used);
+    for (size_t row = 0; level->n_mixes > 0 && row < c->n; row += MIX_ROWS) {
         size_t n = c->n - row < MIX_ROWS ? c->n - row : MIX_ROWS;
-        for (size_t i = 0; i < level->n_experts; i++)
-            expert_backward(net, &net->experts[level->first_expert + i], row, n, c);
-    }
-    for (size_t j = 0; j < level->n_mixes; j++) {
-        const struct net_mix *m = &net->mixes[level->first_mix + j];
-        mix_softmax_backward(c->n, m->n,
-                             rows_of(net, c->act, m->gate_buf, m->gate_col, 0),
-                             rows_of(net, c->grad, m->gate_buf, m->gate_col, 0));
+        mix_backward((struct range){row, row + n}, level->n_experts, c->experts);
+        for (size_t j = 0; j < level->n_mixes; j++) {
+            const struct net_mix *m = &net->mixes[level->first_mix + j];
+            mix_softmax_backward(n, m->n, rows_of(net, c->act, m->gate_buf, m->gate_col, row),
+                                 rows_of(net, c->grad, m->gate_buf, m->gate_col, row));
+        }
     }
 }
 

@@ -86,6 +86,7 @@ struct net_layer {
     size_t src, src_col; /* src NET_X: computed by layer1 */
     size_t dst, dst_col;
     bool linear; /* no activation */
+    bool reader_derives; /* its only reader takes the gradient back through its relu and dropout */
     enum activation act;
     enum net_keep keep;
     struct dropout dropout;
@@ -98,20 +99,11 @@ struct net_unit {
     size_t first, n_layers; /* in net.layers */
 };
 
-/* Columns [col, col + n) of a buffer that share an activation. */
-struct net_run {
-    size_t col, n;
-    enum activation act;
-    enum net_keep keep;
-};
-
 struct net_block {
     size_t src, src_col, dst, in, n; /* in: as in the layers; n: padded */
     struct range learns;             /* those of its `in` columns that get a gradient */
     size_t w, b;
     size_t first_unit, n_units;
-    const struct net_run *runs;
-    size_t n_runs;
     bool add; /* src's gradient has been written: add to it */
     bool meeting; /* each unit is another task's, and src is not features: surgery.h */
 };
@@ -129,6 +121,7 @@ struct net_expert {
     size_t buf, col, width; /* zeros follow, up to a multiple of NET_PAD */
     bool add;               /* its gradient has been written: add to it */
     bool meeting; /* the gates of several tasks mix it: surgery.h */
+    const struct net_layer *relu; /* the layer that makes it, if that has reader_derives */
     size_t n_seen;
     struct net_seen {
         size_t mix, pos; /* place in net.mixes, place among that mix's experts */
@@ -144,6 +137,7 @@ struct net_op {
     struct net_columns *in;        /* [n_in] */
     const struct net_columns *out; /* [n_out] buffers of its own; an early copy writes into a part */
     size_t n_in, n_out;
+    const struct net_layer *relu; /* the layer that makes in[0], if that has reader_derives */
     const void *spec; /* the kind's: shapes and places of parameters */
 };
 

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/base/smaller.h"
+#include "common/math/activation.h"
 #include "common/math/transpose.h"
 #include "common/math/vec.h"
 #include "common/math/vec_impl.h"
@@ -19,16 +21,20 @@ ALWAYS_INLINE float power_of_two(int32_t n)
     return x;
 }
 
-/* Gives e^r and k for x = k ln 2 + r, |r| <= ln 2 / 2. It sums the Taylor series, whose 8th term
- * is below 2^-27. */
-ALWAYS_INLINE float exp_reduced(float x, int32_t *exponent)
+/* Gives r and k for x = k ln 2 + r, |r| <= ln 2 / 2. */
+ALWAYS_INLINE float reduced(float x, int32_t *exponent)
 {
     float k = x * 1.44269504f + 12582912.0f; /* 1.5 * 2^23: rounds to an integer */
     uint32_t bits;
     memcpy(&bits, &k, sizeof bits);
     *exponent = (int32_t)(bits - UINT32_C(0x4b400000));
     k -= 12582912.0f;
-    float r = (x - k * 0.693145752f) - k * 1.42860677e-6f;
+    return (x - k * 0.693145752f) - k * 1.42860677e-6f;
+}
+
+/* e^r of such an r. It sums the Taylor series, whose 8th term is below 2^-27. */
+ALWAYS_INLINE float exp_series(float r)
+{
     float p = 1.98412698e-4f;
     p = p * r + 1.38888889e-3f;
     p = p * r + 8.33333333e-3f;
@@ -38,23 +44,53 @@ ALWAYS_INLINE float exp_reduced(float x, int32_t *exponent)
     return 1.0f + (r + r * r * p);
 }
 
-/* 2^k in two factors: k = 128 is beyond one float, and a result below 2^-126
- * must be rounded once. The bounds are where e^x is surely inf and surely 0. */
-ALWAYS_INLINE float exp_of(float x)
+/* p 2^k in two factors: k = 128 is beyond one float, and a result below 2^-126
+ * must be rounded once. */
+ALWAYS_INLINE float times_power(float p, int32_t k)
 {
-    x = x > 89.0f ? 89.0f : x;
-    x = x < -104.5f ? -104.5f : x;
-    int32_t n;
-    float p = exp_reduced(x, &n);
-    int32_t half = n >> 1;
-    return p * power_of_two(half) * power_of_two(n - half);
+    int32_t half = k >> 1;
+    return p * power_of_two(half) * power_of_two(k - half);
 }
 
-/* 1 / (1 + e^-x), with the exponential of -|x| that cannot overflow. */
+/* The bounds are where e^x is surely inf and surely 0. */
+static const float EXP_HIGHEST = 89.0f, EXP_LOWEST = -104.5f;
+
+ALWAYS_INLINE float exp_of(float x)
+{
+    x = x > EXP_HIGHEST ? EXP_HIGHEST : x;
+    x = x < EXP_LOWEST ? EXP_LOWEST : x;
+    int32_t k;
+    float p = exp_series(reduced(x, &k));
+    return times_power(p, k);
+}
+
+/* e[i] = exp_of(-|x[i]|), which cannot overflow, for n <= STRIP. It takes several short loops,
+ * because a processor overlaps few iterations of one long chain of dependent steps. The series runs
+ * over whole vectors, so e needs STRIP_ROOM floats. */
+enum { STRIP = 256, WIDEST = 16, STRIP_ROOM = STRIP + WIDEST };
+
+ALWAYS_INLINE void falling_exps(size_t n, const float *restrict x, float *restrict e)
+{
+    _Alignas(64) int32_t k[STRIP_ROOM];
+    const size_t vectors = (n + WIDEST - 1) / WIDEST;
+    memset(e + n / WIDEST * WIDEST, 0, WIDEST * sizeof *e);
+    memset(k + n / WIDEST * WIDEST, 0, WIDEST * sizeof *k);
+    for (size_t i = 0; i < n; i++) {
+        const float falling = -__builtin_fabsf(x[i]);
+        e[i] = reduced(falling < EXP_LOWEST ? EXP_LOWEST : falling, &k[i]);
+    }
+    for (size_t i = 0; i < vectors * WIDEST; i++) e[i] = times_power(exp_series(e[i]), k[i]);
+}
+
+/* 1 / (1 + e^-x), from e = exp_of(-|x|). */
+ALWAYS_INLINE float sigmoid_from(float x, float e)
+{
+    return (x < 0 ? e : 1.0f) / (1.0f + e);
+}
+
 ALWAYS_INLINE float sigmoid_of(float x)
 {
-    float e = exp_of(-__builtin_fabsf(x));
-    return (x < 0 ? e : 1.0f) / (1.0f + e);
+    return sigmoid_from(x, exp_of(-__builtin_fabsf(x)));
 }
 
 /* sigmoid(x) and its slope g (1 - g), without the cancellation of 1 - g. */
@@ -62,11 +98,15 @@ struct sigmoid_slope {
     float g, slope;
 };
 
-ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_of(float x)
+ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_from(float x, float e)
 {
-    float e = exp_of(-__builtin_fabsf(x));
     float big = 1.0f / (1.0f + e), small = e * big;
     return (struct sigmoid_slope){x < 0 ? small : big, small * big};
+}
+
+ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_of(float x)
+{
+    return sigmoid_slope_from(x, exp_of(-__builtin_fabsf(x)));
 }
 
 /* Odd series where 1 - e would cancel, else (1 - e) / (1 + e) with e = exp(-2|x|). */
@@ -92,8 +132,12 @@ VECTOR_CLONES void vec_exp(size_t n, const float *x, float *y)
 
 VECTOR_CLONES void vec_sigmoid(size_t n, const float *x, float *y)
 {
-    ELEMENTWISE
-    for (size_t i = 0; i < n; i++) y[i] = sigmoid_of(x[i]);
+    _Alignas(64) float e[STRIP_ROOM];
+    for (size_t m; n > 0; n -= m, x += m, y += m) {
+        falling_exps(m = smaller(n, STRIP), x, e);
+        ELEMENTWISE
+        for (size_t i = 0; i < m; i++) y[i] = sigmoid_from(x[i], e[i]);
+    }
 }
 
 VECTOR_CLONES void vec_tanh(size_t n, const float *x, float *y)
@@ -108,17 +152,16 @@ VECTOR_CLONES void vec_tanh_backward(size_t n, const float *y, const float *dy, 
     for (size_t i = 0; i < n; i++) dx[i] = dy[i] * (1.0f - y[i] * y[i]);
 }
 
-/* Written so that NaN stays NaN: a diverged model must not look healthy. */
 VECTOR_CLONES void vec_relu(size_t n, const float *x, float *y)
 {
     ELEMENTWISE
-    for (size_t i = 0; i < n; i++) y[i] = x[i] <= 0 ? 0 : x[i];
+    for (size_t i = 0; i < n; i++) y[i] = relu_of(x[i]);
 }
 
 VECTOR_CLONES void vec_relu_backward(size_t n, const float *y, const float *dy, float *dx)
 {
     ELEMENTWISE
-    for (size_t i = 0; i < n; i++) dx[i] = y[i] > 0 ? dy[i] : 0;
+    for (size_t i = 0; i < n; i++) dx[i] = relu_gradient(y[i], dy[i]);
 }
 
 /* gelu(x) = x/2 (1 + tanh(u)) = x sigmoid(2u), u = sqrt(2/pi) (x + 0.044715 x^3).
@@ -149,16 +192,24 @@ VECTOR_CLONES void vec_gelu_backward(size_t n, const float *x, const float *dy, 
 
 VECTOR_CLONES void vec_silu(size_t n, const float *x, float *y)
 {
-    ELEMENTWISE
-    for (size_t i = 0; i < n; i++) y[i] = x[i] * sigmoid_of(x[i]);
+    _Alignas(64) float e[STRIP_ROOM];
+    for (size_t m; n > 0; n -= m, x += m, y += m) {
+        falling_exps(m = smaller(n, STRIP), x, e);
+        ELEMENTWISE
+        for (size_t i = 0; i < m; i++) y[i] = x[i] * sigmoid_from(x[i], e[i]);
+    }
 }
 
 VECTOR_CLONES void vec_silu_backward(size_t n, const float *x, const float *dy, float *dx)
 {
-    ELEMENTWISE
-    for (size_t i = 0; i < n; i++) {
-        struct sigmoid_slope at = sigmoid_slope_of(x[i]);
-        dx[i] = dy[i] * (at.g + x[i] * at.slope);
+    _Alignas(64) float e[STRIP_ROOM];
+    for (size_t m; n > 0; n -= m, x += m, dy += m, dx += m) {
+        falling_exps(m = smaller(n, STRIP), x, e);
+        ELEMENTWISE
+        for (size_t i = 0; i < m; i++) {
+            struct sigmoid_slope at = sigmoid_slope_from(x[i], e[i]);
+            dx[i] = dy[i] * (at.g + x[i] * at.slope);
+        }
     }
 }
 
@@ -197,35 +248,36 @@ ALWAYS_INLINE void softmax_row(size_t n, float *x)
 
 /* Short rows, such as those of gates, go through side by side: a row in each lane of a
  * vector, with the operations of softmax_row. */
-enum { SIDE = 8, SHORT = 16 };
-typedef float side VECTOR_OF(32);
+enum { SQUARE = 8, SIDE = 16, SHORT = STRIP / SIDE };
+/* The loop becomes vector instructions; unrolled it does not. */
+#define EACH_ROW _Pragma("GCC unroll 1") for (size_t r = 0; r < rows; r++)
 
-ALWAYS_INLINE void softmax_side_by_side(size_t n, float *x, size_t ld)
+ALWAYS_INLINE void softmax_side_by_side(const size_t rows, size_t n, float *x, size_t ld)
 {
-    _Alignas(32) float t[SHORT * SIDE], most[SIDE];
-    side *column = (side *)t, sum = {0};
-    size_t whole = n / SIDE * SIDE;
-    for (size_t i = 0; i < whole; i += SIDE) transpose_8x8(x + i, ld, column + i, SIDE);
+    _Alignas(64) float t[STRIP], e[STRIP_ROOM], most[SIDE], sum[SIDE] = {0};
+    const size_t whole = n / SQUARE * SQUARE;
+    for (size_t r = 0; r < rows; r += SQUARE)
+        for (size_t i = 0; i < whole; i += SQUARE) transpose_8x8(x + r * ld + i, ld, t + i * rows + r, rows);
     for (size_t i = whole; i < n; i++)
-        for (size_t r = 0; r < SIDE; r++) t[i * SIDE + r] = x[r * ld + i];
-    memcpy(most, t, sizeof most);
-    for (const float *v = t + SIDE; v < t + n * SIDE; v += SIDE)
-#pragma GCC unroll 1 /* a loop becomes one vector instruction; unrolled it does not */
-        for (size_t r = 0; r < SIDE; r++) most[r] = v[r] > most[r] ? v[r] : most[r];
-    for (size_t i = 0; i < n; i++) column[i] -= *(side *)most;
-    for (size_t i = 0; i < n * SIDE; i++) t[i] = exp_of(t[i]);
-    for (size_t i = 0; i < n; i++) sum += column[i];
-    for (size_t i = 0; i < n; i++) column[i] /= sum;
-    for (size_t i = 0; i < whole; i += SIDE) transpose_8x8(column + i, SIDE, x + i, ld);
+        for (size_t r = 0; r < rows; r++) t[i * rows + r] = x[r * ld + i];
+    memcpy(most, t, rows * sizeof *most);
+    for (size_t i = 1; i < n; i++) EACH_ROW most[r] = t[i * rows + r] > most[r] ? t[i * rows + r] : most[r];
+    for (size_t i = 0; i < n; i++) EACH_ROW t[i * rows + r] -= most[r];
+    falling_exps(n * rows, t, e);
+    for (size_t i = 0; i < n; i++) EACH_ROW sum[r] += e[i * rows + r];
+    for (size_t i = 0; i < n; i++) EACH_ROW e[i * rows + r] /= sum[r];
+    for (size_t r = 0; r < rows; r += SQUARE)
+        for (size_t i = 0; i < whole; i += SQUARE) transpose_8x8(e + i * rows + r, rows, x + r * ld + i, ld);
     for (size_t i = whole; i < n; i++)
-        for (size_t r = 0; r < SIDE; r++) x[r * ld + i] = t[i * SIDE + r];
+        for (size_t r = 0; r < rows; r++) x[r * ld + i] = e[i * rows + r];
 }
 
 VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
 {
     if (n == 0) return;
     size_t i = 0;
-    for (; i + SIDE <= rows && n <= SHORT; i += SIDE) softmax_side_by_side(n, x + i * ld, ld);
+    for (; i + SIDE <= rows && n <= SHORT; i += SIDE) softmax_side_by_side(SIDE, n, x + i * ld, ld);
+    for (; i + SQUARE <= rows && n <= SHORT; i += SQUARE) softmax_side_by_side(SQUARE, n, x + i * ld, ld);
     for (; i < rows; i++) softmax_row(n, x + i * ld);
 }
 
@@ -235,7 +287,7 @@ VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
 ALWAYS_INLINE float share_of(float x)
 {
     int32_t n;
-    float p = exp_reduced(x, &n);
+    float p = exp_series(reduced(x, &n));
     p *= power_of_two(n);
     return x < -40.0f ? 0.0f : p;
 }

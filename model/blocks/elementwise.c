@@ -2,14 +2,17 @@
 #include "model/blocks/elementwise.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/math/activation.h"
 #include "common/math/vec.h"
+#include "common/math/vec_impl.h"
+#include "common/math/vec_sums.h"
 
 /* to = a * v, or to += a * v with `add`. */
-VECTOR_CLONES
-static void scale_into(size_t n, float a, const float *restrict v, bool add,
-                       float *restrict to)
+ALWAYS_INLINE void scale_into(size_t n, float a, const float *restrict v, bool add,
+                              float *restrict to)
 {
     if (add)
         for (size_t j = 0; j < n; j++) to[j] += a * v[j];
@@ -19,10 +22,15 @@ static void scale_into(size_t n, float a, const float *restrict v, bool add,
 
 /* ---- functions ---- */
 
+ALWAYS_INLINE float sigmoid_gradient(float y, float dy)
+{
+    return dy * (y * (1 - y));
+}
+
 VECTOR_CLONES
 static void sigmoid_backward(size_t n, const float *y, const float *dy, float *dx)
 {
-    for (size_t j = 0; j < n; j++) dx[j] = dy[j] * (y[j] * (1 - y[j]));
+    for (size_t j = 0; j < n; j++) dx[j] = sigmoid_gradient(y[j], dy[j]);
 }
 
 static const struct function {
@@ -99,9 +107,8 @@ struct product_spec {
     const size_t *starts;
 };
 
-VECTOR_CLONES
-static void multiply_columns(size_t n, float scale, const float *restrict a,
-                             const float *restrict b, bool add, float *restrict to)
+ALWAYS_INLINE void multiply_columns(size_t n, float scale, const float *restrict a,
+                                    const float *restrict b, bool add, float *restrict to)
 {
     if (add)
         for (size_t j = 0; j < n; j++) to[j] += a[j] * b[j] * scale;
@@ -110,6 +117,7 @@ static void multiply_columns(size_t n, float scale, const float *restrict a,
 }
 
 /* to = v * factor * scale, for one row. */
+VECTOR_CLONES
 static void multiply_row(const struct product_spec *s, const float *v,
                          const float *factor, size_t n_factors, bool add, float *to)
 {
@@ -131,6 +139,7 @@ static void product_forward(const struct op_run *r)
                      y.act + i * y.ld);
 }
 
+VECTOR_CLONES
 static void factor_row_backward(const struct product_spec *s, const float *x,
                                 const float *dy, size_t n_factors, bool add, float *df)
 {
@@ -207,20 +216,31 @@ struct plan_value plan_multiply(struct plan *p, struct plan_value x,
 
 /* ---- dot products ---- */
 
+VECTOR_CLONES
+static void dot_rows(size_t n, struct op_rows a, struct op_rows b, struct op_rows y)
+{
+    for (size_t i = 0; i < n; i++)
+        y.act[i * y.ld] = vec_dot_inline(a.width, a.act + i * a.ld, b.act + i * b.ld);
+}
+
 static void dot_forward(const struct op_run *r)
 {
-    const struct op_rows a = op_in(r, 0), b = op_in(r, 1), y = op_out(r, 0);
-    for (size_t i = 0; i < op_n_rows(r); i++)
-        y.act[i * y.ld] = vec_dot(a.width, a.act + i * a.ld, b.act + i * b.ld);
+    dot_rows(op_n_rows(r), op_in(r, 0), op_in(r, 1), op_out(r, 0));
+}
+
+VECTOR_CLONES
+static void dot_rows_backward(size_t n, struct op_rows a, struct op_rows b,
+                              struct op_rows y)
+{
+    for (size_t i = 0; i < n; i++) {
+        scale_into(a.width, y.grad[i * y.ld], b.act + i * b.ld, a.add, a.grad + i * a.ld);
+        scale_into(a.width, y.grad[i * y.ld], a.act + i * a.ld, b.add, b.grad + i * b.ld);
+    }
 }
 
 static void dot_backward(const struct op_run *r)
 {
-    const struct op_rows a = op_in(r, 0), b = op_in(r, 1), y = op_out(r, 0);
-    for (size_t i = 0; i < op_n_rows(r); i++) {
-        scale_into(a.width, y.grad[i * y.ld], b.act + i * b.ld, a.add, a.grad + i * a.ld);
-        scale_into(a.width, y.grad[i * y.ld], a.act + i * a.ld, b.add, b.grad + i * b.ld);
-    }
+    dot_rows_backward(op_n_rows(r), op_in(r, 0), op_in(r, 1), op_out(r, 0));
 }
 
 static void dot_trace(const struct net_op *op, const struct op_trace *t)
@@ -242,6 +262,109 @@ struct plan_value plan_dot(struct plan *p, struct plan_value a, struct plan_valu
 
 /* ---- gates ---- */
 
+/* A gate by column is one op, y = x * 2 sigmoid(z), because passes over memory take most of its time.
+ * Nothing else reads z, so training keeps the sigmoid in its place. */
+enum { GATE_X, GATE_Z };
+enum { GATE_SCALE = 2 };
+
+/* The candidates of a request often have the same z. Scoring then reuses the row before. */
+VECTOR_CLONES
+static void gate_rows(size_t n, struct op_rows x, struct op_rows z, struct op_rows y,
+                      float *scratch)
+{
+    const bool keeps = z.grad != NULL;
+    for (size_t i = 0; i < n; i++, x.act += x.ld, z.act += z.ld, y.act += y.ld) {
+        float *factors = keeps ? z.act : scratch;
+        if (keeps || i == 0 || memcmp(z.act, z.act - z.ld, z.width * sizeof *z.act) != 0)
+            vec_sigmoid(z.width, z.act, factors);
+        multiply_columns(x.width, GATE_SCALE, x.act, factors, false, y.act);
+    }
+}
+
+static void gate_forward(const struct op_run *r)
+{
+    gate_rows(op_n_rows(r), op_in(r, GATE_X), op_in(r, GATE_Z), op_out(r, 0),
+              op_scratch(r));
+}
+
+/* A row of each array that the way back touches. */
+struct gate_row {
+    const float *dy, *x, *factors;
+    float *dx, *dz;
+};
+
+ALWAYS_INLINE void gate_columns_backward(const bool add, const bool derives,
+                                         float relu_scale, struct gate_row at,
+                                         size_t first, size_t n)
+{
+    ELEMENTWISE
+#pragma GCC unroll 1 /* unrolled, it would not become vector code */
+    for (size_t i = 0; i < n; i++) {
+        const size_t j = first + i;
+        const float dy = at.dy[j], x = at.x[j], factor = at.factors[j],
+                    d = dy * factor * GATE_SCALE;
+        at.dx[j] = add ? at.dx[j] + d : derives ? relu_gradient(x, d * relu_scale) : d;
+        at.dz[j] = sigmoid_gradient(factor, dy * x * GATE_SCALE);
+    }
+}
+
+/* Only dy is fresh. The rest has left the cache since the way forward, and often lies between the
+ * columns of other tasks, where the processor does not fetch ahead by itself. */
+ALWAYS_INLINE void gate_rows_backward_as(const bool add, const bool derives,
+                                         float relu_scale, size_t n,
+                                         const struct op_rows rows[3])
+{
+    enum { AHEAD = 3, LINE = 16 }; /* rows; floats */
+    const struct op_rows x = rows[0], z = rows[1], y = rows[2];
+    for (size_t i = 0; i < n; i++) {
+        const struct gate_row at = {y.grad + i * y.ld, x.act + i * x.ld, z.act + i * z.ld,
+                                    x.grad + i * x.ld, z.grad + i * z.ld};
+        size_t j = 0;
+        for (; j + LINE <= x.width; j += LINE) {
+            PREFETCH_FAR(at.x + AHEAD * x.ld + j);
+            PREFETCH_FAR(at.dx + AHEAD * x.ld + j);
+            PREFETCH_FAR(at.factors + AHEAD * z.ld + j);
+            PREFETCH_FAR(at.dz + AHEAD * z.ld + j);
+            gate_columns_backward(add, derives, relu_scale, at, j, LINE);
+        }
+        gate_columns_backward(add, derives, relu_scale, at, j, x.width - j);
+    }
+}
+
+/* relu_scale is as in struct mix_expert. */
+VECTOR_CLONES
+static void gate_rows_backward(size_t n, struct op_rows x, struct op_rows z,
+                               struct op_rows y, float relu_scale)
+{
+    const struct op_rows rows[] = {x, z, y};
+    if (relu_scale != 0)
+        gate_rows_backward_as(false, true, relu_scale, n, rows);
+    else if (x.add)
+        gate_rows_backward_as(true, false, 0, n, rows);
+    else
+        gate_rows_backward_as(false, false, 0, n, rows);
+}
+
+static void gate_backward(const struct op_run *r)
+{
+    const struct op_rows x = op_in(r, GATE_X), z = op_in(r, GATE_Z);
+    const struct net_layer *relu = r->op->relu;
+    assert(!z.add && !(x.add && relu != NULL));
+    gate_rows_backward(op_n_rows(r), x, z, op_out(r, 0),
+                       relu != NULL ? dropout_scale(&relu->dropout, r->chunk->keys) : 0);
+}
+
+static void gate_trace(const struct net_op *op, const struct op_trace *t)
+{
+    const op_value factors = trace_step(t, STEP_SIGMOID, trace_in(t, op, GATE_Z), NULL);
+    const op_value scale = trace_number(t, GATE_SCALE);
+    const op_value product = trace_step(t, STEP_MUL, trace_in(t, op, GATE_X), factors);
+    trace_out(t, op, 0, trace_step(t, STEP_MUL, product, scale));
+}
+
+static const struct op_kind op_gate = {"gate", gate_forward, gate_backward, NULL,
+                                       gate_trace};
+
 struct plan_value plan_gate(struct plan *p, const struct gate_plan *gate,
                             struct plan_value x, struct plan_value by)
 {
@@ -250,7 +373,16 @@ struct plan_value plan_gate(struct plan *p, const struct gate_plan *gate,
         .hidden = gate->hidden,
         .out = gate->spread == FACTOR_BY_FIELD ? x.n_fields : x.width,
         .start = gate->start == GATE_IDENTITY ? START_ZERO : START_RANDOM};
-    struct plan_value factor =
-        plan_function(p, COLUMN_SIGMOID, plan_stack(p, &stack, by));
-    return plan_multiply(p, x, factor, gate->spread, 2);
+    const struct plan_value z = plan_stack(p, &stack, by);
+    if (gate->spread == FACTOR_BY_FIELD)
+        return plan_multiply(p, x, plan_function(p, COLUMN_SIGMOID, z), gate->spread,
+                             GATE_SCALE);
+    const struct plan_value in[] = {[GATE_X] = x, [GATE_Z] = z};
+    plan_op_scratch(p, x.width);
+    return plan_op(p, &(struct plan_op){.kind = &op_gate,
+                                        .in = in,
+                                        .n_in = 2,
+                                        .widths = &x.width,
+                                        .n_out = 1,
+                                        .derives_relu = true});
 }

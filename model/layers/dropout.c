@@ -5,6 +5,7 @@
 #include "common/base/compiler.h"
 #include "common/base/hash.h"
 #include "common/base/rng.h"
+#include "common/math/activation.h"
 
 struct dropout dropout_make(double rate, const char *unit, size_t layer)
 {
@@ -36,30 +37,33 @@ ALWAYS_INLINE uint32_t mix(uint32_t low, uint32_t high, uint32_t j)
     return x ^ x >> 16;
 }
 
-VECTOR_CLONES
-static void apply_row(uint32_t low, uint32_t high, uint32_t below, float scale, size_t n,
-                      float *y)
+ALWAYS_INLINE void apply_rows(const bool relu, const struct dropout *d, size_t rows, size_t n,
+                              const uint64_t *keys, float *y, size_t ld)
 {
-    /* Loops of a fixed length become vector code at -O2. */
-    enum { RUN = 16 };
-    size_t j = 0;
-    for (; j + RUN <= n; j += RUN) {
-        float *run = y + j;
-        for (uint32_t i = 0; i < RUN; i++)
-            run[i] = mix(low, high, (uint32_t)j + i) < below ? 0.0f : run[i] * scale;
+    const struct dropout own = *d; /* a copy, which y cannot alias */
+    for (size_t r = 0; r < rows; r++, y += ld) {
+        const uint64_t key = hash_mix(keys[r] ^ own.name);
+        uint32_t column = 0; /* vectors count it in 32 bits */
+        for (size_t j = 0; j < n; j++, column++) {
+            const bool dropped = mix((uint32_t)key, (uint32_t)(key >> 32), column) < own.below;
+            const float kept = relu ? relu_of(y[j]) : y[j];
+            y[j] = dropped ? 0.0f : kept * own.scale;
+        }
     }
-    for (; j < n; j++)
-        y[j] = mix(low, high, (uint32_t)j) < below ? 0.0f : y[j] * scale;
 }
 
+VECTOR_CLONES
 void dropout_apply(const struct dropout *d, size_t rows, size_t n, const uint64_t *keys,
                    float *y, size_t ld)
 {
-    for (size_t r = 0; r < rows; r++) {
-        uint64_t key = hash_mix(keys[r] ^ d->name);
-        apply_row((uint32_t)key, (uint32_t)(key >> 32), d->below, d->scale, n,
-                  y + r * ld);
-    }
+    apply_rows(false, d, rows, n, keys, y, ld);
+}
+
+VECTOR_CLONES
+void dropout_apply_with_relu(const struct dropout *d, size_t rows, size_t n, const uint64_t *keys,
+                             float *y, size_t ld)
+{
+    apply_rows(true, d, rows, n, keys, y, ld);
 }
 
 bool dropout_keeps(const struct dropout *d, uint64_t key, size_t j)

@@ -6,7 +6,8 @@
  *   key of a layer  of (row's key, name of unit and number of layer)
  *   column j        two rounds of a 32-bit mixer over the layer's key and j
  *
- * So nothing is stored: backward computes the same factors again. */
+ * So nothing is stored: backward computes the same factors again, or after a relu reads them
+ * from the output. */
 #ifndef MTPS_MODEL_LAYERS_DROPOUT_H
 #define MTPS_MODEL_LAYERS_DROPOUT_H
 
@@ -31,6 +32,16 @@ void dropout_keys(uint64_t seed, uint64_t step, size_t n, const uint64_t *row,
 /* y[rows, n] (stride ld): values kept are scaled, the others become 0. */
 void dropout_apply(const struct dropout *d, size_t rows, size_t n, const uint64_t *keys,
                    float *y, size_t ld);
+
+/* The same after a relu, in one pass. */
+void dropout_apply_with_relu(const struct dropout *d, size_t rows, size_t n, const uint64_t *keys,
+                             float *y, size_t ld);
+
+/* The factor of the values that are kept. Without keys nothing is dropped, as in scoring. */
+static inline float dropout_scale(const struct dropout *d, const uint64_t *keys)
+{
+    return d->below != 0 && keys != NULL ? d->scale : 1;
+}
 
 /* Whether column j of the row with this key is kept: the same for one value. */
 bool dropout_keeps(const struct dropout *d, uint64_t key, size_t j);

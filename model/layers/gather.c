@@ -7,6 +7,7 @@
 #include "common/math/vec.h"
 
 enum { AHEAD = 12, LIST_AHEAD = 32 }; /* rows between a prefetch and its use */
+enum { BAND = 32 };                   /* examples that stay in the cache while all features are written */
 enum { TILE = 64 };                   /* floats; rows of so many are wide */
 
 void gather_pooled(const struct batch_id *f, const struct model_input *in,
@@ -36,31 +37,40 @@ void gather_pooled(const struct batch_id *f, const struct model_input *in,
         vec_scale(in->width, gather_scale(in->pool, end - first), out);
 }
 
-ALWAYS_INLINE void prefetch_tiles(const float *row, size_t width)
+ALWAYS_INLINE void prefetch_tiles(const size_t cols, const float *row, size_t width)
 {
-    for (size_t col = 0; col < width; col += TILE)
+    for (size_t col = 0; col < width; col += cols)
 #pragma GCC unroll 4
-        for (size_t j = 0; j < TILE; j += 16) PREFETCH_FAR(row + col + j);
+        for (size_t j = 0; j < cols; j += 16) PREFETCH_FAR(row + col + j);
 }
 
-/* Columns [col, col + TILE) of a list's pooled vector, whose sums stay in registers. The first tile
+/* Columns [col, col + cols) of a list's pooled vector, whose sums stay in registers. The first tile
  * asks for later rows, because a large table's do not fit the cache. Memory delivers a whole row
  * faster than its tiles one by one. */
-ALWAYS_INLINE void pool_tile(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
-                             struct range list, size_t col, float *out)
+ALWAYS_INLINE void pool_tile(const size_t cols, const struct batch_id *f, const struct model_input *in,
+                             const struct model_rows *rows, struct range list, size_t col, float *out)
 {
     typedef float v8 LOOSE_VECTOR_OF(32);
     v8 sum[TILE / 8] = {0};
     for (size_t o = list.first; o < list.end; o++) {
         const float *row = gather_row(rows, in->table, f->row[f->idx[o]], in->width) + col;
         if (col == 0 && o + LIST_AHEAD < f->n)
-            prefetch_tiles(gather_row(rows, in->table, f->row[f->idx[o + LIST_AHEAD]], in->width), in->width);
+            prefetch_tiles(cols, gather_row(rows, in->table, f->row[f->idx[o + LIST_AHEAD]], in->width), in->width);
 #pragma GCC unroll 8
-        for (size_t j = 0; j < TILE / 8; j++) sum[j] += ((const v8 *)row)[j];
+        for (size_t j = 0; j < cols / 8; j++) sum[j] += ((const v8 *)row)[j];
     }
     const float scale = gather_scale(in->pool, list.end - list.first);
 #pragma GCC unroll 8
-    for (size_t j = 0; j < TILE / 8; j++) ((v8 *)(out + col))[j] = sum[j] * scale;
+    for (size_t j = 0; j < cols / 8; j++) ((v8 *)(out + col))[j] = sum[j] * scale;
+}
+
+/* The width is a multiple of cols. */
+ALWAYS_INLINE void pool_lists(const size_t cols, const struct batch_id *f, const struct model_input *in,
+                              const struct model_rows *rows, struct range examples, float *out, size_t ld)
+{
+    for (size_t r = examples.first; r < examples.end; r++, out += ld)
+        for (size_t col = 0; col < in->width; col += cols)
+            pool_tile(cols, f, in, rows, (struct range){f->off[r], f->off[r + 1]}, col, out);
 }
 
 /* A table's rows for loops in which the look-ups of gather_row() would take longer than a short row. */
@@ -116,10 +126,14 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
         pool_floats(f, in, rows, (struct range){first, first + n}, out, ld);
         return;
     }
-    if (f->off != NULL && f->factor == NULL && rows->pooled == NULL && width % TILE == 0) {
-        for (size_t r = first; r < first + n; r++, out += ld)
-            for (size_t col = 0; col < width; col += TILE)
-                pool_tile(f, in, rows, (struct range){f->off[r], f->off[r + 1]}, col, out);
+    if (f->off != NULL && f->factor == NULL && rows->pooled == NULL && width % 8 == 0) {
+        const struct range examples = {first, first + n};
+        if (width % TILE == 0)
+            pool_lists(TILE, f, in, rows, examples, out, ld);
+        else if (width % 16 == 0)
+            pool_lists(16, f, in, rows, examples, out, ld);
+        else
+            pool_lists(8, f, in, rows, examples, out, ld);
         return;
     }
     if (f->off != NULL || f->factor != NULL) {
@@ -130,7 +144,7 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
     for (size_t r = first; r < first + n; r++, out += ld) {
         const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
         size_t j = 0;
-        PREFETCH(out + AHEAD * ld);
+        PREFETCH(out + AHEAD * ld + width - 1); /* the feature before has touched its beginning */
         if (r + AHEAD < f->n) {
             const float *later = gather_row(rows, in->table, f->row[f->idx[r + AHEAD]], width);
             for (size_t at = 0; at < width; at += 16) PREFETCH_FAR(later + at);
@@ -211,21 +225,43 @@ void gather_begin(const struct batch *b, const struct model_rows *rows, size_t f
     c->first = first;
 }
 
+/* Examples [first, first + n) of a part without items. Dense inputs that are neighbours in the batch and
+ * in the part are copied together. */
+static void gather_band(const struct model *m, const struct net_part *part, const struct level_chunk *c,
+                        size_t first, size_t n)
+{
+    const size_t ld = m->net.buffers[part->buf].width;
+    float *out = c->act[part->buf] + (first - c->first) * ld;
+    for (const struct net_gathered *g = part->inputs, *end = g + part->n_inputs; g < end;) {
+        const struct model_input *in = &m->inputs[g->input];
+        const size_t col = g++->col;
+        if (in->kind != INPUT_DENSE) {
+            gather_input(in, c->batch, c->embeddings, first, n, out + col, ld);
+            continue;
+        }
+        size_t width = in->width;
+        for (; g < end && g->col == col + width; width += m->inputs[g++->input].width)
+            if (m->inputs[g->input].kind != INPUT_DENSE || m->inputs[g->input].place != in->place + width) break;
+        for (size_t r = 0; r < n; r++)
+            memcpy(out + r * ld + col, c->batch->dense + (first + r) * c->batch->n_dense + in->place,
+                   width * sizeof *out);
+    }
+}
+
 void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,
                   size_t first, struct level_chunk *c)
 {
     const struct net *net = &m->net;
     gather_begin(b, rows, first, c);
-    for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
-        for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
-            const struct model_input *in = &m->inputs[g->input];
-            float *out = c->act[part->buf] + g->col;
-            const size_t ld = net->buffers[part->buf].width;
-            if (part->items.max_len > 0)
-                gather_sequences(in, part->items, b, rows, first, c->n, c->grad[part->buf] != NULL, out, ld);
-            else
-                gather_input(in, b, rows, first, c->n, out, ld);
+    for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++) {
+        if (part->items.max_len > 0) {
+            gather_sequences(&m->inputs[part->inputs->input], part->items, b, rows, first, c->n,
+                             c->grad[part->buf] != NULL, c->act[part->buf] + part->inputs->col,
+                             net->buffers[part->buf].width);
+            continue;
         }
+        for (size_t r = 0; r < c->n; r += BAND) gather_band(m, part, c, first + r, smaller(BAND, c->n - r));
+    }
 }
 
 /* ---- direct inputs ---- */

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/math/activation.h"
 #include "common/math/tiny.h"
 #include "common/math/vec.h"
 
@@ -73,6 +74,21 @@ void layers_dense_backward(const struct layers_dense *d, const struct layers_gra
 
 /* ---- activation ---- */
 
+/* A call for each row would cost more than a relu does. */
+VECTOR_CLONES static void relu_rows(size_t rows, size_t n, float *y, size_t ldy)
+{
+    for (size_t r = 0; r < rows; r++, y += ldy)
+        for (size_t j = 0; j < n; j++) y[j] = relu_of(y[j]);
+}
+
+VECTOR_CLONES
+void layers_relu_backward(float scale, size_t rows, size_t n, const float *restrict y, float *restrict dy,
+                          size_t ldy)
+{
+    for (size_t r = 0; r < rows; r++, y += ldy, dy += ldy)
+        for (size_t j = 0; j < n; j++) dy[j] = relu_gradient(y[j], dy[j] * scale);
+}
+
 static void activate(enum activation act, size_t n, const float *x, float *y)
 {
     switch (act) {
@@ -97,6 +113,10 @@ void layers_activate(enum activation act, size_t rows, size_t n, float *y, float
     if (n == ldy) {
         n *= rows;
         rows = 1;
+    }
+    if (act == ACT_RELU && pre == NULL) {
+        relu_rows(rows, n, y, ldy);
+        return;
     }
     for (size_t r = 0; r < rows; r++, y += ldy) {
         if (pre == NULL) {

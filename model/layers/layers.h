@@ -50,4 +50,8 @@ void layers_activate(enum activation act, size_t rows, size_t n, float *y, float
 void layers_activate_backward(enum activation act, size_t rows, size_t n, const float *y,
                               const float *pre, float *dy, size_t ldy);
 
+/* The way back through y = dropout(relu(x)), whose kept values were multiplied by `scale`. What
+ * was dropped is 0 in y, so the random numbers are not needed again. */
+void layers_relu_backward(float scale, size_t rows, size_t n, const float *y, float *dy, size_t ldy);
+
 #endif

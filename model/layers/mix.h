@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/base/partition.h"
+
 /* Rows of something: row r is at p + r * ld. */
 struct mix_rows {
     float *p;
@@ -20,15 +22,28 @@ void mix_forward(size_t rows, size_t n, size_t width, struct mix_rows g,
 
 /* What an expert's gradient needs of one mix that reads it. */
 struct mix_use {
-    struct mix_rows g; /* column of the expert's weight */
-    struct mix_rows d; /* [width] gradient of the mix's output */
-    struct mix_rows q; /* column that receives <d, f> */
-    float factor;      /* of d in df */
+    const float *g; /* column of the expert's weight */
+    float *q;       /* column that receives <d, f> */
+    size_t ld;      /* of both */
+    const float *d; /* [rows, width] gradient of the mix's output */
+    float factor;   /* of d in df */
 };
 
-/* df = sum_j factor_j g_j d_j (with `add`, +=), q_j = <d_j, f>, over the n uses in order. */
-void mix_backward(size_t rows, size_t n, size_t width, struct mix_rows f,
-                  const struct mix_use *use, struct mix_rows df, bool add);
+struct mix_expert {
+    const float *f;
+    float *df;
+    size_t ld, width;
+    const struct mix_use *uses; /* [n_uses], at least one */
+    size_t n_uses;
+    bool add;
+    float relu_scale; /* not 0: f is the output of a relu, times this */
+};
+
+/* For each of n experts, df = sum_j factor_j g_j d_j (with `add`, +=) and q_j = <d_j, f>, over its
+ * uses in order. With a relu_scale, df then becomes the gradient of the relu's input. */
+void mix_backward(struct range rows, size_t n, const struct mix_expert *experts);
+/* What it calls on processors with AVX-512. */
+void mix_backward_avx512(struct range rows, size_t n, const struct mix_expert *experts);
 
 /* q -> gradient of the gate's output: g_i (q_i - sum_j g_j q_j), in place. */
 void mix_softmax_backward(size_t rows, size_t n, struct mix_rows g, struct mix_rows q);

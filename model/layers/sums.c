@@ -47,8 +47,8 @@ ALWAYS_INLINE void add_vectors(const size_t vectors, size_t rows, const float *d
     for (size_t j = 0; j < vectors; j++) ((v8 *)sum)[j] = s[j];
 }
 
-VECTOR_CLONES
-void sums_add_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *sum)
+ALWAYS_INLINE void add_band(size_t rows, size_t n, const float *dy, size_t ldy,
+                            float *sum)
 {
     size_t j = 0;
     for (; j + 64 <= n; j += 64) add_vectors(8, rows, dy + j, ldy, sum + j);
@@ -60,6 +60,17 @@ void sums_add_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *su
         for (size_t r = 0; r < rows; r++) s += dy[r * ldy + j];
         sum[j] = s;
     }
+}
+
+/* Wide rows go through in bands, so that memory is read as a few streams, which the processor
+ * fetches ahead by itself. */
+VECTOR_CLONES
+void sums_add_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *sum)
+{
+    enum { BAND = 8 };
+    const size_t band = n > PANEL ? BAND : rows;
+    for (size_t r = 0; r < rows; r += band)
+        add_band(smaller(band, rows - r), n, dy + r * ldy, ldy, sum);
 }
 
 static void add_columns(struct sums *s, size_t at, size_t rows, struct range cols,

@@ -5,7 +5,8 @@
  *   - They work on op_n_rows() rows, possibly none, and never allocate.
  *   - A row's bits depend on the row and the parameters alone, and not on the processor.
  *   - They touch only the `width` columns of an input, whose neighbours belong to others. Rows of
- *     inputs have no alignment.
+ *     inputs have no alignment. Only in training may an op overwrite an input, and only one that
+ *     it has planned for itself.
  *   - Outputs are padded with zeros to a multiple of NET_PAD floats, which must stay zero. */
 #ifndef MTPS_MODEL_OPS_OP_H
 #define MTPS_MODEL_OPS_OP_H

@@ -65,6 +65,7 @@ struct plan_node {
     const struct op_kind *kind;
     const void *spec;
     const char *text;
+    bool derives_relu;
 };
 
 struct plan {

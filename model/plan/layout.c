@@ -159,6 +159,7 @@ static void place_unit(struct plan *p, const struct net_block *b,
     layers->w = b->w + layers->dst_col;
     layers->ldw = b->n;
     layers->b = b->b + layers->dst_col;
+    net->buffers[b->dst].pre |= layers->keep != KEEP_NOTHING;
     place_later_layers(p, node);
     for (struct net_layer *l = layers; l <= last; l++) {
         if (l->norm == NET_NONE) continue;
@@ -174,27 +175,6 @@ static void place_unit(struct plan *p, const struct net_block *b,
 static size_t slot_pad(const struct net_unit *u)
 {
     return u->role == UNIT_EXPERT || u->role == UNIT_BOTTOM ? NET_PAD : 1;
-}
-
-/* Activated columns of the block, neighbours that do the same joined. */
-static void find_runs(struct plan *p, struct net_block *b)
-{
-    struct net *net = &p->m->net;
-    struct net_run *runs = plan_take(p, b->n_units, sizeof *runs);
-    for (size_t i = 0; runs != NULL && i < b->n_units; i++) {
-        const struct net_unit *u = &net->units[b->first_unit + i];
-        const struct net_layer *l = &net->layers[u->first];
-        size_t n = net_round(l->out, slot_pad(u));
-        if (l->linear) continue;
-        struct net_run *r = b->n_runs > 0 ? &runs[b->n_runs - 1] : NULL;
-        if (r != NULL && r->act == l->act && r->keep == l->keep &&
-            r->col + r->n == l->dst_col)
-            r->n += n;
-        else
-            runs[b->n_runs++] = (struct net_run){l->dst_col, n, l->act, l->keep};
-        if (l->keep != KEEP_NOTHING) net->buffers[b->dst].pre = true;
-    }
-    b->runs = runs;
 }
 
 /* Those of the columns of a piece whose gradient something needs. */
@@ -245,7 +225,19 @@ static void place_block(struct plan *p, const struct plan_node *first)
     b->b = plan_params(p, b->n);
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
         if (shares_block(node, first)) place_unit(p, b, node);
-    find_runs(p, b);
+}
+
+/* If an output comes from a relu and has only these reads, gives that layer and leaves its
+ * derivative to the reader, which has the output and its gradient in registers. Else gives NULL. */
+static const struct net_layer *hand_over_relu(struct plan *p, size_t output, size_t reads)
+{
+    const struct plan_output *o = &p->outputs[output];
+    const struct plan_node *maker = &p->nodes[o->node];
+    if (maker->sort != NODE_STACK || o->n_reads != reads) return NULL;
+    const struct net_unit *u = &p->m->net.units[maker->unit];
+    struct net_layer *last = &p->m->net.layers[u->first + u->n_layers - 1];
+    last->reader_derives = !last->linear && last->act == ACT_RELU;
+    return last->reader_derives ? last : NULL;
 }
 
 /* ---- mixes ---- */
@@ -272,6 +264,7 @@ static void list_experts(struct plan *p, size_t level, size_t *place)
             (struct net_expert){.buf = o->at.buf,
                                 .col = o->at.col,
                                 .width = o->width,
+                                .relu = hand_over_relu(p, i, place[i]),
                                 .seen = plan_take(p, place[i], sizeof(struct net_seen))};
         place[i] = net->n_experts++;
     }
@@ -311,7 +304,11 @@ static void place_op(struct plan *p, const struct plan_node *node)
         place_alone(p, node->first_out + i);
         out[i] = columns_of(p, node_piece(p, node, i));
     }
+    const struct net_layer *relu = NULL;
+    if (node->derives_relu && piece_is_whole(p, node->in[0]))
+        relu = hand_over_relu(p, node->in[0].output, 1);
     net->ops[net->n_ops++] = (struct net_op){.kind = node->kind,
+                                             .relu = relu,
                                              .block = node->name,
                                              .text = node->text,
                                              .in = in,

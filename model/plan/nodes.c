@@ -312,7 +312,8 @@ struct plan_value plan_op(struct plan *p, const struct plan_op *op)
                                    .n_out = op->n_out,
                                    .kind = op->kind,
                                    .spec = op->spec,
-                                   .text = op->text};
+                                   .text = op->text,
+                                   .derives_relu = op->derives_relu};
     return add_result(p, node, op->widths);
 }
 

@@ -64,6 +64,6 @@ struct plan_value plan_add_own_term(struct plan *p, size_t task, struct plan_val
     const struct plan_value terms[] = {logit, own_term_take(p, task)};
     assert(p->status != ST_OK || logit.width == 1);
     if (terms[1].width == 0) return logit;
-    return plan_op(
-        p, &(struct plan_op){&op_logits, columns, NULL, terms, 2, &logit.width, 1});
+    return plan_op(p, &(struct plan_op){&op_logits, columns, NULL, terms, 2, &logit.width,
+                                        1, false});
 }

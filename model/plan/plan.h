@@ -135,6 +135,7 @@ struct plan_op {
     size_t n_in;
     const size_t *widths; /* [n_out] op_out(): the results, then what backward needs of forward */
     size_t n_out;
+    bool derives_relu; /* its backward obeys net_op.relu, which saves a pass over in[0] */
 };
 
 /* Asks for so many floats of op_scratch(). */

@@ -28,52 +28,77 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, 1, false);
 }
 
-/* ---- a W of one head; the op's spec is the matrix ---- */
+/* ---- the products a_h W_h of all heads, side by side ---- */
+
+struct heads {
+    size_t n;
+    struct op_matrix w[]; /* [n] */
+};
+
+static struct op_rows head_in(const struct op_run *r, const struct heads *s, size_t h)
+{
+    return op_columns(op_in(r, 0), h * s->w[h].in, s->w[h].in);
+}
+
+static struct op_rows head_out(const struct op_run *r, const struct heads *s, size_t h)
+{
+    return op_columns(op_out(r, 0), h * s->w[h].out, s->w[h].out);
+}
 
 static void forward(const struct op_run *r)
 {
-    op_product(r, r->op->spec, op_n_rows(r), op_in(r, 0), op_out(r, 0));
+    const struct heads *s = r->op->spec;
+    for (size_t h = 0; h < s->n; h++)
+        op_product(r, &s->w[h], op_n_rows(r), head_in(r, s, h), head_out(r, s, h));
 }
 
 static void backward(const struct op_run *r)
 {
-    op_product_backward(r, r->op->spec, op_n_rows(r), op_in(r, 0), op_out(r, 0));
+    const struct heads *s = r->op->spec;
+    for (size_t h = 0; h < s->n; h++)
+        op_product_backward(r, &s->w[h], op_n_rows(r), head_in(r, s, h),
+                            head_out(r, s, h));
 }
 
 static void parameter_sums(const struct op_run *r, struct sums *to)
 {
-    op_product_sums(r, r->op->spec, op_n_rows(r), op_in(r, 0), op_out(r, 0), to);
+    const struct heads *s = r->op->spec;
+    for (size_t h = 0; h < s->n; h++)
+        op_product_sums(r, &s->w[h], op_n_rows(r), head_in(r, s, h), head_out(r, s, h),
+                        to);
 }
 
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
-    trace_out(t, op, 0, trace_product(t, op->spec, trace_in(t, op, 0)));
+    const struct heads *s = op->spec;
+    for (size_t h = 0; h < s->n; h++) {
+        const struct op_matrix *w = &s->w[h];
+        const op_value a = trace_in_columns(t, op, 0, h * w->in, w->in);
+        trace_out_columns(t, op, 0, h * w->out, w->out, trace_product(t, w, a));
+    }
 }
 
-static const struct op_kind op_head = {"bilinear", forward, backward, parameter_sums,
-                                       trace};
+static const struct op_kind op_heads = {"bilinear", forward, backward, parameter_sums,
+                                        trace};
 
 static enum status plan(struct plan *p, const struct block *b)
 {
     const size_t heads = ((const struct bilinear_options *)b->options)->heads;
     const struct plan_value left = plan_of(p, b->of.v[0]), right = plan_of(p, b->of.v[1]);
-    struct op_matrix *matrices = plan_take(p, heads, sizeof *matrices);
-    struct plan_value *products = plan_take(p, heads, sizeof *products);
+    struct heads *s = plan_take(p, 1, sizeof *s + heads * sizeof *s->w);
     TRY(plan_status(p));
-    const size_t in = left.width / heads, out = right.width / heads;
+    s->n = heads;
     for (size_t h = 0; h < heads; h++) {
-        matrices[h] = plan_matrix(p, in, out, 0);
-        plan_matrix_tensors(p, &matrices[h], plan_text(p, "%s/head%zu", b->name, h));
-        const struct plan_value piece = plan_slice(p, left, h * in, in);
-        const struct plan_op op = {.kind = &op_head,
-                                   .spec = &matrices[h],
-                                   .in = &piece,
-                                   .n_in = 1,
-                                   .widths = &out,
-                                   .n_out = 1};
-        products[h] = plan_op(p, &op);
+        s->w[h] = plan_matrix(p, left.width / heads, right.width / heads, 0);
+        plan_matrix_tensors(p, &s->w[h], plan_text(p, "%s/head%zu", b->name, h));
     }
-    return plan_give(p, b, plan_dot(p, plan_concat(p, products, heads), right));
+    const struct plan_op op = {.kind = &op_heads,
+                               .spec = s,
+                               .in = &left,
+                               .n_in = 1,
+                               .widths = &right.width,
+                               .n_out = 1};
+    return plan_give(p, b, plan_dot(p, plan_op(p, &op), right));
 }
 
 const struct block_kind block_bilinear = {

@@ -273,7 +273,7 @@ static struct plan_value plan_layer(struct plan *p, const char *name,
     const size_t widths[] = {out, 1, out};
     const char *text =
         plan_text(p, "%s [%zu %zu] for %zu levels", name, l->in, out, l->n_levels);
-    return plan_op(p, &(struct plan_op){&op_chosen, l, text, in, 2, widths, 3});
+    return plan_op(p, &(struct plan_op){&op_chosen, l, text, in, 2, widths, 3, false});
 }
 
 static enum status plan(struct plan *p, const struct block *b)

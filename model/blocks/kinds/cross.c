@@ -153,7 +153,7 @@ static enum status plan(struct plan *p, const struct block *b)
                                           : plan_text(p, "%s layer%zu [%zu %zu]", prefix,
                                                       i, width, width);
         in[IN_X] = plan_op(p, &(struct plan_op){&op_cross, s, text, in, N_IN, widths,
-                                                s->has_factors ? 3 : 2});
+                                                s->has_factors ? 3 : 2, false});
     }
     return plan_give(p, b, in[IN_X]);
 }

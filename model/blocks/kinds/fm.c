@@ -307,7 +307,7 @@ static enum status plan(struct plan *p, const struct block *b)
     const size_t widths[] = {f->K, 2 * f->ld, f->n_numbers * f->ld};
     const char *text = plan_text(p, "%s %zu fields of %zu", b->stem, f->n, f->d);
     return plan_give_columns(
-        p, b, plan_op(p, &(struct plan_op){&op_fm, f, text, &x, 1, widths, 3}));
+        p, b, plan_op(p, &(struct plan_op){&op_fm, f, text, &x, 1, widths, 3, false}));
 }
 
 const struct block_kind block_fm = {

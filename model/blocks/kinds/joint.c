@@ -87,9 +87,9 @@ static enum status plan(struct plan *p, const struct block *b)
     for (const size_t *k = steps->v; k < steps->v + steps->n; k++)
         in[*k] = plan_add_own_term(p, *k, in[*k]);
     const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
-    return plan_give_columns(
-        p, b,
-        plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT}));
+    return plan_give_columns(p, b,
+                             plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K,
+                                                          widths, N_OUT, false}));
 }
 
 const struct block_kind block_joint = {

@@ -175,8 +175,8 @@ static enum status plan(struct plan *p, const struct block *b)
     }
     const size_t widths[N_OUT] = {K, K * s->ld, K * s->ld, K * N_SUMS};
     const char *text = plan_text(p, "%s x%zu [%zu]", b->stem, K, width);
-    struct plan_value z =
-        plan_op(p, &(struct plan_op){&op_match, s, text, in, N_SIDES * K, widths, N_OUT});
+    struct plan_value z = plan_op(
+        p, &(struct plan_op){&op_match, s, text, in, N_SIDES * K, widths, N_OUT, false});
     if (graph_has_vectors(plan_model(p)->graph))
         plan_vectors(p, OUT_USER, OUT_ITEM, width);
     return plan_give_columns(p, b, z);

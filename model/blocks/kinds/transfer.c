@@ -202,7 +202,8 @@ static struct plan_value plan_step(struct plan *p, const struct block *b,
         plan_matrix_tensors(p, &w, plan_text(p, "%s/%s", b->name, names[i]));
     }
     const size_t widths[N_OUT] = {s->dim, 2 * s->ld, 6 * s->ld, 2};
-    return plan_op(p, &(struct plan_op){&op_transfer, s, text, in, N_IN, widths, N_OUT});
+    return plan_op(
+        p, &(struct plan_op){&op_transfer, s, text, in, N_IN, widths, N_OUT, false});
 }
 
 static enum status plan(struct plan *p, const struct block *b)

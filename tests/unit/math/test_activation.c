@@ -338,7 +338,7 @@ static void test_softmax_keeps_nan_in_its_row(void **state)
 static void test_softmax_of_a_row_is_the_same_among_others(void **state)
 {
     (void)state;
-    enum { HEIGHT = 19, STRIDE = 21 };
+    enum { HEIGHT = 27, STRIDE = 21 };
     for (size_t n = 1; n < STRIDE; n++) {
         float x[HEIGHT * STRIDE], y[HEIGHT * STRIDE];
         for (size_t i = 0; i < HEIGHT * STRIDE; i++) x[i] = (float)(i * 37 % 101) / 7 - 5;

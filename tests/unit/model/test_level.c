@@ -69,45 +69,55 @@ static void test_mix_forward_equals_plain_loops(void **state)
         for (size_t w = 0; w < 6; w++) check_mix_forward(n, widths[w]);
 }
 
-static void check_mix_backward(size_t n, size_t width)
+/* The bits of eight running sums, added in pairs. */
+static float plain_dot(size_t n, const float *a, const float *b)
+{
+    float s[8] = {0};
+    for (size_t c = 0; c < n; c++) s[c % 8] += a[c] * b[c];
+    return ((s[0] + s[4]) + (s[2] + s[6])) + ((s[1] + s[5]) + (s[3] + s[7]));
+}
+
+static void check_mix_backward(size_t n, size_t width, bool add, float relu_scale)
 {
     size_t ld = width + 8;
     float *g = random_floats(ROWS * n, 1), *f = random_floats(ROWS * ld, 2);
-    float *df = random_floats(ROWS * ld, 3), *q = random_floats(ROWS * n, 4), *d[MOST];
+    float *df = random_floats(ROWS * ld, 3), *want = random_floats(ROWS * ld, 3);
+    float *q = random_floats(ROWS * n, 4), *d[MOST];
     struct mix_use use[MOST];
+    for (size_t i = 0; relu_scale != 0 && i < ROWS * ld; i++) f[i] = fmaxf(f[i], 0);
     for (size_t j = 0; j < n; j++) {
         d[j] = random_floats(ROWS * width, 10 + j);
-        use[j] = (struct mix_use){
-            {g + j, n}, {d[j], width}, {q + j, n}, 1 - 0.25f * (float)j};
+        use[j] = (struct mix_use){g + j, q + j, n, d[j], 1 - 0.25f * (float)j};
     }
-    mix_backward(ROWS, n, width, (struct mix_rows){f, ld}, use,
-                 (struct mix_rows){df, ld}, false);
-    for (size_t r = 0; r < ROWS; r++) {
-        double dot[MOST] = {0};
-        for (size_t c = 0; c < width; c++) {
-            double want = 0;
-            for (size_t j = 0; j < n; j++) {
-                want += (double)use[j].factor * (double)g[r * n + j] *
-                        (double)d[j][r * width + c];
-                dot[j] += (double)f[r * ld + c] * (double)d[j][r * width + c];
-            }
-            assert_true(near((double)df[r * ld + c], want));
+    const struct mix_expert expert = {f, df, ld, width, use, n, add, relu_scale};
+    mix_backward((struct range){1, ROWS - 1}, 1, &expert);
+    for (size_t r = 1; r < ROWS - 1; r++) {
+        for (size_t c = 0, at = r * ld; c < width; c++, at++) {
+            if (!add) want[at] = 0;
+            for (size_t j = 0; j < n; j++)
+                want[at] += d[j][r * width + c] * (use[j].factor * g[r * n + j]);
+            if (relu_scale != 0) want[at] = f[at] > 0 ? want[at] * relu_scale : 0;
         }
-        for (size_t j = 0; j < n; j++) assert_true(near((double)q[r * n + j], dot[j]));
+        for (size_t j = 0; j < n; j++)
+            assert_true(q[r * n + j] == plain_dot(width, d[j] + r * width, f + r * ld));
     }
+    assert_memory_equal(df, want, ROWS * ld * sizeof *df);
     for (size_t j = 0; j < n; j++) mem_free(d[j]);
     mem_free(q);
+    mem_free(want);
     mem_free(df);
     mem_free(f);
     mem_free(g);
 }
 
-/* No use at all gives zeros; uses come in groups of four. */
+/* Uses come in groups of four, and rows in pairs. The bits are those of plain loops, and other rows
+ * and columns stay as they are. */
 static void test_mix_backward_equals_plain_loops(void **state)
 {
     (void)state;
-    for (size_t n = 0; n <= MOST; n++)
-        for (size_t width = 8; width <= 72; width += 32) check_mix_backward(n, width);
+    for (size_t n = 1; n <= MOST; n++)
+        for (size_t width = 8; width <= 72; width += 32)
+            for (size_t i = 0; i < 4; i++) check_mix_backward(n, width, i % 2, i < 2 ? 0 : 1.25f);
 }
 
 /* The softmax's backward: gradients of the gate's outputs add up to 0 in each row. */
