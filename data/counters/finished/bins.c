@@ -22,12 +22,14 @@ struct record_range {
     struct positions positions;
 };
 
-enum status bin_worker_open(struct bins_job *job, struct bin_worker *out,
+enum status bin_worker_open(struct bins_job *job, size_t thread, struct bin_worker *out,
                             struct error *err)
 {
     const struct counter_plan *plan = job->plan;
     *out = (struct bin_worker){
-        .job = job, .outbox.spool = {.memory = job->memory / 4, .dir = plan->dir}};
+        .job = job,
+        .outbox = {.thread = thread,
+                   .spool = {.memory = job->memory / 4, .dir = plan->dir}}};
     ARENA_ARRAY(&out->arena, out->counters, plan->n);
     ARENA_ARRAY(&out->arena, out->drafts, plan->n_families);
     ARENA_ARRAY(&out->arena, out->states, plan->n);
@@ -282,7 +284,7 @@ static enum status run_rows(struct bin_worker *w, struct record_range range,
                             struct error *err)
 {
     if (!w->old_groups.n) return run_later(w, range.spool, range.bin, err);
-    struct spool sorted = {.memory = w->job->memory / 4, .dir = w->job->plan->dir};
+    struct spool sorted = counter_spool(w->job->plan, w->job->memory / 4);
     enum status st = visit_records(w, range, sort_out, &sorted, err);
     spool_drop(range.spool, range.bin);
     if (st == ST_OK) st = run_later(w, &sorted, LATER_GROUPS, err);
@@ -457,6 +459,8 @@ static enum status count_range(struct bin_worker *w, struct record_range range,
                                struct error *err)
 {
     clear_groups(w);
+    if (!counter_pieces_are_needed(spool_bytes(range.spool, range.bin), w->job->memory))
+        TRY(spool_load(range.spool, range.bin, err));
     if (w->f->has_snapshots || gives_states(w))
         TRY(visit_records(w, range, note_record, NULL, err));
     TRY(load_states(w, range.positions, gives_states(w), err));
@@ -521,8 +525,7 @@ static enum status work_on_bin(struct bin_worker *w, size_t bin, range_work *wor
                                        counter_bin_range(job->team, bin % COUNTER_BINS)};
     w->family = bin / COUNTER_BINS;
     w->f = &job->plan->families[w->family];
-    struct division d = {{.memory = job->memory / 4, .dir = job->plan->dir},
-                         whole.positions,
+    struct division d = {counter_spool(job->plan, job->memory / 4), whole.positions,
                          count_ranges(w, bin)};
     if (d.n == 1) return work(w, whole, err);
     enum status st = visit_records(w, whole, divide_record, &d, err);
@@ -544,5 +547,6 @@ enum status bin_count(struct bin_worker *w, size_t bin, struct error *err)
 {
     enum status st = work_on_bin(w, bin, count_range, err);
     spool_drop(&w->job->records->spool, bin);
-    return st;
+    if (st != ST_OK || !w->job->values) return st;
+    return counter_values_pack(w->job->values, &w->outbox, err);
 }

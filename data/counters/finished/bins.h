@@ -72,7 +72,7 @@ struct bin_worker {
     struct buffer room;
 };
 /* Close the worker even if this fails. */
-enum status bin_worker_open(struct bins_job *job, struct bin_worker *out,
+enum status bin_worker_open(struct bins_job *job, size_t thread, struct bin_worker *out,
                             struct error *err) MUST_USE;
 void bin_worker_close(struct bin_worker *w);
 

@@ -1,5 +1,5 @@
 /* Only the first thread may talk to the team. So the threads work on bins in *waves*, after each of which it
- * sends their values. */
+ * sends the values that are for other members. */
 #include "data/counters/finished/counting.h"
 
 #include <math.h>
@@ -34,9 +34,9 @@ enum status file_counting_open(struct file_counting *g, struct error *err)
     ARENA_ARRAY(&g->arena, job->is_surveyed, plan->n);
     ARENA_ARRAY(&g->arena, g->workers, n_threads);
     TRY(arena_status(&g->arena, "counters", err));
-    while (g->n_workers < n_threads)
-        TRY(bin_worker_open(job, &g->workers[g->n_workers++], err));
-    TRY(counter_records_open(plan, &g->records, err));
+    for (size_t t = 0; t < n_threads; t++)
+        TRY(bin_worker_open(job, t, &g->workers[g->n_workers++], err));
+    TRY(counter_records_open(plan, n_threads, &g->records, err));
     bool has_snapshots = false;
     for (size_t f = 0; f < plan->n_families; f++)
         has_snapshots |= plan->families[f].has_snapshots;
@@ -112,8 +112,7 @@ static enum status run_waves(struct file_counting *g, bin_work *work, struct err
             bytes += spool_bytes(&g->records.spool, w.end);
         TRY(parallel_for(n, w.end - w.first, work_in_wave, &w, err));
         for (size_t t = 0; g->job.values && t < n; t++)
-            TRY(counter_values_send(g->job.values, &g->workers[t].outbox, &g->exchange,
-                                    err));
+            TRY(counter_values_send(&g->workers[t].outbox, &g->exchange, err));
         phase_tell(&phase, w.end);
         if (a->progress) TRY(a->progress(a->arg, 0, 0, err));
     }
@@ -252,15 +251,19 @@ static enum status count_bins(struct file_counting *g, enum status st, struct er
         if (job->priors[i].n)
             st = job->take(job->arg, plan->which[i], counter_prior_key(plan->counters[i]),
                            job->priors[i], err);
+    struct parcel_inbox inbox = {.n_threads = g->n_workers,
+                                 .memory = counter_round_bytes(plan),
+                                 .take = counter_values_take,
+                                 .arg = job->values};
     g->exchange = (struct record_exchange){.team = job->team,
                                            .memory = counter_round_bytes(plan),
-                                           .take = counter_values_take,
-                                           .arg = job->values};
+                                           .take = parcel_inbox_add,
+                                           .arg = &inbox};
     if (st == ST_OK) st = record_exchange_begin(&g->exchange, err);
     st = record_exchange_end(&g->exchange,
                              st == ST_OK ? run_waves(g, bin_count, err) : st, err);
     spool_close(&g->records.spool);
-    return st;
+    return parcel_inbox_finish(&inbox, job->team, st, err);
 }
 
 /* ---- snapshots ---- */

@@ -99,7 +99,8 @@ static enum status scan_history(struct file_counting *g, struct counter_history 
     counter_records_close(&g->records);
     if (timeline) counter_timeline_close(timeline);
     TRY(team_agree(g->assignment->team,
-                   counter_records_open(g->job.plan, &g->records, err), err));
+                   counter_records_open(g->job.plan, g->n_workers, &g->records, err),
+                   err));
     g->records.timeline = timeline;
     history->whole_files = true;
     return counter_history_scan(history, &g->records, &is_cut, err);
@@ -172,6 +173,7 @@ static enum status give_values(struct file_counting *g, const enum column_use *u
     const struct team *team = g->assignment->team;
     struct counter_values_spec values = {.plan = &c->plan,
                                          .team = team,
+                                         .n_threads = g->n_workers,
                                          .n_families = file_counting_has_old_rows(g)
                                                            ? c->plan.n_with_alone
                                                            : c->plan.n_families,

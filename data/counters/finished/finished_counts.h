@@ -10,7 +10,7 @@
  * the same bits as counting the files again.
  *
  * Each member takes at most about data.join_memory (plan.h). What exceeds it goes to
- * temporary files in data.cache, or in $TMPDIR if that folder is not writable. */
+ * temporary files on the host's own disk, or else in data.cache (common/base/os/spill_file.h). */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 #define MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
 

@@ -62,7 +62,7 @@ static struct counter_merge begin_merge(const struct counter_merge_spec *spec,
                                               .are_new = spec->are_new,
                                               .again = spec->again,
                                               .replaced = spec->replaced},
-                                  .eras = {.memory = spec->memory / 2, .dir = plan->dir}};
+                                  .eras = counter_spool(plan, spec->memory / 2)};
 }
 
 static void close_merge(struct counter_merge *m)

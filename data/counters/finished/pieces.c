@@ -12,6 +12,7 @@ enum {
     MOST_PIVOTS = 127,
     /* A piece gets one part of the memory, its sorting three, and the bins of a division two. */
     MEMORY_PARTS = 8,
+    PIECE_PARTS = 4,
     BINS_PARTS = 2,
     LEAST_PIECE_BYTES = 4096
 };
@@ -220,7 +221,7 @@ static enum status run_bin(struct pieces *p, struct spool *spool, size_t bin,
         TRY(spool_read(spool, bin, &p->room, &set, err));
         return set.n ? run_piece(p, set, err) : ST_OK;
     }
-    struct spool divided = {.memory = memory / 2, .dir = spool->dir};
+    struct spool divided = {.memory = memory / 2, .dir = spool->dir, .has_records = true};
     enum status st = divide(p, spool, bin, &divided, err);
     spool_drop(spool, bin);
     for (size_t i = 0; st == ST_OK && i < divided.n_bins; i++) {
@@ -262,14 +263,25 @@ static enum status run_whole(struct pieces *p, const struct spool *spool, size_t
     return counter_rows_run(p->spec, set, err);
 }
 
+static uint64_t piece_bytes_of(uint64_t memory)
+{
+    return memory / MEMORY_PARTS < LEAST_PIECE_BYTES ? LEAST_PIECE_BYTES
+                                                     : memory / MEMORY_PARTS;
+}
+
+/* A set that is not divided may use the memory of the bins too. */
+bool counter_pieces_are_needed(uint64_t bytes, uint64_t memory)
+{
+    return bytes > piece_bytes_of(memory) * (PIECE_PARTS + BINS_PARTS) / PIECE_PARTS;
+}
+
 enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool,
                                size_t bin, uint64_t memory, struct error *err)
 {
-    struct pieces p = {.spec = spec, .piece_bytes = memory / MEMORY_PARTS};
-    if (p.piece_bytes < LEAST_PIECE_BYTES) p.piece_bytes = LEAST_PIECE_BYTES;
-    enum status st = spool_bytes(spool, bin) <= p.piece_bytes
-                         ? run_whole(&p, spool, bin, err)
-                         : run_divided(&p, spool, bin, err);
+    struct pieces p = {.spec = spec, .piece_bytes = piece_bytes_of(memory)};
+    enum status st = counter_pieces_are_needed(spool_bytes(spool, bin), memory)
+                         ? run_divided(&p, spool, bin, err)
+                         : run_whole(&p, spool, bin, err);
     spool_drop(spool, bin);
     buffer_close(&p.room);
     arena_close(&p.arena);

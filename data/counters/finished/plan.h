@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "data/counters/arithmetic/rows.h"
+#include "data/counters/finished/spool.h"
 #include "data/counters/snapshots.h"
 
 struct planned_family {
@@ -31,7 +32,7 @@ struct counter_plan {
     /* Groups with old rows are worked on counter by counter, so families of one counter follow the real ones. */
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
-    const char *dir;     /* for temporary files */
+    const char *dir;     /* for the temporary files that this host's disk cannot take */
     struct text columns; /* of the rows' fingerprints; at first those of the past */
 };
 /* which[n] are indices into data->counters, which go on from the snapshots in `past`. Close the
@@ -62,7 +63,13 @@ static inline uint64_t counter_memory(const struct counter_plan *plan,
     return plan->data->join_memory / 16 * share;
 }
 
-/* A message exists in the buffers of its sender, of the transport and of its receiver. */
+/* An empty spool of records. */
+static inline struct spool counter_spool(const struct counter_plan *plan, uint64_t memory)
+{
+    return (struct spool){.memory = memory, .dir = plan->dir, .has_records = true};
+}
+
+/* A message exists in the buffers of its sender, of the transport and of its receiver, and in the inbox. */
 static inline uint64_t counter_round_bytes(const struct counter_plan *plan)
 {
     return counter_memory(plan, MEMORY_OF_MESSAGES) / 4;

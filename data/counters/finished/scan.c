@@ -1,5 +1,5 @@
-/* The threads read rows until their buffers are full, and then the first thread sends the records. In a message,
- * the records of a bin follow a struct sent_bin. */
+/* The threads work in *turns*. Each reads rows until its buffers are full, keeps the records of this member's groups,
+ * and packs a parcel for each bin of the other members. Then the first thread sends the parcels. */
 #include "data/counters/finished/scan.h"
 
 #include <math.h>
@@ -10,15 +10,11 @@
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
-#include "data/counters/finished/record_exchange.h"
+#include "data/counters/finished/parcels.h"
 #include "data/raw/raw_reader.h"
 
 /* What a thread reads before its records are sent. */
 enum { TURN_BYTES = 2 << 20, LEAST_TURN_BYTES = 4096, TURN_ROWS = 1 << 16 };
-
-struct sent_bin {
-    uint64_t bin, bytes;
-};
 
 struct scan {
     const struct counter_scan_spec *spec;
@@ -34,6 +30,7 @@ struct scan {
     struct bad_rows ignored; /* the main pass reports them */
     struct raw *raw;
     struct record_exchange exchange;
+    struct parcel_inbox inbox;
     struct scanner *scanners;
     size_t n_scanners, turn_bytes;
     size_t n_bins;          /* of one family at all members */
@@ -58,17 +55,17 @@ struct scanner {
     struct counter_timeline timeline;
 
     /* Of the current turn. */
-    struct buffer *bins; /* [n_families][n_bins] */
+    struct buffer *bins;    /* [n_families][n_bins] */
+    struct buffer *parcels; /* [members] */
     size_t n_bytes, n_rows;
     double file_bytes;
 };
 
-enum status counter_records_open(const struct counter_plan *plan,
-                                 struct counter_records *out, struct error *err)
+static enum status open_without_bins(const struct counter_plan *plan,
+                                     struct counter_records *out, struct error *err)
 {
     *out = (struct counter_records){
         .plan = plan,
-        .spool = {.memory = counter_memory(plan, MEMORY_OF_RECORDS), .dir = plan->dir},
         .first = mem_zeroed(plan->n + 1, sizeof *out->first),
         .first_rows = mem_zeroed(plan->n_families + 1, sizeof *out->first_rows),
         .pauses = mem_array(plan->n_families + 1, sizeof *out->pauses),
@@ -80,6 +77,15 @@ enum status counter_records_open(const struct counter_plan *plan,
         out->pauses[f] = counter_pause_empty();
     }
     return ST_OK;
+}
+
+enum status counter_records_open(const struct counter_plan *plan, size_t n_threads,
+                                 struct counter_records *out, struct error *err)
+{
+    TRY(open_without_bins(plan, out, err));
+    out->n_threads = n_threads;
+    out->spool = counter_spool(plan, counter_memory(plan, MEMORY_OF_RECORDS));
+    return spool_share(&out->spool, plan->n_families * COUNTER_BINS, n_threads, err);
 }
 
 /* Some rows of one family. */
@@ -249,16 +255,12 @@ static enum status add_row(struct scanner *t, const struct raw_row *row, bool is
     return st == ST_OK ? add_records(t, tag, is_repeated, err) : ST_OK;
 }
 
-static enum status take_records(void *arg, UNUSED size_t from, struct text bytes,
+static enum status take_records(void *records, UNUSED size_t thread,
+                                struct parcel_label label, struct text bytes,
                                 struct error *err)
 {
-    struct counter_records *records = arg;
-    for (size_t at = 0; at < bytes.n;) {
-        const struct sent_bin *sent = (const void *)(bytes.s + at);
-        TRY(spool_add(&records->spool, sent->bin, sent + 1, sent->bytes, err));
-        at += sizeof *sent + sent->bytes;
-    }
-    return ST_OK;
+    return spool_add(&((struct counter_records *)records)->spool, label.bin, bytes.s,
+                     bytes.n, err);
 }
 
 /* ---- one range ---- */
@@ -338,6 +340,36 @@ static enum status scan_row(struct scanner *t, struct error *err)
 
 /* ---- turns ---- */
 
+static enum status pass_bin(struct scanner *t, size_t i, struct error *err)
+{
+    const struct scan *s = t->scan;
+    const struct text records = {t->bins[i].text, t->bins[i].n};
+    const size_t member = i % s->n_bins / COUNTER_BINS,
+                 self = team_self(s->exchange.team);
+    const size_t bin = i / s->n_bins * COUNTER_BINS + i % COUNTER_BINS;
+    if (member == self)
+        return spool_add(&s->records->spool, bin, records.s, records.n, err);
+    const struct parcel_label label = {.from = (uint32_t)self, .bin = bin & INT32_MAX};
+    return parcel_pack(label, records, &t->parcels[member], err);
+}
+
+/* The threads begin at different bins, so that they do not queue for each. */
+static enum status pass_bins(struct scanner *t, struct error *err)
+{
+    const struct scan *s = t->scan;
+    const size_t n = s->plan->n_families * s->n_bins;
+    const size_t first = (size_t)(t - s->scanners) * n / s->n_scanners;
+    for (size_t k = 0; k < n; k++) {
+        const size_t i = (first + k) % n;
+        if (!t->bins[i].n) continue;
+        TRY(pass_bin(t, i, err));
+        buffer_clear(&t->bins[i]);
+        /* In a log that is sorted by group, each bin in turn may take most rows. */
+        if (t->bins[i].capacity > 8 * s->turn_bytes / n) buffer_close(&t->bins[i]);
+    }
+    return ST_OK;
+}
+
 static enum status take_turn(void *scan, UNUSED size_t thread, size_t i,
                              struct error *err)
 {
@@ -347,37 +379,22 @@ static enum status take_turn(void *scan, UNUSED size_t thread, size_t i,
     t->file_bytes = 0;
     while (t->n_bytes < s->turn_bytes && t->n_rows < TURN_ROWS) {
         if (!t->range) TRY(begin_range(t, err));
-        if (!t->range) return ST_OK;
+        if (!t->range) break;
         TRY(scan_row(t, err));
     }
     if (t->range) note_progress(t, raw_range_done(t->range_reader));
-    return ST_OK;
-}
-
-static enum status send_bin(struct scan *s, size_t i, const struct buffer *records,
-                            struct error *err)
-{
-    const size_t member = i % s->n_bins / COUNTER_BINS;
-    const struct sent_bin sent = {i / s->n_bins * COUNTER_BINS + i % COUNTER_BINS,
-                                  records->n};
-    if (member == team_self(s->exchange.team))
-        return spool_add(&s->records->spool, sent.bin, records->text, records->n, err);
-    struct buffer *out = record_exchange_to(&s->exchange, member);
-    buffer_add(out, &sent, sizeof sent);
-    buffer_add(out, records->text, records->n);
-    return record_exchange_sent(&s->exchange, err);
+    return pass_bins(t, err);
 }
 
 static enum status send_turn(struct scan *s, struct scanner *t, struct error *err)
 {
     const struct raw_assignment *a = s->spec->assignment;
-    const size_t n = s->plan->n_families * s->n_bins;
-    for (size_t i = 0; i < n; i++) {
-        if (!t->bins[i].n) continue;
-        TRY(send_bin(s, i, &t->bins[i], err));
-        buffer_clear(&t->bins[i]);
-        /* In a log that is sorted by group, each bin in turn may take most rows. */
-        if (t->bins[i].capacity > 8 * s->turn_bytes / n) buffer_close(&t->bins[i]);
+    for (size_t m = 0; m < team_size(a->team); m++) {
+        struct buffer *parcels = &t->parcels[m];
+        TRY(parcels_send(&s->exchange, m, (struct text){parcels->text, parcels->n}, err));
+        buffer_clear(parcels);
+        if (parcels->capacity > 4 * s->turn_bytes / team_size(a->team))
+            buffer_close(parcels);
     }
     return a->progress ? a->progress(a->arg, t->file_bytes, t->n_rows, err) : ST_OK;
 }
@@ -413,8 +430,9 @@ static enum status open_scanner(struct scan *s, struct error *err)
     ARENA_ARRAY(&s->arena, t->rows, s->plan->n);
     ARENA_ARRAY(&s->arena, t->where_inputs, s->n_columns);
     ARENA_ARRAY(&s->arena, t->bins, s->plan->n_families * s->n_bins);
+    ARENA_ARRAY(&s->arena, t->parcels, team_size(s->exchange.team));
     TRY(arena_status(&s->arena, "counters", err));
-    TRY(counter_records_open(s->plan, &t->seen, err));
+    TRY(open_without_bins(s->plan, &t->seen, err));
     TRY(counter_reading_create(s->reader, &t->reading, err));
     if (s->where) TRY(expr_scratch_create(&t->scratch, err));
     return raw_share(s->raw, &t->ignored, &t->range_reader, err);
@@ -424,6 +442,8 @@ static void close_scanner(struct scanner *t)
 {
     for (size_t i = 0; t->bins && i < t->scan->plan->n_families * t->scan->n_bins; i++)
         buffer_close(&t->bins[i]);
+    for (size_t m = 0; t->parcels && m < team_size(t->scan->exchange.team); m++)
+        buffer_close(&t->parcels[m]);
     raw_close(t->range_reader);
     expr_scratch_destroy(t->scratch);
     counter_reading_destroy(t->reading);
@@ -534,17 +554,22 @@ enum status counter_scan(const struct counter_scan_spec *spec,
 {
     const struct team *team = spec->assignment->team;
     size_t cut_bytes = spec->assignment->all->n_files * sizeof *cut;
-    struct scan s = {
-        .spec = spec,
-        .plan = records->plan,
-        .records = records,
-        .data = *records->plan->data,
-        .ignored.max = INFINITY,
-        .n_bins = team_size(team) * COUNTER_BINS,
-        .lock = PTHREAD_MUTEX_INITIALIZER,
-        .exchange = {team, counter_round_bytes(records->plan), take_records, records}};
+    struct scan s = {.spec = spec,
+                     .plan = records->plan,
+                     .records = records,
+                     .data = *records->plan->data,
+                     .ignored.max = INFINITY,
+                     .n_bins = team_size(team) * COUNTER_BINS,
+                     .lock = PTHREAD_MUTEX_INITIALIZER,
+                     .exchange = {team, counter_round_bytes(records->plan),
+                                  parcel_inbox_add, &s.inbox},
+                     .inbox = {.n_threads = records->n_threads,
+                               .memory = counter_round_bytes(records->plan),
+                               .take = take_records,
+                               .arg = records}};
     s.data.n_counters = 0;
     enum status st = record_exchange_end(&s.exchange, scan_own_ranges(&s, err), err);
+    st = parcel_inbox_finish(&s.inbox, team, st, err);
     memset(cut, 0, cut_bytes);
     if (st == ST_OK) st = team_fold(team, cut, cut_bytes, add_cut_files, &s, err);
     for (size_t i = 0; i < s.n_scanners; i++) close_scanner(&s.scanners[i]);

@@ -28,6 +28,7 @@ static inline struct positions counter_bin_range(const struct team *team, size_t
  * its group. */
 struct counter_records {
     const struct counter_plan *plan;
+    size_t n_threads;
     struct spool spool; /* family f has the bins from f * COUNTER_BINS on */
     struct counter_first_events
         *first; /* [plan->n] of the rows that this member has read */
@@ -41,7 +42,8 @@ struct counter_records {
     /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
     struct text columns;
 };
-enum status counter_records_open(const struct counter_plan *plan,
+/* Up to n_threads threads will add records at once. */
+enum status counter_records_open(const struct counter_plan *plan, size_t n_threads,
                                  struct counter_records *out, struct error *err) MUST_USE;
 void counter_records_close(struct counter_records *r);
 /* Collective, after the last scan. */

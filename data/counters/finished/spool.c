@@ -1,89 +1,187 @@
-/* A bin is its extents in the file, and then its tail in memory. */
+/* A bin is its extents in a file, and then its tail in memory. */
 #include "data/counters/finished/spool.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "common/base/containers/array.h"
-#include "common/base/os/full_io.h"
-#include "common/base/os/scratch.h"
+#include "common/base/os/spill_file.h"
+#include "common/base/parallel.h"
+#include "common/base/smaller.h"
+#include "data/counters/finished/packing.h"
 
-/* With less memory, the lists of extents would take more than it saves. */
-enum { LEAST_MEMORY = 8192 };
-enum { BYTES_AHEAD = 64 };
+enum {
+    /* With less memory, the lists of extents would take more than it saves. */
+    LEAST_MEMORY = 8192,
+    BYTES_AHEAD = 64,
+    PACKED_AT_ONCE = 256 << 10,
+    /* The kernel lets one thread at a time write to a file. So many keep a disk busy. */
+    MOST_FILES = 8
+};
 
 struct extent {
-    uint64_t at, n;
+    uint64_t at, stored, n; /* `stored` bytes of the file give n bytes */
 };
 
 struct spool_bin {
+    pthread_mutex_t lock; /* in a shared spool */
+    struct buffer tail;
     struct extent *extents;
     size_t n_extents, max_extents;
-    uint64_t file_bytes;
-    struct buffer tail;
+    uint64_t extent_bytes;
 };
+
+static void close_tail(struct spool *s, struct spool_bin *b)
+{
+    __atomic_fetch_sub(&s->used, b->tail.capacity, __ATOMIC_RELAXED);
+    buffer_close(&b->tail);
+}
 
 void spool_drop(struct spool *s, size_t bin)
 {
     if (bin >= s->n_bins) return;
     struct spool_bin *b = &s->bins[bin];
-    __atomic_fetch_sub(&s->used, b->tail.capacity, __ATOMIC_RELAXED);
-    buffer_close(&b->tail);
+    close_tail(s, b);
     mem_free(b->extents);
-    *b = (struct spool_bin){0};
+    b->extents = NULL;
+    b->n_extents = b->max_extents = b->extent_bytes = 0;
+}
+
+/* The kernel takes a while to free the pages of a large file. */
+static enum status close_file(void *spool, UNUSED size_t thread, size_t i,
+                              UNUSED struct error *err)
+{
+    spill_file_close(&((struct spool *)spool)->files[i]);
+    return ST_OK;
 }
 
 void spool_close(struct spool *s)
 {
-    for (size_t i = 0; i < s->n_bins; i++) spool_drop(s, i);
+    for (size_t i = 0; i < s->n_bins; i++) {
+        spool_drop(s, i);
+        if (s->is_shared) pthread_mutex_destroy(&s->bins[i].lock);
+    }
+    const size_t n_threads = s->turn ? s->n_files : 1;
+    if (s->n_files && parallel_for(n_threads, s->n_files, close_file, s, NULL) != ST_OK)
+        for (size_t i = 0; i < s->n_files; i++) spill_file_close(&s->files[i]);
     mem_free(s->bins);
-    if (s->has_file) scratch_close(s->fd, s->file_bytes);
-    *s = (struct spool){.memory = s->memory, .dir = s->dir};
+    mem_free(s->files);
+    *s =
+        (struct spool){.memory = s->memory, .dir = s->dir, .has_records = s->has_records};
+}
+
+static enum status make_bins(struct spool *s, size_t n, struct error *err)
+{
+    TRY(ARRAY_NEED(s->bins, s->max_bins, n, "counters", err));
+    while (s->n_bins < n) s->bins[s->n_bins++] = (struct spool_bin){0};
+    return ST_OK;
+}
+
+static enum status make_files(struct spool *s, size_t n, struct error *err)
+{
+    s->files = mem_array(n, sizeof *s->files);
+    if (!s->files) return mem_error(err, "counters", n * sizeof *s->files);
+    while (s->n_files < n) spill_file_init(&s->files[s->n_files++], s->dir);
+    return ST_OK;
+}
+
+enum status spool_share(struct spool *s, size_t n_bins, size_t n_threads,
+                        struct error *err)
+{
+    assert(!s->n_bins && n_bins && n_threads);
+    TRY(make_bins(s, n_bins, err));
+    s->is_shared = n_threads > 1;
+    for (size_t i = 0; s->is_shared && i < n_bins; i++)
+        pthread_mutex_init(&s->bins[i].lock, NULL);
+    return make_files(s, smaller(n_threads, MOST_FILES), err);
+}
+
+static struct spill_file *file_of(const struct spool *s, const struct spool_bin *b)
+{
+    return &s->files[(size_t)(b - s->bins) % s->n_files];
 }
 
 /* ---- adding ---- */
 
-static enum status write_tail(struct spool *s, struct spool_bin *b, struct error *err)
+static enum status write_extent(struct spool *s, struct spool_bin *b, struct text stored,
+                                size_t n, struct error *err)
 {
+    struct extent e = {.stored = stored.n, .n = n};
     TRY(ARRAY_NEED(b->extents, b->max_extents, b->n_extents + 1, "counters", err));
-    if (full_write(s->fd, b->tail.text, b->tail.n, s->file_bytes) < b->tail.n)
-        return error_set(err, ST_IO, "%s: cannot write a temporary file: %s", s->dir,
-                         strerror(errno));
-    b->extents[b->n_extents++] = (struct extent){s->file_bytes, b->tail.n};
-    b->file_bytes += b->tail.n;
-    s->file_bytes += b->tail.n;
-    scratch_note_written(b->tail.n);
-    s->used -= b->tail.capacity;
-    buffer_close(&b->tail);
+    TRY(spill_file_append(file_of(s, b), stored.s, stored.n, &e.at, err));
+    b->extents[b->n_extents++] = e;
+    b->extent_bytes += n;
     return ST_OK;
 }
 
-static enum status write_tails(struct spool *s, struct error *err)
+static enum status write_packed(struct spool *s, struct spool_bin *b, struct text rest,
+                                struct error *err)
 {
-    if (!s->has_file) TRY(scratch_open(s->dir, &s->fd, err));
-    s->has_file = true;
-    for (struct spool_bin *b = s->bins; b < s->bins + s->n_bins; b++)
-        if (b->tail.n) TRY(write_tail(s, b, err));
+    struct buffer packed = {0};
+    enum status st = ST_OK;
+    while (st == ST_OK && rest.n) {
+        const size_t n = records_reaching(rest, PACKED_AT_ONCE);
+        buffer_clear(&packed);
+        records_pack((struct text){rest.s, n}, &packed);
+        st = packed.failed
+                 ? mem_error(err, "counters", n)
+                 : write_extent(s, b, (struct text){packed.text, packed.n}, n, err);
+        rest = (struct text){rest.s + n, rest.n - n};
+    }
+    buffer_close(&packed);
+    return st;
+}
+
+static enum status write_tail(struct spool *s, struct spool_bin *b, struct error *err)
+{
+    const struct text tail = {b->tail.text, b->tail.n};
+    if (!tail.n) return ST_OK;
+    TRY(s->has_records ? write_packed(s, b, tail, err)
+                       : write_extent(s, b, tail, tail.n, err));
+    close_tail(s, b);
     return ST_OK;
+}
+
+static bool is_full(const struct spool *s)
+{
+    const uint64_t used = __atomic_load_n(&s->used, __ATOMIC_RELAXED);
+    return used > s->memory && used > LEAST_MEMORY;
+}
+
+/* The bin whose turn it is has grown for the longest time, so the chunks are large. */
+static enum status make_room(struct spool *s, struct error *err)
+{
+    enum status st = s->files ? ST_OK : make_files(s, 1, err);
+    while (st == ST_OK && is_full(s)) {
+        struct spool_bin *b =
+            &s->bins[__atomic_fetch_add(&s->turn, 1, __ATOMIC_RELAXED) % s->n_bins];
+        if (s->is_shared) pthread_mutex_lock(&b->lock);
+        st = write_tail(s, b, err);
+        if (s->is_shared) pthread_mutex_unlock(&b->lock);
+    }
+    return st;
 }
 
 enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
                       struct error *err)
 {
-    assert(n > 0);
-    TRY(ARRAY_NEED(s->bins, s->max_bins, bin + 1, "counters", err));
-    while (s->n_bins <= bin) s->bins[s->n_bins++] = (struct spool_bin){0};
-    struct buffer *tail = &s->bins[bin].tail;
-    size_t before = tail->capacity;
+    assert(n > 0 && (bin < s->n_bins || !s->is_shared));
+    if (bin >= s->n_bins) TRY(make_bins(s, bin + 1, err));
+    struct spool_bin *b = &s->bins[bin];
+    if (s->is_shared) pthread_mutex_lock(&b->lock);
+    const size_t before = b->tail.capacity, wanted = b->tail.n + n;
     /* Many bins are filled in turn, which the processor does not foresee. */
-    if (tail->n + n + BYTES_AHEAD < before)
-        __builtin_prefetch(tail->text + tail->n + n + BYTES_AHEAD, 1);
-    buffer_add(tail, bytes, n);
-    if (tail->failed) return mem_error(err, "counters", tail->n + n);
-    s->used += tail->capacity - before;
-    return s->used > s->memory && s->used > LEAST_MEMORY ? write_tails(s, err) : ST_OK;
+    if (wanted + BYTES_AHEAD < before)
+        __builtin_prefetch(b->tail.text + wanted + BYTES_AHEAD, 1);
+    /* A bin that has filled once will do so again. If this fails, it grows in small steps. */
+    if (!before && b->n_extents)
+        (void)ARRAY_RESERVE(b->tail.text, b->tail.capacity, s->memory / s->n_bins / 2);
+    buffer_add(&b->tail, bytes, n);
+    const size_t growth = b->tail.capacity - before;
+    const bool has_failed = b->tail.failed;
+    if (growth) __atomic_fetch_add(&s->used, growth, __ATOMIC_RELAXED);
+    if (s->is_shared) pthread_mutex_unlock(&b->lock);
+    if (has_failed) return mem_error(err, "counters", wanted);
+    return growth && is_full(s) ? make_room(s, err) : ST_OK;
 }
 
 /* ---- reading ---- */
@@ -96,7 +194,7 @@ static const struct spool_bin *bin_at(const struct spool *s, size_t bin)
 
 uint64_t spool_bytes(const struct spool *s, size_t bin)
 {
-    return bin_at(s, bin)->file_bytes + bin_at(s, bin)->tail.n;
+    return bin_at(s, bin)->extent_bytes + bin_at(s, bin)->tail.n;
 }
 
 size_t spool_n_chunks(const struct spool *s, size_t bin)
@@ -104,15 +202,17 @@ size_t spool_n_chunks(const struct spool *s, size_t bin)
     return bin_at(s, bin)->n_extents + (bin_at(s, bin)->tail.n > 0);
 }
 
-static enum status read_extent(const struct spool *s, struct extent e,
+/* Appends its bytes to `room`. Packed ones lie behind them meanwhile. */
+static enum status read_extent(const struct spool *s, const struct spool_bin *b, size_t i,
                                struct buffer *room, struct error *err)
 {
-    char *to = buffer_extend(room, e.n);
+    const struct extent e = b->extents[i];
+    char *to = buffer_extend(room, s->has_records ? e.n + e.stored : e.n);
     if (!to) return mem_error(err, "counters", e.n);
-    ssize_t got = full_read(s->fd, to, e.n, e.at);
-    if (got != (ssize_t)e.n)
-        return error_set(err, ST_IO, "%s: cannot read a temporary file: %s", s->dir,
-                         got < 0 ? strerror(errno) : "unexpected end of file");
+    if (!s->has_records) return spill_file_read(file_of(s, b), e.at, to, e.n, err);
+    TRY(spill_file_read(file_of(s, b), e.at, to + e.n, e.stored, err));
+    records_unpack(to + e.n, to, e.n);
+    room->n -= e.stored;
     return ST_OK;
 }
 
@@ -124,7 +224,7 @@ enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk,
     *out = (struct text){b->tail.text, b->tail.n};
     if (chunk == b->n_extents) return ST_OK;
     buffer_clear(room);
-    TRY(read_extent(s, b->extents[chunk], room, err));
+    TRY(read_extent(s, b, chunk, room, err));
     *out = (struct text){room->text, room->n};
     return ST_OK;
 }
@@ -136,9 +236,24 @@ enum status spool_read(const struct spool *s, size_t bin, struct buffer *room,
     *out = (struct text){b->tail.text, b->tail.n};
     if (!b->n_extents) return ST_OK;
     buffer_clear(room);
-    for (size_t i = 0; i < b->n_extents; i++)
-        TRY(read_extent(s, b->extents[i], room, err));
+    for (size_t i = 0; i < b->n_extents; i++) TRY(read_extent(s, b, i, room, err));
     buffer_add(room, b->tail.text, b->tail.n);
     *out = (struct text){room->text, room->n};
     return room->failed ? mem_error(err, "counters", spool_bytes(s, bin)) : ST_OK;
+}
+
+enum status spool_load(struct spool *s, size_t bin, struct error *err)
+{
+    if (!bin_at(s, bin)->n_extents) return ST_OK;
+    struct buffer all = {0};
+    struct text bytes;
+    const enum status st = spool_read(s, bin, &all, &bytes, err);
+    if (st != ST_OK) {
+        buffer_close(&all);
+        return st;
+    }
+    spool_drop(s, bin);
+    s->bins[bin].tail = all;
+    __atomic_fetch_add(&s->used, all.capacity, __ATOMIC_RELAXED);
+    return ST_OK;
 }

@@ -1,8 +1,8 @@
-/* Numbered *bins* of bytes that only grow, in bounded memory. When the memory is used up, all bins
- * move to one temporary file. A bin is then a series of *chunks*, each of which has the bytes of
- * whole calls of spool_add().
+/* Numbered *bins* of bytes that only grow, in bounded memory. When the memory is used up, the bins
+ * take turns to move to a temporary file (common/base/os/spill_file.h). A bin is then a series of *chunks*, each of
+ * which has whole records, or else the bytes of whole calls of spool_add().
  *
- * Any number of threads may read a spool to which nobody adds, and drop bins that no other reads. */
+ * Any number of threads may read a spool to which nobody adds, and load or drop bins that no other reads. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
 #define MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
 
@@ -11,19 +11,27 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/text/text.h"
 
-/* Set the first two members, and zero the rest. */
+/* Set the first three members, and zero the rest. */
 struct spool {
-    uint64_t memory; /* bytes that the bins may take */
-    const char *dir; /* for the temporary file; borrowed */
+    uint64_t memory;  /* bytes that the bins may take */
+    const char *dir;  /* the fallback of the temporary files; borrowed */
+    bool has_records; /* as in packing.h; the files then have them packed */
+    bool is_shared;
     struct spool_bin *bins;
     size_t n_bins, max_bins;
-    uint64_t used, file_bytes;
-    bool has_file;
-    int fd;
+    size_t turn; /* counts the bins that have had theirs */
+    uint64_t used;
+    struct spill_file *files;
+    size_t n_files;
 };
+/* Leaves it empty, and not shared. */
 void spool_close(struct spool *s);
 
-/* Bins come into being as they are needed. */
+/* Lets so many threads add to an empty spool at once, to the first n_bins bins. */
+enum status spool_share(struct spool *s, size_t n_bins, size_t n_threads,
+                        struct error *err) MUST_USE;
+
+/* Unless the spool is shared, bins come into being as they are needed. */
 enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
                       struct error *err) MUST_USE;
 /* Empties a bin. Its part of the file is not used again. */
@@ -39,5 +47,7 @@ enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk,
                              struct error *err) MUST_USE;
 enum status spool_read(const struct spool *s, size_t bin, struct buffer *room,
                        struct text *out, struct error *err) MUST_USE;
+/* Brings a bin that will be read several times back into memory, beyond the spool's own. */
+enum status spool_load(struct spool *s, size_t bin, struct error *err) MUST_USE;
 
 #endif

@@ -9,12 +9,14 @@
 
 #include "common/base/compiler.h"
 #include "common/base/hash.h"
+#include "common/base/parallel.h"
 #include "common/base/phase.h"
+#include "common/base/smaller.h"
 #include "data/counters/finished/spool.h"
 
 enum {
-    MOST_BINS = 1024,  /* that are filled at the same time */
-    SENT_BYTES = 4096, /* that are given to the exchange at once */
+    MOST_BINS = 1024,     /* that are filled at the same time */
+    PARCEL_BYTES = 16384, /* of records */
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
@@ -26,9 +28,9 @@ enum {
 #define ROW_MASK ((UINT64_C(1) << COUNTER_TAG_ROW_BITS) - 1)
 
 struct value_record {
+    uint64_t size;
     uint64_t row : COUNTER_TAG_ROW_BITS;
     uint64_t family : 64 - COUNTER_TAG_ROW_BITS;
-    uint64_t size;
 };
 
 /* A list takes two cells after this one: its bytes, and its `place`. In a message the place is the
@@ -42,7 +44,7 @@ union value_cell {
 };
 enum { LIST_CELLS = 3 };
 
-/* The ids of one list counter, that another member has sent. */
+/* The ids of one list counter, from one *sender*: another member, or a thread of this one. */
 struct shared_ids {
     struct buffer ids; /* packed, or their hashes */
     size_t n_referred; /* bytes to which stored lists refer */
@@ -50,12 +52,13 @@ struct shared_ids {
 
 struct counter_values {
     struct counter_values_spec spec;
-    size_t n_members;
-    struct shared_ids *shared; /* [plan->n][n_members] */
-    uint64_t shared_bytes;
+    size_t n_members, self;
+    size_t n_senders;          /* the members, and then the threads */
+    struct shared_ids *shared; /* [plan->n][n_senders] */
+    _Atomic uint64_t shared_bytes;
     size_t blocks_in_bin; /* of `store` */
     struct spool store;
-    struct buffer record;
+    struct buffer *rooms; /* [n_threads] */
 };
 
 static size_t padded(size_t n)
@@ -76,100 +79,9 @@ static enum column_use use_of(const struct counter_values *v, size_t counter)
 }
 
 static struct shared_ids *shared_with(const struct counter_values *v, size_t counter,
-                                      size_t member)
+                                      size_t sender)
 {
-    return &v->shared[counter * v->n_members + member];
-}
-
-enum status counter_values_create(const struct counter_values_spec *spec,
-                                  struct counter_values **out, struct error *err)
-{
-    struct counter_values *v = mem_zeroed(1, sizeof *v);
-    size_t n_members = team_size(spec->team);
-    if (v) v->shared = mem_zeroed(spec->plan->n * n_members, sizeof *v->shared);
-    if (!v || !v->shared) {
-        mem_free(v);
-        return mem_error(err, "the values of counters", sizeof *v);
-    }
-    v->spec = *spec;
-    v->n_members = n_members;
-    v->blocks_in_bin = spec->n_rows / COUNTER_BLOCK_ROWS / MOST_BINS + 1;
-    v->store.memory = counter_memory(spec->plan, MEMORY_OF_VALUES);
-    v->store.dir = spec->plan->dir;
-    *out = v;
-    return ST_OK;
-}
-
-void counter_values_destroy(struct counter_values *v)
-{
-    if (!v) return;
-    for (size_t i = 0; i < v->spec.plan->n * v->n_members; i++)
-        buffer_close(&v->shared[i].ids);
-    mem_free(v->shared);
-    spool_close(&v->store);
-    buffer_close(&v->record);
-    mem_free(v);
-}
-
-/* ---- sending ---- */
-
-/* The bytes at the end of a list that the member has not been sent. */
-static size_t new_bytes(uint64_t sent, const struct counter_value *list)
-{
-    uint64_t since = list->items_end - sent;
-    return since < list->items.n ? since : list->items.n;
-}
-
-void counter_outbox_close(struct counter_outbox *box)
-{
-    spool_close(&box->spool);
-    mem_free(box->sent);
-    buffer_close(&box->record);
-}
-
-enum status counter_values_post(const struct counter_values *v,
-                                struct counter_outbox *box, size_t family, uint64_t tag,
-                                const struct counter_value *values, struct error *err)
-{
-    const struct planned_family *f = &v->spec.plan->families[family];
-    size_t member = tag >> COUNTER_TAG_ROW_BITS;
-    size_t fixed = fixed_bytes(f);
-    size_t size = fixed;
-    if (!box->sent)
-        box->sent = mem_zeroed(v->spec.plan->n * v->n_members, sizeof *box->sent);
-    if (!box->sent) return mem_error(err, "the values of counters", v->n_members);
-    for (size_t i = 0; f->n_lists && i < f->family.n; i++) {
-        uint64_t *sent = box->sent + (f->first + i) * v->n_members;
-        if (f->family.counters[i]->kind != COUNTER_LIST) continue;
-        /* A new group begins, so none of its ids has been sent to any member yet. */
-        if (!values[i].is_continued) memset(sent, 0, v->n_members * sizeof *sent);
-        size += padded(new_bytes(sent[member], &values[i]));
-    }
-    box->record.n = 0;
-    char *bytes = buffer_extend(&box->record, size);
-    if (!bytes) return mem_error(err, "the values of counters", size);
-    struct value_record *r = (void *)bytes;
-    union value_cell *cell = (void *)(r + 1);
-    char *ids = bytes + fixed;
-    *r = (struct value_record){tag & ROW_MASK,
-                               family & (UINT64_MAX >> COUNTER_TAG_ROW_BITS), size};
-    memset(ids, 0, size - fixed);
-    for (size_t i = 0; i < f->family.n; i++) {
-        const struct counter_value *value = &values[i];
-        if (f->family.counters[i]->kind != COUNTER_LIST) {
-            cell++->number = value->number;
-            continue;
-        }
-        uint64_t *sent = box->sent + (f->first + i) * v->n_members + member;
-        size_t n = new_bytes(*sent, value);
-        *cell++ = (union value_cell){.n_items = (uint32_t)value->n_items};
-        cell++->bytes = value->items.n;
-        cell++->place = n;
-        memcpy(ids, value->items.s + value->items.n - n, n);
-        ids += padded(n);
-        *sent = value->items_end;
-    }
-    return spool_add(&box->spool, member, bytes, size, err);
+    return &v->shared[counter * v->n_senders + sender];
 }
 
 static const struct value_record *record_at(struct text records, size_t at)
@@ -177,30 +89,45 @@ static const struct value_record *record_at(struct text records, size_t at)
     return (const void *)(records.s + at);
 }
 
-static enum status send_records(struct record_exchange *x, size_t member,
-                                struct text records, struct error *err)
+static size_t n_blocks(const struct counter_values *v)
 {
-    for (size_t first = 0, end = 0; first < records.n; first = end) {
-        while (end < records.n && end - first < SENT_BYTES)
-            end += record_at(records, end)->size;
-        buffer_add(record_exchange_to(x, member), records.s + first, end - first);
-        TRY(record_exchange_sent(x, err));
-    }
-    return ST_OK;
+    return v->spec.n_rows / COUNTER_BLOCK_ROWS + 1;
 }
 
-enum status counter_values_send(struct counter_values *v, struct counter_outbox *box,
-                                struct record_exchange *x, struct error *err)
+enum status counter_values_create(const struct counter_values_spec *spec,
+                                  struct counter_values **out, struct error *err)
 {
-    for (size_t m = 0; m < v->n_members; m++)
-        for (size_t chunk = 0; chunk < spool_n_chunks(&box->spool, m); chunk++) {
-            struct text records;
-            TRY(spool_read_chunk(&box->spool, m, chunk, &box->record, &records, err));
-            TRY(m == team_self(x->team) ? counter_values_take(v, m, records, err)
-                                        : send_records(x, m, records, err));
-        }
-    spool_close(&box->spool);
-    return ST_OK;
+    struct counter_values *v = mem_zeroed(1, sizeof *v);
+    if (!v) return mem_error(err, "the values of counters", sizeof *v);
+    v->spec = *spec;
+    v->n_members = team_size(spec->team);
+    v->self = team_self(spec->team);
+    v->n_senders = v->n_members + spec->n_threads;
+    v->shared = mem_zeroed(spec->plan->n * v->n_senders, sizeof *v->shared);
+    v->rooms = mem_zeroed(spec->n_threads, sizeof *v->rooms);
+    v->blocks_in_bin = (n_blocks(v) - 1) / MOST_BINS + 1;
+    v->store = counter_spool(spec->plan, counter_memory(spec->plan, MEMORY_OF_VALUES));
+    const size_t n_bins = (n_blocks(v) - 1) / v->blocks_in_bin + 1;
+    const enum status st = v->shared && v->rooms
+                               ? spool_share(&v->store, n_bins, spec->n_threads, err)
+                               : mem_error(err, "the values of counters", sizeof *v);
+    if (st == ST_OK)
+        *out = v;
+    else
+        counter_values_destroy(v);
+    return st;
+}
+
+void counter_values_destroy(struct counter_values *v)
+{
+    if (!v) return;
+    for (size_t i = 0; v->shared && i < v->spec.plan->n * v->n_senders; i++)
+        buffer_close(&v->shared[i].ids);
+    for (size_t t = 0; v->rooms && t < v->spec.n_threads; t++) buffer_close(&v->rooms[t]);
+    mem_free(v->shared);
+    mem_free(v->rooms);
+    spool_close(&v->store);
+    mem_free(v);
 }
 
 /* ---- receiving ---- */
@@ -224,12 +151,13 @@ static void trim(struct shared_ids *shared, size_t list_bytes)
 }
 
 /* Turns the cells of a list in a message into those of the store. A list that is stored in full is
- * appended to v->record, which may move the cells. */
+ * appended to `record`, which may move the cells. */
 static enum status keep_list(struct counter_values *v, size_t counter, size_t from,
-                             struct text fresh, size_t cell_at, struct error *err)
+                             struct text fresh, struct buffer *record, size_t cell_at,
+                             struct error *err)
 {
     struct shared_ids *shared = shared_with(v, counter, from);
-    union value_cell *cell = (void *)(v->record.text + cell_at);
+    union value_cell *cell = (void *)(record->text + cell_at);
     size_t capacity = shared->ids.capacity;
     if (use_of(v, counter) == COLUMN_KEYS) {
         add_hashes(&shared->ids, fresh);
@@ -238,7 +166,8 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
         buffer_add(&shared->ids, fresh.s, fresh.n);
     }
     if (shared->ids.failed) return mem_error(err, "the lists of counters", shared->ids.n);
-    v->shared_bytes += shared->ids.capacity - capacity;
+    if (shared->ids.capacity > capacity)
+        v->shared_bytes += shared->ids.capacity - capacity;
     size_t bytes = cell[1].bytes;
     assert(bytes <= shared->ids.n);
     cell->sender = (uint32_t)from;
@@ -249,7 +178,7 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
         return ST_OK;
     }
     cell[2].place = IN_RECORD;
-    char *copy = buffer_extend(&v->record, padded(bytes));
+    char *copy = buffer_extend(record, padded(bytes));
     if (!copy) return mem_error(err, "the lists of counters", bytes);
     memset(copy + padded(bytes) - sizeof(uint64_t), 0, sizeof(uint64_t));
     memcpy(copy, shared->ids.text + shared->ids.n - bytes, bytes);
@@ -257,56 +186,199 @@ static enum status keep_list(struct counter_values *v, size_t counter, size_t fr
     return ST_OK;
 }
 
-/* Makes v->record the stored form of a message's record, which has lists. */
+/* Makes `record` the stored form of a message's record, which has lists. */
 static enum status keep_lists(struct counter_values *v, size_t from,
-                              const struct value_record *r, struct error *err)
+                              const struct value_record *r, struct buffer *record,
+                              struct error *err)
 {
     const struct planned_family *f = &v->spec.plan->families[r->family];
     const union value_cell *cell = (const void *)(r + 1);
     const char *ids = (const char *)r + fixed_bytes(f);
-    buffer_clear(&v->record);
-    buffer_add(&v->record, r, (size_t)(ids - (const char *)r));
-    if (v->record.failed) return mem_error(err, "the values of counters", r->size);
+    buffer_clear(record);
+    buffer_add(record, r, (size_t)(ids - (const char *)r));
+    if (record->failed) return mem_error(err, "the values of counters", r->size);
     for (size_t i = 0; i < f->family.n; i++, cell++) {
         if (f->family.counters[i]->kind != COUNTER_LIST) continue;
         const struct text fresh = {ids, cell[2].place};
-        TRY(keep_list(v, f->first + i, from, fresh,
+        TRY(keep_list(v, f->first + i, from, fresh, record,
                       (size_t)((const char *)cell - (const char *)r), err));
         ids += padded(fresh.n);
         cell += LIST_CELLS - 1;
     }
-    ((struct value_record *)(void *)v->record.text)->size = v->record.n;
+    ((struct value_record *)(void *)record->text)->size = record->n;
     return ST_OK;
 }
 
-enum status counter_values_take(void *arg, size_t from, struct text bytes,
-                                struct error *err)
+/* Any threads may keep records at once, but only one those with lists from a given sender. */
+static enum status keep_record(struct counter_values *v, size_t from,
+                               const struct value_record *r, struct buffer *room,
+                               struct error *err)
 {
-    struct counter_values *v = arg;
-    for (size_t at = 0; at < bytes.n; at += record_at(bytes, at)->size) {
-        const struct value_record *r = record_at(bytes, at);
-        size_t bin = (size_t)r->row / COUNTER_BLOCK_ROWS / v->blocks_in_bin;
-        if (v->spec.plan->families[r->family].n_lists) {
-            TRY(keep_lists(v, from, r, err));
-            r = (const void *)v->record.text;
+    const size_t bin = (size_t)r->row / COUNTER_BLOCK_ROWS / v->blocks_in_bin;
+    if (v->spec.plan->families[r->family].n_lists) {
+        TRY(keep_lists(v, from, r, room, err));
+        r = (const void *)room->text;
+    }
+    return spool_add(&v->store, bin, r, r->size, err);
+}
+
+enum status counter_values_take(void *values, size_t thread, struct parcel_label label,
+                                struct text records, struct error *err)
+{
+    struct counter_values *v = values;
+    for (size_t at = 0; at < records.n; at += record_at(records, at)->size)
+        TRY(keep_record(v, label.from, record_at(records, at), &v->rooms[thread], err));
+    return ST_OK;
+}
+
+/* ---- sending ---- */
+
+/* The bytes at the end of a list that the member has not been sent. */
+static size_t new_bytes(uint64_t sent, const struct counter_value *list)
+{
+    uint64_t since = list->items_end - sent;
+    return since < list->items.n ? since : list->items.n;
+}
+
+void counter_outbox_close(struct counter_outbox *box)
+{
+    spool_close(&box->spool);
+    for (size_t m = 0; m < box->n_members; m++) buffer_close(&box->unpacked[m]);
+    mem_free(box->unpacked);
+    mem_free(box->sent);
+    buffer_close(&box->room);
+}
+
+static enum status open_outbox(const struct counter_values *v, struct counter_outbox *box,
+                               struct error *err)
+{
+    box->sent = mem_zeroed(v->spec.plan->n * v->n_members, sizeof *box->sent);
+    box->unpacked = mem_zeroed(v->n_members, sizeof *box->unpacked);
+    if (!box->sent || !box->unpacked)
+        return mem_error(err, "the values of counters", v->n_members);
+    box->n_members = v->n_members;
+    return ST_OK;
+}
+
+/* Appends the record of a message to those for the member in the tag. */
+static enum status add_record(const struct counter_values *v, struct counter_outbox *box,
+                              size_t family, uint64_t tag,
+                              const struct counter_value *values, struct error *err)
+{
+    const struct planned_family *f = &v->spec.plan->families[family];
+    size_t member = tag >> COUNTER_TAG_ROW_BITS;
+    size_t fixed = fixed_bytes(f);
+    size_t size = fixed;
+    for (size_t i = 0; f->n_lists && i < f->family.n; i++) {
+        uint64_t *sent = box->sent + (f->first + i) * v->n_members;
+        if (f->family.counters[i]->kind != COUNTER_LIST) continue;
+        /* A new group begins, so none of its ids has been sent to any member yet. */
+        if (!values[i].is_continued) memset(sent, 0, v->n_members * sizeof *sent);
+        size += padded(new_bytes(sent[member], &values[i]));
+    }
+    char *bytes = buffer_extend(&box->unpacked[member], size);
+    if (!bytes) return mem_error(err, "the values of counters", size);
+    struct value_record *r = (void *)bytes;
+    union value_cell *cell = (void *)(r + 1);
+    char *ids = bytes + fixed;
+    *r = (struct value_record){size, tag & ROW_MASK,
+                               family & (UINT64_MAX >> COUNTER_TAG_ROW_BITS)};
+    memset(ids, 0, size - fixed);
+    for (size_t i = 0; i < f->family.n; i++) {
+        const struct counter_value *value = &values[i];
+        if (f->family.counters[i]->kind != COUNTER_LIST) {
+            cell++->number = value->number;
+            continue;
         }
-        TRY(spool_add(&v->store, bin, r, r->size, err));
+        uint64_t *sent = box->sent + (f->first + i) * v->n_members + member;
+        size_t n = new_bytes(*sent, value);
+        *cell++ = (union value_cell){.n_items = (uint32_t)value->n_items};
+        cell++->bytes = value->items.n;
+        cell++->place = n;
+        memcpy(ids, value->items.s + value->items.n - n, n);
+        ids += padded(n);
+        *sent = value->items_end;
     }
     return ST_OK;
 }
 
-static enum status move_to_blocks(struct counter_values *v, size_t bin,
-                                  struct spool *blocks, struct error *err)
+static enum status pack_for(const struct counter_values *v, struct counter_outbox *box,
+                            size_t member, struct error *err)
 {
+    struct buffer *records = &box->unpacked[member];
+    /* A list builds on the ids of those before it. */
+    const struct parcel_label label = {.from = (uint32_t)v->self,
+                                       .is_ordered = box->has_lists};
+    buffer_clear(&box->room);
+    TRY(parcel_pack(label, (struct text){records->text, records->n}, &box->room, err));
+    buffer_clear(records);
+    return spool_add(&box->spool, member, box->room.text, box->room.n, err);
+}
+
+enum status counter_values_post(struct counter_values *v, struct counter_outbox *box,
+                                size_t family, uint64_t tag,
+                                const struct counter_value *values, struct error *err)
+{
+    const size_t member = tag >> COUNTER_TAG_ROW_BITS;
+    if (!box->n_members) TRY(open_outbox(v, box, err));
+    struct buffer *records = &box->unpacked[member];
+    TRY(add_record(v, box, family, tag, values, err));
+    if (member == v->self) {
+        records->n = 0;
+        return keep_record(v, v->n_members + box->thread, (const void *)records->text,
+                           &box->room, err);
+    }
+    box->has_lists |= v->spec.plan->families[family].n_lists > 0;
+    const size_t enough = smaller(PARCEL_BYTES, box->spool.memory / 2 / v->n_members);
+    return records->n > enough ? pack_for(v, box, member, err) : ST_OK;
+}
+
+enum status counter_values_pack(const struct counter_values *v,
+                                struct counter_outbox *box, struct error *err)
+{
+    for (size_t m = 0; m < box->n_members; m++)
+        if (box->unpacked[m].n) TRY(pack_for(v, box, m, err));
+    box->has_lists = false;
+    return ST_OK;
+}
+
+enum status counter_values_send(struct counter_outbox *box, struct record_exchange *x,
+                                struct error *err)
+{
+    for (size_t m = 0; m < box->n_members; m++)
+        for (size_t chunk = 0; chunk < spool_n_chunks(&box->spool, m); chunk++) {
+            struct text parcels;
+            TRY(spool_read_chunk(&box->spool, m, chunk, &box->room, &parcels, err));
+            TRY(parcels_send(x, m, parcels, err));
+        }
+    spool_close(&box->spool);
+    return ST_OK;
+}
+
+/* ---- sorting into blocks ---- */
+
+struct sorting {
+    struct counter_values *values;
+    struct spool blocks;
+    struct phase phase;
+};
+
+static enum status move_to_blocks(void *sorting, size_t thread, size_t bin,
+                                  struct error *err)
+{
+    struct sorting *s = sorting;
+    struct counter_values *v = s->values;
     for (size_t chunk = 0; chunk < spool_n_chunks(&v->store, bin); chunk++) {
         struct text records;
-        TRY(spool_read_chunk(&v->store, bin, chunk, &v->record, &records, err));
+        TRY(spool_read_chunk(&v->store, bin, chunk, &v->rooms[thread], &records, err));
         for (size_t at = 0; at < records.n; at += record_at(records, at)->size) {
             const struct value_record *r = record_at(records, at);
-            TRY(spool_add(blocks, (size_t)r->row / COUNTER_BLOCK_ROWS, r, r->size, err));
+            TRY(spool_add(&s->blocks, (size_t)r->row / COUNTER_BLOCK_ROWS, r, r->size,
+                          err));
         }
     }
     spool_drop(&v->store, bin);
+    if (!thread) phase_tell(&s->phase, bin + 1);
     return ST_OK;
 }
 
@@ -314,17 +386,15 @@ static enum status move_to_blocks(struct counter_values *v, size_t bin,
 enum status counter_values_finish(struct counter_values *v, struct error *err)
 {
     if (v->blocks_in_bin == 1) return ST_OK;
-    struct spool blocks = {.memory = v->store.memory, .dir = v->store.dir};
-    enum status st = ST_OK;
-    struct phase phase =
-        phase_begin("prepare", "sorting the values of counters", v->store.n_bins);
-    for (size_t bin = 0; st == ST_OK && bin < v->store.n_bins; bin++) {
-        st = move_to_blocks(v, bin, &blocks, err);
-        phase_tell(&phase, bin + 1);
-    }
+    struct sorting s = {
+        v, counter_spool(v->spec.plan, v->store.memory),
+        phase_begin("prepare", "sorting the values of counters", v->store.n_bins)};
+    enum status st = spool_share(&s.blocks, n_blocks(v), v->spec.n_threads, err);
+    if (st == ST_OK)
+        st = parallel_for(v->spec.n_threads, v->store.n_bins, move_to_blocks, &s, err);
     spool_close(&v->store);
-    buffer_close(&v->record);
-    v->store = blocks;
+    for (size_t t = 0; t < v->spec.n_threads; t++) buffer_close(&v->rooms[t]);
+    v->store = s.blocks;
     v->blocks_in_bin = 1;
     return st;
 }

@@ -9,11 +9,12 @@
 
 #include "data/counters/finished/plan.h"
 #include "data/counters/finished/lines.h"
-#include "data/counters/finished/record_exchange.h"
+#include "data/counters/finished/parcels.h"
 
 struct counter_values_spec {
     const struct counter_plan *plan;
     const struct team *team;
+    size_t n_threads;
     uint64_t n_rows;   /* above the numbers of the rows that this member has read */
     size_t n_families; /* of the plan, that may have values */
     /* [plan->n] in the order of asking, or NULL for texts. A list of COLUMN_KEYS is only hashes. */
@@ -27,23 +28,30 @@ enum status counter_values_create(const struct counter_values_spec *spec,
                                   struct error *err) MUST_USE;
 void counter_values_destroy(struct counter_values *v);
 
-/* The values that one thread has worked out. Set the spool up, and zero the rest. */
+/* The values that one thread has worked out for other members. Set the first two members, and zero the rest. */
 struct counter_outbox {
-    struct spool spool; /* a bin for each member */
+    size_t thread;
+    struct spool spool;      /* a bin of parcels for each member */
+    struct buffer *unpacked; /* [members] the records of their next parcels */
+    size_t n_members;
+    bool has_lists; /* those records */
     uint64_t *sent; /* [plan->n][members] items_end of the last list for that member */
-    struct buffer record;
+    struct buffer room;
 };
 void counter_outbox_close(struct counter_outbox *box);
 /* Adds the values of one family, for the member in the row's tag. Threads may share `v`. */
-enum status counter_values_post(const struct counter_values *v,
-                                struct counter_outbox *box, size_t family, uint64_t tag,
+enum status counter_values_post(struct counter_values *v, struct counter_outbox *box,
+                                size_t family, uint64_t tag,
                                 const struct counter_value *values,
                                 struct error *err) MUST_USE;
-/* Empties a box that has whole groups. The exchange gives what it receives to counter_values_take(), with `v`
- * as its argument. */
-enum status counter_values_send(struct counter_values *v, struct counter_outbox *box,
-                                struct record_exchange *x, struct error *err) MUST_USE;
-team_take counter_values_take;
+/* Follows the values of whole groups, in the thread that has posted them. */
+enum status counter_values_pack(const struct counter_values *v,
+                                struct counter_outbox *box, struct error *err) MUST_USE;
+/* Empties a packed box. The receiver's inbox gives the parcels to counter_values_take(), with `v` as its
+ * argument, while no thread posts. */
+enum status counter_values_send(struct counter_outbox *box, struct record_exchange *x,
+                                struct error *err) MUST_USE;
+parcel_taker counter_values_take;
 /* Makes the values readable once the exchange has ended. */
 enum status counter_values_finish(struct counter_values *v, struct error *err) MUST_USE;
 

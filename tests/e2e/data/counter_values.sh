@@ -10,9 +10,13 @@ for seed in "${@:-1}"; do
     cd "$seed" || exit 1
     expect_exit 0 "seed $seed: the values of pandas" "$python" "$TOP/tests/e2e/data/counter_values.py" "$MTPS" "$seed"
     expect_exit 0 "a model" "$MTPS" train -c job.json -q --run-dir one
-    expect_exit 0 "on three workers with little memory" ranks 4 "$MTPS" train -c job.json -q --run-dir three \
+    mkdir host-disk
+    expect_exit 0 "on three workers with little memory, whose own disk fills up" ranks 4 \
+        env TMPDIR="$PWD/host-disk" LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='write host-disk/# full -1 30;' \
+        "$MTPS" train -c job.json --run-dir three --set cluster.threads=2 \
         --set data.cache=three-cache --set data.join_memory=150KiB
     same "has the same bits" "$(digest one)" "$(digest three)"
+    check "with the rest of their temporary files in the cache" grep -q 'temporary files go to .*three-cache, because' "$err"
     same "and the leader did not count alone" 0 "$(grep -c 'so the leader does' "$err")"
     expect_exit 0 "a model of the columns that pandas made" "$MTPS" train -c given.json -q --run-dir given
     expect_exit 0 "the model of the same counters" "$MTPS" train -c exact.json -q --run-dir exact

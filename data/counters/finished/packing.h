@@ -1,0 +1,17 @@
+/* Packs records for temporary files and messages, without loss. A *record* is a series of 64-bit words, the first
+ * of which is its size in bytes. The records of counting mostly repeat words, and shrink to under a half. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_PACKING_H
+#define MTPS_DATA_COUNTERS_FINISHED_PACKING_H
+
+#include "common/base/containers/buffer.h"
+#include "common/base/text/text.h"
+
+/* The bytes of the first records that together reach `least`, or of all. */
+size_t records_reaching(struct text records, size_t least);
+
+/* Appends a multiple of 8 bytes. The records are aligned to 8. */
+void records_pack(struct text records, struct buffer *out);
+/* `packed` is what that has appended for records of n bytes, and is trusted. `out` is aligned to 8. */
+void records_unpack(const void *packed, void *out, size_t n);
+
+#endif
