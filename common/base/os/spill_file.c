@@ -50,8 +50,8 @@ static bool is_on_own_disk(int fd)
     /* An overlay hides the type of what lies under it, but only a disk can list a file's blocks. */
     if (type == OVERLAYFS_SUPER_MAGIC)
         return !ioctl(fd, FS_IOC_FIEMAP, &(struct fiemap){.fm_length = 1});
-    return type == EXT4_SUPER_MAGIC || type == XFS ||
-           type == BTRFS_SUPER_MAGIC || type == F2FS_SUPER_MAGIC || type == ZFS;
+    return type == EXT4_SUPER_MAGIC || type == XFS || type == BTRFS_SUPER_MAGIC ||
+           type == F2FS_SUPER_MAGIC || type == ZFS;
 }
 
 static bool has_room(const struct spill_file *f, uint64_t bytes)

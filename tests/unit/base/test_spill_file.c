@@ -158,7 +158,7 @@ static void test_a_folder_that_cannot_be_written(UNUSED void **state)
 /* In older versions of glibc, stat() is inline and cannot be wrapped. */
 static void need_two_disks(void)
 {
-    struct stat local, shared;
+    struct stat local = {0}, shared = {0};
     if (stat(host.local, &local) || stat(host.shared, &shared)) fail();
     if (local.st_dev == shared.st_dev) skip();
 }
