@@ -284,14 +284,19 @@ double fmath_normal_quantile(double p)
     return q < 0 ? -x : x;
 }
 
-/* fmath_log() of a normal x > 0, without branches. */
-ALWAYS_INLINE double log_of_normal(double x)
+/* The log of x / 2^scale for a normal x > 0, without branches. */
+ALWAYS_INLINE double log_of_scaled(double x, double scale)
 {
     uint64_t b = to_bits(x);
     double k = from_bits(b >> 52 | to_bits(0x1p52)) - (0x1p52 + 1023);
     double m = from_bits((b & UINT64_C(0xfffffffffffff)) | to_bits(1));
     double halved = m <= 0x1.6a09e667f3bcdp+0 ? 0 : 1;
-    return log_of(m * (1 - 0.5 * halved), k + halved);
+    return log_of(m * (1 - 0.5 * halved), k + halved - scale);
+}
+
+ALWAYS_INLINE double log_of_normal(double x)
+{
+    return log_of_scaled(x, 0);
 }
 
 ALWAYS_INLINE bool is_positive_normal(double x)
@@ -301,12 +306,12 @@ ALWAYS_INLINE bool is_positive_normal(double x)
 
 VECTOR_CLONES void fmath_logs(size_t n, double *x)
 {
-    size_t n_normal = 0;
-    for (size_t i = 0; i < n; i++) n_normal += is_positive_normal(x[i]);
-    if (n_normal == n)
-        for (size_t i = 0; i < n; i++) x[i] = log_of_normal(x[i]);
-    else
-        for (size_t i = 0; i < n; i++) x[i] = fmath_log(x[i]);
+    for (size_t i = 0; i < n; i++) {
+        bool is_tiny = x[i] < 0x1p-1022;
+        double u = x[i] * (is_tiny ? 0x1p54 : 1), usual = log_of_scaled(u, is_tiny ? 54 : 0);
+        double limit = u == 0 ? -(double)INFINITY : u > 0 ? u : (double)NAN;
+        x[i] = is_positive_normal(u) ? usual : limit;
+    }
 }
 
 /* 1 + x is never subnormal, so the other cases need no second loop. */

@@ -1,17 +1,19 @@
 # What the texts of a row mean: all that scoring needs of data/. No file is opened here.
 mtps_library(feature
   SOURCES
-    feature.c feature_notes.c feature_uses.c
+    feature.c feature_column.c feature_notes.c feature_uses.c
     column_sources.c list_rules.c user_side.c
     label_rules.c
     fit.c fit_arrays.c fit_carry.c fit_values.c item_columns.c item_weights.c schema.c schema_text.c
     schema_compare.c schema_counters.c schema_links.c schema_training.c skew.c task_columns.c vector_tables.c
     expr/expr_build.c expr/expr_call.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
     expr/expr_columns.c expr/expr_list.c expr/expr_steps.c expr/expr_value.c
+    expr/expr_range.c expr/expr_stack.c expr/expr_vector.c
     ranking/ranking.c ranking/ranking_compute.c
     values/values.c values/values_compose.c values/values_items.c values/values_time.c
     values/values_typed.c values/values_vector.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE mtps::math_core)
 # Their loops become vector code only at -O3.
-set_source_files_properties(ranking/ranking_compute.c ../counters/arithmetic/fading.c PROPERTIES COMPILE_OPTIONS -O3)
+set_source_files_properties(expr/expr_vector.c feature_column.c ranking/ranking_compute.c
+  ../counters/arithmetic/fading.c ../counters/arithmetic/totals.c PROPERTIES COMPILE_OPTIONS -O3)

@@ -6,6 +6,7 @@
 
 #include "build_id.h"
 #include "common/base/hash.h"
+#include "common/base/smaller.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/scorer.h"
 #include "serve/infer/shown.h"
@@ -233,8 +234,8 @@ static enum status fill(struct mtps_scorer *s, const struct rows *r, size_t firs
 {
     if (!r->values) return chunk_fill_keys(&s->chunk, r->columns, r->durations, first, n, err);
     for (size_t row = first; row < first + n; row++)
-        TRY(row_parser_add(&s->parser, r->values + row * s->parser.width, NULL, &s->chunk, err));
-    return ST_OK;
+        TRY(scorer_add_row(s, r->values + row * s->parser.width, &s->chunk, err));
+    return scorer_end_rows(s, &s->chunk, err);
 }
 
 /* Scores of the chunk, without those of withheld tasks. */
@@ -258,7 +259,7 @@ static enum mtps_status score(struct mtps_scorer *s, const struct rows *r, size_
     for (size_t first = 0; st == ST_OK && first < n_rows; first += CHUNK_ROWS) {
         size_t left = n_rows - first;
         st = fill(s, r, first, left < CHUNK_ROWS ? left : CHUNK_ROWS, &err);
-        row = first + s->chunk.n_rows;
+        row = smaller(first + s->chunk.n_rows, n_rows - 1);
         if (st == ST_OK) st = run(s, scores + first * tasks, &err);
     }
     uselocale(before);

@@ -63,12 +63,16 @@ void chunk_begin_row(struct chunk *c)
 
 enum status chunk_end_row(struct chunk *c, enum status st)
 {
-    if (st == ST_OK)
-        c->n_rows++;
-    else
-        for (size_t i = 0; i < c->model->schema->n_ids; i++)
-            c->ids[i].n = c->ids[i].off[c->n_rows];
+    c->n_rows++;
+    if (st != ST_OK) chunk_take_back_row(c);
     return st;
+}
+
+void chunk_take_back_row(struct chunk *c)
+{
+    c->n_rows--;
+    for (size_t i = 0; i < c->model->schema->n_ids; i++)
+        c->ids[i].n = c->ids[i].off[c->n_rows];
 }
 
 uint64_t *chunk_ids_room(struct chunk_ids *ids, size_t n)

@@ -49,6 +49,8 @@ void chunk_empty(struct chunk *c);
  * if st is ST_OK, and is taken back otherwise. Returns st. */
 void chunk_begin_row(struct chunk *c);
 enum status chunk_end_row(struct chunk *c, enum status st);
+/* Removes the row that has joined last. */
+void chunk_take_back_row(struct chunk *c);
 /* The numbers of a feature as the model reads them, for a row of the chunk. */
 void chunk_put_numbers(struct chunk *c, size_t feature, size_t row, const float *numbers);
 /* Room for n keys of an id feature behind those there are; NULL when out of memory. */

@@ -157,8 +157,8 @@ static double end_for_row(struct age_tally *t, const struct loaded_counter *c,
     return t->usual_end;
 }
 
-void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c,
-                       const double *times)
+void counter_ages_note_rows(struct counter_ages *a, const struct loaded_counter *c,
+                            const double *times, size_t n)
 {
     const struct mtps_model *m = a->model;
     struct age_tally *t = &a->tallies[c - m->history.counters];
@@ -166,12 +166,14 @@ void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c,
     assert(c->clock < m->history.n_clocks);
     bool is_by_clock = isinf(times[c->clock]);
     if (is_by_clock && (t->ignores_clock || m->counters.until < FIRST_DATE_S)) return;
-    t->n_rows++;
+    t->n_rows += n;
     if (a->gets_events && c->takes_events && m->history.user != SIZE_MAX) return;
     double now = is_by_clock ? clock_unix_seconds() : times[c->clock];
     double age = now - end_for_row(t, c, m->counters.until, now);
     if (age <= t->max_age) return;
-    t->ages[t->n_stale++ % KEPT_AGES] = age;
+    for (size_t i = 0; i < smaller(n, KEPT_AGES); i++)
+        t->ages[(t->n_stale + i) % KEPT_AGES] = age;
+    t->n_stale += n;
     t->is_by_clock = is_by_clock;
 }
 

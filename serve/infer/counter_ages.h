@@ -23,9 +23,14 @@ void counter_ages_init(struct counter_ages *a, const struct mtps_model *m,
                        struct arena *arena);
 void counter_ages_clear(struct counter_ages *a);
 
-/* Notes that a row has read a counter. times[n_clocks] are as in struct row_history. */
-void counter_ages_note(struct counter_ages *a, const struct loaded_counter *c,
-                       const double *times);
+/* Notes that n rows have read a counter. Their times[n_clocks] are as in struct row_history. */
+void counter_ages_note_rows(struct counter_ages *a, const struct loaded_counter *c,
+                            const double *times, size_t n);
+static inline void counter_ages_note(struct counter_ages *a,
+                                     const struct loaded_counter *c, const double *times)
+{
+    counter_ages_note_rows(a, c, times, 1);
+}
 /* Adds what another scorer of the model has noted. */
 void counter_ages_add(struct counter_ages *a, const struct counter_ages *other);
 

@@ -63,11 +63,16 @@ static double asked_time(const struct row_history *h, const struct loaded_counte
 
 /* A row without a time comes just after the latest row that the bundle or the request has. The
  * host's clock is not asked, so all replicas agree, and an old bundle keeps its values. */
-static double time_of(const struct row_history *h, const struct loaded_counter *c)
+double row_history_time(const struct row_history *h, double asked)
 {
-    if (isfinite(asked_time(h, c))) return asked_time(h, c);
+    if (isfinite(asked)) return asked;
     double latest = fmax(h->model->counters.until, h->events.latest);
     return isfinite(latest) ? nextafter(latest, INFINITY) : 0;
+}
+
+static double time_of(const struct row_history *h, const struct loaded_counter *c)
+{
+    return row_history_time(h, asked_time(h, c));
 }
 
 /* ---- values ---- */
@@ -215,6 +220,45 @@ const uint64_t *row_history_noted_keys(const struct row_history *h,
                                        const struct loaded_counter *c)
 {
     return h->batch_keys + index_of(h, c) * HISTORY_BATCH;
+}
+
+/* ---- rows that were noted ---- */
+
+struct counter_reading *row_history_begin_reading(struct row_history *h,
+                                                  const struct raw_field *fields)
+{
+    begin_reading(h, fields, NULL);
+    return h->reading;
+}
+
+double row_history_prior(const struct row_history *h, const struct loaded_counter *c,
+                         double time)
+{
+    return counter_prior(c->cfg, h->remembered[index_of(h, c)].prior, time);
+}
+
+bool row_history_has_events(const struct row_history *h, const struct loaded_counter *c,
+                            uint64_t key)
+{
+    size_t n;
+    request_events_of(&h->events, index_of(h, c), key, &n);
+    return n > 0;
+}
+
+enum status row_history_count_group(struct row_history *h, const struct loaded_counter *c,
+                                    uint64_t key, double time, double *out,
+                                    struct error *err)
+{
+    struct counter_value value;
+    struct text state;
+    *out = NAN;
+    if (!is_group(c, key)) return ST_OK;
+    TRY(state_finder_find(&h->finder, c->states, &key, 1, &state, err));
+    TRY(begin_walk(h, c, key, state, err));
+    TRY(counter_walk_value(&h->remembered[index_of(h, c)].walk, time,
+                           row_history_prior(h, c, time), &value, err));
+    *out = value.number;
+    return ST_OK;
 }
 
 /* ---- one counter of numbers for many groups ---- */

@@ -90,6 +90,22 @@ void row_history_find_states(struct row_history *h, struct counter_choice counte
 const uint64_t *row_history_noted_keys(const struct row_history *h,
                                        const struct loaded_counter *c);
 
+/* ---- for those who note rows, and compute their counters later (late_counters.h) ---- */
+
+/* Begins a row, whose parts of keys may then be read. */
+struct counter_reading *row_history_begin_reading(struct row_history *h,
+                                                  const struct raw_field *fields);
+/* The time at which a row reads a counter, if this is the time of its clock. */
+double row_history_time(const struct row_history *h, double asked);
+double row_history_prior(const struct row_history *h, const struct loaded_counter *c,
+                         double time);
+bool row_history_has_events(const struct row_history *h, const struct loaded_counter *c,
+                            uint64_t key);
+/* The value of a counter of numbers at such a time, or NaN. */
+enum status row_history_count_group(struct row_history *h, const struct loaded_counter *c,
+                                    uint64_t key, double time, double *out,
+                                    struct error *err) MUST_USE;
+
 /* ---- one counter of numbers for many groups ----
  *
  * The groups, at most HISTORY_BATCH, all have the times of the current row. A key of 0 gives NaN,

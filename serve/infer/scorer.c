@@ -12,6 +12,7 @@ static enum status create(struct mtps_scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->all_scores, CHUNK_ROWS * m->settings->n_tasks);
     TRY(arena_status(&s->arena, "scorer", err));
     TRY(row_parser_open(&s->parser, m, err));
+    TRY(late_features_create(m, NULL, NULL, &s->late, err));
     TRY(chunk_open(&s->chunk, m, err));
     TRY(embeddings_open(&s->embeddings, &s->chunk, &s->parser.meter, err));
     TRY(named_work_open(s, err));
@@ -30,7 +31,7 @@ enum mtps_status mtps_scorer_create(struct mtps_model *model, struct mtps_scorer
     struct mtps_scorer *s = *scorer = mem_zeroed(1, sizeof *s);
     if (!s) return loaded_fail(mem_error(&err, "scorer", sizeof *s), &err, error);
     s->model = model;
-    s->rank.cache_bytes = MTPS_DEFAULT_CACHE;
+    s->totals.bytes = s->rank.cache_bytes = MTPS_DEFAULT_CACHE;
     atomic_fetch_add(&model->holders, 1);
     enum status st = create(s, &err);
     if (st == ST_OK) return MTPS_OK;
@@ -51,10 +52,32 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
     infer_work_destroy(s->work);
     embeddings_close(&s->embeddings);
     chunk_close(&s->chunk);
+    totals_cache_close(&s->totals);
+    late_features_destroy(s->late);
     row_parser_close(&s->parser);
     arena_close(&s->arena);
     loaded_release(s->model);
     mem_free(s);
+}
+
+enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row,
+                           struct chunk *to, struct error *err)
+{
+    return s->late ? late_features_add(s->late, &s->parser, row, to, err)
+                   : row_parser_add(&s->parser, row, NULL, to, err);
+}
+
+enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to, struct error *err)
+{
+    return s->late ? late_features_finish(s->late, &s->parser, &s->totals, to, err)
+                   : ST_OK;
+}
+
+enum status scorer_keep_fields(struct mtps_scorer *s, const bool *columns,
+                               struct error *err)
+{
+    late_features_destroy(s->late);
+    return late_features_create(s->model, NULL, columns, &s->late, err);
 }
 
 void scorer_finish_chunk(struct mtps_scorer *s, float *scores)

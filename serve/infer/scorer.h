@@ -1,6 +1,6 @@
 /* The memory with which one thread scores rows. Rows pass through its parts in this order:
  *
- *   parser -> chunk -> embeddings -> the forward pass (work, logits) -> named scores
+ *   parser -> late features -> chunk -> embeddings -> the forward pass (work, logits) -> named scores
  *
  * Each part owns its arrays, and changes only through the functions of its header. The chunk is
  * empty between two calls of mtps.h. Inside serve/. */
@@ -9,6 +9,7 @@
 
 #include "serve/infer/capture.h"
 #include "serve/infer/embeddings.h"
+#include "serve/infer/late_features.h"
 #include "serve/infer/named.h"
 #include "serve/infer/rank/ranker.h"
 #include "serve/infer/rank/shared.h"
@@ -17,6 +18,8 @@
 struct mtps_scorer {
     struct mtps_model *model; /* held until the scorer is destroyed */
     struct row_parser parser;
+    struct late_features *late; /* of whole rows; or NULL */
+    struct totals_cache totals;
     struct chunk chunk;
     struct embeddings embeddings;
     struct infer_work *work;
@@ -30,6 +33,16 @@ struct mtps_scorer {
     struct arena shown; /* what mtps_show_features() gave last */
     struct arena arena;
 };
+
+/* Adds a whole row to a chunk of the model. Such rows are incomplete until scorer_end_rows(), which
+ * comes before the scorer fills another chunk. */
+enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row,
+                           struct chunk *to, struct error *err) MUST_USE;
+enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to,
+                            struct error *err) MUST_USE;
+/* From now on, the parser has the fields of the chosen columns[n_columns] after each such row. */
+enum status scorer_keep_fields(struct mtps_scorer *s, const bool *columns,
+                               struct error *err) MUST_USE;
 
 /* Writes the chunk's scores[n_rows, n_tasks], leaves their logits in s->logits, and empties it. */
 enum status scorer_run_chunk(struct mtps_scorer *s, float *scores,

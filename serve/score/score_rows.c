@@ -325,6 +325,17 @@ static enum status open_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
+/* A counter that is written out must have its value on each row at once. */
+static enum status keep_counters_early(struct row_scoring *s, struct error *err)
+{
+    bool *is_kept, any = false;
+    ARENA_ARRAY(&s->arena, is_kept, s->model->schema->plan->n_columns + 1);
+    TRY(arena_status(&s->arena, "columns", err));
+    for (size_t i = 0; i < s->spec->n_keep; i++)
+        if (s->keep_states[i] != SIZE_MAX) any = is_kept[s->keep_states[i]] = true;
+    return any ? scorer_keep_fields(s->reader, is_kept, err) : ST_OK;
+}
+
 static enum status open_shares(struct row_scoring *s, struct error *err)
 {
     s->n_shares = s->spec->n_threads ? smaller(s->spec->n_threads, MOST_SHARES) : 1;
@@ -335,6 +346,7 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
     }
     s->reader = s->shares[0].scorer;
     mtps_scorer_set_wide_rows(s->reader, s->n_values > s->model->inputs.n);
+    TRY(keep_counters_early(s, err));
     return threads_create(s->n_shares, &s->threads, err);
 }
 
@@ -576,10 +588,18 @@ static void score_in_thread(void *arg, size_t thread)
     if (thread < s->filling) s->shares[thread].status = score_share(s, &s->shares[thread]);
 }
 
+static enum status close_chunk(struct row_scoring *s, struct error *err)
+{
+    if (s->filling == s->n_shares || !open_chunk(s)->n_rows) return ST_OK;
+    TRY(scorer_end_rows(s->reader, open_chunk(s), err));
+    s->filling++;
+    return ST_OK;
+}
+
 /* Scores all rows that have been parsed. */
 static enum status score_shares(struct row_scoring *s, struct error *err)
 {
-    if (s->filling < s->n_shares && open_chunk(s)->n_rows) s->filling++;
+    TRY(close_chunk(s, err));
     if (!s->filling) return ST_OK;
     threads_run(s->threads, "scoring", score_in_thread, s);
     for (const struct share *share = s->shares; share < s->shares + s->filling; share++) {
@@ -593,7 +613,7 @@ static enum status score_shares(struct row_scoring *s, struct error *err)
 /* The next row begins another chunk. */
 static enum status end_chunk(struct row_scoring *s, struct error *err)
 {
-    if (open_chunk(s)->n_rows) s->filling++;
+    TRY(close_chunk(s, err));
     return s->filling == s->n_shares ? score_shares(s, err) : ST_OK;
 }
 
@@ -667,7 +687,7 @@ static enum status take_row(struct row_scoring *s, const struct raw_row *row, bo
     TRY(fill_row(s, row, err));
     TRY(read_labels(s, row, column, err));
     s->reader->parser.scratch->bad_column = SIZE_MAX;
-    enum status st = row_parser_add(&s->reader->parser, s->row, NULL, open_chunk(s), err);
+    enum status st = scorer_add_row(s->reader, s->row, open_chunk(s), err);
     *column = column_at_fault(s);
     return st;
 }

@@ -4,12 +4,10 @@
 
 #include "common/base/mem.h"
 #include "common/math/fmath.h"
-#include "data/counters/arithmetic/layout.h"
+#include "data/counters/arithmetic/formulas.h"
 
 /* The ids that have left a list are removed from memory once they take so many bytes. */
 enum { DROPPED_ID_BYTES = 16384 };
-
-static const double LN_2 = 0.6931471805599453;
 
 int counter_events_compare(const void *a, const void *b)
 {
@@ -23,7 +21,7 @@ int counter_events_compare(const void *a, const void *b)
 
 static bool starts_anew(const struct counter_walk *w, double time)
 {
-    return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
+    return counter_starts_anew(w->cfg->gap, w->last, time);
 }
 
 /* ---- lists ---- */
@@ -120,9 +118,7 @@ static void fold_in_window(struct counter_walk *w, const struct counter_event *e
 
 double counter_decay(const struct counter_cfg *cfg, double seconds)
 {
-    if (seconds <= 0) return 1;
-    double halvings = seconds / cfg->half_life;
-    return halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
+    return seconds <= 0 ? 1 : fmath_exp(counter_log_decay(cfg->half_life, seconds));
 }
 
 /* A row's value and then its event usually need the same factor. */
@@ -177,22 +173,10 @@ static void fold_once(struct counter_walk *w, const struct counter_event *e)
 
 /* ---- counts, seconds, sessions and ages ---- */
 
-static double seconds_since(double then, double now)
-{
-    return now > then ? round((now - then) * 1e6) / 1e6 : 0;
-}
-
 static double count_at(const struct counter_walk *w, double time)
 {
-    bool gives_rows = w->cfg->gives == COUNTER_ROWS;
-    if (w->cfg->gives == COUNTER_SESSION)
-        return starts_anew(w, time) ? round(time * 1e3) : w->sum;
-    if (w->cfg->gives == COUNTER_AGE)
-        return starts_anew(w, time) ? 0 : seconds_since(w->sum, time);
-    if (starts_anew(w, time)) return gives_rows ? 0 : (double)NAN;
-    if (time == w->last) return w->sum;
-    if (gives_rows) return w->n;
-    return seconds_since(w->last, time);
+    const struct counter_totals totals = {w->last, w->n, w->sum};
+    return counter_count(w->cfg->gives, w->cfg->gap, totals, time);
 }
 
 /* An event that arrives late can be the group's first, unless a gap lies after it. */
@@ -330,9 +314,7 @@ static double number_at(struct counter_walk *w, double time, double prior)
     if (counter_remembers_value(cfg)) return count_at(w, time);
     const struct counter_bucket total = totals_at(w, time);
     if (cfg->kind != COUNTER_MEAN) return cfg->kind == COUNTER_SUM ? total.sum : total.n;
-    if (cfg->smooth > 0 && !isnan(prior))
-        return (total.sum + cfg->smooth * prior) / (total.n + cfg->smooth);
-    return total.n > 0 ? total.sum / total.n : (double)NAN;
+    return counter_mean(cfg->smooth, prior, total.n, total.sum);
 }
 
 enum status counter_walk_value(struct counter_walk *w, double time, double prior,

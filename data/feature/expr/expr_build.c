@@ -118,6 +118,7 @@ bool expr_build_finish(struct expr_build *b, struct expr *e)
             expr_build_type(b, b->column_type[i], NULL) != TYPE_NUMBER;
     e->code = copy(e->arena, b->code, b->n_code, sizeof *e->code);
     e->n_code = b->n_code;
+    e->depth = b->depth_max;
     e->constants = copy(e->arena, b->constants, b->n_constants, sizeof *e->constants);
     e->lists = copy(e->arena, b->lists, b->n_lists, sizeof *e->lists);
     e->columns = copy(e->arena, b->columns, b->n_columns, sizeof *e->columns);

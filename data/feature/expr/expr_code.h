@@ -114,6 +114,15 @@ struct expr_instr {
     uint32_t arg;
 };
 
+/* The values that an instruction takes off the stack for the rows that go straight on. All but jumps
+ * then push one. */
+static inline size_t expr_n_taken(const struct expr_instr *at)
+{
+    const enum expr_op op = (enum expr_op)at->op;
+    if (op == OP_TEST_COALESCE || op == OP_TEST_IF || op == OP_JUMP) return 1;
+    return op == OP_COLUMN ? 0 : op == OP_AND || op == OP_OR ? 2 : at->n_args;
+}
+
 /* A value on the stack. */
 struct expr_cell {
     enum value_kind kind;
@@ -142,6 +151,7 @@ struct expr {
     struct arena *arena;             /* owns the arrays and strings */
     struct expr_instr *code;
     size_t n_code;
+    size_t depth; /* most values on the stack */
     struct expr_cell *constants;
     struct expr_list *lists;
     struct expr_column *columns;

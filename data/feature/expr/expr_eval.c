@@ -1,18 +1,21 @@
-/* The machine that runs parsed expressions. */
+/* The machine that runs parsed expressions on a block of rows, an instruction at a time. An instruction
+ * goes through vector code (expr_vector.h) if doubles hold all its values. Texts, lists and long integers
+ * are handled cell by cell, and so is a block of one row. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/math/fmath.h"
-#include "data/feature/expr/expr_code.h"
+#include "data/feature/expr/expr_stack.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-/* Where the values of columns come from: texts or typed values. */
+/* Where the values of columns come from: the texts or typed values of one row, or numbers. */
 struct eval_inputs {
     const struct text *texts;
     const struct value *values; /* when texts is NULL */
     struct expr_steps *steps;   /* of expr_eval_within(), else NULL */
+    const struct expr_numbers *numbers; /* of expr_eval_block() */
 };
 
 /* A result is written member by member. Copying it as a whole right afterwards would stall the
@@ -337,34 +340,24 @@ static enum status apply(const struct expr *e, const struct expr_instr *at, stru
     return ST_OK;
 }
 
-/* Does the instruction at `top` leave the straight way? Pops what it uses up. */
-static bool jumps(enum expr_op op, struct expr_cell **top, uint32_t arg, uint32_t *to)
+/* Whether a row with this topmost value takes the jump. `and` and `or` then have their result. */
+static inline bool jumps(enum expr_op op, struct expr_cell *a)
 {
-    struct expr_cell *a = *top;
-    int t;
     switch (op) {
     case OP_TEST_AND:
     case OP_TEST_OR:
-        t = truth(a) == (op == OP_TEST_OR);
-        if (t) *a = expr_cell_int(op == OP_TEST_OR);
-        break;
+        if (truth(a) != (op == OP_TEST_OR)) return false;
+        *a = expr_cell_int(op == OP_TEST_OR);
+        return true;
     case OP_TEST_COALESCE:
-        t = a->kind != VALUE_MISSING;
-        if (!t) --*top;
-        break;
+        return a->kind != VALUE_MISSING;
     case OP_TEST_MISSING:
-        t = a->kind == VALUE_MISSING;
-        break;
+        return a->kind == VALUE_MISSING;
     case OP_TEST_IF:
-        t = truth(a) == 0;
-        --*top;
-        break;
+        return truth(a) == 0;
     default:
-        t = 1;
-        break; /* OP_JUMP */
+        return true; /* OP_JUMP */
     }
-    *to = arg;
-    return t;
 }
 
 static enum status load_column(const struct expr *e, const struct expr_instr *at,
@@ -393,95 +386,127 @@ static inline bool try_float_arithmetic(enum expr_op op, struct expr_cell *a)
     return true;
 }
 
-static enum status run(const struct expr *e, const struct eval_inputs *in,
-                       struct expr_scratch *scratch, struct value *out, struct error *err)
+/* A column is often tested and then used, as in if(x > 0, log(x), 0). It is parsed once. */
+struct last_load {
+    const struct expr_instr *at;
+    struct expr_cell value;
+};
+
+/* Runs an instruction that is no jump for one row, whose topmost value is *top. */
+ALWAYS_INLINE enum status operate(const struct expr *e, const struct expr_instr *now, const struct eval_inputs *in,
+                                  struct expr_scratch *scratch, struct last_load *last, struct expr_cell **top,
+                                  struct error *err)
 {
-    struct expr_cell *top = expr_text_stack(scratch) - 1; /* the topmost value */
-    /* A column is often tested and then used, as in if(x > 0, log(x), 0). It is parsed once. */
-    const struct expr_instr *last_load = NULL;
-    struct expr_cell loaded = expr_cell_missing();
+    const enum expr_op op = (enum expr_op)now->op;
+    struct expr_cell *a = *top;
+    switch (op) {
+    case OP_COLUMN:
+        if (!last->at || last->at->arg != now->arg || last->at->n_args != now->n_args)
+            TRY(load_column(e, now, in, scratch, &last->value, err));
+        last->at = now;
+        put(++*top, last->value);
+        return ST_OK;
+    case OP_CONST:
+        *++*top = e->constants[now->arg];
+        return ST_OK;
+    case OP_IN:
+    case OP_NOT_IN:
+    case OP_HAS_ITEM:
+    case OP_ITEM_EQUALS:
+    case OP_EQUALS_ITEM:
+        *top -= now->n_args - 1;
+        return expr_list_test(e, now, scratch, in->steps, *top) ? ST_OK : mem_error(err, "a list", 0);
+    case OP_AND:
+    case OP_OR:
+        a[-1] = both(a - 1, a, op == OP_OR);
+        --*top;
+        return ST_OK;
+    case OP_IS_MISSING:
+        *a = expr_cell_int(a->kind == VALUE_MISSING);
+        return ST_OK;
+    case OP_ADD:
+    case OP_SUB:
+    case OP_MUL:
+    case OP_DIV:
+        return try_float_arithmetic(op, --*top) ? ST_OK : apply(e, now, scratch, *top, err);
+    case OP_LOG:
+    case OP_LOG1P:
+        if (a->kind != VALUE_MISSING) put(a, real_function(op, a));
+        return ST_OK;
+    default:
+        *top -= now->n_args - 1;
+        return apply(e, now, scratch, *top, err);
+    }
+}
+
+/* Leaves the results at the bottom of the stack. A block of one row has no `b`, so the compiler gives
+ * it a copy of this function without the loops over rows. */
+ALWAYS_INLINE enum status run(const struct expr *e, const struct eval_inputs *in, struct expr_scratch *scratch,
+                              struct expr_cell *bottom, struct expr_block *b, struct error *err)
+{
+    struct expr_cell *top = bottom - 1;
+    struct last_load last = {NULL, expr_cell_missing()};
     expr_text_reset(scratch);
     for (uint32_t at = 0; at < e->n_code; at++) {
         const struct expr_instr *now = &e->code[at];
-        uint32_t to;
+        const enum expr_op op = (enum expr_op)now->op;
         if (UNLIKELY(in->steps != NULL)) TRY(take_steps(in->steps, expr_steps_of(e, now, in->values, top), err));
-        switch ((enum expr_op)now->op) {
-        case OP_COLUMN:
-            if (!last_load || last_load->arg != now->arg || last_load->n_args != now->n_args)
-                TRY(load_column(e, now, in, scratch, &loaded, err));
-            last_load = now;
-            put(++top, loaded);
-            break;
-        case OP_CONST:
-            *++top = e->constants[now->arg];
-            break;
-        case OP_IN:
-        case OP_NOT_IN:
-        case OP_HAS_ITEM:
-        case OP_ITEM_EQUALS:
-        case OP_EQUALS_ITEM:
-            top -= now->n_args - 1;
-            if (!expr_list_test(e, now, scratch, in->steps, top)) return mem_error(err, "a list", 0);
-            break;
-        case OP_AND:
-            top--;
-            *top = both(&top[0], &top[1], 0);
-            break;
-        case OP_OR:
-            top--;
-            *top = both(&top[0], &top[1], 1);
-            break;
-        case OP_IS_MISSING:
-            *top = expr_cell_int(top->kind == VALUE_MISSING);
-            break;
-        case OP_TEST_AND:
-        case OP_TEST_OR:
-        case OP_TEST_COALESCE:
-        case OP_TEST_MISSING:
-        case OP_TEST_IF:
-        case OP_JUMP:
-            if (jumps((enum expr_op)now->op, &top, now->arg, &to)) at = to - 1;
-            break;
-        case OP_ADD:
-        case OP_SUB:
-        case OP_MUL:
-        case OP_DIV:
-            top--;
-            if (!try_float_arithmetic((enum expr_op)now->op, top)) TRY(apply(e, now, scratch, top, err));
-            break;
-        case OP_LOG:
-        case OP_LOG1P:
-            if (top->kind != VALUE_MISSING) put(top, real_function((enum expr_op)now->op, top));
-            break;
-        default:
-            top -= now->n_args - 1;
-            TRY(apply(e, now, scratch, top, err));
+        if (b && expr_stack_begin(b, e, at, in->numbers)) continue;
+        for (size_t i = 0; i < (b ? b->n_active : 1); i++) {
+            if (b) top = expr_stack_top(b, b->active[i]);
+            if (!expr_op_is_jump(op)) {
+                TRY(operate(e, now, in, scratch, &last, &top, err));
+            } else if (b) {
+                b->resumes_at[b->active[i]] = jumps(op, top) ? now->arg : 0;
+            } else {
+                const bool leaves = jumps(op, top);
+                top -= op == OP_TEST_IF || (op == OP_TEST_COALESCE && !leaves);
+                if (leaves) at = now->arg - 1;
+            }
         }
+        if (b) expr_stack_end(b, e, at);
     }
-    if (top->kind == VALUE_FLOAT)
-        *out = (struct value){.kind = VALUE_FLOAT, .f = top->u.f};
+    return ST_OK;
+}
+
+enum status expr_eval_block(const struct expr *e, const struct expr_numbers *columns, size_t n,
+                            struct expr_block *b, const double **out, struct error *err)
+{
+    TRY(expr_stack_open(b, e, n, err));
+    TRY(run(e, &(struct eval_inputs){.numbers = columns}, b->scratch, b->cells + 1, b, err));
+    *out = expr_stack_results(b, e);
+    return ST_OK;
+}
+
+static enum status run_row(const struct expr *e, const struct eval_inputs *in, struct expr_scratch *scratch,
+                           struct value *out, struct error *err)
+{
+    struct expr_cell *result = expr_text_stack(scratch);
+    TRY(run(e, in, scratch, result, NULL, err));
+    if (result->kind == VALUE_FLOAT)
+        *out = (struct value){.kind = VALUE_FLOAT, .f = result->u.f};
     else
-        *out = expr_cell_value(top);
+        *out = expr_cell_value(result);
     return ST_OK;
 }
 
 enum status expr_eval(const struct expr *e, const struct text *columns,
                       struct expr_scratch *scratch, struct value *out, struct error *err)
 {
-    return run(e, &(struct eval_inputs){.texts = columns}, scratch, out, err);
+    return run_row(e, &(struct eval_inputs){.texts = columns}, scratch, out, err);
 }
 
 enum status expr_eval_values(const struct expr *e, const struct value *columns,
                              struct expr_scratch *scratch, struct value *out,
                              struct error *err)
 {
-    return run(e, &(struct eval_inputs){.values = columns}, scratch, out, err);
+    return run_row(e, &(struct eval_inputs){.values = columns}, scratch, out, err);
 }
 
 enum status expr_eval_within(const struct expr *e, const struct value *columns,
                              struct expr_scratch *scratch, struct expr_steps *steps,
                              struct value *out, struct error *err)
 {
-    TRY(run(e, &(struct eval_inputs){.values = columns, .steps = steps}, scratch, out, err));
+    TRY(run_row(e, &(struct eval_inputs){.values = columns, .steps = steps}, scratch, out, err));
     return take_steps(steps, 0, err); /* the last instruction may have stopped inside a list */
 }

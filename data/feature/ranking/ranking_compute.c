@@ -3,12 +3,11 @@
 #include "data/feature/ranking/ranking_program.h"
 
 #include <assert.h>
-#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
 #include "common/base/smaller.h"
-#include "common/math/fmath.h"
+#include "data/feature/expr/expr_vector.h"
 
 enum { BLOCK = 128 }; /* rows */
 
@@ -92,30 +91,7 @@ const char *ranking_warning(const struct ranking_work *w)
     return w->warning[0] ? w->warning : NULL;
 }
 
-/* ---- one value ---- */
-
-ALWAYS_INLINE double finite_or_missing(double x)
-{
-    return fabs(x) <= DBL_MAX ? x : (double)NAN;
-}
-
-ALWAYS_INLINE double unless_missing(double x, double y, double result)
-{
-    return isunordered(x, y) ? (double)NAN : result;
-}
-
-static double modulo(double x, double y)
-{
-    double r = fmod(x, y);
-    return r != 0 && (r < 0) != (y < 0) ? r + y : r;
-}
-
-/* `decisive` is false for `and` and true for `or`; it wins over a missing value. */
-ALWAYS_INLINE double logic(double x, double y, bool decisive)
-{
-    bool decided = decisive ? fabs(x) > 0 || fabs(y) > 0 : x == 0 || y == 0;
-    return decided ? decisive : unless_missing(x, y, !decisive);
-}
+/* ---- a block ---- */
 
 static bool is_listed(const struct ranking_step *step, double x)
 {
@@ -124,64 +100,15 @@ static bool is_listed(const struct ranking_step *step, double x)
     return false;
 }
 
-/* ---- a block ---- */
+static void test_list(const struct ranking_step *step, size_t n, double *x)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!isnan(x[i])) x[i] = is_listed(step, x[i]) == (step->op == OP_IN);
+}
 
-/* x[i] becomes the result, with x, y and z as the arguments. */
 #define EACH_ROW(result)                                                                 \
-    for (size_t i = 0; i < n; i++) x[i] = finite_or_missing(result);                     \
+    for (size_t i = 0; i < n; i++) x[i] = expr_finite_or_missing(result);                \
     break
-
-VECTOR_CLONES static void apply_unary(const struct ranking_step *step, size_t n,
-                                      double *x)
-{
-    // clang-format off
-    switch (step->op) {
-    case OP_IN: EACH_ROW(unless_missing(x[i], 0, is_listed(step, x[i])));
-    case OP_NOT_IN: EACH_ROW(unless_missing(x[i], 0, !is_listed(step, x[i])));
-    case OP_NOT: EACH_ROW(unless_missing(x[i], 0, x[i] == 0));
-    case OP_NEG: EACH_ROW(-x[i]);
-    case OP_ABS: EACH_ROW(fabs(x[i]));
-    case OP_FLOOR: EACH_ROW(floor(x[i]));
-    case OP_CEIL: EACH_ROW(ceil(x[i]));
-    case OP_ROUND: EACH_ROW(round(x[i]));
-    case OP_SQRT: EACH_ROW(sqrt(x[i]));
-    case OP_EXP: fmath_exps(n, x); EACH_ROW(x[i]);
-    case OP_LOG: fmath_logs(n, x); EACH_ROW(x[i]);
-    case OP_LOG2: EACH_ROW(fmath_log2(x[i]));
-    case OP_LOG1P: fmath_log1ps(n, x); EACH_ROW(x[i]);
-    default: EACH_ROW(isnan(x[i]) ? 1 : 0);
-    }
-    // clang-format on
-}
-
-VECTOR_CLONES static void apply(enum expr_op op, size_t n, double *restrict x,
-                                const double *restrict y, const double *restrict z)
-{
-    // clang-format off
-    switch (op) {
-    case OP_AND: EACH_ROW(logic(x[i], y[i], false));
-    case OP_OR: EACH_ROW(logic(x[i], y[i], true));
-    case OP_ADD: EACH_ROW(x[i] + y[i]);
-    case OP_SUB: EACH_ROW(x[i] - y[i]);
-    case OP_MUL: EACH_ROW(x[i] * y[i]);
-    case OP_DIV: EACH_ROW(x[i] / y[i]);
-    case OP_MOD: EACH_ROW(modulo(x[i], y[i]));
-    case OP_EQUAL: EACH_ROW(unless_missing(x[i], y[i], x[i] == y[i]));
-    case OP_NOT_EQUAL: EACH_ROW(unless_missing(x[i], y[i], x[i] != y[i]));
-    case OP_LESS: EACH_ROW(unless_missing(x[i], y[i], x[i] < y[i]));
-    case OP_LESS_EQUAL: EACH_ROW(unless_missing(x[i], y[i], x[i] <= y[i]));
-    case OP_GREATER: EACH_ROW(unless_missing(x[i], y[i], x[i] > y[i]));
-    case OP_GREATER_EQUAL: EACH_ROW(unless_missing(x[i], y[i], x[i] >= y[i]));
-    case OP_MIN: EACH_ROW(unless_missing(x[i], y[i], y[i] < x[i] ? y[i] : x[i]));
-    case OP_MAX: EACH_ROW(unless_missing(x[i], y[i], y[i] > x[i] ? y[i] : x[i]));
-    case OP_POW: EACH_ROW(unless_missing(x[i], y[i], fmath_pow(x[i], y[i])));
-    case OP_CLIP:
-        EACH_ROW(unless_missing(y[i], z[i], x[i] < y[i] ? y[i] : x[i] > z[i] ? z[i] : x[i]));
-    case OP_IF: EACH_ROW(unless_missing(x[i], 0, x[i] != 0 ? y[i] : z[i]));
-    default: EACH_ROW(isnan(x[i]) ? y[i] : x[i]);
-    }
-    // clang-format on
-}
 
 /* The rows of one call, and the block of them that is being computed. */
 struct block {
@@ -199,7 +126,7 @@ VECTOR_CLONES static void load(const struct ranking *r, const struct ranking_ste
     assert(step->kind != RANKING_TERM || rows->terms);
     if (step->kind == RANKING_TERM && b->is_by_columns) {
         const double *column = rows->terms + r->terms[k].columns[0] * rows->n + first;
-        for (size_t i = 0; i < n; i++) x[i] = finite_or_missing(column[i]);
+        for (size_t i = 0; i < n; i++) x[i] = expr_finite_or_missing(column[i]);
         return;
     }
     // clang-format off
@@ -223,10 +150,12 @@ static void run(struct ranking_work *w, const struct ranking_program *p,
         double *x = w->stack + depth++ * BLOCK;
         if (step->kind != RANKING_OPERATION)
             load(w->r, step, b, x);
+        else if (step->op == OP_IN || step->op == OP_NOT_IN)
+            test_list(step, b->n, x);
         else if (step->n_args == 1)
-            apply_unary(step, b->n, x);
+            expr_vector_unary(step->op, b->n, x);
         else
-            apply(step->op, b->n, x, x + BLOCK, x + 2 * (size_t)BLOCK);
+            expr_vector_apply(step->op, b->n, x, x + BLOCK, x + 2 * (size_t)BLOCK);
     }
 }
 

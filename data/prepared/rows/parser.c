@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "data/counters/arithmetic/cell.h"
+#include "data/feature/feature_column.h"
 #include "data/feature/task_columns.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/kept_counter.h"
@@ -43,10 +44,20 @@ struct parsers {
     uint64_t known_bytes;
 };
 
+/* An expression that is computed for a block of the page's rows at once. */
+struct late_feature {
+    struct feature_column *column; /* NULL: the feature is computed row by row */
+    bool is_put_off[EXPR_BLOCK_ROWS];
+};
+
 struct parser {
     struct parsers *all;
     struct raw *raw;
     struct feature_scratch *scratch;
+    struct late_feature *late; /* [n_features] */
+    struct expr_block *block;  /* NULL if no feature is late */
+    size_t n_late_rows;        /* the last ones of the page */
+    struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] open for the lists without times */
     struct page_writer writer;
@@ -287,10 +298,38 @@ static enum status set_reference(struct parser *p, size_t m,
     return no_memory(err);
 }
 
+/* Returns false if the feature must be computed at once. */
+static bool put_off(struct parser *p, size_t f, const struct raw_field *fields)
+{
+    struct late_feature *late = &p->late[f];
+    bool ok = true;
+    for (size_t i = 0; ok && i < late->column->n_inputs; i++)
+        ok = feature_column_put(late->column, i, p->n_late_rows, fields);
+    return late->is_put_off[p->n_late_rows] = ok;
+}
+
+static enum status compute_late(struct parser *p, struct error *err)
+{
+    const struct schema *s = p->all->layout->schema;
+    const size_t n = p->n_late_rows, stride = p->writer.n_words;
+    float *first = (float *)page_next_words(&p->writer) - n * stride;
+    p->n_late_rows = 0;
+    for (size_t f = 0; p->block && n && f < s->n_features; f++) {
+        const struct late_feature *late = &p->late[f];
+        float numbers[EXPR_BLOCK_ROWS], *to = first + s->plan->features[f].at;
+        if (!late->column) continue;
+        TRY(feature_column_compute(late->column, n, p->block, numbers, err));
+        for (size_t i = 0; i < n; i++)
+            if (late->is_put_off[i]) to[i * stride] = numbers[i];
+    }
+    return ST_OK;
+}
+
 static enum status compute_feature(struct parser *p, size_t f,
                                    const struct raw_field *fields, struct error *err)
 {
     const struct feature_plan *plan = &p->all->layout->schema->plan->features[f];
+    if (p->late[f].column && put_off(p, f, fields)) return ST_OK;
     if (plan->store == STORE_MULTI && p->untimed[plan->at].reader)
         return set_reference(p, plan->at, fields, err);
     return parser_set_feature(&p->writer, f, fields, p->scratch, &p->list, err);
@@ -438,7 +477,7 @@ static enum status set_main(struct parser *p, const struct raw_field *fields,
         size_t f = g.features[i], at = plans[f].at;
         if (plans[f].store == STORE_SINGLE)
             TRY(feature_id(s, f, fields, p->scratch, &keys[at], err));
-        else if (plans[f].store == STORE_NUMBER)
+        else if (plans[f].store == STORE_NUMBER && !p->late[f].column)
             TRY(feature_numbers(s, f, fields, p->scratch, &numbers[at], err));
         else
             TRY(compute_feature(p, f, fields, err));
@@ -507,7 +546,7 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
     for (size_t j = 0; j < l->schema->settings->data.n_joins; j++)
         p->report.joined[j] += row->side[j] < RAW_UNKNOWN;
     page_add_row(&p->writer);
-    return ST_OK;
+    return ++p->n_late_rows == EXPR_BLOCK_ROWS ? compute_late(p, err) : ST_OK;
 }
 
 static enum status add_row(struct parser *p, const struct raw_row *row, struct error *err)
@@ -546,7 +585,7 @@ static enum status fill_page(struct parser *p, uint64_t most, struct error *err)
             p->at_end = !p->pending;
         }
     }
-    return ST_OK;
+    return compute_late(p, err);
 }
 
 /* ---- one range ---- */
@@ -564,6 +603,21 @@ static enum status open_untimed(struct parser *p, struct error *err)
     return ST_OK;
 }
 
+/* The features of a side table are computed once for each of its rows instead. */
+static enum status open_late(struct parser *p, struct error *err)
+{
+    const struct schema *s = p->all->layout->schema;
+    ARENA_ARRAY(&p->arena, p->late, s->n_features + 1);
+    TRY(arena_status(&p->arena, "features", err));
+    for (size_t i = 0; i < p->all->main.n; i++) {
+        const size_t f = p->all->main.features[i];
+        if (s->plan->features[f].from != FROM_EXPR) continue;
+        TRY(feature_column_open(s, f, NULL, &p->arena, &p->late[f].column, err));
+        if (p->late[f].column && !p->block) TRY(expr_block_create(&p->block, err));
+    }
+    return ST_OK;
+}
+
 static enum status set_up(struct parser *p, const char *path,
                           const struct raw_range *range, struct error *err)
 {
@@ -572,6 +626,7 @@ static enum status set_up(struct parser *p, const char *path,
     TRY(feature_scratch_create(l->schema, &p->scratch, err));
     p->scratch->absent = p->all->absent;
     TRY(open_untimed(p, err));
+    TRY(open_late(p, err));
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
@@ -604,6 +659,8 @@ void parser_close(struct parser *p)
     if (!p) return;
     raw_close(p->raw);
     feature_scratch_destroy(p->scratch);
+    expr_block_destroy(p->block);
+    arena_close(&p->arena);
     mem_free(p->list.v);
     for (size_t m = 0; p->untimed && m < p->all->layout->schema->plan->n_multi; m++)
         kept_counter_close(&p->untimed[m]);

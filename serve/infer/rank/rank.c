@@ -166,7 +166,9 @@ enum mtps_status mtps_choose_score(const struct mtps_model *model, const char *n
 
 void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes)
 {
-    if (scorer) scorer->rank.cache_bytes = bytes;
+    if (!scorer || bytes == scorer->rank.cache_bytes) return;
+    totals_cache_close(&scorer->totals);
+    scorer->totals.bytes = scorer->rank.cache_bytes = bytes;
 }
 
 enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,

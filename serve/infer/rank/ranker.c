@@ -141,7 +141,8 @@ static enum status prepare_items(struct job *j)
     while (j->request->inputs[j->item_column] != input) j->item_column++;
     if (input != r->cached_input || j->s->rank.cache_bytes != r->cache_bytes) {
         item_cache_close(&r->cache);
-        item_cache_open(&r->cache, width, j->s->rank.cache_bytes);
+        const size_t bytes = j->s->rank.cache_bytes;
+        item_cache_open(&r->cache, width, bytes - totals_cache_share(j->s->model, bytes));
         r->cached_input = input;
         r->cache_bytes = j->s->rank.cache_bytes;
     }
@@ -366,11 +367,16 @@ static enum status find_states(struct job *j)
 
 static enum status add_pair(struct job *j, size_t i)
 {
-    j->s->parser.history.batch_row = i;
-    enum status st = add_candidate(j, j->first + i, ROLE_PAIR);
+    struct mtps_scorer *s = j->s;
+    struct late_features *late = j->r->roles.late;
+    s->parser.history.batch_row = i;
+    put_candidate(j, j->at = j->first + i);
+    enum status st = late ? late_features_add(late, &s->parser, j->r->row, &s->chunk, j->err)
+                          : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    st = blame(j, &j->r->roles.parts[ROLE_PAIR], st);
-    j->s->parser.history.batch_row = SIZE_MAX;
+    if (late) s->parser.history.batch_row = SIZE_MAX; /* it lacks the late counters */
+    st = blame(j, late ? late_features_whole_part(late) : &j->r->roles.parts[ROLE_PAIR], st);
+    s->parser.history.batch_row = SIZE_MAX;
     return st;
 }
 
@@ -381,6 +387,8 @@ static enum status add_pairs(struct job *j)
     if (roles->has_pairs)
         for (size_t i = 0; i < j->n; i++) TRY(add_pair(j, i));
     j->at = SIZE_MAX;
+    if (roles->late)
+        TRY(late_features_finish(roles->late, &j->s->parser, &j->s->totals, &j->s->chunk, j->err));
     if (!roles->has_pairs) chunk_fill_blank(&j->s->chunk, j->n);
     for (size_t i = 0; i < roles->n_lists; i++)
         TRY(chunk_repeat_list(&j->s->chunk, roles->lists[i],

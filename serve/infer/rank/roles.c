@@ -244,7 +244,8 @@ static void choose_groups(struct roles *r, const struct mtps_model *m,
         const struct loaded_counter *counter = &m->history.counters[i];
         bool is_read = false;
         for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-            is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter;
+            is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter &&
+                       !late_features_count(r->late, c);
         if (is_read) r->pair_counters.v[r->pair_counters.n++] = i;
         if (is_read)
             for (size_t k = 0; k < counter->n_of; k++)
@@ -299,10 +300,13 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     choose_last_steps(r, m, &choices[ROLE_PAIR]);
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
-    choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
     r->is_cacheable = !r->time_varies || !reads_time(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
+    TRY(late_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->late, err));
+    choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
+    loaded_choose_groups(m, choices[ROLE_PAIR].columns);
+    loaded_find_places(m, choices[ROLE_PAIR].columns, r->reads[ROLE_PAIR]);
     TRY(make_part(r, m, ROLE_PAIR, groups, &r->groups, err));
     find_overrides(r, m);
     r->has_pairs = has_pairs(r, m);
@@ -370,6 +374,7 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
 void roles_close(struct roles *r)
 {
     infer_split_destroy(r->split);
+    late_features_destroy(r->late);
     arena_close(&r->arena);
     *r = (struct roles){0};
 }

@@ -17,7 +17,7 @@
 #define MTPS_SERVE_INFER_RANK_ROLES_H
 
 #include "model/infer/infer_split.h"
-#include "serve/infer/row_parser.h"
+#include "serve/infer/late_features.h"
 
 struct roles {
     struct arena arena;
@@ -31,7 +31,8 @@ struct roles {
     struct row_part parts[N_ROLES];
     bool *reads[N_ROLES]; /* [n_wide] the inputs that each part reads */
     bool has_pairs;       /* the pairs' part is not empty */
-    /* The counters that the pairs' part reads, and the part that gives their keys before it. */
+    struct late_features *late; /* of that part; or NULL */
+    /* The other counters that the pairs' part reads, and the part that gives their keys before it. */
     struct counter_choice pair_counters;
     struct row_part groups;
     /* The counters of the named scores, if these are computed by columns. The pairs' part then

@@ -1,4 +1,5 @@
 mtps_test(unit expr LINK mtps::feature SOURCES expr_sample.c)
+mtps_test(unit expr_block LINK mtps::feature m)
 mtps_test(unit expr_value LINK mtps::feature)
 mtps_test(unit values LINK mtps::feature m)
 mtps_test(unit values_typed LINK mtps::feature m)

@@ -1,0 +1,51 @@
+/* What a row sees of a group's totals, for data/counters/arithmetic alone. The functions suit both one
+ * group and a loop that becomes vector code. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_FORMULAS_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_FORMULAS_H
+
+#include "common/base/compiler.h"
+#include "data/counters/arithmetic/layout.h"
+#include "data/counters/arithmetic/totals.h"
+
+/* Whether a row at this time sees none of the events up to `last`. */
+ALWAYS_INLINE bool counter_starts_anew(double gap, double last, double time)
+{
+    return (last == -(double)INFINITY) | ((gap > 0) & (time - last > gap));
+}
+
+/* The log of the factor by which a half-life shrinks weights in so many seconds. */
+ALWAYS_INLINE double counter_log_decay(double half_life, double seconds)
+{
+    const double halvings = seconds > 0 ? seconds / half_life : 0;
+    return halvings > HALF_LIVES_KEPT ? -(double)INFINITY : -M_LN2 * halvings;
+}
+
+/* A mean of events with this weight and sum. */
+ALWAYS_INLINE double counter_mean(double smooth, double prior, double n, double sum)
+{
+    const bool is_smoothed = (smooth > 0) & !isnan(prior);
+    const double mean =
+        (is_smoothed ? sum + smooth * prior : sum) / (is_smoothed ? n + smooth : n);
+    return is_smoothed | (n > 0) ? mean : (double)NAN;
+}
+
+/* round() to a microsecond, which is no call and so becomes vector code. */
+ALWAYS_INLINE double counter_seconds_since(double then, double now)
+{
+    const double micros = (now - then) * 1e6, whole = floor(micros);
+    return now > then ? (micros - whole >= 0.5 ? whole + 1 : whole) / 1e6 : 0;
+}
+
+/* The value of a counter that counter_remembers_value(). */
+ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap,
+                                   struct counter_totals t, double time)
+{
+    const bool is_new = counter_starts_anew(gap, t.last, time);
+    if (gives == COUNTER_SESSION) return is_new ? round(time * 1e3) : t.sum;
+    if (gives == COUNTER_AGE) return is_new ? 0 : counter_seconds_since(t.sum, time);
+    if (gives == COUNTER_ROWS) return is_new ? 0 : time == t.last ? t.sum : t.n;
+    if (is_new) return NAN;
+    return time == t.last ? t.sum : counter_seconds_since(t.last, time);
+}
+
+#endif

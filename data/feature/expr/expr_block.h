@@ -1,0 +1,49 @@
+/* Evaluates an expression for a block of rows at once. Each row gets the bits that expr_eval()
+ * gives it, because that runs the same machine on a block of one row. */
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_BLOCK_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_BLOCK_H
+
+#include "data/feature/expr/expr.h"
+
+enum { EXPR_BLOCK_ROWS = 128 };
+
+/* A number for each row. Both arrays have one width, so that a vector holds the same rows of each. */
+struct expr_numbers {
+    double x[EXPR_BLOCK_ROWS];         /* finite, or NaN if it is missing */
+    int64_t is_whole[EXPR_BLOCK_ROWS]; /* 1: it is an integer, and not -0; 0: a float */
+};
+
+/* False if a double would not hold the value exactly, or if it is a string. */
+static inline bool expr_numbers_set(struct expr_numbers *to, size_t row,
+                                    const struct value *v)
+{
+    const int64_t exact = INT64_C(1) << 53;
+    to->is_whole[row] = v->kind == VALUE_INT;
+    to->x[row] = v->kind == VALUE_INT     ? (double)v->i
+                 : v->kind == VALUE_FLOAT ? v->f
+                                          : __builtin_nan("");
+    if (v->kind == VALUE_INT) return v->i >= -exact && v->i <= exact;
+    return v->kind == VALUE_FLOAT || v->kind == VALUE_MISSING;
+}
+
+/* The memory of one thread's blocks. */
+struct expr_block;
+enum status expr_block_create(struct expr_block **out, struct error *err) MUST_USE;
+void expr_block_destroy(struct expr_block *b);
+
+/* Evaluates the first n rows of columns[expr_n_columns], none of which is read as a string. *out has
+ * NaN for a result that is missing or a string, and is valid until the block is used again. An error
+ * does not name its row, so callers first ask expr_find_range() whether there can be one. */
+enum status expr_eval_block(const struct expr *e, const struct expr_numbers *columns,
+                            size_t n, struct expr_block *b, const double **out,
+                            struct error *err) MUST_USE;
+
+struct expr_range {
+    double low, high;
+};
+/* Gives a range that holds every result for columns[expr_n_columns] within these ranges. It returns
+ * false if the expression works on texts, since only then can a row make it fail. */
+bool expr_find_range(const struct expr *e, const struct expr_range *columns,
+                     struct expr_range *out) MUST_USE;
+
+#endif

@@ -1,0 +1,46 @@
+/* The stack of a block of rows, for the machine in expr_eval.c.
+ *
+ * A level of the stack has its values either in *lanes*, which are doubles for vector code, or in
+ * *cells*, which hold any value. It changes its form when an instruction needs the other.
+ *
+ * Jumps only lead forward. A row that takes one waits until the others have come to its target, and
+ * its value waits in its cell. Vector code also computes the lanes of such rows, which nobody reads. */
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_STACK_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_STACK_H
+
+#include "data/feature/expr/expr_vector.h"
+
+struct expr_block {
+    size_t n;                        /* rows */
+    size_t depth, max_depth, stride; /* levels: now, at most, and of a row's cells */
+    struct expr_lanes *lanes;        /* [max_depth] */
+    struct expr_cell *cells;         /* [1 + n * stride]; the first is below all levels */
+    bool is_in_lanes[EXPR_STACK];
+    size_t n_active; /* rows that do not wait */
+    uint32_t active[EXPR_BLOCK_ROWS];
+    uint32_t
+        resumes_at[EXPR_BLOCK_ROWS]; /* the row waits if this instruction is to come */
+    uint32_t next_target;            /* the first of those, or UINT32_MAX */
+    struct expr_scratch *scratch;
+};
+
+/* Begins an evaluation of n rows. */
+enum status expr_stack_open(struct expr_block *b, const struct expr *e, size_t n,
+                            struct error *err) MUST_USE;
+
+/* Wakes the rows that wait for instruction `at`, and runs it by vector code if that is possible.
+ * Otherwise it returns false with the arguments in cells. The caller then runs the instruction for each
+ * active row, or sets resumes_at for a jump, and calls expr_stack_end(). */
+bool expr_stack_begin(struct expr_block *b, const struct expr *e, uint32_t at,
+                      const struct expr_numbers *columns) MUST_USE;
+void expr_stack_end(struct expr_block *b, const struct expr *e, uint32_t at);
+
+static inline struct expr_cell *expr_stack_top(const struct expr_block *b, size_t row)
+{
+    return b->cells + row * b->stride + b->depth;
+}
+
+/* Comes after the last instruction. */
+const double *expr_stack_results(struct expr_block *b, const struct expr *e);
+
+#endif

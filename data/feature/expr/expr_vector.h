@@ -1,0 +1,35 @@
+/* The operations of expressions on many doubles, with vector instructions. A missing value is NaN, and
+ * so is every result that would not be finite. The bits do not depend on the processor. */
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_VECTOR_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_VECTOR_H
+
+#include <float.h>
+
+#include "data/feature/expr/expr_block.h"
+#include "data/feature/expr/expr_code.h"
+
+ALWAYS_INLINE double expr_finite_or_missing(double x)
+{
+    return fabs(x) <= DBL_MAX ? x : (double)NAN;
+}
+
+/* Replaces x[n] by the results of OP_NOT, OP_NEG, OP_IS_MISSING or a function of one number. */
+void expr_vector_unary(enum expr_op op, size_t n, double *x);
+/* The same for the other operations on numbers. OP_CLIP and OP_IF have the arguments x, y and z; the
+ * rest, with OP_MIN, OP_MAX and OP_COALESCE, have x and y. The arrays do not overlap. */
+void expr_vector_apply(enum expr_op op, size_t n, double *x, const double *y,
+                       const double *z);
+
+/* Numbers on the stack of a block. */
+struct expr_lanes {
+    struct expr_numbers v;
+    bool has_whole; /* else all are floats, and v.is_whole is stale */
+};
+/* Applies an operation from OP_AND to OP_IS_MISSING to args[n_args], and leaves the result in the first.
+ * It returns false and changes no value if a result may be an integer that a double does not hold. */
+bool expr_vector_operate(enum expr_op op, struct expr_lanes *args, size_t n_args,
+                         size_t n) MUST_USE;
+/* Gives n rows the same number. */
+void expr_vector_fill(struct expr_lanes *to, size_t n, double x, bool is_whole);
+
+#endif

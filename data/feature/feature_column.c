@@ -1,0 +1,105 @@
+#include "data/feature/feature_column.h"
+
+#include <float.h>
+#include <math.h>
+
+#include "common/config/config.h"
+#include "data/feature/feature_uses.h"
+#include "data/feature/values/values.h"
+
+static const double EXACT = 0x1p53;
+
+/* ---- ranges ---- */
+
+/* An event's number fits a float, and so does a mean of such numbers. A session is a time in
+ * milliseconds. */
+static struct expr_range range_of_counter(const struct counter_cfg *c)
+{
+    const double most_count = 0x1p64, most_mean = fmax((double)FLT_MAX, fabs(c->prior));
+    if (c->kind == COUNTER_MEAN) return (struct expr_range){-most_mean, most_mean};
+    if (c->kind != COUNTER_COUNT) return (struct expr_range){-DBL_MAX, DBL_MAX};
+    return (struct expr_range){c->gives == COUNTER_SESSION ? -most_count : 0, most_count};
+}
+
+static bool fits_float(struct feature_column *c, const struct schema *s,
+                       const bool *is_counted, double lowest)
+{
+    for (size_t i = 0; i < c->n_inputs; i++) {
+        const char *name = s->plan->columns[c->columns[i]].name;
+        c->ranges[i] = (struct expr_range){lowest, EXACT};
+        if (is_counted && is_counted[c->columns[i]])
+            c->ranges[i] = range_of_counter(counter_named(&s->settings->data, name));
+    }
+    struct expr_range result = c->ranges[0];
+    if (c->expr && !expr_find_range(c->expr, c->ranges, &result)) return false;
+    return result.low >= -(double)FLT_MAX && result.high <= (double)FLT_MAX;
+}
+
+enum status feature_column_open(const struct schema *s, size_t feature,
+                                const bool *is_counted, struct arena *arena,
+                                struct feature_column **out, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    const bool has_expr = p->from == FROM_EXPR;
+    struct feature_column c = {.values = &s->settings->data.values,
+                               .expr = has_expr ? p->expr.expr : NULL,
+                               .feature = feature,
+                               .columns = has_expr ? p->expr.inputs : &p->column,
+                               .n_inputs = has_expr ? p->expr.n : 1};
+    *out = NULL;
+    if (p->store != STORE_NUMBER || p->width != 1) return ST_OK;
+    ARENA_ARRAY(arena, c.ranges, c.n_inputs + 1);
+    TRY(arena_status(arena, "features", err));
+    /* A ratio such as clicks / (views + 1) is only bounded without negative inputs. */
+    if (!fits_float(&c, s, is_counted, -EXACT) && !fits_float(&c, s, is_counted, 0))
+        return ST_OK;
+    ARENA_ARRAY(arena, c.inputs, c.n_inputs + 1);
+    if (ARENA_ARRAY(arena, *out, 1)) **out = c;
+    return arena_status(arena, "features", err);
+}
+
+/* ---- rows ---- */
+
+/* With data.values: as_written, a long text may need a note about its digits. */
+static bool read_text(const struct values_cfg *values, struct text t, struct value *out)
+{
+    enum { LONGEST_EXACT = 18 };
+    out->kind = VALUE_INT;
+    if (values_digits(t, &out->i)) return true;
+    if (t.n > LONGEST_EXACT && !values_normalized(values)) return false;
+    return values_number(values, t, out) == VALUES_OK;
+}
+
+bool feature_column_put(struct feature_column *c, size_t input, size_t row,
+                        const struct raw_field *fields)
+{
+    const struct raw_field *f = &fields[c->columns[input]];
+    struct expr_numbers *to = &c->inputs[input];
+    struct value parsed = {.kind = VALUE_MISSING};
+    if (f->n > 1 || (f->n && !f->typed && !read_text(c->values, f->v[0], &parsed)))
+        return false;
+    if (!expr_numbers_set(to, row, f->typed ? &f->typed->number : &parsed)) return false;
+    return !(to->x[row] < c->ranges[input].low || to->x[row] > c->ranges[input].high);
+}
+
+/* As in counter_cell_set(), a whole number is an integer. */
+VECTOR_CLONES void feature_column_put_counts(struct feature_column *c, size_t input,
+                                             const double *values, size_t n)
+{
+    struct expr_numbers *restrict to = &c->inputs[input];
+    for (size_t i = 0; i < n; i++) {
+        const double x = fabs(values[i]) <= DBL_MAX ? values[i] + 0.0 : (double)NAN;
+        to->x[i] = x;
+        to->is_whole[i] = floor(x) == x ? 1 : 0;
+    }
+}
+
+enum status feature_column_compute(const struct feature_column *c, size_t n,
+                                   struct expr_block *block, float *out,
+                                   struct error *err)
+{
+    const double *values = c->inputs->x;
+    if (c->expr) TRY(expr_eval_block(c->expr, c->inputs, n, block, &values, err));
+    for (size_t i = 0; i < n; i++) out[i] = (float)values[i];
+    return ST_OK;
+}

@@ -1,0 +1,42 @@
+/* Computes a feature that is one number for a block of rows at once, with vector instructions.
+ *
+ * Readers report a bad row while it is their current one. So a row is only *put off* if its value
+ * cannot be bad: its inputs are numbers within ranges for which the expression always fits a float.
+ * Other rows go through feature_numbers() at once. Both ways give the same bits. */
+#ifndef MTPS_DATA_FEATURE_FEATURE_COLUMN_H
+#define MTPS_DATA_FEATURE_FEATURE_COLUMN_H
+
+#include "common/base/mem.h"
+#include "data/feature/expr/expr_block.h"
+#include "data/feature/feature.h"
+
+struct feature_column {
+    const struct values_cfg *values;
+    const struct expr *expr; /* NULL: the feature is its only input */
+    size_t feature;
+    const size_t *columns; /* [n_inputs] among the schema's */
+    size_t n_inputs;
+    struct expr_range *ranges;   /* [n_inputs] */
+    struct expr_numbers *inputs; /* [n_inputs] */
+};
+
+/* *out is NULL if no row of this feature can be put off, and else lives in the arena. is_counted[n_columns],
+ * which may be NULL, marks the counters whose values come later and so must fit whatever they are. */
+enum status feature_column_open(const struct schema *s, size_t feature,
+                                const bool *is_counted, struct arena *arena,
+                                struct feature_column **out, struct error *err) MUST_USE;
+
+/* Takes one input of a row from the fields of the schema's columns. False if the row cannot be put
+ * off. */
+bool feature_column_put(struct feature_column *c, size_t input, size_t row,
+                        const struct raw_field *fields) MUST_USE;
+/* Takes one input of n rows from a counter's values, of which NaN is missing. */
+void feature_column_put_counts(struct feature_column *c, size_t input,
+                               const double *values, size_t n);
+
+/* Fills out[n], with NaN for a missing value. A row that was not put off gets any number. */
+enum status feature_column_compute(const struct feature_column *c, size_t n,
+                                   struct expr_block *block, float *out,
+                                   struct error *err) MUST_USE;
+
+#endif

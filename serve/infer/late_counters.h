@@ -1,0 +1,29 @@
+/* Computes counters of numbers for all rows of a chunk at once. A row only notes its groups and times.
+ * The values then follow from cached totals by vector code, and have the bits of row_history_count().
+ * A row that is too early for its group's totals, or whose group has events, takes a walk. */
+#ifndef MTPS_SERVE_INFER_LATE_COUNTERS_H
+#define MTPS_SERVE_INFER_LATE_COUNTERS_H
+
+#include "serve/infer/row_parser.h"
+#include "serve/infer/totals_cache.h"
+
+struct late_counters;
+
+/* Whether a counter can be computed late. */
+bool late_counters_suit(const struct loaded_counter *c);
+/* For the counters of the chosen columns[n_columns]. *out lives in the arena. */
+enum status late_counters_create(const struct mtps_model *m, const bool *columns,
+                                 struct arena *arena, struct late_counters **out,
+                                 struct error *err) MUST_USE;
+
+/* Notes the row that the parser has just read, with the columns of `of`. */
+enum status late_counters_note(struct late_counters *l, struct row_parser *parser,
+                               size_t row, struct error *err) MUST_USE;
+/* Computes the first n rows, of which those with is_noted[n] count. */
+enum status late_counters_compute(struct late_counters *l, struct row_history *h,
+                                  struct totals_cache *cache, const bool *is_noted,
+                                  size_t n, struct error *err) MUST_USE;
+/* The values[CHUNK_ROWS] of a chosen column, with NaN for a missing one. */
+const double *late_counters_values(const struct late_counters *l, size_t column);
+
+#endif

@@ -1,0 +1,298 @@
+#include "serve/infer/late_features.h"
+
+#include <string.h>
+
+#include "common/kinds/loss.h"
+#include "data/feature/feature_column.h"
+#include "serve/infer/rank/roles.h"
+
+_Static_assert((int)CHUNK_ROWS <= (int)EXPR_BLOCK_ROWS, "a chunk is one block");
+
+/* An input that each row brings itself. */
+struct own_input {
+    struct feature_column *column;
+    size_t input;
+};
+
+struct late_features {
+    const struct mtps_model *model;
+    struct row_part whole; /* of a row that is computed at once */
+    struct row_part early; /* what the other rows compute at once */
+    struct feature_column **features;
+    size_t n_features;
+    struct own_input *inputs;
+    size_t n_inputs;
+    bool *is_counted;               /* [n_columns] */
+    struct late_counters *counters; /* of those; NULL if there are none */
+    size_t *sent, n_sent;           /* their places in a wide row */
+    bool is_late[CHUNK_ROWS];
+    struct expr_block *block;
+    struct arena arena;
+};
+
+/* ---- the plan ---- */
+
+/* The work of a part as flags. */
+struct choice {
+    bool *columns, *features;
+    bool *reads, *ignored; /* scratch for roles_choose_feature() */
+};
+
+static enum status open_choice(struct late_features *l, const struct row_part *part,
+                               struct choice *c, struct error *err)
+{
+    const struct mtps_model *m = l->model;
+    const size_t n_columns = m->schema->plan->n_columns, n = m->schema->n_features;
+    ARENA_ARRAY(&l->arena, c->columns, n_columns + 1);
+    ARENA_ARRAY(&l->arena, c->reads, n_columns + 1);
+    ARENA_ARRAY(&l->arena, c->features, n + 1);
+    ARENA_ARRAY(&l->arena, c->ignored, n + 1);
+    ARENA_ARRAY(&l->arena, l->is_counted, n_columns + 1);
+    TRY(arena_status(&l->arena, "scorer", err));
+    for (size_t i = 0; i < n; i++) c->features[i] = !part || part->features[i];
+    for (size_t i = 0; part && i < part->n_columns; i++)
+        c->columns[part->columns[i]] = true;
+    for (size_t i = 0; !part && i < n_columns; i++)
+        c->columns[i] = !loaded_catalogue_is_unscored(&m->catalogue, i);
+    return ST_OK;
+}
+
+/* A plain column gains nothing by waiting. */
+static enum status open_feature(const struct late_features *l, size_t feature,
+                                struct arena *arena, struct feature_column **out,
+                                struct error *err)
+{
+    const struct schema *s = l->model->schema;
+    const struct feature_plan *p = &s->plan->features[feature];
+    const bool is_counter = p->from == FROM_COLUMN && l->is_counted[p->column];
+    *out = NULL;
+    if (s->features[feature].kind != FEATURE_DENSE) return ST_OK;
+    if (p->from != FROM_EXPR && !is_counter) return ST_OK;
+    return feature_column_open(s, feature, l->is_counted, arena, out, err);
+}
+
+/* A feature that cannot be late needs its counters at once. Sets *has_changed if one was counted late. */
+static enum status check_feature(struct late_features *l, const struct choice *c,
+                                 size_t feature, bool *has_changed, struct error *err)
+{
+    const size_t n_columns = l->model->schema->plan->n_columns;
+    struct arena trial = {0};
+    struct feature_column *column;
+    const enum status st = open_feature(l, feature, &trial, &column, err);
+    arena_close(&trial);
+    if (st != ST_OK || column) return st;
+    memset(c->reads, 0, n_columns * sizeof *c->reads);
+    roles_choose_feature(l->model, feature, c->ignored, c->reads);
+    for (size_t i = 0; i < n_columns; i++) {
+        *has_changed |= c->reads[i] && l->is_counted[i];
+        l->is_counted[i] &= !c->reads[i];
+    }
+    return ST_OK;
+}
+
+static enum status choose_counters(struct late_features *l, const struct choice *c,
+                                   const bool *is_read, struct error *err)
+{
+    const struct mtps_model *m = l->model;
+    const struct schema_plan *plan = m->schema->plan;
+    bool has_changed = false;
+    for (size_t i = 0; i < plan->n_columns; i++) {
+        const struct loaded_counter *counter = m->inputs.columns[i].counter;
+        l->is_counted[i] = c->columns[i] && counter && late_counters_suit(counter) &&
+                           !m->named.is_column[i] && !(is_read && is_read[i]);
+        has_changed |= l->is_counted[i];
+    }
+    for (size_t k = 0; k < m->settings->n_tasks; k++) {
+        const struct schema_expr *duration = &plan->tasks[k].duration;
+        for (size_t i = 0; i < duration->n; i++)
+            l->is_counted[duration->inputs[i]] = false;
+    }
+    while (has_changed) {
+        has_changed = false;
+        for (size_t i = 0; i < m->schema->n_features; i++)
+            if (c->features[i]) TRY(check_feature(l, c, i, &has_changed, err));
+    }
+    return ST_OK;
+}
+
+/* Takes the late features out of the choice. */
+static enum status choose_features(struct late_features *l, struct choice *c,
+                                   struct error *err)
+{
+    const size_t n = l->model->schema->n_features;
+    size_t most_inputs = 0;
+    l->features = arena_take(&l->arena, n + 1, sizeof(struct feature_column *));
+    TRY(arena_status(&l->arena, "scorer", err));
+    for (size_t i = 0; i < n; i++) {
+        struct feature_column *column = NULL;
+        if (c->features[i]) TRY(open_feature(l, i, &l->arena, &column, err));
+        if (!column) continue;
+        l->features[l->n_features++] = column;
+        c->features[i] = false;
+        most_inputs += column->n_inputs;
+    }
+    ARENA_ARRAY(&l->arena, l->inputs, most_inputs + 1);
+    TRY(arena_status(&l->arena, "scorer", err));
+    for (size_t i = 0; i < l->n_features; i++)
+        for (size_t k = 0; k < l->features[i]->n_inputs; k++)
+            if (!l->is_counted[l->features[i]->columns[k]])
+                l->inputs[l->n_inputs++] = (struct own_input){l->features[i], k};
+    return ST_OK;
+}
+
+static enum status list_columns(struct late_features *l, const bool *columns,
+                                struct row_part *part, struct error *err)
+{
+    const size_t n = l->model->schema->plan->n_columns;
+    size_t *list;
+    part->columns = ARENA_ARRAY(&l->arena, list, n + 1);
+    TRY(arena_status(&l->arena, "scorer", err));
+    part->n_columns = 0;
+    for (size_t i = 0; i < n; i++)
+        if (columns[i]) list[part->n_columns++] = i;
+    return ST_OK;
+}
+
+static enum status make_parts(struct late_features *l, struct choice *c,
+                              struct error *err)
+{
+    const struct mtps_model *m = l->model;
+    const size_t n = m->schema->plan->n_columns;
+    bool *groups = memcpy(c->reads, l->is_counted, n * sizeof *c->reads);
+    ARENA_ARRAY(&l->arena, l->sent, n + 1);
+    TRY(arena_status(&l->arena, "scorer", err));
+    loaded_choose_groups(m, groups);
+    for (size_t i = 0; i < n; i++) {
+        groups[i] = (groups[i] || c->columns[i]) && !l->is_counted[i];
+        if (l->is_counted[i]) l->sent[l->n_sent++] = m->inputs.columns[i].sent;
+    }
+    l->early = l->whole;
+    l->early.features = c->features;
+    TRY(list_columns(l, groups, &l->early, err));
+    loaded_choose_groups(m, c->columns);
+    TRY(list_columns(l, c->columns, &l->whole, err));
+    if (!l->n_sent) return ST_OK;
+    return late_counters_create(m, l->is_counted, &l->arena, &l->counters, err);
+}
+
+static enum status plan(struct late_features *l, const struct row_part *part,
+                        const bool *is_read, struct error *err)
+{
+    struct choice c;
+    if (part) l->whole = *part;
+    TRY(open_choice(l, part, &c, err));
+    TRY(choose_counters(l, &c, is_read, err));
+    TRY(choose_features(l, &c, err));
+    if (!l->n_features) return ST_OK;
+    TRY(make_parts(l, &c, err));
+    return expr_block_create(&l->block, err);
+}
+
+enum status late_features_create(const struct mtps_model *m, const struct row_part *part,
+                                 const bool *is_read, struct late_features **out,
+                                 struct error *err)
+{
+    struct late_features *l = mem_zeroed(1, sizeof *l);
+    *out = NULL;
+    if (!l) return mem_error(err, "scorer", sizeof *l);
+    l->model = m;
+    const enum status st = plan(l, part, is_read, err);
+    if (st == ST_OK && l->n_features)
+        *out = l;
+    else
+        late_features_destroy(l);
+    return st;
+}
+
+void late_features_destroy(struct late_features *l)
+{
+    if (!l) return;
+    expr_block_destroy(l->block);
+    arena_close(&l->arena);
+    mem_free(l);
+}
+
+bool late_features_count(const struct late_features *l, size_t column)
+{
+    return l && l->is_counted[column];
+}
+
+const struct row_part *late_features_whole_part(const struct late_features *l)
+{
+    return &l->whole;
+}
+
+/* ---- rows ---- */
+
+static bool sends_counter(const struct late_features *l, const struct mtps_value *values,
+                          size_t width)
+{
+    for (size_t i = 0; width > l->model->inputs.n && i < l->n_sent; i++)
+        if (l->sent[i] < width && values[l->sent[i]].kind != MTPS_MISSING) return true;
+    return false;
+}
+
+/* Returns false, with the chunk as it was, if anything about the row is unusual. */
+static bool put_off(struct late_features *l, struct row_parser *parser,
+                    const struct mtps_value *values, struct chunk *to)
+{
+    const size_t row = to->n_rows;
+    struct error ignored;
+    if (sends_counter(l, values, parser->width)) return false;
+    if (row_parser_add(parser, values, &l->early, to, &ignored) != ST_OK) return false;
+    bool ok = true;
+    for (const struct own_input *in = l->inputs; ok && in < l->inputs + l->n_inputs; in++)
+        ok = feature_column_put(in->column, in->input, row, parser->fields);
+    if (ok && l->counters)
+        ok = late_counters_note(l->counters, parser, row, &ignored) == ST_OK;
+    if (!ok) chunk_take_back_row(to);
+    return ok;
+}
+
+/* A row that fails is read again in full, so that its first fault is the one that is reported. */
+enum status late_features_add(struct late_features *l, struct row_parser *parser,
+                              const struct mtps_value *values, struct chunk *to,
+                              struct error *err)
+{
+    const size_t row = to->n_rows, batch_row = parser->history.batch_row;
+    const struct meter before = parser->meter;
+    l->is_late[row] = put_off(l, parser, values, to);
+    if (l->is_late[row]) return ST_OK;
+    parser->meter = before;
+    parser->scratch->bad_column = SIZE_MAX;
+    parser->history.batch_row = SIZE_MAX;
+    const enum status st = row_parser_add(parser, values, &l->whole, to, err);
+    parser->history.batch_row = batch_row;
+    return st;
+}
+
+static enum status compute_feature(struct late_features *l, struct feature_column *c,
+                                   struct chunk *to, struct error *err)
+{
+    const struct mtps_model *m = l->model;
+    const size_t n = to->n_rows, place = m->schema->features[c->feature].place;
+    const size_t stride = m->schema->n_dense;
+    float raw[CHUNK_ROWS], numbers[CHUNK_ROWS];
+    for (size_t k = 0; k < c->n_inputs; k++)
+        if (l->is_counted[c->columns[k]])
+            feature_column_put_counts(
+                c, k, late_counters_values(l->counters, c->columns[k]), n);
+    TRY(feature_column_compute(c, n, l->block, raw, err));
+    fit_transform_many(&m->fit->columns[place], raw, n, numbers);
+    for (size_t row = 0; row < n; row++)
+        if (l->is_late[row]) to->dense[row * stride + place] = numbers[row];
+    return ST_OK;
+}
+
+enum status late_features_finish(struct late_features *l, struct row_parser *parser,
+                                 struct totals_cache *cache, struct chunk *to,
+                                 struct error *err)
+{
+    if (!memchr(l->is_late, true, to->n_rows)) return ST_OK;
+    if (l->counters)
+        TRY(late_counters_compute(l->counters, &parser->history, cache, l->is_late,
+                                  to->n_rows, err));
+    for (size_t i = 0; i < l->n_features; i++)
+        TRY(compute_feature(l, l->features[i], to, err));
+    return ST_OK;
+}

@@ -1,0 +1,36 @@
+/* Adds rows to a chunk as row_parser_add() does, but leaves some dense features for *late*, when they are
+ * computed for all its rows at once: expressions of numbers (data/feature/feature_column.h), and counters
+ * that nothing else reads (late_counters.h).
+ *
+ * Nothing that is left can make a row bad. A row with an unusual value, or with its own value for such a
+ * counter, is computed at once. The bits are the same either way. */
+#ifndef MTPS_SERVE_INFER_LATE_FEATURES_H
+#define MTPS_SERVE_INFER_LATE_FEATURES_H
+
+#include "serve/infer/late_counters.h"
+
+struct late_features;
+
+/* For the rows of a part, or whole rows if it is NULL. The fields of the columns in is_read[n_columns],
+ * which may be NULL, and of those that named scores read are valid after each row. *out is NULL if no
+ * feature can be late. */
+enum status late_features_create(const struct mtps_model *m, const struct row_part *part,
+                                 const bool *is_read, struct late_features **out,
+                                 struct error *err) MUST_USE;
+void late_features_destroy(struct late_features *l);
+/* Whether a column is a counter that is computed late. `l` may be NULL. */
+bool late_features_count(const struct late_features *l, size_t column);
+/* The part, with the columns of `of` of all its counters. */
+const struct row_part *late_features_whole_part(const struct late_features *l);
+
+/* All rows of the chunk must come through here. */
+enum status late_features_add(struct late_features *l, struct row_parser *parser,
+                              const struct mtps_value *values, struct chunk *to,
+                              struct error *err) MUST_USE;
+/* Completes the rows of the chunk, while the parser still has their events. It fails for a malformed
+ * state, for lack of memory, or by the meter. */
+enum status late_features_finish(struct late_features *l, struct row_parser *parser,
+                                 struct totals_cache *cache, struct chunk *to,
+                                 struct error *err) MUST_USE;
+
+#endif
