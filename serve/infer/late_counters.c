@@ -115,13 +115,32 @@ const double *late_counters_values(const struct late_counters *l, size_t column)
 
 /* ---- rows ---- */
 
-enum status late_counters_note(struct late_counters *l, struct row_parser *parser,
-                               size_t row, struct error *err)
+size_t late_counters_n_parts(const struct late_counters *l)
 {
-    struct row_history *h = &parser->history;
-    struct counter_reading *reading = row_history_begin_reading(h, parser->fields);
-    for (struct noted_part *p = l->parts; p < l->parts + l->n_parts; p++)
-        TRY(counter_read_part(reading, p->place, &p->v[row], err));
+    return l->n_parts;
+}
+
+struct counter_part_place late_counters_part(const struct late_counters *l, size_t k)
+{
+    return l->parts[k].place;
+}
+
+enum status late_counters_read_parts(const struct late_counters *l,
+                                     struct row_parser *parser, uint64_t *parts,
+                                     struct error *err)
+{
+    struct counter_reading *reading =
+        row_history_begin_reading(&parser->history, parser->fields);
+    for (size_t k = 0; k < l->n_parts; k++)
+        TRY(counter_read_part(reading, l->parts[k].place, &parts[k], err));
+    return ST_OK;
+}
+
+enum status late_counters_note(struct late_counters *l, struct row_parser *parser,
+                               const uint64_t *parts, size_t row, struct error *err)
+{
+    const struct row_history *h = &parser->history;
+    for (size_t k = 0; k < l->n_parts; k++) l->parts[k].v[row] = parts[k];
     for (size_t k = 0; k < l->model->history.n_clocks; k++)
         l->clocks[k].asked[row] = h->times[k];
     return meter_add(&parser->meter, METER_VALUES, l->n * COUNTER_STEPS, err);

@@ -16,9 +16,18 @@ enum status late_counters_create(const struct mtps_model *m, const bool *columns
                                  struct arena *arena, struct late_counters **out,
                                  struct error *err) MUST_USE;
 
-/* Notes the row that the parser has just read, with the columns of `of`. */
+/* The distinct expressions of `of`, whose values are the parts of the groups' keys. */
+size_t late_counters_n_parts(const struct late_counters *l);
+struct counter_part_place late_counters_part(const struct late_counters *l, size_t k);
+/* Fills parts[n_parts] from the row that the parser has just read, with the columns of `of`. */
+enum status late_counters_read_parts(const struct late_counters *l,
+                                     struct row_parser *parser, uint64_t *parts,
+                                     struct error *err) MUST_USE;
+
+/* Notes a row with these parts and the parser's times. */
 enum status late_counters_note(struct late_counters *l, struct row_parser *parser,
-                               size_t row, struct error *err) MUST_USE;
+                               const uint64_t *parts, size_t row,
+                               struct error *err) MUST_USE;
 /* Computes the first n rows, of which those with is_noted[n] count. */
 enum status late_counters_compute(struct late_counters *l, struct row_history *h,
                                   struct totals_cache *cache, const bool *is_noted,

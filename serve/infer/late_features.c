@@ -18,6 +18,9 @@ struct late_features {
     const struct mtps_model *model;
     struct row_part whole; /* of a row that is computed at once */
     struct row_part early; /* what the other rows compute at once */
+    struct row_part groups,
+        rest;        /* the same in two halves: the late counters' `of`, and all else */
+    uint64_t *parts; /* of the current row */
     struct feature_column **features;
     size_t n_features;
     struct own_input *inputs;
@@ -158,21 +161,32 @@ static enum status make_parts(struct late_features *l, struct choice *c,
 {
     const struct mtps_model *m = l->model;
     const size_t n = m->schema->plan->n_columns;
-    bool *groups = memcpy(c->reads, l->is_counted, n * sizeof *c->reads);
+    bool *groups = memcpy(c->reads, l->is_counted, n * sizeof *c->reads), *rest;
     ARENA_ARRAY(&l->arena, l->sent, n + 1);
+    ARENA_ARRAY(&l->arena, rest, n + 1);
     TRY(arena_status(&l->arena, "scorer", err));
     loaded_choose_groups(m, groups);
     for (size_t i = 0; i < n; i++) {
-        groups[i] = (groups[i] || c->columns[i]) && !l->is_counted[i];
+        groups[i] &= !l->is_counted[i];
+        rest[i] = c->columns[i] && !l->is_counted[i];
         if (l->is_counted[i]) l->sent[l->n_sent++] = m->inputs.columns[i].sent;
     }
     l->early = l->whole;
     l->early.features = c->features;
-    TRY(list_columns(l, groups, &l->early, err));
+    l->groups = l->rest = l->early;
+    TRY(list_columns(l, groups, &l->groups, err));
+    TRY(list_columns(l, rest, &l->rest, err));
+    for (size_t i = 0; i < n; i++) rest[i] |= groups[i];
+    TRY(list_columns(l, rest, &l->early, err));
     loaded_choose_groups(m, c->columns);
-    TRY(list_columns(l, c->columns, &l->whole, err));
-    if (!l->n_sent) return ST_OK;
-    return late_counters_create(m, l->is_counted, &l->arena, &l->counters, err);
+    return list_columns(l, c->columns, &l->whole, err);
+}
+
+static enum status open_counters(struct late_features *l, struct error *err)
+{
+    TRY(late_counters_create(l->model, l->is_counted, &l->arena, &l->counters, err));
+    ARENA_ARRAY(&l->arena, l->parts, late_counters_n_parts(l->counters));
+    return arena_status(&l->arena, "scorer", err);
 }
 
 static enum status plan(struct late_features *l, const struct row_part *part,
@@ -185,6 +199,7 @@ static enum status plan(struct late_features *l, const struct row_part *part,
     TRY(choose_features(l, &c, err));
     if (!l->n_features) return ST_OK;
     TRY(make_parts(l, &c, err));
+    if (l->n_sent) TRY(open_counters(l, err));
     return expr_block_create(&l->block, err);
 }
 
@@ -222,7 +237,20 @@ const struct row_part *late_features_whole_part(const struct late_features *l)
     return &l->whole;
 }
 
+const struct late_counters *late_features_counters(const struct late_features *l)
+{
+    return l ? l->counters : NULL;
+}
+
 /* ---- rows ---- */
+
+bool late_features_read_parts(const struct late_features *l, struct row_parser *parser,
+                              const struct mtps_value *values, uint64_t *parts)
+{
+    struct error ignored;
+    return row_parser_read_part(parser, values, &l->groups, &ignored) == ST_OK &&
+           late_counters_read_parts(l->counters, parser, parts, &ignored) == ST_OK;
+}
 
 static bool sends_counter(const struct late_features *l, const struct mtps_value *values,
                           size_t width)
@@ -234,29 +262,35 @@ static bool sends_counter(const struct late_features *l, const struct mtps_value
 
 /* Returns false, with the chunk as it was, if anything about the row is unusual. */
 static bool put_off(struct late_features *l, struct row_parser *parser,
-                    const struct mtps_value *values, struct chunk *to)
+                    const struct mtps_value *values, const uint64_t *parts,
+                    struct chunk *to)
 {
     const size_t row = to->n_rows;
     struct error ignored;
     if (sends_counter(l, values, parser->width)) return false;
-    if (row_parser_add(parser, values, &l->early, to, &ignored) != ST_OK) return false;
+    if (row_parser_add(parser, values, parts ? &l->rest : &l->early, to, &ignored) !=
+        ST_OK)
+        return false;
     bool ok = true;
     for (const struct own_input *in = l->inputs; ok && in < l->inputs + l->n_inputs; in++)
         ok = feature_column_put(in->column, in->input, row, parser->fields);
+    if (ok && l->counters && !parts)
+        ok = late_counters_read_parts(l->counters, parser, l->parts, &ignored) == ST_OK;
     if (ok && l->counters)
-        ok = late_counters_note(l->counters, parser, row, &ignored) == ST_OK;
+        ok = late_counters_note(l->counters, parser, parts ? parts : l->parts, row,
+                                &ignored) == ST_OK;
     if (!ok) chunk_take_back_row(to);
     return ok;
 }
 
 /* A row that fails is read again in full, so that its first fault is the one that is reported. */
 enum status late_features_add(struct late_features *l, struct row_parser *parser,
-                              const struct mtps_value *values, struct chunk *to,
-                              struct error *err)
+                              const struct mtps_value *values, const uint64_t *parts,
+                              struct chunk *to, struct error *err)
 {
     const size_t row = to->n_rows, batch_row = parser->history.batch_row;
     const struct meter before = parser->meter;
-    l->is_late[row] = put_off(l, parser, values, to);
+    l->is_late[row] = put_off(l, parser, values, parts, to);
     if (l->is_late[row]) return ST_OK;
     parser->meter = before;
     parser->scratch->bad_column = SIZE_MAX;
@@ -279,8 +313,9 @@ static enum status compute_feature(struct late_features *l, struct feature_colum
                 c, k, late_counters_values(l->counters, c->columns[k]), n);
     TRY(feature_column_compute(c, n, l->block, raw, err));
     fit_transform_many(&m->fit->columns[place], raw, n, numbers);
+    float *dense = to->dense + place;
     for (size_t row = 0; row < n; row++)
-        if (l->is_late[row]) to->dense[row * stride + place] = numbers[row];
+        if (l->is_late[row]) dense[row * stride] = numbers[row];
     return ST_OK;
 }
 

@@ -23,10 +23,16 @@ bool late_features_count(const struct late_features *l, size_t column);
 /* The part, with the columns of `of` of all its counters. */
 const struct row_part *late_features_whole_part(const struct late_features *l);
 
-/* All rows of the chunk must come through here. */
+/* NULL if no counter is late. `l` may be NULL. */
+const struct late_counters *late_features_counters(const struct late_features *l);
+/* Reads only the parts of the late counters' keys from a row that keeps its times. False for a bad row. */
+bool late_features_read_parts(const struct late_features *l, struct row_parser *parser,
+                              const struct mtps_value *values, uint64_t *parts) MUST_USE;
+
+/* All rows of the chunk must come through here. `parts` are those of this row, or NULL to read them. */
 enum status late_features_add(struct late_features *l, struct row_parser *parser,
-                              const struct mtps_value *values, struct chunk *to,
-                              struct error *err) MUST_USE;
+                              const struct mtps_value *values, const uint64_t *parts,
+                              struct chunk *to, struct error *err) MUST_USE;
 /* Completes the rows of the chunk, while the parser still has their events. It fails for a malformed
  * state, for lack of memory, or by the meter. */
 enum status late_features_finish(struct late_features *l, struct row_parser *parser,

@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "data/counters/arithmetic/prior.h"
 #include "serve/infer/loaded_impl.h"
 
@@ -111,16 +112,6 @@ static struct text groups_near(const struct packed_family *f, uint64_t key)
     return (struct text){f->groups.s + begin, end - begin};
 }
 
-struct coded_group packed_family_find(const struct packed_family *f, uint64_t key)
-{
-    for (struct coded_group g; f; f = f->base) {
-        struct text rest = groups_near(f, key);
-        while (group_code_next(&rest, f->family.counters[0]->of.n, &g) && g.hash <= key)
-            if (g.hash == key) return g;
-    }
-    return (struct coded_group){0};
-}
-
 void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys, size_t n)
 {
     enum { LINE = 64, MOST_AHEAD = 4 * LINE };
@@ -130,6 +121,62 @@ void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys,
         const struct text near = groups_near(f, keys[i]);
         for (size_t at = 0; at < near.n && at < MOST_AHEAD; at += LINE)
             PREFETCH(near.s + at);
+    }
+}
+
+/* Keys that are still looked for in one layer, each with the groups that are left to it. */
+struct open_searches {
+    size_t n, index[FINDER_MOST_KEYS];
+    struct text rest[FINDER_MOST_KEYS];
+};
+
+/* A group tells where the next one begins. So all searches take one step in turn, and wait for memory
+ * together. */
+static void search_layer(const struct packed_family *f, const uint64_t *keys,
+                         struct open_searches *open, struct coded_group *out)
+{
+    enum { LINE = 64, MOST_AHEAD = 8 * LINE };
+    const size_t n_name = f->family.counters[0]->of.n;
+    while (open->n) {
+        const size_t n = open->n;
+        for (size_t k = 0; k < n; k++) {
+            PREFETCH(open->rest[k].s);
+            if (open->rest[k].n > LINE / 2) PREFETCH(open->rest[k].s + LINE / 2);
+        }
+        open->n = 0;
+        for (size_t k = 0; k < n; k++) {
+            const size_t i = open->index[k];
+            struct text rest = open->rest[k];
+            struct coded_group g;
+            if (!group_code_next(&rest, n_name, &g)) continue;
+            open->index[open->n] = i;
+            open->rest[open->n] = rest;
+            open->n += g.hash < keys[i] && rest.n;
+            if (g.hash != keys[i]) continue;
+            out[i] = g;
+            for (size_t at = LINE; at < g.bytes.n + LINE && at < MOST_AHEAD; at += LINE)
+                PREFETCH(g.bytes.s + smaller(at, g.bytes.n - 1));
+        }
+    }
+}
+
+/* Gives each key its group in the newest layer that has it, or empty bytes. */
+static void find_groups(const struct packed_family *f, const uint64_t *keys, size_t n,
+                        struct coded_group *out)
+{
+    struct open_searches open;
+    memset(out, 0, n * sizeof *out);
+    for (; f; f = f->base) {
+        for (size_t i = 0; i < n; i++)
+            PREFETCH(f->directory + lookup_entry(keys[i], f->bits));
+        open.n = 0;
+        for (size_t i = 0; i < n; i++) {
+            if (out[i].bytes.n) continue;
+            open.index[open.n] = i;
+            open.rest[open.n] = groups_near(f, keys[i]);
+            open.n += open.rest[open.n].n > 0;
+        }
+        search_layer(f, keys, &open, out);
     }
 }
 
@@ -177,11 +224,8 @@ static enum status decode_groups(struct decoded_groups *d, const struct packed_f
     struct coded_group groups[FINDER_MOST_KEYS];
     size_t bytes = 0;
     d->n = 0;
-    packed_family_prefetch(f, keys, n);
-    for (size_t i = 0; i < n; i++) {
-        groups[i] = packed_family_find(f, keys[i]);
-        bytes += groups[i].states.n;
-    }
+    find_groups(f, keys, n, groups);
+    for (size_t i = 0; i < n; i++) bytes += groups[i].states.n;
     TRY(ARRAY_NEED(d->words, d->max_words, bytes + 1, WHAT, err));
     TRY(ARRAY_NEED(d->states, d->max_states, n * f->family.n, WHAT, err));
     for (size_t i = 0, at = 0; i < n; at += groups[i++].states.n) {

@@ -30,8 +30,6 @@ bool packed_states_exist(const struct mtps_model *m);
 /* The model's family with just these counters in this order, or NULL. The model may be NULL. */
 const struct packed_family *packed_states_like(const struct mtps_model *m,
                                                struct counter_family family);
-/* The group's bytes in the newest layer that has it. They are empty if none has. */
-struct coded_group packed_family_find(const struct packed_family *f, uint64_t key);
 /* Asks for the memory of some groups. */
 void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys,
                             size_t n);

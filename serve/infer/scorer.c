@@ -63,7 +63,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
 enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row,
                            struct chunk *to, struct error *err)
 {
-    return s->late ? late_features_add(s->late, &s->parser, row, to, err)
+    return s->late ? late_features_add(s->late, &s->parser, row, NULL, to, err)
                    : row_parser_add(&s->parser, row, NULL, to, err);
 }
 

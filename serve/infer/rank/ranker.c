@@ -8,6 +8,7 @@
 #include "common/base/smaller.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/rank/item_cache.h"
+#include "serve/infer/rank/item_groups.h"
 #include "serve/infer/rank/item_reader.h"
 #include "serve/infer/rank/roles.h"
 #include "serve/infer/rank/warm_up.h"
@@ -22,10 +23,11 @@ struct ranker {
     struct arena arena;
     struct roles roles; /* of the last request; without a split if there are none */
     struct item_reader *reader; /* of these roles; or NULL */
+    struct item_groups groups;  /* the same */
     /* An item's partial does not depend on which other inputs vary, so the cache outlives the
      * roles as long as the item's input is the same. */
     struct item_cache cache;
-    size_t cached_input, cache_bytes;
+    size_t cached_input, cache_bytes, groups_bytes;
     bool *varies;             /* [n_wide] of this request */
     struct mtps_value *row;   /* [n_wide] what is parsed next */
     struct chunk_list *lists; /* [n_lists] by the place of the id feature */
@@ -61,6 +63,7 @@ static void ranker_destroy(struct ranker *r)
     mem_free(r->user);
     mem_free(r->fresh);
     item_cache_close(&r->cache);
+    item_groups_close(&r->groups);
     roles_close(&r->roles);
     arena_close(&r->arena);
     mem_free(r);
@@ -122,12 +125,18 @@ static enum status find_roles(const struct job *j)
     bool has_sent_counter =
         j->s->model->named.of_counters && named_has_sent_counter(j->s, j->request->user);
     if (r->roles.split && r->roles.has_sent_counter == has_sent_counter &&
-        memcmp(r->roles.varies, r->varies, bytes) == 0)
+        memcmp(r->roles.varies, r->varies, bytes) == 0 &&
+        r->groups_bytes == j->s->rank.cache_bytes)
         return ST_OK;
+    item_groups_close(&r->groups);
+    r->groups_bytes = j->s->rank.cache_bytes;
     roles_close(&r->roles);
     enum status st =
         roles_open(&r->roles, j->s->model, r->varies, has_sent_counter, j->err);
     if (st == ST_OK) st = item_reader_create(&r->roles, j->s->model, &r->reader, j->err);
+    if (st == ST_OK)
+        st =
+            item_groups_open(&r->groups, &r->roles, j->s->model, r->groups_bytes, j->err);
     if (st != ST_OK) roles_close(&r->roles);
     return st;
 }
@@ -142,7 +151,9 @@ static enum status prepare_items(struct job *j)
     if (input != r->cached_input || j->s->rank.cache_bytes != r->cache_bytes) {
         item_cache_close(&r->cache);
         const size_t bytes = j->s->rank.cache_bytes;
-        item_cache_open(&r->cache, width, bytes - totals_cache_share(j->s->model, bytes));
+        const size_t of_counters = totals_cache_share(j->s->model, bytes) +
+                                   item_groups_share(j->s->model, bytes);
+        item_cache_open(&r->cache, width, bytes - of_counters);
         r->cached_input = input;
         r->cache_bytes = j->s->rank.cache_bytes;
     }
@@ -371,11 +382,14 @@ static enum status add_pair(struct job *j, size_t i)
     struct late_features *late = j->r->roles.late;
     s->parser.history.batch_row = i;
     put_candidate(j, j->at = j->first + i);
-    enum status st = late ? late_features_add(late, &s->parser, j->r->row, &s->chunk, j->err)
-                          : add_row(j, ROLE_PAIR);
+    const uint64_t *parts = item_groups_get(&j->r->groups, &s->parser, j->r->row, i);
+    enum status st =
+        late ? late_features_add(late, &s->parser, j->r->row, parts, &s->chunk, j->err)
+             : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
     if (late) s->parser.history.batch_row = SIZE_MAX; /* it lacks the late counters */
-    st = blame(j, late ? late_features_whole_part(late) : &j->r->roles.parts[ROLE_PAIR], st);
+    st = blame(j, late ? late_features_whole_part(late) : &j->r->roles.parts[ROLE_PAIR],
+               st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;
 }
@@ -384,11 +398,15 @@ static enum status add_pairs(struct job *j)
 {
     const struct roles *roles = &j->r->roles;
     if (roles->pair_counters.n || roles->score_counters.n) TRY(find_states(j));
+    if (j->r->groups.suits_user)
+        item_groups_find(&j->r->groups, item_id(j, j->first), j->request->n_inputs, j->n,
+                         j->time);
     if (roles->has_pairs)
         for (size_t i = 0; i < j->n; i++) TRY(add_pair(j, i));
     j->at = SIZE_MAX;
     if (roles->late)
-        TRY(late_features_finish(roles->late, &j->s->parser, &j->s->totals, &j->s->chunk, j->err));
+        TRY(late_features_finish(roles->late, &j->s->parser, &j->s->totals, &j->s->chunk,
+                                 j->err));
     if (!roles->has_pairs) chunk_fill_blank(&j->s->chunk, j->n);
     for (size_t i = 0; i < roles->n_lists; i++)
         TRY(chunk_repeat_list(&j->s->chunk, roles->lists[i],
@@ -450,6 +468,7 @@ static enum status score_all(struct job *j, float *scores)
     TRY(find_roles(j));
     TRY(prepare_items(j));
     TRY(compute_user(j));
+    item_groups_begin(&j->r->groups, j->r->row, j->s->parser.width);
     for (; j->first < n; j->first += j->n) {
         j->n = smaller(n - j->first, CHUNK_ROWS);
         TRY(score_chunk(j, scores + j->first * mtps_n_scores(j->s->model)));

@@ -85,6 +85,15 @@ static struct sources sources_of(const struct roles *r, const struct mtps_model 
     return s;
 }
 
+static struct sources sources_of_columns(const struct roles *r,
+                                         const struct mtps_model *m, const bool *columns)
+{
+    struct sources s = {.roles = r, .first = SIZE_MAX};
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+        if (columns[c]) add_source(m, c, &s);
+    return s;
+}
+
 /* The only input among the sources; SIZE_MAX if there are several, or if one is unsteady. */
 static size_t deciding_input(const struct sources *s)
 {
@@ -109,13 +118,23 @@ static size_t find_item_input(const struct roles *r, const struct mtps_model *m,
     return best;
 }
 
-static enum infer_role role_of_keys(const struct roles *r, const struct mtps_model *m,
-                                    size_t feature)
+static enum infer_role role_of_sources(const struct roles *r, struct sources s)
 {
-    const struct sources s = sources_of(r, m, feature);
     if (!s.any_varies) return ROLE_USER;
     bool is_item = r->item_input != SIZE_MAX && deciding_input(&s) == r->item_input;
     return is_item ? ROLE_ITEM : ROLE_PAIR;
+}
+
+static enum infer_role role_of_keys(const struct roles *r, const struct mtps_model *m,
+                                    size_t feature)
+{
+    return role_of_sources(r, sources_of(r, m, feature));
+}
+
+enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model *m,
+                                 const bool *columns)
+{
+    return role_of_sources(r, sources_of_columns(r, m, columns));
 }
 
 /* A list under attention depends on its target, too. */
@@ -253,15 +272,6 @@ static void choose_groups(struct roles *r, const struct mtps_model *m,
     }
 }
 
-static bool reads_time(const struct roles *r, const struct mtps_model *m,
-                       const bool *columns)
-{
-    struct sources s = {.roles = r, .first = SIZE_MAX};
-    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-        if (columns[c]) add_source(m, c, &s);
-    return s.reads_time;
-}
-
 static bool has_pairs(const struct roles *r, const struct mtps_model *m)
 {
     bool any = m->has_durations || (m->named.ranking->n_terms && !r->score_counters.n);
@@ -300,7 +310,8 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     choose_last_steps(r, m, &choices[ROLE_PAIR]);
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
-    r->is_cacheable = !r->time_varies || !reads_time(r, m, choices[ROLE_ITEM].columns);
+    r->is_cacheable = !r->time_varies ||
+                      !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
     TRY(late_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->late, err));

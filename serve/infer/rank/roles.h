@@ -29,8 +29,8 @@ struct roles {
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
-    bool *reads[N_ROLES]; /* [n_wide] the inputs that each part reads */
-    bool has_pairs;       /* the pairs' part is not empty */
+    bool *reads[N_ROLES];       /* [n_wide] the inputs that each part reads */
+    bool has_pairs;             /* the pairs' part is not empty */
     struct late_features *late; /* of that part; or NULL */
     /* The other counters that the pairs' part reads, and the part that gives their keys before it. */
     struct counter_choice pair_counters;
@@ -52,6 +52,10 @@ struct roles {
 enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies,
                        bool has_sent_counter, struct error *err) MUST_USE;
 void roles_close(struct roles *r);
+
+/* The role of a value that follows from the chosen columns[n_columns]. */
+enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model *m,
+                                 const bool *columns);
 
 /* Adds a feature to features[n_features], and what it reads to columns[n_columns]. */
 void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features,
