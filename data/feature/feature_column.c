@@ -4,7 +4,6 @@
 #include <math.h>
 
 #include "common/config/config.h"
-#include "data/feature/feature_uses.h"
 #include "data/feature/values/values.h"
 
 static const double EXACT = 0x1p53;
@@ -70,16 +69,13 @@ static bool read_text(const struct values_cfg *values, struct text t, struct val
     return values_number(values, t, out) == VALUES_OK;
 }
 
-bool feature_column_put(struct feature_column *c, size_t input, size_t row,
-                        const struct raw_field *fields)
+bool feature_column_put_text(struct feature_column *c, size_t input, size_t row,
+                             const struct raw_field *field)
 {
-    const struct raw_field *f = &fields[c->columns[input]];
-    struct expr_numbers *to = &c->inputs[input];
-    struct value parsed = {.kind = VALUE_MISSING};
-    if (f->n > 1 || (f->n && !f->typed && !read_text(c->values, f->v[0], &parsed)))
+    struct value v = {.kind = VALUE_MISSING};
+    if (field->n > 1 || (field->n && !read_text(c->values, field->v[0], &v)))
         return false;
-    if (!expr_numbers_set(to, row, f->typed ? &f->typed->number : &parsed)) return false;
-    return !(to->x[row] < c->ranges[input].low || to->x[row] > c->ranges[input].high);
+    return feature_column_put_value(c, input, row, &v);
 }
 
 /* As in counter_cell_set(), a whole number is an integer. */

@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "data/feature/expr/expr_block.h"
 #include "data/feature/feature.h"
+#include "data/feature/feature_uses.h"
 
 struct feature_column {
     const struct values_cfg *values;
@@ -26,10 +27,29 @@ enum status feature_column_open(const struct schema *s, size_t feature,
                                 const bool *is_counted, struct arena *arena,
                                 struct feature_column **out, struct error *err) MUST_USE;
 
+/* feature_column_put() for a field that is not typed. */
+bool feature_column_put_text(struct feature_column *c, size_t input, size_t row,
+                             const struct raw_field *field) MUST_USE;
+
+static inline bool feature_column_put_value(struct feature_column *c, size_t input,
+                                            size_t row, const struct value *v)
+{
+    struct expr_numbers *to = &c->inputs[input];
+    const struct expr_range range = c->ranges[input];
+    return expr_numbers_set(to, row, v) &&
+           !(to->x[row] < range.low || to->x[row] > range.high);
+}
+
 /* Takes one input of a row from the fields of the schema's columns. False if the row cannot be put
  * off. */
-bool feature_column_put(struct feature_column *c, size_t input, size_t row,
-                        const struct raw_field *fields) MUST_USE;
+static inline MUST_USE bool feature_column_put(struct feature_column *c, size_t input,
+                                               size_t row, const struct raw_field *fields)
+{
+    const struct raw_field *f = &fields[c->columns[input]];
+    return f->typed ? feature_column_put_value(c, input, row, &f->typed->number)
+                    : feature_column_put_text(c, input, row, f);
+}
+
 /* Takes one input of n rows from a counter's values, of which NaN is missing. */
 void feature_column_put_counts(struct feature_column *c, size_t input,
                                const double *values, size_t n);

@@ -188,6 +188,7 @@ enum status totals_cache_find(struct totals_cache *c, const struct mtps_model *m
         PREFETCH(&f->slots[keys[i] & f->mask]);
     }
     for (size_t i = 0; i < groups->n; i++) {
+        if (i && keys[i] == keys[i - 1]) continue;
         const uint32_t slot = f->slots[keys[i] & f->mask];
         for (size_t at = 0; slot && at < f->entry_bytes; at += 64)
             PREFETCH((const char *)entry_at(f, slot - 1) + at);

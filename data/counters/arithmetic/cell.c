@@ -33,12 +33,14 @@ enum status counter_cell_set(struct counter_cell *cell, const struct counter_val
     if (value->n_items) return set_list(cell, value, out, err);
     *out = (struct raw_field){.v = &cell->text, .n = isfinite(value->number) ? 1 : 0};
     if (!out->n) return ST_OK;
-    cell->typed.number = (struct value){.kind = VALUE_FLOAT, .f = value->number};
-    /* An expression gets a whole number as an integer, as it would from the number's text. */
-    bool is_exact = use == COLUMN_NUMBER && fabs(value->number) < 0x1p53;
-    if (is_exact && value->number == (double)(int64_t)value->number)
-        cell->typed.number =
-            (struct value){.kind = VALUE_INT, .i = (int64_t)value->number};
+    /* An expression gets a whole number as an integer, as it would from the number's text. Whole and
+     * other numbers alternate at random, so there is no branch on that. */
+    const bool is_exact = use == COLUMN_NUMBER && fabs(value->number) < 0x1p53;
+    const int64_t whole = is_exact ? (int64_t)value->number : 0;
+    const bool is_whole = is_exact & ((double)whole == value->number);
+    cell->typed.number.kind = is_whole ? VALUE_INT : VALUE_FLOAT;
+    cell->typed.number.i = whole;
+    cell->typed.number.f = value->number;
     if (use == COLUMN_FLOAT || is_exact) out->typed = &cell->typed;
     cell->text = out->typed ? (struct text){"", 0}
                             : value_id_text(&cell->typed.number, cell->digits);

@@ -48,4 +48,8 @@ ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap,
     return time == t.last ? t.sum : counter_seconds_since(t.last, time);
 }
 
+/* walk.c: counter_walk_value() for times[n] that ascend, of a counter with totals. n <= TOTALS_ROWS. */
+void counter_walk_values(struct counter_walk *w, const double *times,
+                         const double *priors, size_t n, double *values);
+
 #endif

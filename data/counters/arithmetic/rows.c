@@ -12,12 +12,14 @@
 #include "common/base/compiler.h"
 #include "common/base/containers/array.h"
 #include "common/base/containers/sets.h"
+#include "data/counters/arithmetic/formulas.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 
 enum {
     RECORD_ALIGNMENT = 8,
     KEYS_AT_ONCE = 256,
+    LEAST_TIMES = 4,    /* of a group, for which vector code pays */
     ROWS_AHEAD = 12,    /* whose records are fetched into the cache */
     SHORT_RUN = 16,     /* rows that are sorted by insertion */
     MOVES_PER_EVENT = 8 /* before sorting by insertion gives up */
@@ -195,6 +197,7 @@ struct counter_lane {
     struct counter_event *events;
     size_t n_events, capacity;
     struct counter_walk walk;
+    double numbers[TOTALS_ROWS]; /* at the times of the current stretch of rows */
 };
 
 struct rows_run {
@@ -337,13 +340,14 @@ static enum status gather_events(struct rows_run *run, const struct timed_row *r
                                  size_t n, struct error *err)
 {
     const struct counter_family family = run->spec->family;
+    const bool has_states = run->spec->find_state || run->spec->take_state;
     for (size_t i = 0; i < family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
         TRY(ARRAY_NEED(lane->events, lane->capacity, n, "the events of a group", err));
         lane->n_events = 0;
         lane->group =
             (struct counter_group){i, lane->seed, counter_record_parts(rows->record)};
-        for (size_t k = 0; k < n_parts(family); k++)
+        for (size_t k = 0; has_states && k < n_parts(family); k++)
             lane->group.key = counter_key_add_part(lane->group.key, lane->group.parts[k]);
     }
     for (size_t k = 0; k < n; k++) {
@@ -363,15 +367,64 @@ static struct text state_before(const struct rows_run *run,
                             : (struct text){0};
 }
 
-static enum status find_values(struct rows_run *run, double time, struct error *err)
+static double prior_at(const struct counter_rows_spec *spec, size_t i, double time)
+{
+    const struct counter_cfg *cfg = spec->family.counters[i];
+    return counter_learns_prior(cfg) ? counter_prior(cfg, spec->priors[i], time)
+                                     : cfg->prior;
+}
+
+/* Rows of a group, and the distinct times of those that get values. */
+struct stretch {
+    const struct timed_row *first, *end;
+    double times[TOTALS_ROWS];
+    size_t n_times;
+};
+
+/* Makes s the stretch after itself. */
+static void take_stretch(struct stretch *s, const struct timed_row *group_end)
+{
+    s->n_times = 0;
+    for (s->first = s->end; s->end < group_end; s->end++) {
+        if (s->end->record->tag == COUNTER_NO_TAG) continue;
+        if (s->n_times && s->times[s->n_times - 1] == s->end->time) continue;
+        if (s->n_times == TOTALS_ROWS) return;
+        s->times[s->n_times++] = s->end->time;
+    }
+}
+
+static bool is_by_column(const struct counter_cfg *cfg, const struct stretch *s)
+{
+    return s->n_times >= LEAST_TIMES && counter_has_totals(cfg);
+}
+
+static void find_columns(struct rows_run *run, const struct stretch *s)
+{
+    const struct counter_family family = run->spec->family;
+    for (size_t i = 0; i < family.n; i++) {
+        struct counter_lane *lane = &run->lanes[i];
+        double priors[TOTALS_ROWS];
+        if (!is_by_column(family.counters[i], s)) continue;
+        for (size_t k = 0; family.counters[i]->kind == COUNTER_MEAN && k < s->n_times;
+             k++)
+            priors[k] = prior_at(run->spec, i, s->times[k]);
+        counter_walk_values(&lane->walk, s->times, priors, s->n_times, lane->numbers);
+        run->values[i] = (struct counter_value){.items = {"", 0}};
+    }
+}
+
+/* Makes run->values those at time k of the stretch. */
+static enum status find_values(struct rows_run *run, const struct stretch *s, size_t k,
+                               struct error *err)
 {
     const struct counter_rows_spec *spec = run->spec;
     for (size_t i = 0; i < spec->family.n; i++) {
-        const struct counter_cfg *cfg = spec->family.counters[i];
-        double prior = counter_learns_prior(cfg)
-                           ? counter_prior(cfg, spec->priors[i], time)
-                           : cfg->prior;
-        TRY(counter_walk_value(&run->lanes[i].walk, time, prior, &run->values[i], err));
+        struct counter_lane *lane = &run->lanes[i];
+        if (is_by_column(spec->family.counters[i], s))
+            run->values[i].number = lane->numbers[k];
+        else
+            TRY(counter_walk_value(&lane->walk, s->times[k],
+                                   prior_at(spec, i, s->times[k]), &run->values[i], err));
     }
     return ST_OK;
 }
@@ -380,17 +433,21 @@ static enum status give_values(struct rows_run *run, const struct timed_row *row
                                size_t n, struct error *err)
 {
     const struct counter_rows_spec *spec = run->spec;
-    double valued = NAN; /* the time that run->values are for */
+    struct stretch s;
     for (size_t i = 0; i < spec->family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
         counter_walk_begin(&lane->walk, spec->family.counters[i], state_before(run, lane),
                            lane->events, lane->n_events);
     }
-    for (const struct timed_row *row = rows; row < rows + n; row++) {
-        if (row->record->tag == COUNTER_NO_TAG) continue;
-        if (row->time != valued) TRY(find_values(run, row->time, err));
-        valued = row->time;
-        TRY(spec->take_values(spec->arg, row->record, run->values, err));
+    for (s.end = rows; s.end < rows + n;) {
+        size_t k = 0; /* times that have had their values */
+        take_stretch(&s, rows + n);
+        if (s.n_times >= LEAST_TIMES) find_columns(run, &s);
+        for (const struct timed_row *row = s.first; row < s.end; row++) {
+            if (row->record->tag == COUNTER_NO_TAG) continue;
+            if (!k || row->time != s.times[k - 1]) TRY(find_values(run, &s, k++, err));
+            TRY(spec->take_values(spec->arg, row->record, run->values, err));
+        }
     }
     return ST_OK;
 }

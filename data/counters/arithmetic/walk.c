@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "common/math/fmath.h"
 #include "data/counters/arithmetic/formulas.h"
 
@@ -243,12 +244,58 @@ bool counter_walk_next(struct counter_walk *w, double before, struct counter_eve
     return has_event;
 }
 
-void counter_walk_fold(struct counter_walk *w, double before)
+enum { DECAYS_AHEAD = 64, LEAST_AHEAD = 4 };
+
+/* The factors of a half-life between the next events, which vector code gives several times as fast. */
+struct decays_ahead {
+    size_t n, next;
+    double seconds[DECAYS_AHEAD], decay[DECAYS_AHEAD];
+};
+
+static void look_ahead(const struct counter_walk *w, struct decays_ahead *a)
+{
+    double last = w->last;
+    a->next = 0;
+    a->n = smaller((size_t)(w->events_end - w->events), DECAYS_AHEAD);
+    for (size_t i = 0; i < a->n; i++) {
+        a->seconds[i] = w->events[i].known - last;
+        a->decay[i] = counter_log_decay(w->cfg->half_life, a->seconds[i]);
+        last = w->events[i].known;
+    }
+    fmath_exps(a->n, a->decay);
+}
+
+/* decay() takes a factor from `ahead` only if its seconds are right. `ahead` may be NULL. */
+static inline void fold_before(struct counter_walk *w, double before,
+                               struct decays_ahead *ahead)
 {
     for (struct counter_event e;
          w->pending != w->pending_end && counter_walk_next(w, before, &e);)
         fold(w, &e);
-    while (w->events != w->events_end && w->events->known < before) fold(w, w->events++);
+    while (w->events != w->events_end && w->events->known < before) {
+        if (ahead) {
+            if (ahead->next == ahead->n) look_ahead(w, ahead);
+            w->decayed_seconds = ahead->seconds[ahead->next];
+            w->decay = ahead->decay[ahead->next++];
+        }
+        fold(w, w->events++);
+    }
+}
+
+NEVER_INLINE void fold_many(struct counter_walk *w, double before)
+{
+    struct decays_ahead ahead;
+    ahead.n = ahead.next = 0;
+    fold_before(w, before, &ahead);
+}
+
+void counter_walk_fold(struct counter_walk *w, double before)
+{
+    if (w->cfg->half_life > 0 && w->events != w->events_end &&
+        w->events_end - w->events > LEAST_AHEAD && w->events[LEAST_AHEAD].known < before)
+        fold_many(w, before);
+    else
+        fold_before(w, before, NULL);
 }
 
 /* Copies the folded ids of a list, which leaves the pending ones. */
@@ -334,4 +381,23 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
     out->items = folded_items(w);
     out->n_items = w->n_folded;
     return ST_OK;
+}
+
+void counter_walk_values(struct counter_walk *w, const double *times,
+                         const double *priors, size_t n, double *values)
+{
+    struct decays_ahead ahead;
+    struct totals_rows rows;
+    assert(n <= TOTALS_ROWS);
+    ahead.n = ahead.next = 0;
+    rows.n = n;
+    rows.times = times;
+    rows.priors = priors;
+    for (size_t i = 0; i < n; i++) {
+        fold_before(w, times[i], w->cfg->half_life > 0 ? &ahead : NULL);
+        rows.last[i] = w->last;
+        rows.count[i] = w->n;
+        rows.sum[i] = w->sum;
+    }
+    counter_totals_values(w->cfg, &rows, values);
 }

@@ -17,13 +17,16 @@ struct expr_numbers {
 static inline bool expr_numbers_set(struct expr_numbers *to, size_t row,
                                     const struct value *v)
 {
-    const int64_t exact = INT64_C(1) << 53;
-    to->is_whole[row] = v->kind == VALUE_INT;
-    to->x[row] = v->kind == VALUE_INT     ? (double)v->i
-                 : v->kind == VALUE_FLOAT ? v->f
-                                          : __builtin_nan("");
-    if (v->kind == VALUE_INT) return v->i >= -exact && v->i <= exact;
-    return v->kind == VALUE_FLOAT || v->kind == VALUE_MISSING;
+    /* Integers and floats may alternate at random, so no branch tells them apart. */
+    const uint64_t exact = UINT64_C(1) << 53;
+    const bool is_whole = v->kind == VALUE_INT;
+    const double as[] = {[VALUE_MISSING] = __builtin_nan(""),
+                         [VALUE_INT] = (double)v->i,
+                         [VALUE_FLOAT] = v->f};
+    if (v->kind > VALUE_FLOAT) return false;
+    to->is_whole[row] = is_whole;
+    to->x[row] = as[v->kind];
+    return ((uint64_t)v->i + exact) * is_whole <= 2 * exact;
 }
 
 /* The memory of one thread's blocks. */

@@ -7,6 +7,7 @@ enum status expr_block_create(struct expr_block **out, struct error *err)
 {
     struct expr_block *b = mem_zeroed(1, sizeof *b);
     if (!b) return mem_error(err, "expression", sizeof *b);
+    b->has_jumped = true;
     const enum status st = expr_scratch_create(&b->scratch, err);
     if (st == ST_OK)
         *out = b;
@@ -37,13 +38,15 @@ enum status expr_stack_open(struct expr_block *b, const struct expr *e, size_t n
         if (!b->max_depth)
             return mem_error(err, "expression", e->depth * sizeof *b->lanes);
     }
-    if (n != b->n || n != b->n_active)
-        for (uint32_t row = 0; row < n; row++) b->active[row] = row;
-    memset(b->resumes_at, 0, n * sizeof *b->resumes_at);
+    if (b->has_jumped) {
+        for (uint32_t row = 0; row < EXPR_BLOCK_ROWS; row++) b->active[row] = row;
+        memset(b->resumes_at, 0, sizeof b->resumes_at);
+    }
+    b->has_jumped = false;
     b->n = b->n_active = n;
     b->depth = 0;
     b->stride = e->depth;
-    b->next_target = UINT32_MAX;
+    b->next_target = b->done = UINT32_MAX;
     return ST_OK;
 }
 
@@ -103,6 +106,7 @@ static void list_active(struct expr_block *b, uint32_t at)
         n += target <= at;
         next = target > at && target < next ? target : next;
     }
+    b->has_jumped = true;
     b->n_active = n;
     b->next_target = next;
 }
@@ -142,12 +146,27 @@ static bool run_by_vectors(struct expr_block *b, const struct expr *e,
     return expr_vector_operate(op, to, n_args, b->n);
 }
 
+/* Most jumps are those of coalesce(x, CONSTANT), for which no row needs to wait. */
+static bool fill_missing(struct expr_block *b, const struct expr *e, uint32_t at)
+{
+    const struct expr_instr *now = &e->code[at];
+    if (now->op != OP_TEST_COALESCE || now->arg != at + 2 || now[1].op != OP_CONST)
+        return false;
+    const struct expr_cell *c = &e->constants[now[1].arg];
+    if (!fits_lane(c) || !move_to_lanes(b, b->depth - 1)) return false;
+    expr_vector_fill_missing(&b->lanes[b->depth - 1], b->n, number_of(c),
+                             c->kind == VALUE_INT);
+    b->done = at + 1;
+    return true;
+}
+
 bool expr_stack_begin(struct expr_block *b, const struct expr *e, uint32_t at,
                       const struct expr_numbers *columns)
 {
     const struct expr_instr *now = &e->code[at];
     const size_t n_read = expr_op_is_jump((enum expr_op)now->op) ? 1 : expr_n_taken(now);
     wake_rows(b, e, at);
+    if (at == b->done || fill_missing(b, e, at)) return true;
     if (b->n_active && run_by_vectors(b, e, now, columns)) {
         b->depth -= n_read;
         b->is_in_lanes[b->depth++] = true;

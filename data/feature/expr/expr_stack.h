@@ -21,6 +21,8 @@ struct expr_block {
     uint32_t
         resumes_at[EXPR_BLOCK_ROWS]; /* the row waits if this instruction is to come */
     uint32_t next_target;            /* the first of those, or UINT32_MAX */
+    uint32_t done;                   /* an instruction that has run with the one before */
+    bool has_jumped;                 /* so `active` and `resumes_at` must be reset */
     struct expr_scratch *scratch;
 };
 

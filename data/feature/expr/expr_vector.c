@@ -96,6 +96,18 @@ ALWAYS_INLINE void set_kinds(struct expr_lanes *a, size_t n, int64_t is_whole)
     a->has_whole = true;
 }
 
+VECTOR_CLONES void expr_vector_fill_missing(struct expr_lanes *to, size_t n, double x,
+                                            bool is_whole)
+{
+    const int64_t kind = is_whole;
+    if (!to->has_whole) set_kinds(to, n, 0);
+    for (size_t i = 0; i < n; i++) {
+        const bool is_missing = isnan(to->v.x[i]);
+        to->v.is_whole[i] = is_missing ? kind : to->v.is_whole[i];
+        to->v.x[i] = is_missing ? x : to->v.x[i];
+    }
+}
+
 /* An operation on two integers gives an integer. With one argument, `b` is `a`. */
 VECTOR_CLONES static bool arithmetic(enum expr_op op, struct expr_numbers *a,
                                      const struct expr_numbers *b, size_t n)

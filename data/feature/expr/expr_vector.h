@@ -31,5 +31,7 @@ bool expr_vector_operate(enum expr_op op, struct expr_lanes *args, size_t n_args
                          size_t n) MUST_USE;
 /* Gives n rows the same number. */
 void expr_vector_fill(struct expr_lanes *to, size_t n, double x, bool is_whole);
+/* The same for those of them that are missing. */
+void expr_vector_fill_missing(struct expr_lanes *to, size_t n, double x, bool is_whole);
 
 #endif

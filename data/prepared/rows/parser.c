@@ -299,13 +299,14 @@ static enum status set_reference(struct parser *p, size_t m,
 }
 
 /* Returns false if the feature must be computed at once. */
-static bool put_off(struct parser *p, size_t f, const struct raw_field *fields)
+static inline bool put_off(struct parser *p, size_t f, const struct raw_field *fields)
 {
     struct late_feature *late = &p->late[f];
+    const size_t row = p->n_late_rows;
     bool ok = true;
     for (size_t i = 0; ok && i < late->column->n_inputs; i++)
-        ok = feature_column_put(late->column, i, p->n_late_rows, fields);
-    return late->is_put_off[p->n_late_rows] = ok;
+        ok = feature_column_put(late->column, i, row, fields);
+    return late->is_put_off[row] = ok;
 }
 
 static enum status compute_late(struct parser *p, struct error *err)
@@ -329,7 +330,6 @@ static enum status compute_feature(struct parser *p, size_t f,
                                    const struct raw_field *fields, struct error *err)
 {
     const struct feature_plan *plan = &p->all->layout->schema->plan->features[f];
-    if (p->late[f].column && put_off(p, f, fields)) return ST_OK;
     if (plan->store == STORE_MULTI && p->untimed[plan->at].reader)
         return set_reference(p, plan->at, fields, err);
     return parser_set_feature(&p->writer, f, fields, p->scratch, &p->list, err);
@@ -475,9 +475,10 @@ static enum status set_main(struct parser *p, const struct raw_field *fields,
     float *numbers = (float *)page_next_words(&p->writer);
     for (size_t i = 0; i < g.n; i++) {
         size_t f = g.features[i], at = plans[f].at;
+        if (p->late[f].column && put_off(p, f, fields)) continue;
         if (plans[f].store == STORE_SINGLE)
             TRY(feature_id(s, f, fields, p->scratch, &keys[at], err));
-        else if (plans[f].store == STORE_NUMBER && !p->late[f].column)
+        else if (plans[f].store == STORE_NUMBER)
             TRY(feature_numbers(s, f, fields, p->scratch, &numbers[at], err));
         else
             TRY(compute_feature(p, f, fields, err));
@@ -498,6 +499,7 @@ static enum status set_plain(struct parser *p, const struct plain_row *row,
         /* `left` has a bit for each feature of the run that must take the general way. A
          * run of RUN_OTHER is a single such feature. */
         uint32_t left = 1;
+        if (p->late[r->first].column && put_off(p, r->first, row->fields)) continue;
         if (r->kind == RUN_KEYS)
             left = plain_row_keys(row, r->columns, r->n, keys + r->at);
         else if (r->kind == RUN_NUMBERS)

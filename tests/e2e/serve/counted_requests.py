@@ -33,6 +33,8 @@ COUNTERS = [
     {"name": "video_shown", "of": ["video"]},
     {"name": "video_rate", "of": ["video"], "mean": "click", "smooth": 5},
     {"name": "video_trend", "of": ["video"], "half_life": 900},
+    {"name": "video_age", "of": ["video"], "gives": "age"},
+    {"name": "author_trend", "of": ["user", "author"], "mean": "click", "smooth": 1, "prior": 0.5, "half_life": 900, "delay": 30},
     {"name": "author_rate", "of": ["author"], "mean": "click", "smooth": 1, "prior": 0.5, "window": 4800},
 ]
 NUMBERS = [c["name"] for c in COUNTERS if "last" not in c]
@@ -53,6 +55,7 @@ CONFIG = {
         {"name": "clicked", "split": " ", "table": "video", "pool": {"attention": {"target": "video", "layers": [4]}}},
         {"name": "likes", "split": " ", "table": "author", "pool": "mean"},
         {"name": "both", "kind": "dense", "expr": "user_rate * video_rate"},
+        {"name": "lift", "kind": "dense", "expr": "log(author_trend / 0.5) + coalesce(tab, 2) * log1p(video_age)"},
         {"name": "often", "expr": "min(video_shown, 55)"},
     ],
     "tables": {"default": {"dim": 4, "init": {"normal": 0.3}}},
@@ -185,6 +188,7 @@ def user_of(row):
 
 class Checker:
     def __init__(self, bundle, url):
+        self.bundle = bundle
         self.model, self.bare, self.server = mtps_infer.Model(bundle), mtps_infer.Model("bare"), Server(url, "m")
 
     def values(self, rows, events, want):
@@ -285,6 +289,22 @@ class Checker:
         before, after = (self.model.features([rows[0] | {"t": last["t"] + step}])[0]["video_shown"] for step in (0, 1))
         assert before["value"] < after["value"]
 
+    def many_candidates(self):
+        """More groups than the smallest cache holds pass through it, and a few rows cannot wait for their chunk."""
+        user, events = user_of(LATER[-1]), [LATER[-1] | {"t": LATER[-1]["t"] - 50, "liked": 0, "liked_time": None}]
+        videos = [f"new{i}" if i % 3 else f"v{i * 7 % 30}" for i in range(700)]
+        small = mtps_infer.Model(self.bundle, rank_cache=0)
+        for sent in [], events:
+            known = {video: whole(user | {"video": video}, sent) for video in [*AUTHOR, "new"]}
+            want = [known.get(video, known["new"]) | {"video": video} for video in videos]
+            candidates = [{"video": video} for video in videos]
+            for i in range(5, len(videos), 97):
+                candidates[i]["video_age"] = want[i]["video_age"] = i
+            scores = self.bare.score(want)
+            for model in small, self.model, self.model:
+                assert_scores(unranked(model.rank(user, candidates, events=sent)), scores, "rank")
+                assert_scores(model.score([user | candidate for candidate in candidates], events=sent), scores, "score")
+
     def errors(self):
         refuses, event = self.server.refuses, LATER[0]
         for wrong, part in [
@@ -315,7 +335,7 @@ class Checker:
 def check(bundle, url):
     checker = Checker(bundle, url)
     for step in (checker.names, checker.later_rows, checker.other_forms, checker.late_labels, checker.likes_after_export,
-                 checker.sent_values, checker.cache, checker.errors):  # fmt: skip
+                 checker.sent_values, checker.cache, checker.many_candidates, checker.errors):  # fmt: skip
         step()
 
 

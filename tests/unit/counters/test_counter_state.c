@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/rng.h"
+#include "data/counters/arithmetic/formulas.h"
 #include "data/counters/arithmetic/prior.h"
 #include "tests/lib/counter_kinds.h"
 
@@ -106,6 +107,60 @@ static void test_any_division_gives_the_same_bits(UNUSED void **unused)
     }
 }
 
+/* Folds one event at a time, which takes no vector code. */
+static void expect_single_values(const struct counter_cfg *cfg, struct history h,
+                                 const struct totals_rows *rows, const double *got)
+{
+    struct counter_walk walk = {0};
+    struct counter_value v;
+    counter_walk_begin(&walk, cfg, h.state, h.events, h.n);
+    for (size_t i = 0, k = 0; i < rows->n; i++) {
+        for (; k < h.n && h.events[k].known < rows->times[i]; k++)
+            counter_walk_fold(&walk, h.events[k].known);
+        assert_int_equal(
+            counter_walk_value(&walk, rows->times[i], rows->priors[i], &v, NULL), ST_OK);
+        assert_memory_equal(&got[i], &v.number, sizeof v.number);
+    }
+}
+
+/* First on the way through a group's events, and then from its totals, until they are forgotten. */
+static void test_values_by_column_have_the_bits_of_single_values(UNUSED void **unused)
+{
+    enum { N = 101 };
+    for (size_t kind = 0; kind < N_COUNTER_KINDS; kind++) {
+        const struct counter_cfg cfg = counter_of_kind(kind);
+        struct counter_event events[ROWS];
+        struct counter_walk walk = {0};
+        struct buffer state = {0};
+        double times[N], priors[N], got[N];
+        struct totals_rows rows = {.n = N, .times = times, .priors = priors};
+        if (!counter_has_totals(&cfg)) continue;
+        draw_events(&cfg, kind, events);
+        add_events(&cfg, events, ROWS, &state);
+        qsort(events, ROWS, sizeof *events, counter_events_compare);
+        for (size_t i = 0; i < N; i++) {
+            times[i] = EPOCH + 12.5 * (double)i;
+            priors[i] = i % 7 ? 0.25 : (double)NAN;
+        }
+        counter_walk_begin(&walk, &cfg, (struct text){0}, events, ROWS);
+        counter_walk_values(&walk, times, priors, N, got);
+        expect_single_values(&cfg, (struct history){.events = events, .n = ROWS}, &rows,
+                             got);
+        const struct counter_totals totals =
+            counter_totals_of(&walk, &cfg, text_of(&state));
+        for (size_t i = 0; i < N; i++) {
+            times[i] = totals.last + 1e-3 + 0.3 * (double)(i * i);
+            rows.last[i] = totals.last;
+            rows.count[i] = totals.n;
+            rows.sum[i] = totals.sum;
+        }
+        counter_totals_values(&cfg, &rows, got);
+        expect_single_values(&cfg, (struct history){.state = text_of(&state)}, &rows,
+                             got);
+        buffer_close(&state);
+    }
+}
+
 static void test_an_expired_state_is_like_none(UNUSED void **unused)
 {
     size_t n_expiring = 0;
@@ -188,6 +243,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_division_gives_the_same_bits),
+        cmocka_unit_test(test_values_by_column_have_the_bits_of_single_values),
         cmocka_unit_test(test_an_expired_state_is_like_none),
         cmocka_unit_test(test_a_cut_or_longer_state_is_refused),
         cmocka_unit_test(test_a_prior_is_the_mean_of_the_first_rows_in_any_order)};

@@ -1,4 +1,6 @@
 /* data/scan: selected rows in input order. */
+#include <math.h>
+
 #include "common/base/mem.h"
 #include "tests/unit/prepared/data_sample.h"
 
@@ -51,6 +53,42 @@ static void test_input_order(void **state)
     expect_rows(s, 4999, 5000, 16);
     expect_rows(s, 5000, 5000, 16);
     expect_rows(s, 17, 17, 16);
+}
+
+/* Rows that wait for their block stand between those that cannot, and between bad ones. */
+static void test_expressions_by_column(void **state)
+{
+    enum { N = 700, BAD = 11, LARGE = 13, TOO_LARGE = 17, MISSING = 19 };
+    static char text[N * 32];
+    struct data_sample *s = *state;
+    size_t at = (size_t)sprintf(text, "a,b,click\n"), r = 0;
+    for (int i = 0; i < N; i++) {
+        const char *b = i % BAD == 1         ? "x"
+                        : i % TOO_LARGE == 2 ? "1e60"
+                        : i % LARGE == 3     ? "1e20"
+                        : i % MISSING == 4   ? ""
+                                             : "2.5";
+        at += (size_t)sprintf(text + at, "%d,%s,%d\n", i, b, i % 2);
+    }
+    data_sample_file(s, "a.csv", text);
+    data_sample_train(s,
+                      "data: {train: \"${dir}/a.csv\", bad_rows: {max: 1000}}\n"
+                      "features: [{name: f, kind: dense, expr: 'log1p(a)'},\n"
+                      "           {name: g, kind: dense, expr: 'a * coalesce(b, -1)'}]\n"
+                      "tasks: {click: {label: click}}\n",
+                      NULL);
+    struct scan *scan;
+    const struct batch *b;
+    expect_ok(s, scan_open(s->data, s->fit, 0, dataset_rows(s->data), N, &scan, &s->err));
+    expect_ok(s, scan_next(scan, &b, &s->err));
+    for (int i = 0; i < N; i++) {
+        if (i % BAD == 1 || i % TOO_LARGE == 2) continue;
+        const double factor = i % LARGE == 3 ? 1e20 : i % MISSING == 4 ? -1 : 2.5;
+        assert_true(fabs((double)b->dense[2 * r] - log1p(i)) < 1e-6);
+        assert_true(b->dense[2 * r++ + 1] == (float)(i * factor));
+    }
+    assert_int_equal(b->n_rows, r);
+    scan_close(scan);
 }
 
 /* What a row holds does not depend on the batch it is in. */
@@ -270,7 +308,8 @@ static void test_failing_allocations(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_input_order), TEST(test_rows_are_independent), TEST(test_durations),
+        TEST(test_input_order),      TEST(test_rows_are_independent),
+        TEST(test_durations),        TEST(test_expressions_by_column),
         TEST(test_exchanged_values), TEST(test_failing_allocations)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
