@@ -20,8 +20,10 @@ static struct expr_range range_of_counter(const struct counter_cfg *c)
     return (struct expr_range){c->gives == COUNTER_SESSION ? -most_count : 0, most_count};
 }
 
-static bool fits_float(struct feature_column *c, const struct schema *s,
-                       const bool *is_counted, double lowest)
+/* Sets the ranges of the inputs, and says whether the result then fits a float. */
+static enum status try_ranges(struct feature_column *c, const struct schema *s,
+                              const bool *is_counted, double lowest, bool *fits,
+                              struct error *err)
 {
     for (size_t i = 0; i < c->n_inputs; i++) {
         const char *name = s->plan->columns[c->columns[i]].name;
@@ -30,8 +32,9 @@ static bool fits_float(struct feature_column *c, const struct schema *s,
             c->ranges[i] = range_of_counter(counter_named(&s->settings->data, name));
     }
     struct expr_range result = c->ranges[0];
-    if (c->expr && !expr_find_range(c->expr, c->ranges, &result)) return false;
-    return result.low >= -(double)FLT_MAX && result.high <= (double)FLT_MAX;
+    if (c->expr) TRY(expr_find_range(c->expr, c->ranges, &result, err));
+    *fits = result.low >= -(double)FLT_MAX && result.high <= (double)FLT_MAX;
+    return ST_OK;
 }
 
 enum status feature_column_open(const struct schema *s, size_t feature,
@@ -49,9 +52,11 @@ enum status feature_column_open(const struct schema *s, size_t feature,
     if (p->store != STORE_NUMBER || p->width != 1) return ST_OK;
     ARENA_ARRAY(arena, c.ranges, c.n_inputs + 1);
     TRY(arena_status(arena, "features", err));
+    bool fits;
+    TRY(try_ranges(&c, s, is_counted, -EXACT, &fits, err));
     /* A ratio such as clicks / (views + 1) is only bounded without negative inputs. */
-    if (!fits_float(&c, s, is_counted, -EXACT) && !fits_float(&c, s, is_counted, 0))
-        return ST_OK;
+    if (!fits) TRY(try_ranges(&c, s, is_counted, 0, &fits, err));
+    if (!fits) return ST_OK;
     ARENA_ARRAY(arena, c.inputs, c.n_inputs + 1);
     if (ARENA_ARRAY(arena, *out, 1)) **out = c;
     return arena_status(arena, "features", err);

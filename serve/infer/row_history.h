@@ -90,7 +90,7 @@ void row_history_find_states(struct row_history *h, struct counter_choice counte
 const uint64_t *row_history_noted_keys(const struct row_history *h,
                                        const struct loaded_counter *c);
 
-/* ---- for those who note rows, and compute their counters later (late_counters.h) ---- */
+/* ---- for those who note rows, and compute their counters later (deferred_counters.h) ---- */
 
 /* Begins a row, whose parts of keys may then be read. */
 struct counter_reading *row_history_begin_reading(struct row_history *h,

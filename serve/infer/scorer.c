@@ -12,7 +12,7 @@ static enum status create(struct mtps_scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->all_scores, CHUNK_ROWS * m->settings->n_tasks);
     TRY(arena_status(&s->arena, "scorer", err));
     TRY(row_parser_open(&s->parser, m, err));
-    TRY(late_features_create(m, NULL, NULL, &s->late, err));
+    TRY(deferred_features_create(m, NULL, NULL, &s->deferred, err));
     TRY(chunk_open(&s->chunk, m, err));
     TRY(embeddings_open(&s->embeddings, &s->chunk, &s->parser.meter, err));
     TRY(named_work_open(s, err));
@@ -53,7 +53,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
     embeddings_close(&s->embeddings);
     chunk_close(&s->chunk);
     totals_cache_close(&s->totals);
-    late_features_destroy(s->late);
+    deferred_features_destroy(s->deferred);
     row_parser_close(&s->parser);
     arena_close(&s->arena);
     loaded_release(s->model);
@@ -63,21 +63,29 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
 enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row,
                            struct chunk *to, struct error *err)
 {
-    return s->late ? late_features_add(s->late, &s->parser, row, NULL, to, err)
-                   : row_parser_add(&s->parser, row, NULL, to, err);
+    return s->deferred
+               ? deferred_features_add(s->deferred, &s->parser, row, NULL, to, err)
+               : row_parser_add(&s->parser, row, NULL, to, err);
 }
 
 enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to, struct error *err)
 {
-    return s->late ? late_features_finish(s->late, &s->parser, &s->totals, to, err)
-                   : ST_OK;
+    return s->deferred
+               ? deferred_features_finish(s->deferred, &s->parser, &s->totals, to, err)
+               : ST_OK;
 }
 
-enum status scorer_keep_fields(struct mtps_scorer *s, const bool *columns,
+enum status scorer_keep_fields(struct mtps_scorer *s, const size_t *columns, size_t n,
                                struct error *err)
 {
-    late_features_destroy(s->late);
-    return late_features_create(s->model, NULL, columns, &s->late, err);
+    bool *is_read, has_changed = false;
+    ARENA_ARRAY(&s->arena, is_read, s->model->schema->plan->n_columns + 1);
+    TRY(arena_status(&s->arena, "scorer", err));
+    for (size_t i = 0; i < n; i++)
+        if (columns[i] != SIZE_MAX) has_changed = is_read[columns[i]] = true;
+    if (!has_changed) return ST_OK;
+    deferred_features_destroy(s->deferred);
+    return deferred_features_create(s->model, NULL, is_read, &s->deferred, err);
 }
 
 void scorer_finish_chunk(struct mtps_scorer *s, float *scores)

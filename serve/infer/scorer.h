@@ -1,6 +1,6 @@
 /* The memory with which one thread scores rows. Rows pass through its parts in this order:
  *
- *   parser -> late features -> chunk -> embeddings -> the forward pass (work, logits) -> named scores
+ *   parser -> deferred features -> chunk -> embeddings -> the forward pass (work, logits) -> named scores
  *
  * Each part owns its arrays, and changes only through the functions of its header. The chunk is
  * empty between two calls of mtps.h. Inside serve/. */
@@ -9,7 +9,7 @@
 
 #include "serve/infer/capture.h"
 #include "serve/infer/embeddings.h"
-#include "serve/infer/late_features.h"
+#include "serve/infer/deferred_features.h"
 #include "serve/infer/named.h"
 #include "serve/infer/rank/ranker.h"
 #include "serve/infer/rank/shared.h"
@@ -18,7 +18,7 @@
 struct mtps_scorer {
     struct mtps_model *model; /* held until the scorer is destroyed */
     struct row_parser parser;
-    struct late_features *late; /* of whole rows; or NULL */
+    struct deferred_features *deferred; /* of whole rows; or NULL */
     struct totals_cache totals;
     struct chunk chunk;
     struct embeddings embeddings;
@@ -40,8 +40,8 @@ enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row,
                            struct chunk *to, struct error *err) MUST_USE;
 enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to,
                             struct error *err) MUST_USE;
-/* From now on, the parser has the fields of the chosen columns[n_columns] after each such row. */
-enum status scorer_keep_fields(struct mtps_scorer *s, const bool *columns,
+/* From now on, the parser has the fields of these columns[n] after each such row. SIZE_MAX is none. */
+enum status scorer_keep_fields(struct mtps_scorer *s, const size_t *columns, size_t n,
                                struct error *err) MUST_USE;
 
 /* Writes the chunk's scores[n_rows, n_tasks], leaves their logits in s->logits, and empties it. */

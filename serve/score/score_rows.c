@@ -325,17 +325,6 @@ static enum status open_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* A counter that is written out must have its value on each row at once. */
-static enum status keep_counters_early(struct row_scoring *s, struct error *err)
-{
-    bool *is_kept, any = false;
-    ARENA_ARRAY(&s->arena, is_kept, s->model->schema->plan->n_columns + 1);
-    TRY(arena_status(&s->arena, "columns", err));
-    for (size_t i = 0; i < s->spec->n_keep; i++)
-        if (s->keep_states[i] != SIZE_MAX) any = is_kept[s->keep_states[i]] = true;
-    return any ? scorer_keep_fields(s->reader, is_kept, err) : ST_OK;
-}
-
 static enum status open_shares(struct row_scoring *s, struct error *err)
 {
     s->n_shares = s->spec->n_threads ? smaller(s->spec->n_threads, MOST_SHARES) : 1;
@@ -346,7 +335,7 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
     }
     s->reader = s->shares[0].scorer;
     mtps_scorer_set_wide_rows(s->reader, s->n_values > s->model->inputs.n);
-    TRY(keep_counters_early(s, err));
+    TRY(scorer_keep_fields(s->reader, s->keep_states, s->spec->n_keep, err));
     return threads_create(s->n_shares, &s->threads, err);
 }
 

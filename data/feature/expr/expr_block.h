@@ -44,9 +44,9 @@ enum status expr_eval_block(const struct expr *e, const struct expr_numbers *col
 struct expr_range {
     double low, high;
 };
-/* Gives a range that holds every result for columns[expr_n_columns] within these ranges. It returns
- * false if the expression works on texts, since only then can a row make it fail. */
-bool expr_find_range(const struct expr *e, const struct expr_range *columns,
-                     struct expr_range *out) MUST_USE;
+/* Gives a range that holds every result for columns[expr_n_columns] within these ranges. It is infinite if
+ * the expression works on texts, and only then can a row make it fail. */
+enum status expr_find_range(const struct expr *e, const struct expr_range *columns,
+                            struct expr_range *out, struct error *err) MUST_USE;
 
 #endif

@@ -117,19 +117,19 @@ static void follow(const struct expr *e, const struct expr_range *columns,
     }
 }
 
-bool expr_find_range(const struct expr *e, const struct expr_range *columns,
-                     struct expr_range *out)
+enum status expr_find_range(const struct expr *e, const struct expr_range *columns,
+                            struct expr_range *out, struct error *err)
 {
     struct expr_range stack[EXPR_STACK] = {{0}};
+    *out = (struct expr_range){-(double)INFINITY, INFINITY};
     for (size_t at = 0; at < e->n_code; at++)
-        if (!is_of_numbers(e, &e->code[at])) return false;
+        if (!is_of_numbers(e, &e->code[at])) return ST_OK;
     struct expr_range *brought = mem_array(e->n_code + 1, sizeof *brought);
-    *out = any;
-    if (!brought) return true;
+    if (!brought) return mem_error(err, "expression", e->n_code * sizeof *brought);
     for (size_t at = 0; at <= e->n_code; at++)
         brought[at] = (struct expr_range){DBL_MAX, -DBL_MAX};
     follow(e, columns, brought, stack);
     mem_free(brought);
     *out = stack[0];
-    return true;
+    return ST_OK;
 }

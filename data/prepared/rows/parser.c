@@ -45,7 +45,7 @@ struct parsers {
 };
 
 /* An expression that is computed for a block of the page's rows at once. */
-struct late_feature {
+struct deferred_feature {
     struct feature_column *column; /* NULL: the feature is computed row by row */
     bool is_put_off[EXPR_BLOCK_ROWS];
 };
@@ -54,9 +54,9 @@ struct parser {
     struct parsers *all;
     struct raw *raw;
     struct feature_scratch *scratch;
-    struct late_feature *late; /* [n_features] */
-    struct expr_block *block;  /* NULL if no feature is late */
-    size_t n_late_rows;        /* the last ones of the page */
+    struct deferred_feature *deferred; /* [n_features] */
+    struct expr_block *block;          /* NULL if no feature is deferred */
+    size_t n_deferred_rows;            /* the last ones of the page */
     struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] open for the lists without times */
@@ -301,27 +301,27 @@ static enum status set_reference(struct parser *p, size_t m,
 /* Returns false if the feature must be computed at once. */
 static inline bool put_off(struct parser *p, size_t f, const struct raw_field *fields)
 {
-    struct late_feature *late = &p->late[f];
-    const size_t row = p->n_late_rows;
+    struct deferred_feature *deferred = &p->deferred[f];
+    const size_t row = p->n_deferred_rows;
     bool ok = true;
-    for (size_t i = 0; ok && i < late->column->n_inputs; i++)
-        ok = feature_column_put(late->column, i, row, fields);
-    return late->is_put_off[row] = ok;
+    for (size_t i = 0; ok && i < deferred->column->n_inputs; i++)
+        ok = feature_column_put(deferred->column, i, row, fields);
+    return deferred->is_put_off[row] = ok;
 }
 
-static enum status compute_late(struct parser *p, struct error *err)
+static enum status compute_deferred(struct parser *p, struct error *err)
 {
     const struct schema *s = p->all->layout->schema;
-    const size_t n = p->n_late_rows, stride = p->writer.n_words;
+    const size_t n = p->n_deferred_rows, stride = p->writer.n_words;
     float *first = (float *)page_next_words(&p->writer) - n * stride;
-    p->n_late_rows = 0;
+    p->n_deferred_rows = 0;
     for (size_t f = 0; p->block && n && f < s->n_features; f++) {
-        const struct late_feature *late = &p->late[f];
+        const struct deferred_feature *deferred = &p->deferred[f];
         float numbers[EXPR_BLOCK_ROWS], *to = first + s->plan->features[f].at;
-        if (!late->column) continue;
-        TRY(feature_column_compute(late->column, n, p->block, numbers, err));
+        if (!deferred->column) continue;
+        TRY(feature_column_compute(deferred->column, n, p->block, numbers, err));
         for (size_t i = 0; i < n; i++)
-            if (late->is_put_off[i]) to[i * stride] = numbers[i];
+            if (deferred->is_put_off[i]) to[i * stride] = numbers[i];
     }
     return ST_OK;
 }
@@ -475,7 +475,7 @@ static enum status set_main(struct parser *p, const struct raw_field *fields,
     float *numbers = (float *)page_next_words(&p->writer);
     for (size_t i = 0; i < g.n; i++) {
         size_t f = g.features[i], at = plans[f].at;
-        if (p->late[f].column && put_off(p, f, fields)) continue;
+        if (p->deferred[f].column && put_off(p, f, fields)) continue;
         if (plans[f].store == STORE_SINGLE)
             TRY(feature_id(s, f, fields, p->scratch, &keys[at], err));
         else if (plans[f].store == STORE_NUMBER)
@@ -499,7 +499,7 @@ static enum status set_plain(struct parser *p, const struct plain_row *row,
         /* `left` has a bit for each feature of the run that must take the general way. A
          * run of RUN_OTHER is a single such feature. */
         uint32_t left = 1;
-        if (p->late[r->first].column && put_off(p, r->first, row->fields)) continue;
+        if (p->deferred[r->first].column && put_off(p, r->first, row->fields)) continue;
         if (r->kind == RUN_KEYS)
             left = plain_row_keys(row, r->columns, r->n, keys + r->at);
         else if (r->kind == RUN_NUMBERS)
@@ -548,7 +548,7 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
     for (size_t j = 0; j < l->schema->settings->data.n_joins; j++)
         p->report.joined[j] += row->side[j] < RAW_UNKNOWN;
     page_add_row(&p->writer);
-    return ++p->n_late_rows == EXPR_BLOCK_ROWS ? compute_late(p, err) : ST_OK;
+    return ++p->n_deferred_rows == EXPR_BLOCK_ROWS ? compute_deferred(p, err) : ST_OK;
 }
 
 static enum status add_row(struct parser *p, const struct raw_row *row, struct error *err)
@@ -587,7 +587,7 @@ static enum status fill_page(struct parser *p, uint64_t most, struct error *err)
             p->at_end = !p->pending;
         }
     }
-    return compute_late(p, err);
+    return compute_deferred(p, err);
 }
 
 /* ---- one range ---- */
@@ -606,16 +606,16 @@ static enum status open_untimed(struct parser *p, struct error *err)
 }
 
 /* The features of a side table are computed once for each of its rows instead. */
-static enum status open_late(struct parser *p, struct error *err)
+static enum status open_deferred(struct parser *p, struct error *err)
 {
     const struct schema *s = p->all->layout->schema;
-    ARENA_ARRAY(&p->arena, p->late, s->n_features + 1);
+    ARENA_ARRAY(&p->arena, p->deferred, s->n_features + 1);
     TRY(arena_status(&p->arena, "features", err));
     for (size_t i = 0; i < p->all->main.n; i++) {
         const size_t f = p->all->main.features[i];
         if (s->plan->features[f].from != FROM_EXPR) continue;
-        TRY(feature_column_open(s, f, NULL, &p->arena, &p->late[f].column, err));
-        if (p->late[f].column && !p->block) TRY(expr_block_create(&p->block, err));
+        TRY(feature_column_open(s, f, NULL, &p->arena, &p->deferred[f].column, err));
+        if (p->deferred[f].column && !p->block) TRY(expr_block_create(&p->block, err));
     }
     return ST_OK;
 }
@@ -628,7 +628,7 @@ static enum status set_up(struct parser *p, const char *path,
     TRY(feature_scratch_create(l->schema, &p->scratch, err));
     p->scratch->absent = p->all->absent;
     TRY(open_untimed(p, err));
-    TRY(open_late(p, err));
+    TRY(open_deferred(p, err));
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));

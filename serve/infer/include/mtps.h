@@ -315,7 +315,8 @@ MTPS_API enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
                                                 struct mtps_error *error);
 
 /* Limits the scorer's cache of items from its next request on; 0 switches it off. An item takes
- * 4 bytes for each output of the model's first layer, and about 140 more. */
+ * 4 bytes for each output of the model's first layer, and about 140 more. If the bundle has
+ * counters, about a third of the bytes keep their decoded states, also for mtps_score. */
 enum { MTPS_DEFAULT_CACHE = 32 << 20 };
 MTPS_API void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes);
 

@@ -7,7 +7,7 @@ enum { FLOATS_OF_PART = sizeof(uint64_t) / sizeof(float) };
 size_t item_groups_share(const struct mtps_model *m, size_t bytes)
 {
     for (size_t i = 0; i < m->history.n_counters; i++)
-        if (late_counters_suit(&m->history.counters[i])) return bytes / 16;
+        if (deferred_counters_suit(&m->history.counters[i])) return bytes / 16;
     return 0;
 }
 
@@ -15,10 +15,11 @@ size_t item_groups_share(const struct mtps_model *m, size_t bytes)
 static bool sort_parts(struct item_groups *g, const struct roles *roles,
                        const struct mtps_model *m, bool *columns, bool *is_read)
 {
-    const struct late_counters *counters = late_features_counters(roles->late);
+    const struct deferred_counters *counters =
+        deferred_features_counters(roles->deferred);
     const struct loaded_history *h = &m->history;
     for (size_t k = 0; k < g->n_parts; k++) {
-        const struct counter_part_place place = late_counters_part(counters, k);
+        const struct counter_part_place place = deferred_counters_part(counters, k);
         memset(columns, 0, m->schema->plan->n_columns * sizeof *columns);
         for (size_t i = 0; i < h->n_reader_columns; i++)
             columns[h->reader_columns[i]] |=
@@ -36,10 +37,11 @@ static bool sort_parts(struct item_groups *g, const struct roles *roles,
 enum status item_groups_open(struct item_groups *g, const struct roles *roles,
                              const struct mtps_model *m, size_t bytes, struct error *err)
 {
-    const struct late_counters *counters = late_features_counters(roles->late);
+    const struct deferred_counters *counters =
+        deferred_features_counters(roles->deferred);
     bool *columns, *is_read;
     if (!counters || roles->item_input == SIZE_MAX || roles->time_varies) return ST_OK;
-    g->n_parts = late_counters_n_parts(counters);
+    g->n_parts = deferred_counters_n_parts(counters);
     ARENA_ARRAY(&g->arena, g->is_users, g->n_parts);
     ARENA_ARRAY(&g->arena, g->optional, m->inputs.n_wide);
     ARENA_ARRAY(&g->arena, g->user, g->n_parts);
@@ -101,7 +103,7 @@ static bool read_parts(struct item_groups *g, struct row_parser *parser,
 {
     const uint64_t limit = parser->meter.limit;
     parser->meter.limit = 0;
-    const bool ok = late_features_read_parts(g->roles->late, parser, row, parts);
+    const bool ok = deferred_features_read_parts(g->roles->deferred, parser, row, parts);
     parser->meter.limit = limit;
     if (!ok) return false;
     item_cache_add(&g->cache, &row[g->roles->item_input], parser->history.span,

@@ -1,4 +1,4 @@
-/* Keeps the groups of the pairs' late counters (late_counters.h) with each item.
+/* Keeps the groups of the pairs' deferred counters (deferred_counters.h) with each item.
  *
  * A part of such a group's key usually follows from the user alone, or from the item's id alone, as its
  * author does. A candidate that is cached then needs neither its id as a text nor its side tables. */

@@ -379,16 +379,19 @@ static enum status find_states(struct job *j)
 static enum status add_pair(struct job *j, size_t i)
 {
     struct mtps_scorer *s = j->s;
-    struct late_features *late = j->r->roles.late;
+    struct deferred_features *deferred = j->r->roles.deferred;
     s->parser.history.batch_row = i;
     put_candidate(j, j->at = j->first + i);
     const uint64_t *parts = item_groups_get(&j->r->groups, &s->parser, j->r->row, i);
-    enum status st =
-        late ? late_features_add(late, &s->parser, j->r->row, parts, &s->chunk, j->err)
-             : add_row(j, ROLE_PAIR);
+    enum status st = deferred ? deferred_features_add(deferred, &s->parser, j->r->row,
+                                                      parts, &s->chunk, j->err)
+                              : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    if (late) s->parser.history.batch_row = SIZE_MAX; /* it lacks the late counters */
-    st = blame(j, late ? late_features_whole_part(late) : &j->r->roles.parts[ROLE_PAIR],
+    if (deferred)
+        s->parser.history.batch_row = SIZE_MAX; /* it lacks the deferred counters */
+    st = blame(j,
+               deferred ? deferred_features_whole_part(deferred)
+                        : &j->r->roles.parts[ROLE_PAIR],
                st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;
@@ -404,9 +407,9 @@ static enum status add_pairs(struct job *j)
     if (roles->has_pairs)
         for (size_t i = 0; i < j->n; i++) TRY(add_pair(j, i));
     j->at = SIZE_MAX;
-    if (roles->late)
-        TRY(late_features_finish(roles->late, &j->s->parser, &j->s->totals, &j->s->chunk,
-                                 j->err));
+    if (roles->deferred)
+        TRY(deferred_features_finish(roles->deferred, &j->s->parser, &j->s->totals,
+                                     &j->s->chunk, j->err));
     if (!roles->has_pairs) chunk_fill_blank(&j->s->chunk, j->n);
     for (size_t i = 0; i < roles->n_lists; i++)
         TRY(chunk_repeat_list(&j->s->chunk, roles->lists[i],

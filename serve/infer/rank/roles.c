@@ -264,7 +264,7 @@ static void choose_groups(struct roles *r, const struct mtps_model *m,
         bool is_read = false;
         for (size_t c = 0; c < m->schema->plan->n_columns; c++)
             is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter &&
-                       !late_features_count(r->late, c);
+                       !deferred_features_count(r->deferred, c);
         if (is_read) r->pair_counters.v[r->pair_counters.n++] = i;
         if (is_read)
             for (size_t k = 0; k < counter->n_of; k++)
@@ -314,7 +314,7 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
                       !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
-    TRY(late_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->late, err));
+    TRY(deferred_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->deferred, err));
     choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
     loaded_choose_groups(m, choices[ROLE_PAIR].columns);
     loaded_find_places(m, choices[ROLE_PAIR].columns, r->reads[ROLE_PAIR]);
@@ -385,7 +385,7 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
 void roles_close(struct roles *r)
 {
     infer_split_destroy(r->split);
-    late_features_destroy(r->late);
+    deferred_features_destroy(r->deferred);
     arena_close(&r->arena);
     *r = (struct roles){0};
 }

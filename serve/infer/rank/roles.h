@@ -17,7 +17,7 @@
 #define MTPS_SERVE_INFER_RANK_ROLES_H
 
 #include "model/infer/infer_split.h"
-#include "serve/infer/late_features.h"
+#include "serve/infer/deferred_features.h"
 
 struct roles {
     struct arena arena;
@@ -29,9 +29,9 @@ struct roles {
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
-    bool *reads[N_ROLES];       /* [n_wide] the inputs that each part reads */
-    bool has_pairs;             /* the pairs' part is not empty */
-    struct late_features *late; /* of that part; or NULL */
+    bool *reads[N_ROLES];               /* [n_wide] the inputs that each part reads */
+    bool has_pairs;                     /* the pairs' part is not empty */
+    struct deferred_features *deferred; /* of that part; or NULL */
     /* The other counters that the pairs' part reads, and the part that gives their keys before it. */
     struct counter_choice pair_counters;
     struct row_part groups;

@@ -106,7 +106,7 @@ static void compare_rows(struct fixture *f, const struct expr *e, size_t n)
 {
     const double *got;
     struct expr_range range;
-    const bool has_range = expr_find_range(e, f->ranges, &range);
+    assert_int_equal(expr_find_range(e, f->ranges, &range, NULL), ST_OK);
     assert_int_equal(expr_eval_block(e, f->numbers, n, f->block, &got, NULL), ST_OK);
     for (size_t row = 0; row < n; row++) {
         struct value v;
@@ -118,7 +118,7 @@ static void compare_rows(struct fixture *f, const struct expr *e, size_t n)
             fail_msg("%s: row %zu has %a, not %a", f->text, row, got[row], want);
         /* A range is computed in doubles, which round long integers. */
         const double slack = 4 + 1e-9 * fabs(want);
-        if (has_range && (want < range.low - slack || want > range.high + slack))
+        if (want < range.low - slack || want > range.high + slack)
             fail_msg("%s: %g is outside [%g, %g]", f->text, want, range.low, range.high);
     }
 }
@@ -167,13 +167,15 @@ static void test_ranges_of_usual_features(void **state)
     struct expr_range range;
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct expr *e = parse(cases[i].text, NULL);
-        assert_true(expr_find_range(e, columns, &range));
+        assert_int_equal(expr_find_range(e, columns, &range, NULL), ST_OK);
         assert_true(range.low == cases[i].low && range.high == cases[i].high);
         expr_destroy(e);
     }
     struct expr *ratio = parse("a / b", NULL), *text = parse("hour('noon') + a", NULL);
-    assert_true(expr_find_range(ratio, columns, &range) && range.high > 1e300);
-    assert_false(expr_find_range(text, columns, &range));
+    assert_int_equal(expr_find_range(ratio, columns, &range, NULL), ST_OK);
+    assert_true(range.high > 1e300);
+    assert_int_equal(expr_find_range(text, columns, &range, NULL), ST_OK);
+    assert_true(isinf(range.high));
     expr_destroy(ratio);
     expr_destroy(text);
 }

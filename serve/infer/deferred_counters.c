@@ -1,4 +1,4 @@
-#include "serve/infer/late_counters.h"
+#include "serve/infer/deferred_counters.h"
 
 #include <math.h>
 #include <string.h>
@@ -18,7 +18,7 @@ struct noted_part {
     uint64_t v[CHUNK_ROWS];
 };
 
-struct late_counter {
+struct deferred_counter {
     const struct loaded_counter *loaded;
     struct totals_place place;
     struct asked_groups groups;
@@ -30,9 +30,9 @@ struct noted_clock {
     double times[CHUNK_ROWS]; /* at which those rows read counters */
 };
 
-struct late_counters {
+struct deferred_counters {
     const struct mtps_model *model;
-    struct late_counter *v; /* the counters of a family are neighbours */
+    struct deferred_counter *v; /* the counters of a family are neighbours */
     size_t n;
     struct noted_part *parts;
     size_t n_parts;
@@ -43,13 +43,13 @@ struct late_counters {
 /* ---- the plan ---- */
 
 /* Other uses read the value's text. */
-bool late_counters_suit(const struct loaded_counter *c)
+bool deferred_counters_suit(const struct loaded_counter *c)
 {
     return counter_has_totals(c->cfg) && c->clock != SIZE_MAX && c->cfg->of.n > 0 &&
            (c->use == COLUMN_NUMBER || c->use == COLUMN_FLOAT);
 }
 
-static const uint64_t *add_part(struct late_counters *l, const char *text,
+static const uint64_t *add_part(struct deferred_counters *l, const char *text,
                                 struct counter_part_place place)
 {
     for (size_t i = 0; i < l->n_parts; i++)
@@ -59,7 +59,7 @@ static const uint64_t *add_part(struct late_counters *l, const char *text,
     return l->parts[l->n_parts++].v;
 }
 
-static void add_counter(struct late_counters *l, size_t index, struct arena *arena)
+static void add_counter(struct deferred_counters *l, size_t index, struct arena *arena)
 {
     const struct loaded_counter *loaded = &l->model->history.counters[index];
     const struct list_cfg *of = &loaded->cfg->of;
@@ -70,7 +70,7 @@ static void add_counter(struct late_counters *l, size_t index, struct arena *are
         parts[k] = add_part(l, of->v[k], (struct counter_part_place){index, k});
     size_t at = l->n++;
     for (; at && l->v[at - 1].place.family > place.family; at--) l->v[at] = l->v[at - 1];
-    l->v[at] = (struct late_counter){
+    l->v[at] = (struct deferred_counter){
         .loaded = loaded, .place = place, .groups = {.parts = parts, .n_parts = of->n}};
 }
 
@@ -82,11 +82,11 @@ static bool is_chosen(const struct mtps_model *m, const bool *columns, size_t co
     return false;
 }
 
-enum status late_counters_create(const struct mtps_model *m, const bool *columns,
-                                 struct arena *arena, struct late_counters **out,
-                                 struct error *err)
+enum status deferred_counters_create(const struct mtps_model *m, const bool *columns,
+                                     struct arena *arena, struct deferred_counters **out,
+                                     struct error *err)
 {
-    struct late_counters *l;
+    struct deferred_counters *l;
     size_t n = 0, n_parts = 0;
     for (size_t i = 0; i < m->history.n_counters; i++) {
         if (!is_chosen(m, columns, i)) continue;
@@ -106,28 +106,29 @@ enum status late_counters_create(const struct mtps_model *m, const bool *columns
     return arena_status(arena, "scorer", err);
 }
 
-const double *late_counters_values(const struct late_counters *l, size_t column)
+const double *deferred_counters_values(const struct deferred_counters *l, size_t column)
 {
-    const struct late_counter *c = l->v;
+    const struct deferred_counter *c = l->v;
     while (c->loaded != l->model->inputs.columns[column].counter) c++;
     return c->values;
 }
 
 /* ---- rows ---- */
 
-size_t late_counters_n_parts(const struct late_counters *l)
+size_t deferred_counters_n_parts(const struct deferred_counters *l)
 {
     return l->n_parts;
 }
 
-struct counter_part_place late_counters_part(const struct late_counters *l, size_t k)
+struct counter_part_place deferred_counters_part(const struct deferred_counters *l,
+                                                 size_t k)
 {
     return l->parts[k].place;
 }
 
-enum status late_counters_read_parts(const struct late_counters *l,
-                                     struct row_parser *parser, uint64_t *parts,
-                                     struct error *err)
+enum status deferred_counters_read_parts(const struct deferred_counters *l,
+                                         struct row_parser *parser, uint64_t *parts,
+                                         struct error *err)
 {
     struct counter_reading *reading =
         row_history_begin_reading(&parser->history, parser->fields);
@@ -136,8 +137,8 @@ enum status late_counters_read_parts(const struct late_counters *l,
     return ST_OK;
 }
 
-enum status late_counters_note(struct late_counters *l, struct row_parser *parser,
-                               const uint64_t *parts, size_t row, struct error *err)
+enum status deferred_counters_note(struct deferred_counters *l, struct row_parser *parser,
+                                   const uint64_t *parts, size_t row, struct error *err)
 {
     const struct row_history *h = &parser->history;
     for (size_t k = 0; k < l->n_parts; k++) l->parts[k].v[row] = parts[k];
@@ -147,7 +148,7 @@ enum status late_counters_note(struct late_counters *l, struct row_parser *parse
 }
 
 /* The rows of a request mostly have one time, so their ages are noted together. */
-static void read_clock(struct late_counters *l, struct row_history *h, size_t k,
+static void read_clock(struct deferred_counters *l, struct row_history *h, size_t k,
                        const bool *is_noted, size_t n)
 {
     struct noted_clock *clock = &l->clocks[k];
@@ -159,7 +160,7 @@ static void read_clock(struct late_counters *l, struct row_history *h, size_t k,
             clock->times[row] = time;
             n_noted += is_noted[row];
         }
-        for (const struct late_counter *c = l->v; n_noted && c < l->v + l->n; c++)
+        for (const struct deferred_counter *c = l->v; n_noted && c < l->v + l->n; c++)
             if (c->loaded->clock == k)
                 counter_ages_note_rows(&h->ages, c->loaded, l->row_times, n_noted);
     }
@@ -167,8 +168,8 @@ static void read_clock(struct late_counters *l, struct row_history *h, size_t k,
 
 /* ---- values ---- */
 
-static void compute_from_totals(const struct late_counters *l, struct late_counter *c,
-                                const struct row_history *h,
+static void compute_from_totals(const struct deferred_counters *l,
+                                struct deferred_counter *c, const struct row_history *h,
                                 const struct group_totals *const *entries)
 {
     static const struct counter_totals none = {-(double)INFINITY, 0, 0};
@@ -194,16 +195,17 @@ static void compute_from_totals(const struct late_counters *l, struct late_count
 
 /* The counters of one family, with the entries of the rows. */
 struct family_rows {
-    struct late_counter *first, *end;
+    struct deferred_counter *first, *end;
     const struct group_totals *entries[CHUNK_ROWS];
 };
 
 /* Corrects the values of a row for which the totals are not enough. */
-static enum status correct_row(const struct late_counters *l, const struct family_rows *f,
-                               struct row_history *h, size_t row, struct error *err)
+static enum status correct_row(const struct deferred_counters *l,
+                               const struct family_rows *f, struct row_history *h,
+                               size_t row, struct error *err)
 {
     const struct group_totals *entry = f->entries[row];
-    for (struct late_counter *c = f->first; c < f->end; c++) {
+    for (struct deferred_counter *c = f->first; c < f->end; c++) {
         const double *times = l->clocks[c->loaded->clock].times;
         if (!entry) {
             c->values[row] = NAN;
@@ -224,7 +226,7 @@ static enum status correct_row(const struct late_counters *l, const struct famil
     return ST_OK;
 }
 
-static enum status compute_family(struct late_counters *l, struct family_rows *f,
+static enum status compute_family(struct deferred_counters *l, struct family_rows *f,
                                   struct row_history *h, struct error *err)
 {
     const size_t n = f->first->groups.n;
@@ -232,7 +234,7 @@ static enum status compute_family(struct late_counters *l, struct family_rows *f
     bool may_have_events = false;
     double earliest[CHUNK_ROWS];
     for (size_t i = 0; i < n; i++) earliest[i] = INFINITY;
-    for (struct late_counter *c = f->first; c < f->end; c++) {
+    for (struct deferred_counter *c = f->first; c < f->end; c++) {
         const double *times = l->clocks[c->loaded->clock].times;
         compute_from_totals(l, c, h, f->entries);
         may_have_events |= h->events.n_groups && c->loaded->takes_events;
@@ -247,9 +249,9 @@ static enum status compute_family(struct late_counters *l, struct family_rows *f
     return ST_OK;
 }
 
-enum status late_counters_compute(struct late_counters *l, struct row_history *h,
-                                  struct totals_cache *cache, const bool *is_noted,
-                                  size_t n, struct error *err)
+enum status deferred_counters_compute(struct deferred_counters *l, struct row_history *h,
+                                      struct totals_cache *cache, const bool *is_noted,
+                                      size_t n, struct error *err)
 {
     struct family_rows f;
     for (size_t row = 0; row < n; row++)

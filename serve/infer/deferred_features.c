@@ -1,4 +1,4 @@
-#include "serve/infer/late_features.h"
+#include "serve/infer/deferred_features.h"
 
 #include <string.h>
 
@@ -14,21 +14,21 @@ struct own_input {
     size_t input;
 };
 
-struct late_features {
+struct deferred_features {
     const struct mtps_model *model;
     struct row_part whole; /* of a row that is computed at once */
     struct row_part early; /* what the other rows compute at once */
     struct row_part groups,
-        rest;        /* the same in two halves: the late counters' `of`, and all else */
+        rest; /* the same in two halves: the deferred counters' `of`, and all else */
     uint64_t *parts; /* of the current row */
     struct feature_column **features;
     size_t n_features;
     struct own_input *inputs;
     size_t n_inputs;
-    bool *is_counted;               /* [n_columns] */
-    struct late_counters *counters; /* of those; NULL if there are none */
-    size_t *sent, n_sent;           /* their places in a wide row */
-    bool is_late[CHUNK_ROWS];
+    bool *is_counted;                   /* [n_columns] */
+    struct deferred_counters *counters; /* of those; NULL if there are none */
+    size_t *sent, n_sent;               /* their places in a wide row */
+    bool is_deferred[CHUNK_ROWS];
     struct expr_block *block;
     struct arena arena;
 };
@@ -41,7 +41,7 @@ struct choice {
     bool *reads, *ignored; /* scratch for roles_choose_feature() */
 };
 
-static enum status open_choice(struct late_features *l, const struct row_part *part,
+static enum status open_choice(struct deferred_features *l, const struct row_part *part,
                                struct choice *c, struct error *err)
 {
     const struct mtps_model *m = l->model;
@@ -61,7 +61,7 @@ static enum status open_choice(struct late_features *l, const struct row_part *p
 }
 
 /* A plain column gains nothing by waiting. */
-static enum status open_feature(const struct late_features *l, size_t feature,
+static enum status open_feature(const struct deferred_features *l, size_t feature,
                                 struct arena *arena, struct feature_column **out,
                                 struct error *err)
 {
@@ -74,8 +74,8 @@ static enum status open_feature(const struct late_features *l, size_t feature,
     return feature_column_open(s, feature, l->is_counted, arena, out, err);
 }
 
-/* A feature that cannot be late needs its counters at once. Sets *has_changed if one was counted late. */
-static enum status check_feature(struct late_features *l, const struct choice *c,
+/* A feature that cannot be deferred needs its counters at once. Sets *has_changed if one was deferred. */
+static enum status check_feature(struct deferred_features *l, const struct choice *c,
                                  size_t feature, bool *has_changed, struct error *err)
 {
     const size_t n_columns = l->model->schema->plan->n_columns;
@@ -93,7 +93,7 @@ static enum status check_feature(struct late_features *l, const struct choice *c
     return ST_OK;
 }
 
-static enum status choose_counters(struct late_features *l, const struct choice *c,
+static enum status choose_counters(struct deferred_features *l, const struct choice *c,
                                    const bool *is_read, struct error *err)
 {
     const struct mtps_model *m = l->model;
@@ -101,7 +101,7 @@ static enum status choose_counters(struct late_features *l, const struct choice 
     bool has_changed = false;
     for (size_t i = 0; i < plan->n_columns; i++) {
         const struct loaded_counter *counter = m->inputs.columns[i].counter;
-        l->is_counted[i] = c->columns[i] && counter && late_counters_suit(counter) &&
+        l->is_counted[i] = c->columns[i] && counter && deferred_counters_suit(counter) &&
                            !m->named.is_column[i] && !(is_read && is_read[i]);
         has_changed |= l->is_counted[i];
     }
@@ -118,8 +118,8 @@ static enum status choose_counters(struct late_features *l, const struct choice 
     return ST_OK;
 }
 
-/* Takes the late features out of the choice. */
-static enum status choose_features(struct late_features *l, struct choice *c,
+/* Takes the deferred features out of the choice. */
+static enum status choose_features(struct deferred_features *l, struct choice *c,
                                    struct error *err)
 {
     const size_t n = l->model->schema->n_features;
@@ -143,7 +143,7 @@ static enum status choose_features(struct late_features *l, struct choice *c,
     return ST_OK;
 }
 
-static enum status list_columns(struct late_features *l, const bool *columns,
+static enum status list_columns(struct deferred_features *l, const bool *columns,
                                 struct row_part *part, struct error *err)
 {
     const size_t n = l->model->schema->plan->n_columns;
@@ -156,7 +156,7 @@ static enum status list_columns(struct late_features *l, const bool *columns,
     return ST_OK;
 }
 
-static enum status make_parts(struct late_features *l, struct choice *c,
+static enum status make_parts(struct deferred_features *l, struct choice *c,
                               struct error *err)
 {
     const struct mtps_model *m = l->model;
@@ -182,14 +182,14 @@ static enum status make_parts(struct late_features *l, struct choice *c,
     return list_columns(l, c->columns, &l->whole, err);
 }
 
-static enum status open_counters(struct late_features *l, struct error *err)
+static enum status open_counters(struct deferred_features *l, struct error *err)
 {
-    TRY(late_counters_create(l->model, l->is_counted, &l->arena, &l->counters, err));
-    ARENA_ARRAY(&l->arena, l->parts, late_counters_n_parts(l->counters));
+    TRY(deferred_counters_create(l->model, l->is_counted, &l->arena, &l->counters, err));
+    ARENA_ARRAY(&l->arena, l->parts, deferred_counters_n_parts(l->counters));
     return arena_status(&l->arena, "scorer", err);
 }
 
-static enum status plan(struct late_features *l, const struct row_part *part,
+static enum status plan(struct deferred_features *l, const struct row_part *part,
                         const bool *is_read, struct error *err)
 {
     struct choice c;
@@ -203,11 +203,11 @@ static enum status plan(struct late_features *l, const struct row_part *part,
     return expr_block_create(&l->block, err);
 }
 
-enum status late_features_create(const struct mtps_model *m, const struct row_part *part,
-                                 const bool *is_read, struct late_features **out,
-                                 struct error *err)
+enum status deferred_features_create(const struct mtps_model *m,
+                                     const struct row_part *part, const bool *is_read,
+                                     struct deferred_features **out, struct error *err)
 {
-    struct late_features *l = mem_zeroed(1, sizeof *l);
+    struct deferred_features *l = mem_zeroed(1, sizeof *l);
     *out = NULL;
     if (!l) return mem_error(err, "scorer", sizeof *l);
     l->model = m;
@@ -215,11 +215,11 @@ enum status late_features_create(const struct mtps_model *m, const struct row_pa
     if (st == ST_OK && l->n_features)
         *out = l;
     else
-        late_features_destroy(l);
+        deferred_features_destroy(l);
     return st;
 }
 
-void late_features_destroy(struct late_features *l)
+void deferred_features_destroy(struct deferred_features *l)
 {
     if (!l) return;
     expr_block_destroy(l->block);
@@ -227,33 +227,35 @@ void late_features_destroy(struct late_features *l)
     mem_free(l);
 }
 
-bool late_features_count(const struct late_features *l, size_t column)
+bool deferred_features_count(const struct deferred_features *l, size_t column)
 {
     return l && l->is_counted[column];
 }
 
-const struct row_part *late_features_whole_part(const struct late_features *l)
+const struct row_part *deferred_features_whole_part(const struct deferred_features *l)
 {
     return &l->whole;
 }
 
-const struct late_counters *late_features_counters(const struct late_features *l)
+const struct deferred_counters *
+deferred_features_counters(const struct deferred_features *l)
 {
     return l ? l->counters : NULL;
 }
 
 /* ---- rows ---- */
 
-bool late_features_read_parts(const struct late_features *l, struct row_parser *parser,
-                              const struct mtps_value *values, uint64_t *parts)
+bool deferred_features_read_parts(const struct deferred_features *l,
+                                  struct row_parser *parser,
+                                  const struct mtps_value *values, uint64_t *parts)
 {
     struct error ignored;
     return row_parser_read_part(parser, values, &l->groups, &ignored) == ST_OK &&
-           late_counters_read_parts(l->counters, parser, parts, &ignored) == ST_OK;
+           deferred_counters_read_parts(l->counters, parser, parts, &ignored) == ST_OK;
 }
 
-static bool sends_counter(const struct late_features *l, const struct mtps_value *values,
-                          size_t width)
+static bool sends_counter(const struct deferred_features *l,
+                          const struct mtps_value *values, size_t width)
 {
     for (size_t i = 0; width > l->model->inputs.n && i < l->n_sent; i++)
         if (l->sent[i] < width && values[l->sent[i]].kind != MTPS_MISSING) return true;
@@ -261,7 +263,7 @@ static bool sends_counter(const struct late_features *l, const struct mtps_value
 }
 
 /* Returns false, with the chunk as it was, if anything about the row is unusual. */
-static bool put_off(struct late_features *l, struct row_parser *parser,
+static bool put_off(struct deferred_features *l, struct row_parser *parser,
                     const struct mtps_value *values, const uint64_t *parts,
                     struct chunk *to)
 {
@@ -275,23 +277,24 @@ static bool put_off(struct late_features *l, struct row_parser *parser,
     for (const struct own_input *in = l->inputs; ok && in < l->inputs + l->n_inputs; in++)
         ok = feature_column_put(in->column, in->input, row, parser->fields);
     if (ok && l->counters && !parts)
-        ok = late_counters_read_parts(l->counters, parser, l->parts, &ignored) == ST_OK;
+        ok = deferred_counters_read_parts(l->counters, parser, l->parts, &ignored) ==
+             ST_OK;
     if (ok && l->counters)
-        ok = late_counters_note(l->counters, parser, parts ? parts : l->parts, row,
-                                &ignored) == ST_OK;
+        ok = deferred_counters_note(l->counters, parser, parts ? parts : l->parts, row,
+                                    &ignored) == ST_OK;
     if (!ok) chunk_take_back_row(to);
     return ok;
 }
 
 /* A row that fails is read again in full, so that its first fault is the one that is reported. */
-enum status late_features_add(struct late_features *l, struct row_parser *parser,
-                              const struct mtps_value *values, const uint64_t *parts,
-                              struct chunk *to, struct error *err)
+enum status deferred_features_add(struct deferred_features *l, struct row_parser *parser,
+                                  const struct mtps_value *values, const uint64_t *parts,
+                                  struct chunk *to, struct error *err)
 {
     const size_t row = to->n_rows, batch_row = parser->history.batch_row;
     const struct meter before = parser->meter;
-    l->is_late[row] = put_off(l, parser, values, parts, to);
-    if (l->is_late[row]) return ST_OK;
+    l->is_deferred[row] = put_off(l, parser, values, parts, to);
+    if (l->is_deferred[row]) return ST_OK;
     parser->meter = before;
     parser->scratch->bad_column = SIZE_MAX;
     parser->history.batch_row = SIZE_MAX;
@@ -300,7 +303,7 @@ enum status late_features_add(struct late_features *l, struct row_parser *parser
     return st;
 }
 
-static enum status compute_feature(struct late_features *l, struct feature_column *c,
+static enum status compute_feature(struct deferred_features *l, struct feature_column *c,
                                    struct chunk *to, struct error *err)
 {
     const struct mtps_model *m = l->model;
@@ -310,23 +313,24 @@ static enum status compute_feature(struct late_features *l, struct feature_colum
     for (size_t k = 0; k < c->n_inputs; k++)
         if (l->is_counted[c->columns[k]])
             feature_column_put_counts(
-                c, k, late_counters_values(l->counters, c->columns[k]), n);
+                c, k, deferred_counters_values(l->counters, c->columns[k]), n);
     TRY(feature_column_compute(c, n, l->block, raw, err));
     fit_transform_many(&m->fit->columns[place], raw, n, numbers);
     float *dense = to->dense + place;
     for (size_t row = 0; row < n; row++)
-        if (l->is_late[row]) dense[row * stride] = numbers[row];
+        if (l->is_deferred[row]) dense[row * stride] = numbers[row];
     return ST_OK;
 }
 
-enum status late_features_finish(struct late_features *l, struct row_parser *parser,
-                                 struct totals_cache *cache, struct chunk *to,
-                                 struct error *err)
+enum status deferred_features_finish(struct deferred_features *l,
+                                     struct row_parser *parser,
+                                     struct totals_cache *cache, struct chunk *to,
+                                     struct error *err)
 {
-    if (!memchr(l->is_late, true, to->n_rows)) return ST_OK;
+    if (!memchr(l->is_deferred, true, to->n_rows)) return ST_OK;
     if (l->counters)
-        TRY(late_counters_compute(l->counters, &parser->history, cache, l->is_late,
-                                  to->n_rows, err));
+        TRY(deferred_counters_compute(l->counters, &parser->history, cache,
+                                      l->is_deferred, to->n_rows, err));
     for (size_t i = 0; i < l->n_features; i++)
         TRY(compute_feature(l, l->features[i], to, err));
     return ST_OK;
