@@ -65,7 +65,9 @@ static size_t capacity_of(const struct totals_cache *c, const struct mtps_model 
                           const struct totals_family *f)
 {
     if (m->history.counters[f->counters[0]].cfg->of.n != 1) return PAIR_ENTRIES;
-    const size_t bytes = totals_cache_share(m, c->bytes) / count_single_families(m);
+    const size_t n_families = count_single_families(m);
+    assert(n_families > 0);
+    const size_t bytes = totals_cache_share(m, c->bytes) / n_families;
     const size_t n = bytes / (f->entry_bytes + SLOTS_PER_ENTRY * sizeof *f->slots);
     return n < LEAST_ENTRIES ? LEAST_ENTRIES : smaller(n, MOST_ENTRIES);
 }
