@@ -3,13 +3,12 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "common/math/fmath.h"
-#include "data/counters/arithmetic/layout.h"
+#include "data/counters/arithmetic/formulas.h"
 
 /* The ids that have left a list are removed from memory once they take so many bytes. */
 enum { DROPPED_ID_BYTES = 16384 };
-
-static const double LN_2 = 0.6931471805599453;
 
 int counter_events_compare(const void *a, const void *b)
 {
@@ -23,7 +22,7 @@ int counter_events_compare(const void *a, const void *b)
 
 static bool starts_anew(const struct counter_walk *w, double time)
 {
-    return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
+    return counter_starts_anew(w->cfg->gap, w->last, time);
 }
 
 /* ---- lists ---- */
@@ -120,9 +119,7 @@ static void fold_in_window(struct counter_walk *w, const struct counter_event *e
 
 double counter_decay(const struct counter_cfg *cfg, double seconds)
 {
-    if (seconds <= 0) return 1;
-    double halvings = seconds / cfg->half_life;
-    return halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
+    return seconds <= 0 ? 1 : fmath_exp(counter_log_decay(cfg->half_life, seconds));
 }
 
 /* A row's value and then its event usually need the same factor. */
@@ -177,22 +174,10 @@ static void fold_once(struct counter_walk *w, const struct counter_event *e)
 
 /* ---- counts, seconds, sessions and ages ---- */
 
-static double seconds_since(double then, double now)
-{
-    return now > then ? round((now - then) * 1e6) / 1e6 : 0;
-}
-
 static double count_at(const struct counter_walk *w, double time)
 {
-    bool gives_rows = w->cfg->gives == COUNTER_ROWS;
-    if (w->cfg->gives == COUNTER_SESSION)
-        return starts_anew(w, time) ? round(time * 1e3) : w->sum;
-    if (w->cfg->gives == COUNTER_AGE)
-        return starts_anew(w, time) ? 0 : seconds_since(w->sum, time);
-    if (starts_anew(w, time)) return gives_rows ? 0 : (double)NAN;
-    if (time == w->last) return w->sum;
-    if (gives_rows) return w->n;
-    return seconds_since(w->last, time);
+    const struct counter_totals totals = {w->last, w->n, w->sum};
+    return counter_count(w->cfg->gives, w->cfg->gap, totals, time);
 }
 
 /* An event that arrives late can be the group's first, unless a gap lies after it. */
@@ -259,12 +244,58 @@ bool counter_walk_next(struct counter_walk *w, double before, struct counter_eve
     return has_event;
 }
 
-void counter_walk_fold(struct counter_walk *w, double before)
+enum { DECAYS_AHEAD = 64, LEAST_AHEAD = 4 };
+
+/* The factors of a half-life between the next events, which vector code gives several times as fast. */
+struct decays_ahead {
+    size_t n, next;
+    double seconds[DECAYS_AHEAD], decay[DECAYS_AHEAD];
+};
+
+static void look_ahead(const struct counter_walk *w, struct decays_ahead *a)
+{
+    double last = w->last;
+    a->next = 0;
+    a->n = smaller((size_t)(w->events_end - w->events), DECAYS_AHEAD);
+    for (size_t i = 0; i < a->n; i++) {
+        a->seconds[i] = w->events[i].known - last;
+        a->decay[i] = counter_log_decay(w->cfg->half_life, a->seconds[i]);
+        last = w->events[i].known;
+    }
+    fmath_exps(a->n, a->decay);
+}
+
+/* decay() takes a factor from `ahead` only if its seconds are right. `ahead` may be NULL. */
+static inline void fold_before(struct counter_walk *w, double before,
+                               struct decays_ahead *ahead)
 {
     for (struct counter_event e;
          w->pending != w->pending_end && counter_walk_next(w, before, &e);)
         fold(w, &e);
-    while (w->events != w->events_end && w->events->known < before) fold(w, w->events++);
+    while (w->events != w->events_end && w->events->known < before) {
+        if (ahead) {
+            if (ahead->next == ahead->n) look_ahead(w, ahead);
+            w->decayed_seconds = ahead->seconds[ahead->next];
+            w->decay = ahead->decay[ahead->next++];
+        }
+        fold(w, w->events++);
+    }
+}
+
+NEVER_INLINE void fold_many(struct counter_walk *w, double before)
+{
+    struct decays_ahead ahead;
+    ahead.n = ahead.next = 0;
+    fold_before(w, before, &ahead);
+}
+
+void counter_walk_fold(struct counter_walk *w, double before)
+{
+    if (w->cfg->half_life > 0 && w->events != w->events_end &&
+        w->events_end - w->events > LEAST_AHEAD && w->events[LEAST_AHEAD].known < before)
+        fold_many(w, before);
+    else
+        fold_before(w, before, NULL);
 }
 
 /* Copies the folded ids of a list, which leaves the pending ones. */
@@ -330,9 +361,7 @@ static double number_at(struct counter_walk *w, double time, double prior)
     if (counter_remembers_value(cfg)) return count_at(w, time);
     const struct counter_bucket total = totals_at(w, time);
     if (cfg->kind != COUNTER_MEAN) return cfg->kind == COUNTER_SUM ? total.sum : total.n;
-    if (cfg->smooth > 0 && !isnan(prior))
-        return (total.sum + cfg->smooth * prior) / (total.n + cfg->smooth);
-    return total.n > 0 ? total.sum / total.n : (double)NAN;
+    return counter_mean(cfg->smooth, prior, total.n, total.sum);
 }
 
 enum status counter_walk_value(struct counter_walk *w, double time, double prior,
@@ -352,4 +381,23 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
     out->items = folded_items(w);
     out->n_items = w->n_folded;
     return ST_OK;
+}
+
+void counter_walk_values(struct counter_walk *w, const double *times,
+                         const double *priors, size_t n, double *values)
+{
+    struct decays_ahead ahead;
+    struct totals_rows rows;
+    assert(n <= TOTALS_ROWS);
+    ahead.n = ahead.next = 0;
+    rows.n = n;
+    rows.times = times;
+    rows.priors = priors;
+    for (size_t i = 0; i < n; i++) {
+        fold_before(w, times[i], w->cfg->half_life > 0 ? &ahead : NULL);
+        rows.last[i] = w->last;
+        rows.count[i] = w->n;
+        rows.sum[i] = w->sum;
+    }
+    counter_totals_values(w->cfg, &rows, values);
 }

@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "data/counters/arithmetic/cell.h"
+#include "data/feature/feature_column.h"
 #include "data/feature/task_columns.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/kept_counter.h"
@@ -43,10 +44,20 @@ struct parsers {
     uint64_t known_bytes;
 };
 
+/* An expression that is computed for a block of the page's rows at once. */
+struct deferred_feature {
+    struct feature_column *column; /* NULL: the feature is computed row by row */
+    bool is_put_off[EXPR_BLOCK_ROWS];
+};
+
 struct parser {
     struct parsers *all;
     struct raw *raw;
     struct feature_scratch *scratch;
+    struct deferred_feature *deferred; /* [n_features] */
+    struct expr_block *block;          /* NULL if no feature is deferred */
+    size_t n_deferred_rows;            /* the last ones of the page */
+    struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] open for the lists without times */
     struct page_writer writer;
@@ -287,6 +298,34 @@ static enum status set_reference(struct parser *p, size_t m,
     return no_memory(err);
 }
 
+/* Returns false if the feature must be computed at once. */
+static inline bool put_off(struct parser *p, size_t f, const struct raw_field *fields)
+{
+    struct deferred_feature *deferred = &p->deferred[f];
+    const size_t row = p->n_deferred_rows;
+    bool ok = true;
+    for (size_t i = 0; ok && i < deferred->column->n_inputs; i++)
+        ok = feature_column_put(deferred->column, i, row, fields);
+    return deferred->is_put_off[row] = ok;
+}
+
+static enum status compute_deferred(struct parser *p, struct error *err)
+{
+    const struct schema *s = p->all->layout->schema;
+    const size_t n = p->n_deferred_rows, stride = p->writer.n_words;
+    float *first = (float *)page_next_words(&p->writer) - n * stride;
+    p->n_deferred_rows = 0;
+    for (size_t f = 0; p->block && n && f < s->n_features; f++) {
+        const struct deferred_feature *deferred = &p->deferred[f];
+        float numbers[EXPR_BLOCK_ROWS], *to = first + s->plan->features[f].at;
+        if (!deferred->column) continue;
+        TRY(feature_column_compute(deferred->column, n, p->block, numbers, err));
+        for (size_t i = 0; i < n; i++)
+            if (deferred->is_put_off[i]) to[i * stride] = numbers[i];
+    }
+    return ST_OK;
+}
+
 static enum status compute_feature(struct parser *p, size_t f,
                                    const struct raw_field *fields, struct error *err)
 {
@@ -436,6 +475,7 @@ static enum status set_main(struct parser *p, const struct raw_field *fields,
     float *numbers = (float *)page_next_words(&p->writer);
     for (size_t i = 0; i < g.n; i++) {
         size_t f = g.features[i], at = plans[f].at;
+        if (p->deferred[f].column && put_off(p, f, fields)) continue;
         if (plans[f].store == STORE_SINGLE)
             TRY(feature_id(s, f, fields, p->scratch, &keys[at], err));
         else if (plans[f].store == STORE_NUMBER)
@@ -459,6 +499,7 @@ static enum status set_plain(struct parser *p, const struct plain_row *row,
         /* `left` has a bit for each feature of the run that must take the general way. A
          * run of RUN_OTHER is a single such feature. */
         uint32_t left = 1;
+        if (p->deferred[r->first].column && put_off(p, r->first, row->fields)) continue;
         if (r->kind == RUN_KEYS)
             left = plain_row_keys(row, r->columns, r->n, keys + r->at);
         else if (r->kind == RUN_NUMBERS)
@@ -507,7 +548,7 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
     for (size_t j = 0; j < l->schema->settings->data.n_joins; j++)
         p->report.joined[j] += row->side[j] < RAW_UNKNOWN;
     page_add_row(&p->writer);
-    return ST_OK;
+    return ++p->n_deferred_rows == EXPR_BLOCK_ROWS ? compute_deferred(p, err) : ST_OK;
 }
 
 static enum status add_row(struct parser *p, const struct raw_row *row, struct error *err)
@@ -546,7 +587,7 @@ static enum status fill_page(struct parser *p, uint64_t most, struct error *err)
             p->at_end = !p->pending;
         }
     }
-    return ST_OK;
+    return compute_deferred(p, err);
 }
 
 /* ---- one range ---- */
@@ -564,6 +605,21 @@ static enum status open_untimed(struct parser *p, struct error *err)
     return ST_OK;
 }
 
+/* The features of a side table are computed once for each of its rows instead. */
+static enum status open_deferred(struct parser *p, struct error *err)
+{
+    const struct schema *s = p->all->layout->schema;
+    ARENA_ARRAY(&p->arena, p->deferred, s->n_features + 1);
+    TRY(arena_status(&p->arena, "features", err));
+    for (size_t i = 0; i < p->all->main.n; i++) {
+        const size_t f = p->all->main.features[i];
+        if (s->plan->features[f].from != FROM_EXPR) continue;
+        TRY(feature_column_open(s, f, NULL, &p->arena, &p->deferred[f].column, err));
+        if (p->deferred[f].column && !p->block) TRY(expr_block_create(&p->block, err));
+    }
+    return ST_OK;
+}
+
 static enum status set_up(struct parser *p, const char *path,
                           const struct raw_range *range, struct error *err)
 {
@@ -572,6 +628,7 @@ static enum status set_up(struct parser *p, const char *path,
     TRY(feature_scratch_create(l->schema, &p->scratch, err));
     p->scratch->absent = p->all->absent;
     TRY(open_untimed(p, err));
+    TRY(open_deferred(p, err));
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
@@ -604,6 +661,8 @@ void parser_close(struct parser *p)
     if (!p) return;
     raw_close(p->raw);
     feature_scratch_destroy(p->scratch);
+    expr_block_destroy(p->block);
+    arena_close(&p->arena);
     mem_free(p->list.v);
     for (size_t m = 0; p->untimed && m < p->all->layout->schema->plan->n_multi; m++)
         kept_counter_close(&p->untimed[m]);

@@ -85,6 +85,15 @@ static struct sources sources_of(const struct roles *r, const struct mtps_model 
     return s;
 }
 
+static struct sources sources_of_columns(const struct roles *r,
+                                         const struct mtps_model *m, const bool *columns)
+{
+    struct sources s = {.roles = r, .first = SIZE_MAX};
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+        if (columns[c]) add_source(m, c, &s);
+    return s;
+}
+
 /* The only input among the sources; SIZE_MAX if there are several, or if one is unsteady. */
 static size_t deciding_input(const struct sources *s)
 {
@@ -109,13 +118,23 @@ static size_t find_item_input(const struct roles *r, const struct mtps_model *m,
     return best;
 }
 
-static enum infer_role role_of_keys(const struct roles *r, const struct mtps_model *m,
-                                    size_t feature)
+static enum infer_role role_of_sources(const struct roles *r, struct sources s)
 {
-    const struct sources s = sources_of(r, m, feature);
     if (!s.any_varies) return ROLE_USER;
     bool is_item = r->item_input != SIZE_MAX && deciding_input(&s) == r->item_input;
     return is_item ? ROLE_ITEM : ROLE_PAIR;
+}
+
+static enum infer_role role_of_keys(const struct roles *r, const struct mtps_model *m,
+                                    size_t feature)
+{
+    return role_of_sources(r, sources_of(r, m, feature));
+}
+
+enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model *m,
+                                 const bool *columns)
+{
+    return role_of_sources(r, sources_of_columns(r, m, columns));
 }
 
 /* A list under attention depends on its target, too. */
@@ -244,21 +263,13 @@ static void choose_groups(struct roles *r, const struct mtps_model *m,
         const struct loaded_counter *counter = &m->history.counters[i];
         bool is_read = false;
         for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-            is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter;
+            is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter &&
+                       !deferred_features_count(r->deferred, c);
         if (is_read) r->pair_counters.v[r->pair_counters.n++] = i;
         if (is_read)
             for (size_t k = 0; k < counter->n_of; k++)
                 groups->columns[counter->of[k]] = true;
     }
-}
-
-static bool reads_time(const struct roles *r, const struct mtps_model *m,
-                       const bool *columns)
-{
-    struct sources s = {.roles = r, .first = SIZE_MAX};
-    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-        if (columns[c]) add_source(m, c, &s);
-    return s.reads_time;
 }
 
 static bool has_pairs(const struct roles *r, const struct mtps_model *m)
@@ -299,10 +310,14 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     choose_last_steps(r, m, &choices[ROLE_PAIR]);
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
-    choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
-    r->is_cacheable = !r->time_varies || !reads_time(r, m, choices[ROLE_ITEM].columns);
+    r->is_cacheable = !r->time_varies ||
+                      !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
+    TRY(deferred_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->deferred, err));
+    choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
+    loaded_choose_groups(m, choices[ROLE_PAIR].columns);
+    loaded_find_places(m, choices[ROLE_PAIR].columns, r->reads[ROLE_PAIR]);
     TRY(make_part(r, m, ROLE_PAIR, groups, &r->groups, err));
     find_overrides(r, m);
     r->has_pairs = has_pairs(r, m);
@@ -370,6 +385,7 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
 void roles_close(struct roles *r)
 {
     infer_split_destroy(r->split);
+    deferred_features_destroy(r->deferred);
     arena_close(&r->arena);
     *r = (struct roles){0};
 }

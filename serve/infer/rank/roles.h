@@ -17,7 +17,7 @@
 #define MTPS_SERVE_INFER_RANK_ROLES_H
 
 #include "model/infer/infer_split.h"
-#include "serve/infer/row_parser.h"
+#include "serve/infer/deferred_features.h"
 
 struct roles {
     struct arena arena;
@@ -29,9 +29,10 @@ struct roles {
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
-    bool *reads[N_ROLES]; /* [n_wide] the inputs that each part reads */
-    bool has_pairs;       /* the pairs' part is not empty */
-    /* The counters that the pairs' part reads, and the part that gives their keys before it. */
+    bool *reads[N_ROLES];               /* [n_wide] the inputs that each part reads */
+    bool has_pairs;                     /* the pairs' part is not empty */
+    struct deferred_features *deferred; /* of that part; or NULL */
+    /* The other counters that the pairs' part reads, and the part that gives their keys before it. */
     struct counter_choice pair_counters;
     struct row_part groups;
     /* The counters of the named scores, if these are computed by columns. The pairs' part then
@@ -51,6 +52,10 @@ struct roles {
 enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies,
                        bool has_sent_counter, struct error *err) MUST_USE;
 void roles_close(struct roles *r);
+
+/* The role of a value that follows from the chosen columns[n_columns]. */
+enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model *m,
+                                 const bool *columns);
 
 /* Adds a feature to features[n_features], and what it reads to columns[n_columns]. */
 void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features,
