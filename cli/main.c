@@ -14,6 +14,7 @@
 #include "common/base/os/memory_use.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
+#include "common/net/step_profile.h"
 
 enum group { EVERYDAY, IMPROVE, OPERATE, INSPECT };
 static const char *const headings[] = {"Everyday commands", "Improve a model",
@@ -156,7 +157,10 @@ int main(int argc, char **argv)
         char title[32];
         snprintf(title, sizeof title, "mtps %s", name);
         argv[1] = title;
-        return commands[i].run(argc - 1, argv + 1);
+        step_profile_begin_process();
+        const int code = commands[i].run(argc - 1, argv + 1);
+        step_profile_end_process(commands[i].name);
+        return code;
     }
     return unknown_command(name);
 }

@@ -23,7 +23,7 @@ enum { MAX_VALUE = 1000000 };
 struct args {
     struct common_args common;
     size_t hosts, cores, memory;
-    double gbit, latency_us;
+    double gbit, latency_us, disk_mb;
 };
 
 static const struct cli_option options[] = {
@@ -37,6 +37,8 @@ static const struct cli_option options[] = {
      .help = "network bandwidth per host, in Gbit/s (default: 10)"},
     {"latency", 'l', "US", AS_POSITIVE(latency_us, MAX_VALUE),
      .help = "network latency between hosts, in microseconds (default: 50)"},
+    {"disk", 'd', "MB", AS_POSITIVE(disk_mb, MAX_VALUE),
+     .help = "speed of the disk that all hosts share, in MB/s (default: 1000)"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -353,7 +355,8 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     if (st == ST_OK) st = estimate_make(p.session, a->hosts, threads, &p.estimate, err);
     if (st == ST_OK) st = find_speed(&p, err);
     if (st == ST_OK)
-        whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options, threads);
+        whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options, threads,
+                           a->disk_mb * 1e6);
     if (st == ST_OK) print_plan(&p);
     estimate_close(&p.estimate);
     decide_close(&start);
@@ -363,7 +366,12 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
 
 int cmd_plan(int argc, char **argv)
 {
-    struct args a = {.hosts = 1, .cores = 8, .memory = 32, .gbit = 10, .latency_us = 50};
+    struct args a = {.hosts = 1,
+                     .cores = 8,
+                     .memory = 32,
+                     .gbit = 10,
+                     .latency_us = 50,
+                     .disk_mb = 1000};
     struct settings *settings = NULL;
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);

@@ -4,9 +4,9 @@
 #include <limits.h>
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/job/decide.h"
@@ -23,9 +23,18 @@ static const double SCORING_COST = 0.5;
 
 /* ---- measuring ---- */
 
-static double cpu_seconds(void)
+/* What this process has read and written so far, or 0 if the kernel does not tell. */
+static uint64_t bytes_moved(void)
 {
-    return (double)clock() / CLOCKS_PER_SEC;
+    enum { NAME = sizeof "rchar:" - 1 };
+    FILE *f = fopen("/proc/self/io", "re");
+    char line[64];
+    uint64_t bytes = 0;
+    while (f && fgets(line, sizeof line, f))
+        if (!strncmp(line, "rchar:", NAME) || !strncmp(line, "wchar:", NAME))
+            bytes += strtoull(line + NAME, NULL, 10);
+    if (f) fclose(f);
+    return bytes;
 }
 
 static uint64_t bytes_in_cache(const struct settings *s)
@@ -55,7 +64,9 @@ static uint64_t bytes_of_sets(const struct session *s)
 
 void whole_job_begin(struct whole_job *w, const struct settings *s)
 {
-    *w = (struct whole_job){.prepare_cpu_s = cpu_seconds(),
+    cpu_account_open();
+    *w = (struct whole_job){.prepare_cpu = cpu_account_read(),
+                            .prepare_traffic = bytes_moved(),
                             .cache_bytes = bytes_in_cache(s)};
 }
 
@@ -111,13 +122,17 @@ enum status whole_job_measure(struct whole_job *w, struct session *run, size_t h
     w->temporary_bytes = scratch_peak_bytes();
     TRY(measure_earlier(s->holdout, s, hosts, &w->holdout, err));
     TRY(measure_earlier(s->pretrain.settings, NULL, hosts, &w->pretrain, err));
-    w->prepare_cpu_s = cpu_seconds() - w->prepare_cpu_s;
+    const double serial_before = w->prepare_cpu.serial_s;
+    w->prepare_cpu = cpu_account_read();
+    w->prepare_cpu.serial_s = fmax(w->prepare_cpu.serial_s - serial_before, 0);
+    w->prepare_traffic = bytes_moved() - w->prepare_traffic;
     w->prepare_memory = memory_use_peak();
     w->kept_memory = memory_use_resident("", getpid());
     const uint64_t before = w->cache_bytes, now = bytes_in_cache(s);
     const uint64_t added = now > before ? now - before : 0;
+    w->row_bytes = s->data.one_pass ? 0 : bytes_of_sets(run);
     w->cache_bytes =
-        s->data.one_pass ? 0 : bytes_of_sets(run) + carried_bytes(run->spec.carried);
+        s->data.one_pass ? 0 : w->row_bytes + carried_bytes(run->spec.carried);
     w->was_cached = added < w->cache_bytes / 2;
     if (added > w->cache_bytes) w->cache_bytes = added;
     return ST_OK;
@@ -182,11 +197,14 @@ static void add_checkpoints(struct whole_job *w, const struct settings *s,
 
 void whole_job_estimate(struct whole_job *w, const struct settings *s,
                         const struct estimate *e, const struct step_speed *speed,
-                        size_t cores)
+                        size_t cores, double disk_speed)
 {
     const size_t hosts = speed->hosts;
     const double row_s = speed->rows_per_s > 0 ? 1 / speed->rows_per_s : 0;
-    w->prepare_s = w->prepare_cpu_s / (double)(hosts * cores);
+    w->serial_s = w->prepare_cpu.serial_s / (double)hosts;
+    w->prepare_s = w->serial_s + w->prepare_cpu.pooled_s / (double)(hosts * cores);
+    w->traffic = w->prepare_traffic;
+    w->disk_s = (double)w->traffic / disk_speed;
     w->pretrain_s = w->pretrain.rows * row_s;
     w->holdout_s = w->holdout.rows * row_s;
     w->train_s = w->own.rows * row_s;
@@ -212,7 +230,8 @@ void whole_job_estimate(struct whole_job *w, const struct settings *s,
 
 static double total_s(const struct whole_job *w)
 {
-    return w->prepare_s + w->pretrain_s + w->holdout_s + w->train_s + w->evaluate_s;
+    return w->prepare_s + w->pretrain_s + w->holdout_s + w->train_s + w->evaluate_s +
+           w->disk_s;
 }
 
 /* The temporary files are gone before the first checkpoint is written. */
@@ -257,7 +276,8 @@ void whole_job_print(const struct whole_job *w)
 json_t *whole_job_json(const struct whole_job *w)
 {
     return json_pack(
-        "{s:f, s:f, s:f, s:f, s:f, s:f, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+        "{s:f, s:f, s:I, s:f, s:f, s:f, s:f, s:f, s:f, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+        "serial_s", w->serial_s, "disk_s", w->disk_s, "traffic_bytes", (json_int_t)w->traffic,
         "total_s", total_s(w), "prepare_s", w->prepare_s, "pretrain_s", w->pretrain_s,
         "holdout_s", w->holdout_s, "train_s", w->train_s, "evaluate_s", w->evaluate_s,
         "was_cached", w->was_cached, "holdout_steps", (json_int_t)w->holdout.steps,

@@ -1,12 +1,13 @@
 /* What a job needs besides its steps: the time of each phase, the peak of memory, and the disk.
  *
  * `mtps plan` prepares the data as training does, so that phase is measured. The others follow from the
- * speed of a step. */
+ * speed of a step. The shared disk's time is added to theirs, as if no work went on meanwhile. */
 #ifndef MTPS_CLI_PLAN_WHOLE_JOB_H
 #define MTPS_CLI_PLAN_WHOLE_JOB_H
 
 #include "cli/plan/estimate.h"
 #include "cli/plan/step_advice.h"
+#include "common/base/cpu_account.h"
 
 /* One training of the job. It is zeroed if the job has no such one. */
 struct planned_training {
@@ -18,7 +19,9 @@ struct planned_training {
 struct whole_job {
     /* Measured in this process. */
     struct planned_training own, holdout, pretrain;
-    double prepare_cpu_s;
+    struct cpu_account prepare_cpu;
+    uint64_t prepare_traffic; /* bytes that preparing reads and writes on the shared disk */
+    uint64_t row_bytes;       /* of the prepared training data, with the rows that are not selected */
     bool was_cached;      /* most of the data had been prepared before */
     bool lacks_tests;     /* some files to evaluate on were not read */
     uint64_t cache_bytes; /* of the prepared data */
@@ -27,6 +30,9 @@ struct whole_job {
 
     /* Estimated by whole_job_estimate(). */
     double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;
+    double serial_s; /* the part of prepare_s that more cores do not shorten */
+    double disk_s;
+    uint64_t traffic; /* of the whole job, on the shared disk */
     uint64_t n_checkpoints, run_bytes; /* the most that are on the disk at a time */
     uint64_t host_memory;
 };
@@ -36,10 +42,10 @@ void whole_job_begin(struct whole_job *w, const struct settings *s);
 /* Call it once the run's model is made. It prepares the data of the job's tests and earlier trainings. */
 enum status whole_job_measure(struct whole_job *w, struct session *run, size_t hosts,
                               struct error *err) MUST_USE;
-/* `speed` is that of the job as configured, on hosts of so many cores. */
+/* `speed` is that of the job as configured, on hosts of so many cores. disk_speed is in bytes a second. */
 void whole_job_estimate(struct whole_job *w, const struct settings *s,
                         const struct estimate *e, const struct step_speed *speed,
-                        size_t cores);
+                        size_t cores, double disk_speed);
 
 void whole_job_print(const struct whole_job *w);
 json_t *whole_job_json(const struct whole_job *w);

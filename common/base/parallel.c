@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/os/control_group.h"
 #include "common/base/threads.h"
 
@@ -30,7 +31,9 @@ static void run(void *arg, size_t thread)
     struct loop *l = arg;
     struct error why;
     for (size_t i; (i = atomic_fetch_add(&l->next, 1)) < l->n;) {
+        const double began = cpu_account_begin_piece();
         enum status st = l->work(l->arg, thread, i, &why);
+        cpu_account_end_piece(began);
         if (st == ST_OK) continue;
         l->next = l->n;
         pthread_mutex_lock(&l->lock);
@@ -51,7 +54,9 @@ enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg
     struct threads *pool;
     size_t n_threads = parallel_threads(wanted, n);
     if (n_threads == 1) {
+        const enum cpu_use before = cpu_account_switch(CPU_POOLED);
         run(&l, 0);
+        cpu_account_switch(before);
         return l.status;
     }
     TRY(threads_create(n_threads, &pool, err));

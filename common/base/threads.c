@@ -9,6 +9,7 @@
 
 #include "common/base/background.h"
 #include "common/base/clock.h"
+#include "common/base/cpu_account.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
 
@@ -142,7 +143,9 @@ static void end_phase(struct threads *p, size_t thread, const char *next)
     uint64_t seen = atomic_load(&p->passed.count);
     if (atomic_fetch_add(&p->arrived, 1) + 1 < p->n) {
         double now = clock_seconds(), took = now - c->began;
+        const enum cpu_use before = cpu_account_switch(CPU_WAITING);
         await(p, &p->passed, seen, now + (took < AWAKE_S ? took : AWAKE_S));
+        cpu_account_switch(before);
         return;
     }
     if (p->account) book_phase(p);
@@ -159,20 +162,25 @@ void threads_barrier(struct threads *p, size_t thread, const char *phase)
 
 static void take_part(struct threads *p, size_t thread)
 {
+    const enum cpu_use before = cpu_account_switch(CPU_POOLED);
     begin_phase(p, thread);
     p->work(p->arg, thread);
     end_phase(p, thread, NULL);
+    cpu_account_switch(before);
 }
 
 static void *helper_main(void *arg)
 {
     struct threads *p = arg;
     size_t index = atomic_fetch_add(&p->next_index, 1);
+    cpu_account_switch(CPU_WAITING);
     for (uint64_t seen = 0;; seen++) {
         await(p, &p->started, seen, 0);
-        if (p->quit) return NULL;
+        if (p->quit) break;
         take_part(p, index);
     }
+    cpu_account_switch(CPU_SERIAL);
+    return NULL;
 }
 
 void threads_run(struct threads *p, const char *phase, void (*work)(void *, size_t), void *arg)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/cpu_account.h"
 #include "common/base/long_wait.h"
 #include "common/base/work.h"
 #include "common/net/transport_impl.h"
@@ -130,6 +131,7 @@ static void *run(void *arg)
     const bool can_listen = t->ops->listen && t->progress_thread.alarm >= 0;
     double reported = 0;
     work_stop_counting();
+    cpu_account_switch(CPU_WAITING);
     for (struct traffic last = {0}; nap(t, last);) {
         last.moving = false;
         last.served = pthread_mutex_trylock(&t->mutex) != 0;
@@ -146,6 +148,7 @@ static void *run(void *arg)
                                 .announced = can_listen && drained && t->ops->wakes(t)};
         pthread_mutex_unlock(&t->mutex);
     }
+    cpu_account_switch(CPU_SERIAL);
     return NULL;
 }
 

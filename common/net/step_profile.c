@@ -5,9 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/memory_use.h"
 
 struct step_profile {
     FILE *file;
@@ -16,11 +19,17 @@ struct step_profile {
     struct threads_account account;
 };
 
+static const char *profile_folder(void)
+{
+    const char *folder = getenv("MTPS_PROFILE");
+    return folder && *folder ? folder : NULL;
+}
+
 struct step_profile *step_profile_open(const char *role, size_t index,
                                        struct threads *threads, struct transport *net)
 {
-    const char *folder = getenv("MTPS_PROFILE");
-    if (!folder || !*folder || !threads) return NULL;
+    const char *folder = profile_folder();
+    if (!folder || !threads) return NULL;
     char path[PATH_MAX + 1]; /* a path that is cut is still too long to open */
     snprintf(path, sizeof path, "%s/%s-%zu.jsonl", folder, role, index);
     struct step_profile *p = mem_zeroed(1, sizeof *p);
@@ -77,4 +86,28 @@ void step_profile_close(struct step_profile *p)
         log_line(LOG_WARN, "job",
                  "the profile in MTPS_PROFILE is incomplete, because a write failed");
     mem_free(p);
+}
+
+void step_profile_begin_process(void)
+{
+    if (profile_folder()) cpu_account_open();
+}
+
+/* Each host has a file of its own, because appends from several hosts can overwrite each other on NFS.
+ * A folder that is missing has had its warning from the steps. */
+void step_profile_end_process(const char *command)
+{
+    if (!profile_folder()) return;
+    char host[HOST_NAME_MAX + 1] = "", path[PATH_MAX + 1];
+    (void)gethostname(host, sizeof host - 1);
+    snprintf(path, sizeof path, "%s/%s.processes", profile_folder(), host);
+    FILE *file = fopen(path, "ae");
+    if (!file) return;
+    const struct cpu_account a = cpu_account_read();
+    fprintf(file,
+            "{\"command\": \"%s\", \"serial_s\": %.4f, \"pooled_s\": %.4f, "
+            "\"waiting_s\": %.4f, \"longest_s\": %.4f, \"peak_bytes\": %llu}\n",
+            command, a.serial_s, a.pooled_s, a.waiting_s, a.longest_s,
+            (unsigned long long)memory_use_peak());
+    (void)fclose(file);
 }

@@ -1,6 +1,7 @@
 /* If MTPS_PROFILE names a folder, each rank appends one line of JSON for each step to a file
  * there. It has the processor time of the rank's threads, which tells what limits a step even on a
- * machine with fewer cores than threads (docs/internals/step.md).
+ * machine with fewer cores than threads (docs/internals/step.md). At its end, each process also
+ * appends its whole account (common/base/cpu_account.h) to HOST.processes.
  *
  * A profile only observes: a failure gives a warning, and training goes on. */
 #ifndef MTPS_NET_STEP_PROFILE_H
@@ -18,5 +19,9 @@ struct step_profile *step_profile_open(const char *role, size_t index,
 /* Writes what the rank has done since the previous call. */
 void step_profile_write(struct step_profile *p, uint64_t step);
 void step_profile_close(struct step_profile *p);
+
+/* Call these at the start and the end of the process. */
+void step_profile_begin_process(void);
+void step_profile_end_process(const char *command);
 
 #endif

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/clock.h"
+#include "common/base/cpu_account.h"
 #include "common/base/log.h"
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
@@ -415,8 +416,10 @@ static enum status wait_round(struct transport *t, struct wait *w, struct error 
     TRY(check_broken(t, err));
     if (w->polls && t->checked) TRY(check_alive(t, w->boxes, w->n, w->what, w->start, err));
     const double start = own_cpu_seconds(t);
+    const enum cpu_use before = cpu_account_switch(CPU_WAITING);
     if (w->polls && w->polls % POLLS == 0) rest(t, w);
     transport_poll(t);
+    cpu_account_switch(before);
     t->costs.polling_s += own_cpu_seconds(t) - start;
     if (!w->polls++) w->start = t->now;
     return ST_OK;

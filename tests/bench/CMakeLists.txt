@@ -12,6 +12,11 @@ target_link_libraries(bench_infer PRIVATE mtps_options mtps::infer_core mtps::ma
 add_executable(bench_scan bench_scan.c)
 target_link_libraries(bench_scan PRIVATE mtps_options mtps::math)
 
+# rehearsal/run.sh preloads it.
+add_library(bench_shared_disk MODULE rehearsal/shared_disk.c)
+target_link_libraries(bench_shared_disk PRIVATE mtps_options ${CMAKE_DL_LIBS})
+set_target_properties(bench_shared_disk PROPERTIES C_VISIBILITY_PRESET default)
+
 # MTPS_BENCH_PEERS needs oneDNN 2 and libxsmm 1 (libdnnl-dev, libxsmm-dev).
 add_executable(bench_gemm bench_gemm.c)
 target_link_libraries(bench_gemm PRIVATE mtps_options mtps::math m)

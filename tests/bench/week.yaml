@@ -1,4 +1,4 @@
-# The job of week.py: a draft of `mtps init` with 20 counters, to which the three ids are added. Its network is
+# The job for the log of week.py: a draft of `mtps init` with 20 counters, to which the three ids are added. Its network is
 # smaller than the draft's, so that the steps do not hide the other phases.
 version: 2
 data:
@@ -82,6 +82,7 @@ train:
   batch_size: 8192
   lanes: 8
   epochs: 1
+  continued_epochs: 1
   optimizer: {adam: {lr: 0.003, weight_decay: 0.11}}
   schedule: {decay: {cosine: {}}}
 metrics: {top_k: [5, 10]}

@@ -1,0 +1,122 @@
+#!/usr/bin/env bash
+# Rehearses the first days of a job of a billion rows on emulated hosts: the week, a lost host and the
+# resume, a night on the grown folder, and an added task. Memory limits and deadlines are scaled down,
+# the shared disk is slow, and one user has a tenth of the rows.
+#
+#   tests/bench/rehearsal/run.sh FOLDER [--rows 17000000] [--hosts 8] [--disk MB/S] [--deadline SECONDS] [-- OPTION...]
+#
+# It checks the results, and that the job took the paths of large jobs. A path that needs more rows is
+# reported as skipped. FOLDER gets each stage's output, and figures.json for estimate.py. The OPTIONs go
+# to every job. BUILD names a build with the tests, and PYTHON a Python with numpy. It needs root and iproute2.
+export TOP=${TOP:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)}
+BUILD=$(realpath "${BUILD:-$TOP/build/release}")
+export MTPS=$BUILD/bin/mtps
+usage() { sed -n '6s/^# */usage: /p' "$TOP/tests/bench/rehearsal/run.sh" >&2 && exit 64; }
+[[ ${1:--} != -* ]] || usage
+results=$(realpath -m "$1") rows=17000000 hosts=8 disk=100 deadline=10
+shift
+while [ $# != 0 ] && [ "$1" != -- ]; do
+    [[ $1 =~ ^--(rows|hosts|disk|deadline)$ && ${2:-} =~ ^[1-9][0-9]*$ ]] || usage
+    declare "${1#--}=$2"
+    shift 2
+done
+[ "$hosts" -ge 2 ] || usage
+. "$TOP/tests/e2e/lib.sh"
+. "$TOP/tests/lib/hosts.sh"
+python=${PYTHON:-python3} library=$BUILD/tests/bench/libbench_shared_disk.so
+[ -e "$library" ] || { echo "$library is missing: build the target bench_shared_disk" >&2 && exit 66; }
+figures() { "$python" "$TOP/tests/bench/rehearsal/figures.py" "$results" "$@"; }
+
+# A billion rows would have 8 GiB for counters. The number of steps is the same at any size, so that
+# their fixed costs do not grow with the rows.
+STEPS=128
+job=(week.yaml --set "data.join_memory=$((rows * 86 / 10))" --set "train.batch_size=$(((rows / STEPS / 128 + 1) * 128))"
+    --set "checkpoint.every=$((STEPS * 6 / 10)) steps" --set "cluster.deadline=$deadline s"
+    --set "cluster.storage_deadline=$deadline s" --set log.level=debug "${@:2}")
+
+mkdir -p "$results" shared/log
+figures begin "$rows" "$hosts" "$disk"
+"$python" "$TOP/tests/bench/week.py" shared --rows "$rows" --frequent 0.1
+cp "$TOP/tests/bench/week.yaml" shared
+mv shared/days/0[1-7].csv shared/log
+hosts_up "$hosts"
+cd shared
+
+link_bytes() { # that the busiest host has sent or received so far
+    nsenter --net="/run/netns/$hosts_prefix-sw" cat /proc/net/dev |
+        awk '$1 ~ /^p[0-9]+:/ { if ($2 > n) n = $2; if ($10 > n) n = $10 } END { printf "%.0f\n", n }'
+}
+
+launch() { # STAGE WORD...: runs `mtps launch` on all hosts, with its output in $results/STAGE.txt
+    local stage=$1 before began=$SECONDS status=0
+    before=$(link_bytes)
+    mkdir "$work/$stage"
+    truncate -s 4096 "$work/$stage/disk"
+    on_host 1 env LD_PRELOAD="$library" SHARED_DISK="$(pwd -P)/" SHARED_DISK_RATE="${disk}e6" \
+        SHARED_DISK_KINDS="$(figures kinds)" SHARED_DISK_STATE="$work/$stage/disk" MTPS_PROFILE="$work/$stage" \
+        MTPS_VERBOSE=1 "$MTPS" launch --hosts "$(cut -d' ' -f1 "$work/hosts" | paste -sd,)" "${@:2}" \
+        >"$results/$stage.txt" 2>&1 </dev/null || status=$?
+    figures add "$stage" "$work/$stage" $((SECONDS - began)) $(($(link_bytes) - before))
+    [ "$status" = 0 ] || tail -n 15 "$results/$stage.txt" >&2
+    return "$status"
+}
+
+attempts() { wc -l <"$1/attempts.jsonl"; } # RUN
+has_line() { grep -qE "$2" "$results/$1".*; } # STAGE PATTERN
+
+large_path() { # ROWS SENTENCE command...: a path that is taken above so many rows
+    if [ "$rows" -gt "$1" ]; then check "${@:2}"; else skip_cases "$2 (it needs over $1 rows)"; fi
+}
+
+# ---- the plan, with a cache of its own
+
+expect_exit 0 "the plan" "$MTPS" plan "${job[@]}" --set "data.cache=$work/plan-cache" --hosts "$hosts" --cores 1 \
+    --disk "$disk" --json
+cp "$out" "$results/plan.json"
+rm -rf "$work/plan-cache"
+
+# ---- the week
+
+expect_exit 0 "the week trains, with a holdout" launch week train "${job[@]}"
+same "  and no deadline ends it" 1 "$(attempts runs/week)"
+cp runs/week/log* "$results/" 2>/dev/null || true
+
+# ---- the first version, whose job loses a host after its first checkpoint
+
+nightly=(retrain "${job[@]}" --publish served)
+launch restart --restart-wait 1 "${nightly[@]}" --test days/08.csv >"$out" 2>"$err" &
+launcher=$!
+children+=("$launcher")
+until [ -e runs/retrain/run-1/checkpoints/LATEST ] || ! kill -0 "$launcher" 2>/dev/null; do sleep 0.1; done
+host_kill "$hosts"
+code=0
+wait "$launcher" || code=$?
+host_mend "$hosts"
+same "a job that loses a host ends well" 0 "$code"
+check "  by a resume" has_line restart 'resum.* step'
+same "  with the model of the week" "$(digest runs/week)" "$(digest runs/retrain/run-1)"
+rm -rf runs/week
+large_path 100000 "the version has packed states" grep -q '"family/[a-z_]*/groups"' <(head -c 1000000 served/1/model.mtps)
+
+# ---- the night
+
+mv days/08.csv log
+expect_exit 0 "the night learns the new day, and publishes" launch night "${nightly[@]}" --hot --test days/09.csv
+check "  and reads only the new file" has_line night '7 of the 8 training files are learnt and counted'
+
+# The day's first request sees no row of that day, so the version and its run must agree.
+head -n 7 days/09.csv >"$work/request.csv"
+expect_exit 0 "the version scores a request" "$MTPS" predict served --mmap "$work/request.csv" -o "$work/served.csv"
+expect_exit 0 "and so does its run" "$MTPS" predict runs/retrain/served "$work/request.csv" -o "$work/run.csv"
+check "  with the same scores" figures agree "$work/served.csv" "$work/run.csv"
+
+# ---- the added task
+
+expect_exit 0 "a task is added on the next day" launch task train "${job[@]}" --run-dir runs/added \
+    --set tasks.follow=follow --set data.train.files=days/09.csv --set 'hot_start={from: runs/retrain/served, mode: all}'
+same "  and no deadline ends it" 1 "$(attempts runs/added)"
+check "  and it is evaluated" has_line task '^follow +0\.'
+
+figures show
+[ -z "${KEEP:-}" ] || cp -al . "$KEEP"
+finish
