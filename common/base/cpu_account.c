@@ -29,10 +29,12 @@ void cpu_account_open(void)
 struct cpu_account cpu_account_read(void)
 {
     const uint64_t pooled = booked_ns[CPU_POOLED], waiting = booked_ns[CPU_WAITING];
+    const uint64_t capped = booked_ns[CPU_CAPPED], booked = pooled + waiting + capped;
     const uint64_t all = used_ns(CLOCK_PROCESS_CPUTIME_ID);
-    const uint64_t serial = all > pooled + waiting ? all - pooled - waiting : 0;
+    const uint64_t serial = all > booked ? all - booked : 0;
     return (struct cpu_account){.serial_s = (double)serial / NS_PER_S,
                                 .pooled_s = (double)pooled / NS_PER_S,
+                                .capped_s = (double)capped / NS_PER_S,
                                 .waiting_s = (double)waiting / NS_PER_S,
                                 .longest_s = (double)longest_ns / NS_PER_S};
 }

@@ -10,11 +10,12 @@
 enum cpu_use {
     CPU_SERIAL, /* every thread begins with this */
     CPU_POOLED, /* in threads_run() or parallel_for(), even on a single thread */
+    CPU_CAPPED, /* serial work that a large job skips */
     CPU_WAITING /* for other threads or ranks, including the polls that move messages */
 };
 
 struct cpu_account {
-    double serial_s, pooled_s, waiting_s;
+    double serial_s, pooled_s, capped_s, waiting_s;
     double longest_s; /* of one iteration of parallel_for(), which no threads can share */
 };
 

@@ -106,8 +106,9 @@ void step_profile_end_process(const char *command)
     const struct cpu_account a = cpu_account_read();
     fprintf(file,
             "{\"command\": \"%s\", \"serial_s\": %.4f, \"pooled_s\": %.4f, "
-            "\"waiting_s\": %.4f, \"longest_s\": %.4f, \"peak_bytes\": %llu}\n",
-            command, a.serial_s, a.pooled_s, a.waiting_s, a.longest_s,
+            "\"capped_s\": %.4f, \"waiting_s\": %.4f, \"longest_s\": %.4f, "
+            "\"peak_bytes\": %llu}\n",
+            command, a.serial_s, a.pooled_s, a.capped_s, a.waiting_s, a.longest_s,
             (unsigned long long)memory_use_peak());
     (void)fclose(file);
 }

@@ -46,3 +46,7 @@ add_test(NAME bench.hot_start COMMAND bash -c "rm -rf hot_start && bash '${CMAKE
 set_tests_properties(bench.hot_start PROPERTIES
   LABELS "bench;thorough" TIMEOUT 600 PROCESSORS 2 SKIP_RETURN_CODE 77
   ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;EXPERIMENTS=${CMAKE_CURRENT_BINARY_DIR}/hot_start")
+add_test(NAME bench.switches COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/rehearsal/switches.sh)
+set_tests_properties(bench.switches PROPERTIES
+  LABELS "bench;thorough" TIMEOUT 900 SKIP_RETURN_CODE 77
+  ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${PROJECT_SOURCE_DIR}")

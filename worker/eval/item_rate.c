@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/smaller.h"
@@ -275,7 +276,9 @@ void item_rate_compare(const struct session *s, const char *what,
     struct baseline b = {
         .settings = settings, .what = what, .delay = label_delay(&settings->data)};
     struct error err;
+    const enum cpu_use before = cpu_account_switch(CPU_CAPPED);
     if (compare(s, &b, results, &err) != ST_OK)
         log_line(LOG_WARN, "baseline", "item_rate is not measured: %s", err.text);
     shown_rows_close(&b.shown);
+    cpu_account_switch(before);
 }

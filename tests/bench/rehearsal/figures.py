@@ -11,12 +11,15 @@ from pathlib import Path
 KINDS = {"(deleted)": "temporary files", "log/": "the log", "days/": "the log", "videos.csv": "the side table",
          "counters-": "states", "states": "states", "cache/": "prepared rows", "model.mtps": "versions",
          "served/": "versions", "checkpoints/": "checkpoints"}
-WAYS = "read", "written", "mapped"
+USES = "serial_s", "pooled_s", "capped_s", "waiting_s"
+WAYS = "read", "written", "mapped", "asked"
 
 
 def disk_bytes(state):
     """Returns {kind: {way: bytes}} from struct state."""
-    counts = struct.iter_unpack("3Q", state.read_bytes()[8:8 + 24 * (len(KINDS) + 1)])
+    with open(state, "rb") as file:
+        head = file.read(8 + 32 * (len(KINDS) + 1))
+    counts = struct.iter_unpack("4Q", head[8:])
     kinds = {}
     for kind, row in zip([*KINDS.values(), "other"], counts, strict=True):
         for way, n in zip(WAYS, row, strict=True):
@@ -26,15 +29,19 @@ def disk_bytes(state):
 
 def host_figures(file):
     ranks = [p for p in map(json.loads, file.read_text().splitlines()) if p["command"] != "launch"]
-    sums = {key: sum(p[key] for p in ranks) for key in ("serial_s", "pooled_s", "waiting_s", "peak_bytes")}
+    sums = {key: sum(p[key] for p in ranks) for key in (*USES, "peak_bytes")}
     return dict(sums, longest_s=max((p["longest_s"] for p in ranks), default=0))
+
+
+def carried(kind):
+    return kind["read"] + kind["written"] + kind["mapped"]
 
 
 def work_of(stage):
     """The job waits for its busiest host, and for the disk that all hosts share."""
     work = {key: max(host[key] for host in stage["hosts"].values())
             for key in ("pooled_s", "serial_s", "longest_s", "peak_bytes")}
-    return dict(work, link_bytes=stage["link_bytes"], disk_bytes=sum(sum(k.values()) for k in stage["disk"].values()))
+    return dict(work, link_bytes=stage["link_bytes"], disk_bytes=sum(map(carried, stage["disk"].values())))
 
 
 def show(folder, figures):
@@ -42,7 +49,7 @@ def show(folder, figures):
     print("| --- " * 7 + "|")
     for name, stage in figures["stages"].items():
         w = work_of(stage)
-        cpu = sum(h["serial_s"] + h["pooled_s"] + h["waiting_s"] for h in stage["hosts"].values())
+        cpu = sum(host[use] for host in stage["hosts"].values() for use in USES)
         print(f"| {name} | {stage['elapsed_s']} | {cpu:.0f} | {w['pooled_s']:.1f} | {w['serial_s']:.1f} | "
               f"{w['peak_bytes'] / 1e6:.0f} | {w['disk_bytes'] / 1e6:.0f} |")
     plan, week = json.loads((folder / "plan.json").read_text())["whole_job"], work_of(figures["stages"]["week"])
@@ -59,6 +66,11 @@ def agree(*files):
                            for x, y in zip(a, b, strict=True))
 
 
+def pending_events(states):
+    """Of the first counter in the array counters_after (docs/internals/counter-states.md)."""
+    return struct.unpack_from("Q", Path(states).read_bytes(), 8 + 8 + 48 + 24)[0]
+
+
 def main():
     folder, command, words = Path(sys.argv[1]), sys.argv[2], sys.argv[3:]
     path = folder / "figures.json"
@@ -66,6 +78,8 @@ def main():
         print(*KINDS)
     elif command == "agree":
         sys.exit(not agree(*words))
+    elif command == "pending":
+        print(pending_events(*words))
     elif command == "begin":
         rows, hosts, disk = map(int, words)
         path.write_text(json.dumps(dict(rows=rows, hosts=hosts, disk_bytes_per_s=disk * 1e6, stages={})))

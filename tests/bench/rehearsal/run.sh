@@ -7,7 +7,7 @@
 #
 # It checks the results, and that the job took the paths of large jobs. A path that needs more rows is
 # reported as skipped. FOLDER gets each stage's output, and figures.json for estimate.py. The OPTIONs go
-# to every job. BUILD names a build with the tests, and PYTHON a Python with numpy. It needs root and iproute2.
+# to every job. BUILD names a build with the tests, and PYTHON a Python with numpy. It needs root, iproute2 and h5dump.
 export TOP=${TOP:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)}
 BUILD=$(realpath "${BUILD:-$TOP/build/release}")
 export MTPS=$BUILD/bin/mtps
@@ -23,6 +23,7 @@ done
 [ "$hosts" -ge 2 ] || usage
 . "$TOP/tests/e2e/lib.sh"
 . "$TOP/tests/lib/hosts.sh"
+need h5dump
 python=${PYTHON:-python3} library=$BUILD/tests/bench/libbench_shared_disk.so
 [ -e "$library" ] || { echo "$library is missing: build the target bench_shared_disk" >&2 && exit 66; }
 figures() { "$python" "$TOP/tests/bench/rehearsal/figures.py" "$results" "$@"; }
@@ -32,7 +33,10 @@ figures() { "$python" "$TOP/tests/bench/rehearsal/figures.py" "$results" "$@"; }
 STEPS=128
 job=(week.yaml --set "data.join_memory=$((rows * 86 / 10))" --set "train.batch_size=$(((rows / STEPS / 128 + 1) * 128))"
     --set "checkpoint.every=$((STEPS * 6 / 10)) steps" --set "cluster.deadline=$deadline s"
-    --set "cluster.storage_deadline=$deadline s" --set log.level=debug "${@:2}")
+    --set "cluster.storage_deadline=$deadline s" --set log.level=debug)
+# With validation rows, the first night would read the whole folder again, and with a calibration every night.
+# The filter makes `retrain` keep the column that the holdout needs, so that it finds the week's cache.
+job+=(--set data.valid=null --set calibration=null --set 'data.train.where=time_ms > 0' "${@:2}")
 
 mkdir -p "$results" shared/log
 figures begin "$rows" "$hosts" "$disk"
@@ -51,7 +55,7 @@ launch() { # STAGE WORD...: runs `mtps launch` on all hosts, with its output in 
     local stage=$1 before began=$SECONDS status=0
     before=$(link_bytes)
     mkdir "$work/$stage"
-    truncate -s 4096 "$work/$stage/disk"
+    truncate -s 129M "$work/$stage/disk"
     on_host 1 env LD_PRELOAD="$library" SHARED_DISK="$(pwd -P)/" SHARED_DISK_RATE="${disk}e6" \
         SHARED_DISK_KINDS="$(figures kinds)" SHARED_DISK_STATE="$work/$stage/disk" MTPS_PROFILE="$work/$stage" \
         MTPS_VERBOSE=1 "$MTPS" launch --hosts "$(cut -d' ' -f1 "$work/hosts" | paste -sd,)" "${@:2}" \
@@ -79,7 +83,12 @@ rm -rf "$work/plan-cache"
 
 expect_exit 0 "the week trains, with a holdout" launch week train "${job[@]}"
 same "  and no deadline ends it" 1 "$(attempts runs/week)"
-cp runs/week/log* "$results/" 2>/dev/null || true
+cat runs/week/logs/* >"$results/week.log"
+large_path $((2097152 * hosts)) "a worker sorts the values of over 2,097,152 rows in two passes" \
+    has_line week 'sorting the values of counters'
+h5dump -d counters_after -b -o "$work/states" "runs/week/checkpoints/$(<runs/week/checkpoints/LATEST)/train_state.h5" >"$out"
+pending=$(figures pending "$work/states")
+large_path 2200000 "only the latest events stay pending ($pending)" test "$pending" -gt 2000000 -a "$pending" -le 2097152
 
 # ---- the first version, whose job loses a host after its first checkpoint
 
@@ -106,7 +115,7 @@ check "  and reads only the new file" has_line night '7 of the 8 training files 
 
 # The day's first request sees no row of that day, so the version and its run must agree.
 head -n 7 days/09.csv >"$work/request.csv"
-expect_exit 0 "the version scores a request" "$MTPS" predict served --mmap "$work/request.csv" -o "$work/served.csv"
+expect_exit 0 "the version scores a request" "$MTPS" predict --bundle served --mmap "$work/request.csv" -o "$work/served.csv"
 expect_exit 0 "and so does its run" "$MTPS" predict runs/retrain/served "$work/request.csv" -o "$work/run.csv"
 check "  with the same scores" figures agree "$work/served.csv" "$work/run.csv"
 
@@ -115,7 +124,7 @@ check "  with the same scores" figures agree "$work/served.csv" "$work/run.csv"
 expect_exit 0 "a task is added on the next day" launch task train "${job[@]}" --run-dir runs/added \
     --set tasks.follow=follow --set data.train.files=days/09.csv --set 'hot_start={from: runs/retrain/served, mode: all}'
 same "  and no deadline ends it" 1 "$(attempts runs/added)"
-check "  and it is evaluated" has_line task '^follow +0\.'
+check "  and it is evaluated" has_line task '^follow +auc 0\.'
 
 figures show
 [ -z "${KEEP:-}" ] || cp -al . "$KEEP"

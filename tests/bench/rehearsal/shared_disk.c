@@ -4,10 +4,11 @@
  *     SHARED_DISK         the folder, as an absolute path without links
  *     SHARED_DISK_RATE    bytes a second, for reads and writes together
  *     SHARED_DISK_KINDS   words with a space between them; a file's kind is the first word in its path
- *     SHARED_DISK_STATE   a file of 4,096 zeros, which holds struct state
+ *     SHARED_DISK_STATE   a sparse file of 129 MiB of zeros, which holds struct state
  *
- * Hosts have no cache here, so each read counts. Each page of a mapping that a process has touched
- * counts once, when the mapping or the process ends. The buffered calls of stdio are not seen. */
+ * Each host name has a cache without a limit, which keeps all pages that its processes have read or
+ * written. The touched pages of a mapping are charged when the mapping or the process ends. The
+ * buffered calls of stdio are not seen. */
 #undef _FORTIFY_SOURCE /* its inline functions have the names of these */
 #undef _FILE_OFFSET_BITS
 #include <dlfcn.h>
@@ -21,27 +22,36 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { MOST_KINDS = 32, MOST_MAPPINGS = 256, SLICE_BYTES = 1 << 20, NOT_SHARED = -1 };
-enum way { READ, WRITTEN, MAPPED, WAYS };
+enum { PAGE = 4096, CACHE_BITS = 1 << 30 };
+enum way { READ, WRITTEN, MAPPED, ASKED /* by reads, with what the cache had */, WAYS };
 
 /* figures.py reads this. The kind after the last word stands for all other files. */
 static struct state {
     _Atomic uint64_t free_at_ns; /* when the server will have done all that it was asked */
     _Atomic uint64_t bytes[MOST_KINDS + 1][WAYS];
+    _Atomic uint64_t cached[CACHE_BITS / 64]; /* a file's pages begin at the bit of its id */
 } *state;
 
 static const char *folder, *kinds[MOST_KINDS];
 static int n_kinds;
 static double ns_per_byte;
+static uint64_t host;
+
+struct file {
+    uint64_t id; /* a hash of the file and the host */
+    int kind;
+};
 
 static struct mapping {
     _Atomic(void *) data;
-    size_t bytes;
-    int kind;
+    size_t bytes, offset;
+    struct file file;
 } mappings[MOST_MAPPINGS];
 
 /* next: the call as the C library has it. */
@@ -68,13 +78,16 @@ __attribute__((constructor)) static void open_state(void)
     ns_per_byte = 1e9 / strtod(rate, NULL);
     for (char *rest = strdup(words); rest && n_kinds < MOST_KINDS;)
         kinds[n_kinds++] = strsep(&rest, " ");
+    char name[HOST_NAME_MAX + 1] = "";
+    gethostname(name, sizeof name - 1);
+    for (const char *c = name; *c; c++) host = (host << 8 | host >> 56) ^ (uint8_t)*c;
+    host *= UINT64_C(0xff51afd7ed558ccd);
     state = mapped;
 }
 
 static int kind_of(int fd)
 {
     char link[64], path[PATH_MAX];
-    if (!state || fd < 0) return NOT_SHARED;
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     const ssize_t n = readlink(link, path, sizeof path - 1);
     path[n > 0 ? n : 0] = '\0';
@@ -82,6 +95,39 @@ static int kind_of(int fd)
     int kind = 0;
     while (kind < n_kinds && !strstr(path + strlen(folder), kinds[kind])) kind++;
     return kind;
+}
+
+static uint64_t mix(uint64_t hash, uint64_t word)
+{
+    hash = (hash ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+    return hash ^ hash >> 32;
+}
+
+/* A path is slow to find, so each thread remembers its files. Numbers of inodes are used again. */
+static struct file file_of(int fd)
+{
+    enum { REMEMBERED = 64 };
+    static _Thread_local struct file known[REMEMBERED];
+    struct statx s = {0};
+    if (!state || fd < 0 || statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &s) ||
+        !S_ISREG(s.stx_mode))
+        return (struct file){.kind = NOT_SHARED};
+    const uint64_t id = mix(mix(mix(host, s.stx_ino), (uint64_t)s.stx_btime.tv_sec),
+                            s.stx_btime.tv_nsec);
+    struct file *f = &known[fd % REMEMBERED];
+    if (f->id != id) *f = (struct file){id, kind_of(fd)};
+    return *f;
+}
+
+/* Puts the pages into this host's cache, and returns the bytes of those that were not there. */
+static uint64_t keep(struct file f, uint64_t offset, uint64_t bytes)
+{
+    uint64_t missing = 0;
+    for (uint64_t page = offset / PAGE; page * PAGE < offset + bytes; page++) {
+        const uint64_t at = (f.id + page) % CACHE_BITS, bit = UINT64_C(1) << at % 64;
+        missing += !(atomic_fetch_or(&state->cached[at / 64], bit) & bit);
+    }
+    return missing * PAGE;
 }
 
 /* Queues behind the other processes' requests. A large one takes turns with them. */
@@ -106,10 +152,17 @@ static void carry(int kind, enum way way, uint64_t bytes)
     }
 }
 
-static ssize_t moved(int fd, enum way way, ssize_t n)
+/* n bytes have just been moved, from `offset` or else up to the file's position. */
+static ssize_t moved(int fd, enum way way, off_t offset, ssize_t n)
 {
-    const int kept = errno, kind = n > 0 ? kind_of(fd) : NOT_SHARED;
-    if (kind != NOT_SHARED) carry(kind, way, (uint64_t)n);
+    const int kept = errno;
+    const struct file f = file_of(n > 0 ? fd : -1);
+    if (f.kind != NOT_SHARED) {
+        if (offset < 0) offset = lseek(fd, 0, SEEK_CUR) - n;
+        const uint64_t missing = keep(f, (uint64_t)offset, (uint64_t)n);
+        if (way == READ) state->bytes[f.kind][ASKED] += (uint64_t)n;
+        carry(f.kind, way, way == READ ? missing : (uint64_t)n);
+    }
     errno = kept;
     return n;
 }
@@ -120,13 +173,13 @@ static ssize_t moved(int fd, enum way way, ssize_t n)
     ssize_t name(int fd, buffer data, size_t n)                                          \
     {                                                                                    \
         NEXT(name)                                                                       \
-        return moved(fd, way, next(fd, data, n));                                        \
+        return moved(fd, way, -1, next(fd, data, n));                                     \
     }
 #define AT_OFFSET(name, way, buffer)                                                     \
     ssize_t name(int fd, buffer data, size_t n, off_t offset)                            \
     {                                                                                    \
         NEXT(name)                                                                       \
-        return moved(fd, way, next(fd, data, n, offset));                                \
+        return moved(fd, way, offset, next(fd, data, n, offset));                                \
     }
 
 AT_POSITION(read, READ, void *)
@@ -140,44 +193,44 @@ ssize_t copy_file_range(int from, off64_t *from_at, int to, off64_t *to_at, size
                         unsigned flags)
 {
     NEXT(copy_file_range)
-    return moved(to, WRITTEN, moved(from, READ, next(from, from_at, to, to_at, n, flags)));
+    const off_t source = from_at ? *from_at : -1, target = to_at ? *to_at : -1;
+    const ssize_t copied = next(from, from_at, to, to_at, n, flags);
+    return moved(to, WRITTEN, target, moved(from, READ, source, copied));
 }
 
 /* ---- mappings ---- */
 
-static uint64_t touched_bytes(const void *data, size_t bytes)
-{
-    enum { AT_ONCE = 1024, PRESENT_BIT = 63 };
-    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    const int fd = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
-    uint64_t entries[AT_ONCE], n_touched = 0;
-    size_t at = (uintptr_t)data / page;
-    for (size_t left = (bytes + page - 1) / page, n; left; left -= n, at += n) {
-        n = left < AT_ONCE ? left : AT_ONCE;
-        const bool is_known = pread(fd, entries, 8 * n, (off_t)(8 * at)) > 0;
-        for (size_t i = 0; i < n; i++) n_touched += !is_known || entries[i] >> PRESENT_BIT;
-    }
-    close(fd);
-    return n_touched * page;
-}
-
 static void end_mapping(struct mapping *m)
 {
-    const struct mapping was = {m->data, m->bytes, m->kind};
+    enum { AT_ONCE = 1024, PRESENT_BIT = 63 };
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE), first = (uintptr_t)m->data / page;
+    const size_t n_pages = (m->bytes + page - 1) / page;
+    const int fd = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
+    uint64_t entries[AT_ONCE], missing = 0;
+    for (size_t at = 0, n; at < n_pages; at += n) {
+        n = n_pages - at < AT_ONCE ? n_pages - at : AT_ONCE;
+        const bool is_known = pread(fd, entries, 8 * n, (off_t)(8 * (first + at))) > 0;
+        for (size_t i = 0; i < n; i++)
+            if (!is_known || entries[i] >> PRESENT_BIT)
+                missing += keep(m->file, m->offset + (at + i) * page, page);
+    }
+    close(fd);
+    const int kind = m->file.kind;
     m->data = NULL;
-    carry(was.kind, MAPPED, touched_bytes(was.data, was.bytes));
+    carry(kind, MAPPED, missing);
 }
 
 /* The allocator may call this before dlsym() can work, so it asks the kernel itself. */
 void *mmap(void *address, size_t bytes, int protection, int flags, int fd, off_t offset)
 {
     void *data = (void *)syscall(SYS_mmap, address, bytes, protection, flags, fd, offset);
-    const int kind = data == MAP_FAILED ? NOT_SHARED : kind_of(fd);
-    for (size_t i = 0; kind != NOT_SHARED && i < MOST_MAPPINGS; i++) {
+    const struct file f = file_of(data == MAP_FAILED ? -1 : fd);
+    for (size_t i = 0; f.kind != NOT_SHARED && i < MOST_MAPPINGS; i++) {
         void *none = NULL;
         if (!atomic_compare_exchange_strong(&mappings[i].data, &none, data)) continue;
         mappings[i].bytes = bytes;
-        mappings[i].kind = kind;
+        mappings[i].offset = (size_t)offset;
+        mappings[i].file = f;
         break;
     }
     return data;

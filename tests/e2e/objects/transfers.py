@@ -33,6 +33,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def take_part(self, number, body):
         bucket = self.server.bucket
         bucket.sent.append(number)
+        if bucket.ignores(number):
+            self.close_connection = True
+            return self.rfile.read(1)  # until the client hangs up
         if bucket.refuses(number):
             return self.answer(503, b"<Error><Code>SlowDown</Code></Error>")
         bucket.parts[number] = body
@@ -83,7 +86,7 @@ class Bucket:
     def __init__(self):
         self.objects, self.parts = {}, {}
         self.sent, self.fetched = [], []  # the numbers of all parts that have come; the keys of all reads
-        self.refuses = lambda number: False
+        self.refuses = self.ignores = lambda number: False
         self.longest_reply = None  # bytes of an object, after which the connection breaks
         server = Proxy(("127.0.0.1", 0), Handler)
         server.bucket = self
@@ -129,6 +132,12 @@ def throttled_parts(bucket):
     mtps(bucket, "export", run, "-o", "local")
     bucket.longest_reply = 3 << 20
     check("  and the version comes back whole over connections that always break", scores(bucket, "s3://bucket/throttled") == scores(bucket, "local"))
+
+
+def silent_part(bucket):
+    bucket.ignores = lambda number: number == 2 and bucket.sent.count(number) == 1
+    result = mtps(bucket, "export", trained(bucket, 18), "-o", "s3://bucket/silent", RCLONE_TIMEOUT="2s")
+    check("a part that gets no answer is sent again", not result.returncode and bucket.sent.count(2) >= 2, bucket.sent, result.stderr)
 
 
 def failing_part(bucket):
@@ -184,4 +193,4 @@ def nights(bucket):
     check("the versions of another address do not count as served", copies == ["1"], copies)
 
 
-run_cases([throttled_parts, failing_part, later_outages, broken_reads, slow_reply, nights], Bucket)
+run_cases([throttled_parts, silent_part, failing_part, later_outages, broken_reads, slow_reply, nights], Bucket)

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""Estimates a large job from two rehearsals (run.sh) of different sizes, on as many hosts as that job has.
+
+Each kind of work is extended along the line through the two sizes, so that fixed costs do not grow.
+The busiest host's cores share its work in pools. Nothing shares its serial work or its longest single
+piece of work, and all hosts share the disk. The parts are added, as if none went on beside another.
+"""
+import argparse
+import json
+from pathlib import Path
+
+from figures import carried, work_of
+
+STAGES = {"week": "the week", "night": "a night", "task": "an added task"}
+
+
+def read(folder):
+    return json.loads((folder / "figures.json").read_text())
+
+
+def parse():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("small", type=Path, help="the folder of the smaller rehearsal")
+    parser.add_argument("large", type=Path)
+    parser.add_argument("--rows", type=float, default=1e9, help="of the week")
+    parser.add_argument("--cores", type=int, default=32, help="of a host")
+    parser.add_argument("--disk", type=float, default=1000, help="MB/s of the shared disk")
+    parser.add_argument("--bandwidth", type=float, default=25, help="Gbit/s of a host")
+    args = parser.parse_args()
+    small, large = read(args.small), read(args.large)
+    if small["hosts"] != large["hosts"] or 2 * small["rows"] > large["rows"]:
+        parser.error("expected equally many hosts, and at least twice the rows in the second rehearsal")
+    return args, small, large
+
+
+def main():
+    args, small, large = parse()
+    steps = (args.rows - large["rows"]) / (large["rows"] - small["rows"])
+
+    def extend(measure, stage):
+        a, b = measure(small["stages"][stage]), measure(large["stages"][stage])
+        return b + max(b - a, 0) * steps
+
+    def table(title, rows):
+        print(f"\n| {title} | {' | '.join(STAGES.values())} |\n" + "| --- " * (1 + len(STAGES)) + "|")
+        for name, values in rows.items():
+            print(f"| {name} | {' | '.join(format(v, '.1f' if v < 100 else ',.0f') for v in values)} |")
+
+    parts = {"work in pools": ("pooled_s", args.cores), "serial work": ("serial_s", 1),
+             "the longest single piece": ("longest_s", 1), "the network": ("link_bytes", args.bandwidth * 1e9 / 8),
+             "the shared disk": ("disk_bytes", args.disk * 1e6)}
+    minutes = {name: [extend(lambda s, key=key: work_of(s)[key], stage) / rate / 60 for stage in STAGES]
+               for name, (key, rate) in parts.items()}
+    minutes["**in all**"] = [sum(column) for column in zip(*minutes.values(), strict=True)]
+    table(f"minutes for {args.rows:,.0f} rows on {large['hosts']} hosts of {args.cores} cores", minutes)
+
+    gigabytes = {kind: [extend(lambda s, kind=kind: carried(s["disk"][kind]), stage) / 1e9 for stage in STAGES]
+                 for kind in large["stages"]["week"]["disk"]}
+    gigabytes["all, if hosts cached no reads"] = [
+        extend(lambda s: sum(k["asked"] + k["written"] + k["mapped"] for k in s["disk"].values()), stage) / 1e9
+        for stage in STAGES]
+    table("GB to and from the shared disk", gigabytes)
+
+
+if __name__ == "__main__":
+    main()
