@@ -355,8 +355,10 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     if (st == ST_OK) st = estimate_make(p.session, a->hosts, threads, &p.estimate, err);
     if (st == ST_OK) st = find_speed(&p, err);
     if (st == ST_OK)
-        whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options, threads,
-                           a->disk_mb * 1e6);
+        whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options,
+                           (struct job_hosts){.cores = threads,
+                                              .memory = a->memory << 30,
+                                              .disk_speed = a->disk_mb * 1e6});
     if (st == ST_OK) print_plan(&p);
     estimate_close(&p.estimate);
     decide_close(&start);

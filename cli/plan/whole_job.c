@@ -4,37 +4,49 @@
 #include <limits.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/job/decide.h"
+#include "common/base/os/address.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/scratch.h"
+#include "common/base/os/spill_file.h"
 #include "common/base/smaller.h"
 #include "common/base/text/duration.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "data/prepared/cache/catalog.h"
-#include "data/raw/raw.h"
+#include "data/prepared/rows/layout.h"
+#include "data/raw/raw_range.h"
 
 /* Scoring a row has no backward pass and no update, but it has the metrics. */
 static const double SCORING_COST = 0.5;
 
 /* ---- measuring ---- */
 
-/* What this process has read and written so far, or 0 if the kernel does not tell. */
-static uint64_t bytes_moved(void)
+/* Objects in a store, and the output of a command, do not come from the shared disk. */
+static uint64_t bytes_of_files(const struct source_cfg *source)
 {
-    enum { NAME = sizeof "rchar:" - 1 };
-    FILE *f = fopen("/proc/self/io", "re");
-    char line[64];
+    struct raw_ranges ranges;
     uint64_t bytes = 0;
-    while (f && fgets(line, sizeof line, f))
-        if (!strncmp(line, "rchar:", NAME) || !strncmp(line, "wchar:", NAME))
-            bytes += strtoull(line + NAME, NULL, 10);
-    if (f) fclose(f);
+    if (!source->files.n || source->command.n || address_is(source->files.v[0]) ||
+        !strcmp(source->files.v[0], SOURCE_STREAM) ||
+        raw_ranges_list(source, 0, &ranges, &(struct error){0}) != ST_OK)
+        return 0;
+    for (size_t i = 0; i < ranges.n; i++) bytes += ranges.v[i].bytes;
+    raw_ranges_close(&ranges);
     return bytes;
+}
+
+static void measure_files(struct whole_job *w, const struct data_cfg *data)
+{
+    w->log_bytes = bytes_of_files(&data->train);
+    if (!layout_shares_filters(&data->train, &data->eval))
+        w->log_bytes += bytes_of_files(&data->eval);
+    for (size_t i = 0; i < data->n_joins; i++)
+        w->side_bytes += bytes_of_files(&data->joins[i].source);
+    w->spilled_bytes = spill_file_fallback_bytes();
 }
 
 static uint64_t bytes_in_cache(const struct settings *s)
@@ -66,7 +78,6 @@ void whole_job_begin(struct whole_job *w, const struct settings *s)
 {
     cpu_account_open();
     *w = (struct whole_job){.prepare_cpu = cpu_account_read(),
-                            .prepare_traffic = bytes_moved(),
                             .cache_bytes = bytes_in_cache(s)};
 }
 
@@ -125,7 +136,7 @@ enum status whole_job_measure(struct whole_job *w, struct session *run, size_t h
     const double serial_before = w->prepare_cpu.serial_s;
     w->prepare_cpu = cpu_account_read();
     w->prepare_cpu.serial_s = fmax(w->prepare_cpu.serial_s - serial_before, 0);
-    w->prepare_traffic = bytes_moved() - w->prepare_traffic;
+    measure_files(w, &s->data);
     w->prepare_memory = memory_use_peak();
     w->kept_memory = memory_use_resident("", getpid());
     const uint64_t before = w->cache_bytes, now = bytes_in_cache(s);
@@ -184,33 +195,86 @@ static dev_t device_of(const char *folder)
 
 /* Large files of counters are linked, so the checkpoints of a training have at most two copies of them.
  * On one file system, the first is the cache's own. */
-static void add_checkpoints(struct whole_job *w, const struct settings *s,
-                            const struct estimate *e, uint64_t n)
+static uint64_t bytes_of_checkpoints(const struct settings *s, const struct estimate *e,
+                                     uint64_t n)
 {
     const bool shares_cache =
         !s->data.one_pass && device_of(s->run_dir) == device_of(s->data.cache);
     const uint64_t copies =
         e->counters < CKPT_LINKED_BYTES ? n : smaller(n, 2) - shares_cache;
-    w->n_checkpoints += n;
-    w->run_bytes += n * (e->file - e->counters) + copies * e->counters;
+    return n * (e->file - e->counters) + copies * e->counters;
 }
 
-void whole_job_estimate(struct whole_job *w, const struct settings *s,
-                        const struct estimate *e, const struct step_speed *speed,
-                        size_t cores, double disk_speed)
+static void add_checkpoints(struct whole_job *w, const struct settings *s,
+                            const struct estimate *e, uint64_t n)
 {
-    const size_t hosts = speed->hosts;
+    w->n_checkpoints += n;
+    w->run_bytes += bytes_of_checkpoints(s, e, n);
+}
+
+/* A host keeps what it has read or written, as far as its memory reaches. So it has its own share of
+ * the prepared rows from the start, and fetches no row twice if all fit. */
+static double fetched_rows(const struct whole_job *w, double hosts, uint64_t memory)
+{
+    const double bytes = (double)w->row_bytes;
+    const double kept = fmin((double)memory / fmax(bytes, 1), 1);
+    double passes = 0;
+    if (w->own.steps)
+        passes = (w->own.rows + w->holdout.rows + (double)w->holdout.test_rows) /
+                 w->own.rows * (double)w->own.steps / (double)w->own.epoch_steps;
+    if (kept == 1) passes = fmin(passes, hosts);
+    return passes * bytes * (1 - kept / hosts);
+}
+
+/* Prepared data is written once, or read once if it was there. */
+static double traffic_of(const struct whole_job *w, const struct settings *s,
+                         const struct estimate *e, double hosts, uint64_t memory)
+{
+    double bytes = (double)w->cache_bytes + 2 * (double)w->spilled_bytes +
+                   hosts * (double)w->side_bytes + fetched_rows(w, hosts, memory);
+    if (!w->was_cached) bytes += (double)w->log_bytes;
+    const struct {
+        const struct settings *settings;
+        const struct planned_training *training;
+        double seconds;
+    } all[] = {{s, &w->own, w->train_s},
+               {s, &w->holdout, w->holdout_s},
+               {s->pretrain.settings, &w->pretrain, w->pretrain_s}};
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+        if (!all[i].training->steps) continue;
+        const double n = times_due(&all[i].settings->checkpoint.every, all[i].training,
+                                   all[i].seconds);
+        bytes += (double)bytes_of_checkpoints(s, e, (uint64_t)n);
+    }
+    return bytes;
+}
+
+static void estimate_times(struct whole_job *w, const struct settings *s,
+                           const struct step_speed *speed, size_t cores)
+{
+    const struct cpu_account *cpu = &w->prepare_cpu;
+    const double hosts = (double)speed->hosts;
     const double row_s = speed->rows_per_s > 0 ? 1 / speed->rows_per_s : 0;
-    w->serial_s = w->prepare_cpu.serial_s / (double)hosts;
-    w->prepare_s = w->serial_s + w->prepare_cpu.pooled_s / (double)(hosts * cores);
-    w->traffic = w->prepare_traffic;
-    w->disk_s = (double)w->traffic / disk_speed;
+    const double pooled_s = cpu->pooled_s / hosts / (double)cores;
+    /* Each worker does the serial work of its own rows. */
+    w->serial_s = cpu->serial_s / hosts + fmax(cpu->longest_s - pooled_s, 0);
+    w->prepare_s = w->serial_s + pooled_s;
     w->pretrain_s = w->pretrain.rows * row_s;
     w->holdout_s = w->holdout.rows * row_s;
     w->train_s = w->own.rows * row_s;
     w->evaluate_s =
         SCORING_COST * row_s *
         (scored_rows(s, &w->own, w->train_s) + scored_rows(s, &w->holdout, w->holdout_s));
+}
+
+void whole_job_estimate(struct whole_job *w, const struct settings *s,
+                        const struct estimate *e, const struct step_speed *speed,
+                        struct job_hosts host)
+{
+    const size_t hosts = speed->hosts;
+    estimate_times(w, s, speed, host.cores);
+    w->traffic = (uint64_t)traffic_of(w, s, e, (double)hosts, host.memory);
+    w->disk_s = (double)w->traffic / host.disk_speed;
     add_checkpoints(w, s, e, most_checkpoints(s, &w->own, w->train_s));
     /* A finished first training keeps only its two newest checkpoints and its best one. */
     if (w->holdout.steps)
@@ -253,36 +317,41 @@ void whole_job_print(const struct whole_job *w)
     printf(
         "the whole job     about %s as configured, with up to %s of memory on a host\n",
         duration_text(total_s(w), time), estimate_size_text(w->host_memory, a));
+    char remark[64 + DURATION_SIZE];
+    snprintf(remark, sizeof remark, ", of which %s would not shrink with more cores",
+             duration_text(w->serial_s, time));
     print_phase("preparing", w->prepare_s,
-                w->was_cached ? ", since data.cache already has the data"
-                              : " if all cores share it");
+                w->was_cached ? ", since data.cache already has the data" : remark);
     if (w->pretrain.steps) print_phase("pretraining", w->pretrain_s, "");
     if (w->holdout.steps)
         print_phase("first training", w->holdout_s, " for data.holdout");
     print_phase("training", w->train_s, "");
     print_phase("evaluating", w->evaluate_s,
                 w->lacks_tests ? ", without the files that only training reads" : "");
+    snprintf(remark, sizeof remark, " for %s", estimate_size_text(w->traffic, a));
+    print_phase("shared disk", w->disk_s, remark);
     printf("the disk          up to %s at one time\n",
            estimate_size_text(peak_disk(w), a));
     printf("  checkpoints     %s for %llu\n", estimate_size_text(w->run_bytes, a),
            (unsigned long long)w->n_checkpoints);
-    printf("  data.cache      %s", estimate_size_text(w->cache_bytes, a));
+    printf("  data.cache      %s\n", estimate_size_text(w->cache_bytes, a));
     if (w->temporary_bytes)
-        printf(", and %s of temporary files while preparing",
-               estimate_size_text(w->temporary_bytes, a));
-    putchar('\n');
+        printf("  temporary files %s while preparing, %s\n",
+               estimate_size_text(w->temporary_bytes, a),
+               w->spilled_bytes ? "in data.cache" : "divided among the hosts' own disks");
 }
 
 json_t *whole_job_json(const struct whole_job *w)
 {
     return json_pack(
         "{s:f, s:f, s:I, s:f, s:f, s:f, s:f, s:f, s:f, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-        "serial_s", w->serial_s, "disk_s", w->disk_s, "traffic_bytes", (json_int_t)w->traffic,
-        "total_s", total_s(w), "prepare_s", w->prepare_s, "pretrain_s", w->pretrain_s,
-        "holdout_s", w->holdout_s, "train_s", w->train_s, "evaluate_s", w->evaluate_s,
-        "was_cached", w->was_cached, "holdout_steps", (json_int_t)w->holdout.steps,
-        "host_memory", (json_int_t)w->host_memory, "checkpoints",
-        (json_int_t)w->n_checkpoints, "run_bytes", (json_int_t)w->run_bytes,
-        "cache_bytes", (json_int_t)w->cache_bytes, "temporary_bytes",
-        (json_int_t)w->temporary_bytes, "disk_bytes", (json_int_t)peak_disk(w));
+        "serial_s", w->serial_s, "disk_s", w->disk_s, "traffic_bytes",
+        (json_int_t)w->traffic, "total_s", total_s(w), "prepare_s", w->prepare_s,
+        "pretrain_s", w->pretrain_s, "holdout_s", w->holdout_s, "train_s", w->train_s,
+        "evaluate_s", w->evaluate_s, "was_cached", w->was_cached, "holdout_steps",
+        (json_int_t)w->holdout.steps, "host_memory", (json_int_t)w->host_memory,
+        "checkpoints", (json_int_t)w->n_checkpoints, "run_bytes",
+        (json_int_t)w->run_bytes, "cache_bytes", (json_int_t)w->cache_bytes,
+        "temporary_bytes", (json_int_t)w->temporary_bytes, "disk_bytes",
+        (json_int_t)peak_disk(w));
 }

@@ -20,11 +20,12 @@ struct whole_job {
     /* Measured in this process. */
     struct planned_training own, holdout, pretrain;
     struct cpu_account prepare_cpu;
-    uint64_t prepare_traffic; /* bytes that preparing reads and writes on the shared disk */
-    uint64_t row_bytes;       /* of the prepared training data, with the rows that are not selected */
-    bool was_cached;      /* most of the data had been prepared before */
-    bool lacks_tests;     /* some files to evaluate on were not read */
-    uint64_t cache_bytes; /* of the prepared data */
+    uint64_t log_bytes, side_bytes; /* of the raw files, and of the side tables */
+    uint64_t spilled_bytes; /* of temporary files that found no room on this host */
+    uint64_t row_bytes;     /* of the prepared rows, without the states of counters */
+    bool was_cached;        /* most of the data had been prepared before */
+    bool lacks_tests;       /* some files to evaluate on were not read */
+    uint64_t cache_bytes;   /* of the prepared data */
     uint64_t temporary_bytes;
     uint64_t prepare_memory, kept_memory; /* the peak, and what stays in use afterwards */
 
@@ -32,9 +33,15 @@ struct whole_job {
     double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;
     double serial_s; /* the part of prepare_s that more cores do not shorten */
     double disk_s;
-    uint64_t traffic; /* of the whole job, on the shared disk */
+    uint64_t traffic;                  /* of the whole job, on the shared disk */
     uint64_t n_checkpoints, run_bytes; /* the most that are on the disk at a time */
     uint64_t host_memory;
+};
+
+struct job_hosts {
+    size_t cores;
+    uint64_t memory;
+    double disk_speed; /* bytes a second, for all hosts together */
 };
 
 /* Call it before the run's data is opened. */
@@ -42,10 +49,10 @@ void whole_job_begin(struct whole_job *w, const struct settings *s);
 /* Call it once the run's model is made. It prepares the data of the job's tests and earlier trainings. */
 enum status whole_job_measure(struct whole_job *w, struct session *run, size_t hosts,
                               struct error *err) MUST_USE;
-/* `speed` is that of the job as configured, on hosts of so many cores. disk_speed is in bytes a second. */
+/* `speed` is that of the job as configured. */
 void whole_job_estimate(struct whole_job *w, const struct settings *s,
                         const struct estimate *e, const struct step_speed *speed,
-                        size_t cores, double disk_speed);
+                        struct job_hosts host);
 
 void whole_job_print(const struct whole_job *w);
 json_t *whole_job_json(const struct whole_job *w);

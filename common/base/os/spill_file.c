@@ -118,6 +118,13 @@ static void leave_local(struct spill_file *f, const char *why)
 
 /* ---- both parts ---- */
 
+static _Atomic uint64_t fallback_bytes;
+
+uint64_t spill_file_fallback_bytes(void)
+{
+    return fallback_bytes;
+}
+
 static enum status write_fallback(struct spill_part *part, const void *bytes, size_t n,
                                   struct error *err)
 {
@@ -126,6 +133,7 @@ static enum status write_fallback(struct spill_part *part, const void *bytes, si
         return error_set(err, ST_IO, "%s: cannot write a temporary file: %s", part->dir,
                          strerror(errno));
     part->bytes += n;
+    fallback_bytes += n;
     return ST_OK;
 }
 

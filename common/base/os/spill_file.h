@@ -37,4 +37,7 @@ enum status spill_file_append(struct spill_file *f, const void *bytes, size_t n,
 enum status spill_file_read(const struct spill_file *f, uint64_t at, void *to, size_t n,
                             struct error *err) MUST_USE;
 
+/* All that this process has written to fallback folders, for `mtps plan`. */
+uint64_t spill_file_fallback_bytes(void);
+
 #endif

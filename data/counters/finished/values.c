@@ -9,6 +9,7 @@
 
 #include "common/base/compiler.h"
 #include "common/base/hash.h"
+#include "common/base/log.h"
 #include "common/base/parallel.h"
 #include "common/base/phase.h"
 #include "common/base/smaller.h"
@@ -386,6 +387,7 @@ static enum status move_to_blocks(void *sorting, size_t thread, size_t bin,
 enum status counter_values_finish(struct counter_values *v, struct error *err)
 {
     if (v->blocks_in_bin == 1) return ST_OK;
+    log_line(LOG_DEBUG, "prepare", "sorting the values of counters in a second pass");
     struct sorting s = {
         v, counter_spool(v->spec.plan, v->store.memory),
         phase_begin("prepare", "sorting the values of counters", v->store.n_bins)};

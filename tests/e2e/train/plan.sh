@@ -77,6 +77,17 @@ check "that of the cache" is_near cache_bytes pairs-cache
 check "and temporary files" test "$(json temporary_bytes <pairs.json)" -gt $((30000 * 8))
 check "which are gone before the checkpoints come" test "$(json disk_bytes <pairs.json)" -lt \
     $(($(json cache_bytes <pairs.json) + $(json run_bytes <pairs.json) + $(json temporary_bytes <pairs.json)))
+planned() { # CACHE KEY option...: of a plan that prepares the data again
+    "$MTPS" plan pairs.yaml --json --set "data.cache=$1" "${@:3}" 2>"$err" | tee "$1.json" | json "$2"
+}
+check "the shared disk carries the log, the cache and the checkpoints" awk -v planned="$(json traffic_bytes <pairs.json)" \
+    -v least="$(find pairs.csv pairs-cache runs/pairs/{,holdout/}checkpoints -type f -printf '%s\n' | awk '{ n += $1 } END { print n }')" \
+    'BEGIN { exit !(planned > least / 1.5 && planned < 1.5 * least) }'
+slow_disk=$(planned slow-disk disk_s --cores 1 --disk 0.001)
+check "a slow one adds its time ($slow_disk s)" awk "BEGIN { d = $slow_disk * 1000 / $(json traffic_bytes <slow-disk.json)
+    exit !(d > 0.999 && d < 1.001 && $(json total_s <slow-disk.json) > $slow_disk) }"
+serial=$(planned many-cores serial_s --cores 64)
+check "cores do not share the serial work of preparing" awk "BEGIN { exit !($serial > 0 && $(json prepare_s <many-cores.json) > $serial) }"
 expect_exit 0 "the same plan again" "$MTPS" plan pairs.yaml --cores 1
 check "says why preparing is short" grep -q '^  preparing .*already has the data' "$out"
 
