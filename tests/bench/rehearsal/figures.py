@@ -8,9 +8,10 @@ import sys
 from pathlib import Path
 
 # A file's kind is that of the first word in its path. shared_disk.c counts the bytes of each word.
-KINDS = {"(deleted)": "temporary files", "log/": "the log", "days/": "the log", "videos.csv": "the side table",
+# New states are unnamed while they are written, and so are temporary files.
+KINDS = {"(deleted)": "unnamed files", "log/": "the log", "days/": "the log", "videos.csv": "the side table",
          "counters-": "states", "states": "states", "cache/": "prepared rows", "model.mtps": "versions",
-         "served/": "versions", "checkpoints/": "checkpoints"}
+         "served/": "versions", "packed": "versions", "checkpoints/": "checkpoints"}
 USES = "serial_s", "pooled_s", "capped_s", "waiting_s"
 WAYS = "read", "written", "mapped", "asked"
 
@@ -80,6 +81,8 @@ def main():
         sys.exit(not agree(*words))
     elif command == "pending":
         print(pending_events(*words))
+    elif command == "spilled":
+        print(json.loads(path.read_text())["stages"]["week"]["disk"]["unnamed files"]["asked"])
     elif command == "begin":
         rows, hosts, disk = map(int, words)
         path.write_text(json.dumps(dict(rows=rows, hosts=hosts, disk_bytes_per_s=disk * 1e6, stages={})))

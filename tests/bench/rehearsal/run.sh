@@ -28,10 +28,10 @@ python=${PYTHON:-python3} library=$BUILD/tests/bench/libbench_shared_disk.so
 [ -e "$library" ] || { echo "$library is missing: build the target bench_shared_disk" >&2 && exit 66; }
 figures() { "$python" "$TOP/tests/bench/rehearsal/figures.py" "$results" "$@"; }
 
-# A billion rows would have 8 GiB for counters. The number of steps is the same at any size, so that
-# their fixed costs do not grow with the rows.
+# The full size is a 59th of a billion rows, and has a 59th of 2 GiB for counters. The number of steps is the
+# same at any size, so that their fixed costs do not grow with the rows.
 STEPS=128
-job=(week.yaml --set "data.join_memory=$((rows * 86 / 10))" --set "train.batch_size=$(((rows / STEPS / 128 + 1) * 128))"
+job=(week.yaml --set 'data.join_memory=35 MiB' --set "train.batch_size=$(((rows / STEPS / 128 + 1) * 128))"
     --set "checkpoint.every=$((STEPS * 6 / 10)) steps" --set "cluster.deadline=$deadline s"
     --set "cluster.storage_deadline=$deadline s" --set log.level=debug)
 # With validation rows, the first night would read the whole folder again, and with a calibration every night.
@@ -72,12 +72,12 @@ large_path() { # ROWS SENTENCE command...: a path that is taken above so many ro
     if [ "$rows" -gt "$1" ]; then check "${@:2}"; else skip_cases "$2 (it needs over $1 rows)"; fi
 }
 
-# ---- the plan, with a cache of its own
+# ---- the plan, which has a cache of its own and runs beside the first jobs
 
-expect_exit 0 "the plan" "$MTPS" plan "${job[@]}" --set "data.cache=$work/plan-cache" --hosts "$hosts" --cores 1 \
-    --disk "$disk" --json
-cp "$out" "$results/plan.json"
-rm -rf "$work/plan-cache"
+"$MTPS" plan "${job[@]}" --set "data.cache=$work/plan-cache" --hosts "$hosts" --cores 1 --disk "$disk" --json \
+    >"$results/plan.json" 2>"$results/plan.txt" &
+planner=$!
+children+=("$planner")
 
 # ---- the week
 
@@ -86,7 +86,7 @@ same "  and no deadline ends it" 1 "$(attempts runs/week)"
 cat runs/week/logs/* >"$results/week.log"
 large_path $((2097152 * hosts)) "a worker sorts the values of over 2,097,152 rows in two passes" \
     has_line week 'sorting the values of counters'
-h5dump -d counters_after -b -o "$work/states" "runs/week/checkpoints/$(<runs/week/checkpoints/LATEST)/train_state.h5" >"$out"
+h5dump -d /state/counters_after -b -o "$work/states" "runs/week/checkpoints/$(<runs/week/checkpoints/LATEST)/train_state.h5" >"$out"
 pending=$(figures pending "$work/states")
 large_path 2200000 "only the latest events stay pending ($pending)" test "$pending" -gt 2000000 -a "$pending" -le 2097152
 
@@ -105,10 +105,11 @@ same "a job that loses a host ends well" 0 "$code"
 check "  by a resume" has_line restart 'resum.* step'
 same "  with the model of the week" "$(digest runs/week)" "$(digest runs/retrain/run-1)"
 rm -rf runs/week
-large_path 100000 "the version has packed states" grep -q '"family/[a-z_]*/groups"' <(head -c 1000000 served/1/model.mtps)
+large_path 100000 "the version has packed states" grep -q '"needs": .*"packed_counters"' <(head -c 50000 served/1/model.mtps)
 
 # ---- the night
 
+check "the plan is made" wait "$planner"
 mv days/08.csv log
 expect_exit 0 "the night learns the new day, and publishes" launch night "${nightly[@]}" --hot --test days/09.csv
 check "  and reads only the new file" has_line night '7 of the 8 training files are learnt and counted'
@@ -126,6 +127,6 @@ expect_exit 0 "a task is added on the next day" launch task train "${job[@]}" --
 same "  and no deadline ends it" 1 "$(attempts runs/added)"
 check "  and it is evaluated" has_line task '^follow +auc 0\.'
 
+same "no temporary file is read back from the shared disk" 0 "$(figures spilled)"
 figures show
-[ -z "${KEEP:-}" ] || cp -al . "$KEEP"
 finish

@@ -33,10 +33,12 @@ enum way { READ, WRITTEN, MAPPED, ASKED /* by reads, with what the cache had */,
 
 /* figures.py reads this. The kind after the last word stands for all other files. */
 static struct state {
-    _Atomic uint64_t free_at_ns; /* when the server will have done all that it was asked */
+    _Atomic uint64_t
+        free_at_ns; /* when the server will have done all that it was asked */
     _Atomic uint64_t bytes[MOST_KINDS + 1][WAYS];
-    _Atomic uint64_t cached[CACHE_BITS / 64]; /* a file's pages begin at the bit of its id */
-} *state;
+    _Atomic uint64_t
+        cached[CACHE_BITS / 64]; /* a file's pages begin at the bit of its id */
+} * state;
 
 static const char *folder, *kinds[MOST_KINDS];
 static int n_kinds;
@@ -112,8 +114,8 @@ static struct file file_of(int fd)
     if (!state || fd < 0 || statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &s) ||
         !S_ISREG(s.stx_mode))
         return (struct file){.kind = NOT_SHARED};
-    const uint64_t id = mix(mix(mix(host, s.stx_ino), (uint64_t)s.stx_btime.tv_sec),
-                            s.stx_btime.tv_nsec);
+    const uint64_t id =
+        mix(mix(mix(host, s.stx_ino), (uint64_t)s.stx_btime.tv_sec), s.stx_btime.tv_nsec);
     struct file *f = &known[fd % REMEMBERED];
     if (f->id != id) *f = (struct file){id, kind_of(fd)};
     return *f;
@@ -141,8 +143,8 @@ static void carry(int kind, enum way way, uint64_t bytes)
         uint64_t free_at = state->free_at_ns, done;
         slice = bytes < SLICE_BYTES ? bytes : SLICE_BYTES;
         do {
-            done = (free_at > now ? free_at : now) +
-                   (uint64_t)((double)slice * ns_per_byte);
+            done =
+                (free_at > now ? free_at : now) + (uint64_t)((double)slice * ns_per_byte);
         } while (!atomic_compare_exchange_weak(&state->free_at_ns, &free_at, done));
         /* A short sleep would take far longer than it should. A later call makes up for it. */
         if (done - now < 1000000) continue;
@@ -173,13 +175,13 @@ static ssize_t moved(int fd, enum way way, off_t offset, ssize_t n)
     ssize_t name(int fd, buffer data, size_t n)                                          \
     {                                                                                    \
         NEXT(name)                                                                       \
-        return moved(fd, way, -1, next(fd, data, n));                                     \
+        return moved(fd, way, -1, next(fd, data, n));                                    \
     }
 #define AT_OFFSET(name, way, buffer)                                                     \
     ssize_t name(int fd, buffer data, size_t n, off_t offset)                            \
     {                                                                                    \
         NEXT(name)                                                                       \
-        return moved(fd, way, offset, next(fd, data, n, offset));                                \
+        return moved(fd, way, offset, next(fd, data, n, offset));                        \
     }
 
 AT_POSITION(read, READ, void *)

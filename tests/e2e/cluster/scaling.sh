@@ -39,6 +39,8 @@ expect_exit 0 "threads pack the messages, and the progress thread sends them" on
 same "to the same model" "$(digest one)" "$(digest beside)"
 same "each rank has a profile with its bytes" 6 "$(grep -l '"sent_bytes": [1-9]' profile/*.jsonl | wc -l)"
 same "the dense parameters are updated before the rows come" 3 "$(grep -l '"apply dense"' profile/server-*.jsonl | wc -l)"
+same "and the account of its whole process, with work in pools" 6 \
+    "$(cat profile/node[123].processes | grep -cE '"pooled_s": [0-9.]*[1-9]')"
 expect_exit 0 "the benchmark reads them" python3 "$TOP/tests/bench/scaling/large_hosts.py" profile
 check "as three hosts" grep -q '^| 3 |' "$out"
 expect_exit 0 "a profile without a folder stops nothing" env MTPS_PROFILE=absent "$MTPS" train "${job[@]}" \
