@@ -79,6 +79,22 @@ static void announce_leaving(void)
     fprintf(stderr, "warning: the host %s " DAEMON_GUARD_LEAVING "\n", host);
 }
 
+static pid_t known_rank;
+
+static bool note_rank(pid_t pid, pid_t daemon)
+{
+    if (processes_parent(pid) != daemon) return false;
+    known_rank = pid;
+    return true;
+}
+
+/* A search reads a file for each process of the host, so it waits until the rank that it found has gone. */
+static bool has_ranks(pid_t daemon)
+{
+    return (known_rank && note_rank(known_rank, daemon)) ||
+           processes_signal(note_rank, daemon, 0);
+}
+
 /* Waits for the daemon, and kills it if it outlives its ranks for too long. */
 static int supervise(pid_t daemon)
 {
@@ -89,7 +105,7 @@ static int supervise(pid_t daemon)
         if (leaves && !has_announced) announce_leaving();
         has_announced |= leaves;
         /* Remote shells that the daemon has started have SIGTERM blocked. */
-        if (processes_signal_children(daemon, leaves ? SIGTERM : 0)) {
+        if (leaves ? processes_signal_children(daemon, SIGTERM) : has_ranks(daemon)) {
             had_ranks = true;
             last_seen = clock_seconds();
         }
