@@ -35,6 +35,7 @@ def parse():
 
 def main():
     args, small, large = parse()
+    stages = [stage for stage in STAGES if stage in small["stages"] and stage in large["stages"]]
     steps = (args.rows - large["rows"]) / (large["rows"] - small["rows"])
 
     def extend(measure, stage):
@@ -42,23 +43,23 @@ def main():
         return b + max(b - a, 0) * steps
 
     def table(title, rows):
-        print(f"\n| {title} | {' | '.join(STAGES.values())} |\n" + "| --- " * (1 + len(STAGES)) + "|")
+        print(f"\n| {title} | {' | '.join(map(STAGES.get, stages))} |\n" + "| --- " * (1 + len(stages)) + "|")
         for name, values in rows.items():
             print(f"| {name} | {' | '.join(format(v, '.1f' if v < 100 else ',.0f') for v in values)} |")
 
     parts = {"work in pools": ("pooled_s", args.cores), "serial work": ("serial_s", 1),
              "the longest single piece": ("longest_s", 1), "the network": ("link_bytes", args.bandwidth * 1e9 / 8),
              "the shared disk": ("disk_bytes", args.disk * 1e6)}
-    minutes = {name: [extend(lambda s, key=key: work_of(s)[key], stage) / rate / 60 for stage in STAGES]
+    minutes = {name: [extend(lambda s, key=key: work_of(s)[key], stage) / rate / 60 for stage in stages]
                for name, (key, rate) in parts.items()}
     minutes["**in all**"] = [sum(column) for column in zip(*minutes.values(), strict=True)]
     table(f"minutes for {args.rows:,.0f} rows on {large['hosts']} hosts of {args.cores} cores", minutes)
 
-    gigabytes = {kind: [extend(lambda s, kind=kind: carried(s["disk"][kind]), stage) / 1e9 for stage in STAGES]
+    gigabytes = {kind: [extend(lambda s, kind=kind: carried(s["disk"][kind]), stage) / 1e9 for stage in stages]
                  for kind in large["stages"]["week"]["disk"]}
     gigabytes["all, if hosts cached no reads"] = [
         extend(lambda s: sum(k["asked"] + k["written"] + k["mapped"] for k in s["disk"].values()), stage) / 1e9
-        for stage in STAGES]
+        for stage in stages]
     table("GB to and from the shared disk", gigabytes)
 
 

@@ -68,8 +68,15 @@ def agree(*files):
 
 
 def pending_events(states):
-    """Of the first counter in the array counters_after (docs/internals/counter-states.md)."""
-    return struct.unpack_from("Q", Path(states).read_bytes(), 8 + 8 + 48 + 24)[0]
+    """The most of any counter in the array counters_after (docs/internals/counter-states.md)."""
+    data, head, at, most = Path(states).read_bytes(), struct.Struct("<80xQ32x4Q"), 8, 0
+    while at < len(data):
+        pending, blocks, periods, prior, columns = head.unpack_from(data, at)
+        at += head.size + 40 * blocks + 16 * periods + (prior + columns + 7) // 8 * 8
+        most = max(most, pending)
+    if at != len(data):
+        sys.exit(f"{states}: the snapshots have another format than expected")
+    return most
 
 
 def main():
