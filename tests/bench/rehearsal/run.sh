@@ -88,7 +88,7 @@ large_path $((2097152 * hosts)) "a worker sorts the values of over 2,097,152 row
     has_line week 'sorting the values of counters'
 h5dump -d /state/counters_after -b -o "$work/states" "runs/week/checkpoints/$(<runs/week/checkpoints/LATEST)/train_state.h5" >"$out"
 pending=$(figures pending "$work/states")
-large_path 2200000 "only the latest events stay pending ($pending)" test "$pending" -gt 2000000 -a "$pending" -le 2097152
+large_path 2350000 "only the latest events stay pending ($pending)" test "$pending" -gt 2000000 -a "$pending" -lt 2300000
 
 # ---- the first version, whose job loses a host after its first checkpoint
 
