@@ -12,6 +12,11 @@ target_link_libraries(bench_infer PRIVATE mtps_options mtps::infer_core mtps::ma
 add_executable(bench_scan bench_scan.c)
 target_link_libraries(bench_scan PRIVATE mtps_options mtps::math)
 
+# rehearsal/run.sh preloads it.
+add_library(bench_shared_disk MODULE rehearsal/shared_disk.c)
+target_link_libraries(bench_shared_disk PRIVATE mtps_options ${CMAKE_DL_LIBS})
+set_target_properties(bench_shared_disk PROPERTIES C_VISIBILITY_PRESET default)
+
 # MTPS_BENCH_PEERS needs oneDNN 2 and libxsmm 1 (libdnnl-dev, libxsmm-dev).
 add_executable(bench_gemm bench_gemm.c)
 target_link_libraries(bench_gemm PRIVATE mtps_options mtps::math m)
@@ -41,3 +46,7 @@ add_test(NAME bench.hot_start COMMAND bash -c "rm -rf hot_start && bash '${CMAKE
 set_tests_properties(bench.hot_start PROPERTIES
   LABELS "bench;thorough" TIMEOUT 600 PROCESSORS 2 SKIP_RETURN_CODE 77
   ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;EXPERIMENTS=${CMAKE_CURRENT_BINARY_DIR}/hot_start")
+add_test(NAME bench.switches COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/rehearsal/switches.sh)
+set_tests_properties(bench.switches PROPERTIES
+  LABELS "bench;thorough" TIMEOUT 900 SKIP_RETURN_CODE 77
+  ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${PROJECT_SOURCE_DIR}")
