@@ -1,5 +1,7 @@
 #include "cli/init/columns/guess_vectors.h"
 
+#include <ctype.h>
+#include <math.h>
 #include <string.h>
 
 #include "cli/init/columns/vector_survey.h"
@@ -19,11 +21,40 @@ static const double MOST_UNLISTED = 0.02;
 
 /* ---- finding them ---- */
 
+/* Cells that are not read as vectors, but look like them. */
+enum odd_form {
+    ODD_NONE,
+    ODD_ABRIDGED,
+    ODD_BINARY,
+    ODD_WRAPPED,
+    ODD_ENCODED,
+    ODD_WHOLE,
+    N_ODD_FORMS
+};
+
+/* What the column holds, and how to save it instead. */
+static const char *const odd_advice[N_ODD_FORMS] = {
+    [ODD_ABRIDGED] =
+        "vectors with \"...\" in place of most numbers, as NumPy and PyTorch print long arrays; "
+        "save them as Parquet or with tolist()",
+    [ODD_BINARY] =
+        "raw bytes, which are not read as numbers; "
+        "if they are vectors, save them as lists, as with numpy.frombuffer(cell, 'float32')",
+    [ODD_WRAPPED] =
+        "numbers inside other text, such as tensor(...), which is not read as a vector; "
+        "save them as plain lists, as with tolist()",
+    [ODD_ENCODED] =
+        "long codes of one length, which are not read as numbers; "
+        "if they are vectors in base64 or hex, decode them and save them as lists",
+    [ODD_WHOLE] =
+        "the same count of whole numbers in each cell, which are taken for ids; "
+        "if they are quantised vectors, save them as fractions"};
+
 /* Boyer and Moore's majority vote. A cell that is no vector has the width 0. */
 struct width_vote {
     size_t width, lead, cells;
-    size_t abridged; /* cells with "..." among their numbers */
-    size_t binary;   /* cells that may be the bytes of an array */
+    size_t odd[N_ODD_FORMS];         /* cells */
+    size_t last_bytes, last_numbers; /* of the previous cell */
 };
 
 struct inspection {
@@ -54,6 +85,58 @@ static bool is_long_binary(struct text cell)
     return cell.n > 3 * escapes + 64 && 8 * escapes > cell.n;
 }
 
+/* A hash as an id is rarely longer than 64 characters. */
+static bool is_long_code(struct text cell)
+{
+    for (size_t i = 0; i < cell.n; i++)
+        if (!isalnum((unsigned char)cell.s[i]) && !strchr("+/=-_", cell.s[i]))
+            return false;
+    return cell.n > 64;
+}
+
+/* Ids are neither all within a byte, nor negative beyond their padding. */
+static bool may_be_quantised(const float *v, size_t n)
+{
+    float low = 0, high = 0;
+    for (size_t i = 0; i < n; i++) {
+        low = fminf(low, v[i]);
+        high = fmaxf(high, v[i]);
+    }
+    return n >= LEAST_WIDTH &&
+           (low < -1 ? low >= INT16_MIN : low == 0 && high <= UINT8_MAX);
+}
+
+/* Looks for fractions among few other words. The name of a call is no such word, but a list of
+ * weighted ids has one for each weight. */
+static enum odd_form form_of_words(struct text cell)
+{
+    enum { PRINTED_NUMBERS = 6 }; /* of an abridged array */
+    size_t fractions = 0, others = 0;
+    bool is_abridged = false;
+    for (size_t start = 0, end = 0; start < cell.n; start = ++end) {
+        while (end < cell.n && !strchr(" \t\r\n,;[](){}", cell.s[end])) end++;
+        const struct text word = {cell.s + start, end - start};
+        struct value number;
+        if (!word.n || (end < cell.n && cell.s[end] == '(')) continue;
+        if (raw_text_equal(word, raw_text_of("...")))
+            is_abridged = true;
+        else if (text_number(word, &number) && number.kind == VALUE_FLOAT)
+            fractions++;
+        else
+            others++;
+    }
+    if (is_abridged && fractions > others) return ODD_ABRIDGED;
+    return fractions >= PRINTED_NUMBERS && fractions > 2 * others ? ODD_WRAPPED
+                                                                  : ODD_NONE;
+}
+
+static enum odd_form form_of_text(const struct width_vote *vote, struct text cell)
+{
+    if (is_long_binary(cell)) return ODD_BINARY;
+    return cell.n == vote->last_bytes && is_long_code(cell) ? ODD_ENCODED
+                                                            : form_of_words(cell);
+}
+
 static enum status add_votes(void *inspection, const struct raw_row *row,
                              UNUSED struct error *err)
 {
@@ -68,14 +151,19 @@ static enum status add_votes(void *inspection, const struct raw_row *row,
         const size_t n = v.n < GUESS_WIDEST_TABLE ? v.n : GUESS_WIDEST_TABLE;
         size_t width = 0;
         if (v.result != VALUES_OK)
-            vote->abridged += v.n > 1 && raw_text_equal(v.element, raw_text_of("..."));
+            vote->odd[v.n > 1 && raw_text_equal(v.element, raw_text_of("..."))
+                          ? ODD_ABRIDGED
+                          : form_of_text(vote, cell)]++;
         else if (!n || (n >= LEAST_WIDTH && vector_is_zero(numbers, n)))
             continue; /* the id has no vector */
         else if (memchr(cell.s, '.', cell.n) || is_quantised(numbers, n))
             width = v.n;
+        else if (v.n == vote->last_numbers && may_be_quantised(numbers, n))
+            vote->odd[ODD_WHOLE]++;
         if (!vote->lead) vote->width = width;
         vote->lead = width == vote->width ? vote->lead + 1 : vote->lead - 1;
-        vote->binary += is_long_binary(cell);
+        vote->last_bytes = cell.n;
+        vote->last_numbers = v.n;
         vote->cells++;
     }
     return ST_OK;
@@ -124,18 +212,10 @@ static bool suits_table(const struct vector_survey *s)
 
 static void warn_of_form(const char *column, const struct width_vote *vote)
 {
-    if (2 * vote->abridged > vote->cells)
-        log_line(
-            LOG_WARN, "init",
-            "the vectors in '%s' have \"...\" in place of most numbers, as NumPy prints long arrays; "
-            "save them as Parquet or with tolist(), and draft again",
-            column);
-    if (2 * vote->binary > vote->cells)
-        log_line(
-            LOG_WARN, "init",
-            "'%s' holds raw bytes, which are not read as numbers; "
-            "if they are vectors, save them as lists, as with numpy.frombuffer(cell, 'float32'), and draft again",
-            column);
+    for (size_t form = ODD_NONE + 1; form < N_ODD_FORMS; form++)
+        if (2 * vote->odd[form] > vote->cells)
+            log_line(LOG_WARN, "init", "'%s' holds %s, and draft again", column,
+                     odd_advice[form]);
 }
 
 static struct text without_number(const char *name)

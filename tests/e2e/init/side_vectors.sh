@@ -36,6 +36,19 @@ check "  gets advice" grep -q "warning: the 16 columns 'emb_0' to 'emb_15'" "$er
 videos 300 40 'x = sprintf("\\x%02X\\x%02X", 256 * x, k)'
 expect_exit 0 "raw bytes, as the reader of Parquet writes them" rank
 check "  get advice" grep -q "warning: 'emb' holds raw bytes" "$err"
+warnings() { rank 2>&1 | grep -c "warning: 'emb' holds $1"; } # WORDS
+videos 300 16
+sed -i '2,$ { s/ /, /g; s/,\(.*\)/,"tensor([\1], requires_grad=True)"/ }' videos.csv
+same "so do printed tensors" 1 "$(warnings 'numbers inside')"
+videos 300 30 'x = sprintf("%c%c+%d", 65 + 26 * x, 97 + k % 26, v % 10)'
+sed -i 's/ //g' videos.csv
+same "  and base64" 1 "$(warnings 'long codes')"
+videos 300 16 'x = int(256 * x)'
+same "  and unsigned bytes" 1 "$(warnings 'the same count')"
+for x in 'int(5000 * x)' '"t" k ":" x'; do
+    videos 300 16 "x = $x"
+    same "a list of $x gets none" 0 "$(warnings '')"
+done
 videos 300 8
 expect_exit 0 "--ids may name a column of vectors" rank --ids emb
 same "  which is then no table" 0 "$(grep -c 'vectors: emb' draft.yaml)"
