@@ -106,7 +106,6 @@ static char possible_separator(const struct guess_column *c)
         bool has_items = separator == ' ' ? guess_few(l->pieces - l->digits, l->pieces)
                                           : separator == '|' || (separator != '#' &&
                                                                  2 * l->spaced < l->rows);
-        has_items |= guess_shares_pieces(c->profile, i);
         if (has_items && 20 * l->rows > c->profile->present) return separator;
     }
     return 0;

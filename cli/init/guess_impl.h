@@ -46,8 +46,7 @@ enum guess_hint {
     HINT_AMOUNT = 128, /* rating, watch_time: what happened, as a number */
     HINT_ROW = 256,    /* request_id: one row, or a few that were shown together */
     HINT_KEY = 512,    /* shop_id, zip_code: HINT_ID, and its values surely have no order */
-    HINT_POSITION = 1024, /* order, step: it may number the events of a user */
-    HINT_SEVERAL = 2048   /* tags, keywords: a cell may have several values */
+    HINT_POSITION = 1024 /* order, step: it may number the events of a user */
 };
 unsigned guess_hints(const char *name);
 
@@ -64,7 +63,6 @@ extern const char list_separators[LIST_SEPARATORS];
 /* Values as lists cut at one separator. */
 struct list_profile {
     uint64_t rows, cells; /* with the separator; distinct ones of these */
-    uint64_t linked;      /* of these cells, those with a piece of an earlier one */
     uint64_t spaced;      /* of these rows, those with a space */
     uint64_t pieces;      /* of these rows */
     uint64_t fewest, most;
@@ -130,8 +128,6 @@ bool guess_few(uint64_t n, uint64_t of);
 bool guess_is_number(const struct guess_profile *p);
 /* Whether the word is a frequent one among numbers, such as "unknown". */
 bool guess_is_marker(const struct guess_profile *p, const struct profile_word *word);
-/* Whether most cells have several pieces, and share one with another cell. */
-bool guess_shares_pieces(const struct guess_profile *p, size_t separator);
 /* Whether the numbers are not negative and have a long tail. */
 bool guess_is_skewed(const struct guess_profile *p);
 /* Whether a few numbers are so far from the others that they would set the scale. */

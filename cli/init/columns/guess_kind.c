@@ -137,9 +137,6 @@ static bool is_list(const struct guess_column *c, size_t separator)
     if (!guess_few(l->weighted, l->pieces)) return is_weighted(l);
     if (list_separators[separator] == '|' && !l->spaced && (l->fewest < l->most || !all(l->rows, p->present)))
         return true;
-    if (guess_hints(c->name) & HINT_SEVERAL && l->digits < l->pieces) return true;
-    /* Rare tags may outnumber the cells. A pair is more often a name or a place. */
-    if (guess_shares_pieces(p, separator) && 4 * l->pieces > 9 * l->rows && l->digits < l->pieces) return true;
     bool combined = l->pieces >= 3 * l->tally.n && l->tally.n < l->cells;
     bool numbered = all(l->digits, l->pieces) && l->most >= 3 && l->fewest < l->most;
     return !l->tally.n_more ? combined || numbered : numbered;

@@ -38,7 +38,6 @@ WORD_LIST(id_words, "id", "ids", "code", "codes", "zip", "postcode", "category",
           "topic", "site", "domain", "os", "browser", "model", "version", "cluster", "bucket",
           "range", "recode", "onehot", "sparse", "ip", "tab", "scene", "token", "device",
           "slot", "did");
-WORD_LIST(plural_words, "tags", "hashtags", "keywords", "topics", "genres");
 /* Id words that also name ordered values or quantities: grade, glucose_level. */
 WORD_LIST(ordered_words, "level", "grade", "range", "class", "bucket", "version");
 WORD_LIST(number_words, "age", "price", "amount", "count", "cnt", "num", "n", "rate", "ratio",
@@ -110,7 +109,6 @@ unsigned guess_hints(const char *name)
     if (word_is_one_of(w.joined, time_names)) hints |= HINT_TIME;
     if (word_is_one_of(w.joined, day_names)) hints |= HINT_DAY;
     if (word_is_one_of(w.joined, position_names)) hints |= HINT_POSITION;
-    if (w.n && word_is_one_of(w.v[w.n - 1], plural_words)) hints |= HINT_SEVERAL;
     if (is_core_one_of(&w, outcome_names))
         hints |= HINT_OUTCOME;
     else if (is_core_one_of(&w, amount_names))

@@ -109,8 +109,7 @@ static enum status add_piece(struct list_profile *l, struct text piece, char sep
         l->weighted++;
         piece = id;
     }
-    const bool is_hashtag = separator != ' ' && piece.n > 1 && piece.s[0] == '#';
-    for (size_t i = is_hashtag; i < piece.n; i++) {
+    for (size_t i = 0; i < piece.n; i++) {
         if (weighted || separator != ' ')
             plain &= is_word(piece.s[i]) || (separator == '|' && piece.s[i] == ',');
         else
@@ -134,7 +133,7 @@ static bool is_mapping(struct text t, struct values_items *items)
 static enum status add_list(struct profiler *r, struct list_profile *l, char separator,
                             struct text t, bool fresh, struct error *err)
 {
-    const uint64_t before = l->pieces, known = l->tally.n + l->tally.n_more;
+    uint64_t before = l->pieces;
     const char split[] = {separator, '\0'};
     struct text piece;
     TRY(ARRAY_NEED(r->room, r->n_room, t.n, "list items", err));
@@ -149,7 +148,6 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     l->rows++;
     l->spaced += memchr(t.s, ' ', t.n) != NULL;
     l->cells += fresh;
-    l->linked += fresh && l->tally.n + l->tally.n_more - known < n;
     return ST_OK;
 }
 
@@ -456,13 +454,6 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
 bool guess_few(uint64_t n, uint64_t of)
 {
     return n * 1000 <= of || (n <= 3 && n * 30 <= of);
-}
-
-/* Names and titles share words too, so spaces do not count. */
-bool guess_shares_pieces(const struct guess_profile *p, size_t separator)
-{
-    const struct list_profile *l = &p->lists[separator];
-    return list_separators[separator] != ' ' && 2 * l->rows > p->present && 2 * l->linked > l->cells;
 }
 
 /* Enough distinct values that the texts among numbers are not just more categories. */

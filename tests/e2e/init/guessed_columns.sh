@@ -6,7 +6,6 @@ unset MTPS_VERBOSE
 # ROWS X [Y]: the awk expressions of the columns x and y, in the row i
 table() {
     awk "function r(n) { return 1 + int(n * rand()) }
-        function word(n) { n = r(n); return sprintf(\"w%c%c%c\", 97 + n % 26, 97 + n / 26 % 26, 97 + n / 676) }
         BEGIN { srand(1); print \"part,city,x,y\"
             for (i = 0; i < $1; i++) print int(10 * i / $1) \",c\" r(9) \",\\\"\" ($2) \"\\\",\" (${3:-r(2) - 1}) }"
 }
@@ -62,15 +61,6 @@ both_find list "tags with three digits" '(99 + r(800)) (i % 3 ? "" : "," 99 + r(
 both_find list "tags with leading zeros" 'sprintf(i % 3 ? "%02d" : "%02d,%02d", r(40), r(40))'
 both_find list "a rare second tag" 'r(60) (i % 50 ? "" : "|" r(60))'
 both_find list "an array of ids" '"[" r(9000) (i % 2 ? "" : ", " r(9000)) "]"'
-both_find list "a topic and rare tags" 'word(9) ", " word(9000) (i % 3 ? ", " word(9000) : "")'
-both_find list "hashtags" '"#" word(9) ", #" word(9000) ", #" word(9000)'
-table 1500 'word(9) " " word(9000) " " word(9000)' | sed 1s/x/video_tags/ >log.csv
-same "words with spaces are a list if the name says so" list "$(short_kind --set 'features=[video_tags]')"
-table 1500 '(i % 300 % 4 ? "Film " i % 300 : "Film " i % 300 ", The") " (1999)"' >log.csv
-same "titles stay ids" "id id" "$(short_kind) $(drafted_kind)"
-table 1500 'word(9000) ", " word(9)' >log.csv
-short_kind >"$out"
-check "a town and its state are ambiguous, so a warning names the key" grep -q '{name: x, split: ","}' "$err"
 both_find id "intervals" 'i % 2 ? "(0,10]" : "(10,50]"'
 both_find number "a decimal comma" 'sprintf("%d,%02d", r(60), r(100) - 1)'
 table 1500 'sprintf("%d,%03d", r(60), r(1000) - 1)' >log.csv
