@@ -233,6 +233,8 @@ struct rows {
 static enum status fill(struct mtps_scorer *s, const struct rows *r, size_t first, size_t n, struct error *err)
 {
     if (!r->values) return chunk_fill_keys(&s->chunk, r->columns, r->durations, first, n, err);
+    /* One row gains nothing from columns. */
+    if (n == 1) return row_parser_add(&s->parser, r->values + first * s->parser.width, NULL, &s->chunk, err);
     for (size_t row = first; row < first + n; row++)
         TRY(scorer_add_row(s, r->values + row * s->parser.width, &s->chunk, err));
     return scorer_end_rows(s, &s->chunk, err);
