@@ -597,7 +597,7 @@ static bool cannot_go_on(const struct run_series *r)
     struct error why;
     if (file_is_same(r->current, r->damaged)) return true;
     if (!checkpoints_changed_at(r->current)) return false;
-    if (ckpt_resolve_to_load(r->current, NULL, NULL, &path, &why) != ST_OK) return true;
+    if (ckpt_resolve(r->current, NULL, NULL, &path, &why) != ST_OK) return true;
     const bool is_erased = !file_exists(runs_path(result, r->current, "result.json")) &&
                            ckpt_open_to_load(path, &c, &why) == ST_OK &&
                            ckpt_read_state(c, &why) == ST_OK && ckpt_last_erasure(c).mark;

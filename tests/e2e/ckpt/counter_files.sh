@@ -105,6 +105,12 @@ expect_exit 0 "after damage to it, the run goes on" large
 check "from the second" grep -q 'step-0*3 skipped' "$err"
 expect_exit 0 "and its last checkpoint is sound" "$MTPS" ckpt verify "$(newest large/checkpoints/step-*)"
 
+head -n 50 wide.csv | sed 's/,17000/,17001/' >few.csv
+night=("$MTPS" retrain -q m.yaml "${wide[@]}" --test few.csv --publish nights --set data.cache=night-cache)
+expect_exit 75 "a night stops with one checkpoint" "${night[@]}" --until 1
+spoil "$(files_of runs/retrain/run-1)"
+expect_exit 0 "and begins again if that is damaged" "${night[@]}"
+
 # ---- the workers share the reading and the copying of large files
 measured() { # COMMAND...: on two workers and a server, whose traffic goes to io.RANK. A stop must not end the others early.
     ranks 3 bash -c '"$@"; code=$?; cat /proc/$$/io >"io.${OMPI_COMM_WORLD_RANK:-$PMI_RANK}"; test $code = 75' - "$@"
@@ -128,7 +134,6 @@ cp -a pair other
 spoil "$(files_of pair | head -n 1)"
 spoil "$(files_of other | tail -n 1)"
 hot=("$MTPS" train m.yaml "${wide[@]}" --set data.train=few.csv --set cluster.servers=1)
-head -n 50 wide.csv | sed 's/,17000/,17001/' >few.csv
 expect_exit 0 "a hot start from a damaged file" ranks 3 "${hot[@]}" --run-dir heir --set 'hot_start={from: pair, mode: all}'
 check "reads its copy" grep -q 'step-0*4/counters.* is damaged, so its copy .*step-0*3/counters' "$err"
 expect_exit 0 "and saves a sound checkpoint" "$MTPS" ckpt verify heir

@@ -61,6 +61,7 @@ both_find list "tags with three digits" '(99 + r(800)) (i % 3 ? "" : "," 99 + r(
 both_find list "tags with leading zeros" 'sprintf(i % 3 ? "%02d" : "%02d,%02d", r(40), r(40))'
 both_find list "a rare second tag" 'r(60) (i % 50 ? "" : "|" r(60))'
 both_find list "an array of ids" '"[" r(9000) (i % 2 ? "" : ", " r(9000)) "]"'
+both_find id "composite keys" '"web#app#s" r(300)'
 both_find id "intervals" 'i % 2 ? "(0,10]" : "(10,50]"'
 both_find number "a decimal comma" 'sprintf("%d,%02d", r(60), r(100) - 1)'
 table 1500 'sprintf("%d,%03d", r(60), r(1000) - 1)' >log.csv
