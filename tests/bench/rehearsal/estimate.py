@@ -1,15 +1,18 @@
 #!/usr/bin/env python3
-"""Estimates a large job from two rehearsals (run.sh) of different sizes, on as many hosts as that job has.
+"""Estimates a large job from two rehearsals (run.sh) of different sizes on equally many hosts.
 
 Each kind of work is extended along the line through the two sizes, so that fixed costs do not grow.
 The busiest host's cores share its work in pools. Nothing shares its serial work or its longest single
 piece of work, and all hosts share the disk. The parts are added, as if none went on beside another.
+
+If the job has more hosts than the rehearsals, they share only the work that every host had. A larger
+part of the rows then comes from another host or from the disk, which is most of a host's serial work.
 """
 import argparse
 import json
 from pathlib import Path
 
-from figures import carried, work_of
+from figures import work_of
 
 STAGES = {"week": "the week", "night": "a night", "task": "an added task"}
 
@@ -18,11 +21,26 @@ def read(folder):
     return json.loads((folder / "figures.json").read_text())
 
 
+def on_hosts(stage, hosts):
+    """Returns the work of a stage, and the disk's bytes for each kind of file, as so many hosts would have them."""
+    tried = len(stage["hosts"])
+    # Rows are read by any host, and mostly not by the one that has them. States stay with their worker.
+    strangers, everyone = (1 - 1 / hosts) / (1 - 1 / tried), hosts / tried
+    work = work_of(stage)
+    for use, share in ("pooled_s", 1 / everyone), ("serial_s", strangers / everyone):
+        work[use] -= min(host[use] for host in stage["hosts"].values()) * (1 - share)
+    reads = {"the log": strangers, "prepared rows": strangers, "the side table": everyone, "versions": everyone}
+    disk = {name: kind["written"] + kind["read"] * reads.get(name, 1) + kind["mapped"] * everyone
+            for name, kind in stage["disk"].items()}
+    return dict(work, disk=disk, disk_bytes=sum(disk.values()))
+
+
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("small", type=Path, help="the folder of the smaller rehearsal")
     parser.add_argument("large", type=Path)
     parser.add_argument("--rows", type=float, default=1e9, help="of the week")
+    parser.add_argument("--hosts", type=int, default=8)
     parser.add_argument("--cores", type=int, default=32, help="of a host")
     parser.add_argument("--disk", type=float, default=1000, help="MB/s of the shared disk")
     parser.add_argument("--bandwidth", type=float, default=25, help="Gbit/s of a host")
@@ -30,6 +48,8 @@ def parse():
     small, large = read(args.small), read(args.large)
     if small["hosts"] != large["hosts"] or 2 * small["rows"] > large["rows"]:
         parser.error("expected equally many hosts, and at least twice the rows in the second rehearsal")
+    if args.hosts < large["hosts"]:
+        parser.error(f"expected at least the {large['hosts']} hosts of the rehearsals in --hosts")
     return args, small, large
 
 
@@ -50,12 +70,13 @@ def main():
     parts = {"work in pools": ("pooled_s", args.cores), "serial work": ("serial_s", 1),
              "the longest single piece": ("longest_s", 1), "the network": ("link_bytes", args.bandwidth * 1e9 / 8),
              "the shared disk": ("disk_bytes", args.disk * 1e6)}
-    minutes = {name: [extend(lambda s, key=key: work_of(s)[key], stage) / rate / 60 for stage in stages]
+    minutes = {name: [extend(lambda s, key=key: on_hosts(s, args.hosts)[key], stage) / rate / 60 for stage in stages]
                for name, (key, rate) in parts.items()}
     minutes["**in all**"] = [sum(column) for column in zip(*minutes.values(), strict=True)]
-    table(f"minutes for {args.rows:,.0f} rows on {large['hosts']} hosts of {args.cores} cores", minutes)
+    table(f"minutes for {args.rows:,.0f} rows on {args.hosts} hosts of {args.cores} cores", minutes)
 
-    gigabytes = {kind: [extend(lambda s, kind=kind: carried(s["disk"][kind]), stage) / 1e9 for stage in stages]
+    gigabytes = {kind: [extend(lambda s, kind=kind: on_hosts(s, args.hosts)["disk"][kind], stage) / 1e9
+                        for stage in stages]
                  for kind in large["stages"]["week"]["disk"]}
     gigabytes["all, if hosts cached no reads"] = [
         extend(lambda s: sum(k["asked"] + k["written"] + k["mapped"] for k in s["disk"].values()), stage) / 1e9

@@ -67,16 +67,16 @@ def agree(*files):
                            for x, y in zip(a, b, strict=True))
 
 
-def pending_events(states):
-    """The most of any counter in the array counters_after (docs/internals/counter-states.md)."""
-    data, head, at, most = Path(states).read_bytes(), struct.Struct("<80xQ32x4Q"), 8, 0
+def fingerprints(states):
+    """Their number for all counters in the array counters_after (docs/internals/counter-states.md)."""
+    data, head, at, total = Path(states).read_bytes(), struct.Struct("<72xQ40x4Q"), 8, 0
     while at < len(data):
-        pending, blocks, periods, prior, columns = head.unpack_from(data, at)
+        marks, blocks, periods, prior, columns = head.unpack_from(data, at)
         at += head.size + 40 * blocks + 16 * periods + (prior + columns + 7) // 8 * 8
-        most = max(most, pending)
+        total += marks
     if at != len(data):
         sys.exit(f"{states}: the snapshots have another format than expected")
-    return most
+    return total
 
 
 def main():
@@ -86,8 +86,8 @@ def main():
         print(*KINDS)
     elif command == "agree":
         sys.exit(not agree(*words))
-    elif command == "pending":
-        print(pending_events(*words))
+    elif command == "fingerprints":
+        print(fingerprints(*words))
     elif command == "spilled":
         print(json.loads(path.read_text())["stages"]["week"]["disk"]["unnamed files"]["asked"])
     elif command == "begin":

@@ -87,8 +87,9 @@ cat runs/week/logs/* >"$results/week.log"
 large_path $((2097152 * hosts)) "a worker sorts the values of over 2,097,152 rows in two passes" \
     has_line week 'sorting the values of counters'
 h5dump -d /state/counters_after -b -o "$work/states" "runs/week/checkpoints/$(<runs/week/checkpoints/LATEST)/train_state.h5" >"$out"
-pending=$(figures pending "$work/states")
-large_path 2350000 "only the latest events stay pending ($pending)" test "$pending" -gt 2000000 -a "$pending" -lt 2300000
+# The limit of 2,097,152 is for all 20 counters together, and is met in steps of ten minutes.
+marks=$(figures fingerprints "$work/states")
+large_path 120000 "only the latest events keep fingerprints ($marks)" test "$marks" -gt 1600000 -a "$marks" -lt 2300000
 
 # ---- the first version, whose job loses a host after its first checkpoint
 
