@@ -12,7 +12,7 @@ import argparse
 import json
 from pathlib import Path
 
-from figures import work_of
+from figures import carried, work_of
 
 STAGES = {"week": "the week", "night": "a night", "task": "an added task"}
 
@@ -24,14 +24,15 @@ def read(folder):
 def on_hosts(stage, hosts):
     """Returns the work of a stage, and the disk's bytes for each kind of file, as so many hosts would have them."""
     tried = len(stage["hosts"])
-    # Rows are read by any host, and mostly not by the one that has them. States stay with their worker.
     strangers, everyone = (1 - 1 / hosts) / (1 - 1 / tried), hosts / tried
     work = work_of(stage)
     for use, share in ("pooled_s", 1 / everyone), ("serial_s", strangers / everyone):
         work[use] -= min(host[use] for host in stage["hosts"].values()) * (1 - share)
-    reads = {"the log": strangers, "prepared rows": strangers, "the side table": everyone, "versions": everyone}
-    disk = {name: kind["written"] + kind["read"] * reads.get(name, 1) + kind["mapped"] * everyone
-            for name, kind in stage["disk"].items()}
+    disk = {name: carried(kind) for name, kind in stage["disk"].items()}
+    for name in "the log", "prepared rows":  # Any host may read a row, but states stay with their worker.
+        disk[name] += stage["disk"][name]["read"] * (strangers - 1)
+    for name in "the side table", "versions":  # Each host writes or reads every byte.
+        disk[name] *= everyone
     return dict(work, disk=disk, disk_bytes=sum(disk.values()))
 
 

@@ -7,7 +7,7 @@
  *     SHARED_DISK_STATE   a sparse file of 129 MiB of zeros, which holds struct state
  *
  * Each host name has a cache without a limit, which keeps all pages that its processes have read or
- * written. The touched pages of a mapping are charged when the mapping or the process ends. The
+ * written. The touched pages of a mapping are charged when they are released or the process ends. The
  * buffered calls of stdio are not seen. */
 #undef _FORTIFY_SOURCE /* its inline functions have the names of these */
 #undef _FILE_OFFSET_BITS
@@ -78,7 +78,8 @@ __attribute__((constructor)) static void open_state(void)
     close(fd);
     folder = strdup(folder);
     ns_per_byte = 1e9 / strtod(rate, NULL);
-    for (char *rest = strdup(words); rest && n_kinds < MOST_KINDS;)
+    static char *rest;
+    for (rest = strdup(words); rest && n_kinds < MOST_KINDS;)
         kinds[n_kinds++] = strsep(&rest, " ");
     char name[HOST_NAME_MAX + 1] = "";
     gethostname(name, sizeof name - 1);
@@ -202,7 +203,7 @@ ssize_t copy_file_range(int from, off64_t *from_at, int to, off64_t *to_at, size
 
 /* ---- mappings ---- */
 
-static void end_mapping(struct mapping *m)
+static void charge_touched(const struct mapping *m)
 {
     enum { AT_ONCE = 1024, PRESENT_BIT = 63 };
     const size_t page = (size_t)sysconf(_SC_PAGESIZE), first = (uintptr_t)m->data / page;
@@ -217,14 +218,19 @@ static void end_mapping(struct mapping *m)
                 missing += keep(m->file, m->offset + (at + i) * page, page);
     }
     close(fd);
-    const int kind = m->file.kind;
+    carry(m->file.kind, MAPPED, missing);
+}
+
+static void end_mapping(struct mapping *m)
+{
+    charge_touched(m);
     m->data = NULL;
-    carry(kind, MAPPED, missing);
 }
 
 /* The allocator may call this before dlsym() can work, so it asks the kernel itself. */
 void *mmap(void *address, size_t bytes, int protection, int flags, int fd, off_t offset)
 {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr)
     void *data = (void *)syscall(SYS_mmap, address, bytes, protection, flags, fd, offset);
     const struct file f = file_of(data == MAP_FAILED ? -1 : fd);
     for (size_t i = 0; f.kind != NOT_SHARED && i < MOST_MAPPINGS; i++) {
@@ -243,6 +249,17 @@ int munmap(void *data, size_t bytes)
     for (size_t i = 0; data && i < MOST_MAPPINGS; i++)
         if (mappings[i].data == data) end_mapping(&mappings[i]);
     return (int)syscall(SYS_munmap, data, bytes);
+}
+
+/* Released pages no longer show that they were touched. */
+int madvise(void *data, size_t bytes, int advice)
+{
+    for (size_t i = 0; advice == MADV_DONTNEED && i < MOST_MAPPINGS; i++) {
+        const uintptr_t first = (uintptr_t)mappings[i].data;
+        if (first && (uintptr_t)data - first < mappings[i].bytes)
+            charge_touched(&mappings[i]);
+    }
+    return (int)syscall(SYS_madvise, data, bytes, advice);
 }
 
 __attribute__((destructor)) static void end_mappings(void)
