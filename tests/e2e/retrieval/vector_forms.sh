@@ -14,7 +14,7 @@ awk 'function cell(form, low, high,   j, s) {
                 cell("%d", 1, 99) " -1 -1,[0." i " 0.2 0.3 ... 0.4 0.5 0.6]"
         } }' >videos.csv
 expect_exit 0 "a draft" "$MTPS" init --quick --data views.csv --join videos.csv:video_id -o feed.yaml
-same "  warns of vectors that NumPy has abridged" 1 "$(grep -c "vectors in 'abridged' have" "$err")"
+same "  warns of vectors that NumPy has abridged" 1 "$(grep -c "'abridged' holds vectors with" "$err")"
 same "  and finds the whole ones, but no padded list of ids" "zeros quantised late matrix" \
     "$(sed -nE 's/.*vectors: ([a-z]+),.*/\1/p' feed.yaml | xargs)"
 expect_exit 0 "  which it trains with" "$MTPS" train feed.yaml --set train.max_steps=1 --set data.holdout=null
