@@ -60,7 +60,7 @@ expect_exit 0 "a replay" "$MTPS" train job.yaml --replay job --run-dir again
 same "  has the same bits" "$(digest job)" "$(digest again)"
 
 # ---- an upload replaces a row
-rm -r out job videos/[b-z]*
+rm -r out job job.err videos/[b-z]*
 sed -i 's/key: video}/key: video, replace: true}/; s/models: "off"/models: warn/' job.yaml
 seq 100 299 | awk '{ print $1 ",even,1 0" }' >>videos/all.csv
 MTPS_VERBOSE=1 "$MTPS" train job.yaml --follow --run-dir job --publish out 2>job.err >/dev/null </dev/null &
