@@ -11,6 +11,7 @@ videos() { # ROWS WIDTH [AWK]: the statement may change x, the k-th number of vi
 awk 'BEGIN { print "user_id,video_id,click"; for (n = 0; n < 600; n++) { v = int(1200 * rand())
     print "u" n % 30 ",v" v "," (rand() < 0.05 + 0.9 * (v % 2)) } }' >shown.csv
 init() { "$MTPS" init --quick --force -o draft.yaml --join videos.csv:video_id "$@"; }
+# shellcheck disable=SC2120 # expect_exit passes the arguments
 rank() { init --data shown.csv --label click "$@"; }
 train() { "$MTPS" train draft.yaml --fresh --set cluster.threads=1 "$@"; }
 
