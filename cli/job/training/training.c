@@ -47,7 +47,7 @@ static enum status lock(struct training_options *own, const struct settings *s,
     return ST_OK;
 }
 
-/* What a step of a training needs, for the functions that call one back. */
+/* The arguments of this file's callbacks. */
 struct training {
     const struct training_options *args;
     struct job *job;
