@@ -12,7 +12,7 @@ mtps_library(init
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
     impressions/roles.c impressions/shown_lists.c
     retrieval/feed_blend.c retrieval/feed_data.c retrieval/feed_model.c retrieval/feed_plan.c
-    retrieval/feed_content.c retrieval/feed_trials.c retrieval/guess_roles.c
+    retrieval/feed_content.c retrieval/feed_popularity.c retrieval/feed_trials.c retrieval/guess_roles.c
     log/event_table.c log/log_behaviours.c log/log_context.c log/log_holdout.c log/log_ids.c
     log/log_failures.c log/log_false_ids.c log/log_kinds.c log/log_lists.c log/log_roles.c
     log/log_measure.c log/log_order.c log/log_patterns.c

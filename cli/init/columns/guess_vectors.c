@@ -326,14 +326,14 @@ void guess_vectors_leave_out(const struct guess *g, struct raw_columns *known)
 
 /* ---- writing them ---- */
 
-static bool describes(const struct guess_vector *v, const struct guess_column *key)
+bool guess_vector_describes(const struct guess_vector *v, const struct guess_column *key)
 {
     return key && !strcmp(v->key, key->name);
 }
 
 static bool is_used(const struct guess *g, const struct guess_vector *v)
 {
-    return !g->retrieval || describes(v, g->retrieval->item.column);
+    return !g->retrieval || guess_vector_describes(v, g->retrieval->item.column);
 }
 
 struct guess_vector_size guess_vector_size(const struct guess *g,
@@ -341,7 +341,7 @@ struct guess_vector_size guess_vector_size(const struct guess *g,
 {
     struct guess_vector_size size = {0, 0};
     for (const struct guess_vector *v = g->vectors; v; v = v->next) {
-        if (!describes(v, key)) continue;
+        if (!guess_vector_describes(v, key)) continue;
         size.width += v->width;
         if (v->rows > size.rows) size.rows = v->rows;
     }
@@ -376,7 +376,7 @@ struct list_cfg guess_vector_names(struct guess *g, const struct guess_column *k
 {
     struct list_cfg names = room_for_names(g);
     for (const struct guess_vector *v = g->vectors; names.v && v; v = v->next)
-        if (describes(v, key)) names.v[names.n++] = name_of(g, v, list);
+        if (guess_vector_describes(v, key)) names.v[names.n++] = name_of(g, v, list);
     return names;
 }
 
@@ -401,7 +401,7 @@ void guess_vectors_write_means(struct guess *g, const struct guess_column *key,
                                const char *list, struct buffer *b)
 {
     for (struct guess_vector *v = g->vectors; v; v = v->next) {
-        if (!describes(v, key)) continue;
+        if (!guess_vector_describes(v, key)) continue;
         v->mean = name_of(g, v, list);
         text_entry(b, "  - {name: ", v->mean, "");
         text_entry(b, ", column: ", list, "");

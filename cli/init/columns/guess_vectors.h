@@ -24,6 +24,7 @@ enum status guess_vectors_find(struct guess *g, const struct guess_request *q,
                                struct error *err) MUST_USE;
 void guess_vectors_leave_out(const struct guess *g, struct raw_columns *known);
 bool guess_is_vector(const struct guess *g, const char *column);
+bool guess_vector_describes(const struct guess_vector *v, const struct guess_column *key);
 /* Of all vectors that describe the values of a column, side by side. Without any, both are 0. */
 struct guess_vector_size {
     size_t width;

@@ -91,7 +91,7 @@ static bool has_value(const struct event_table *t, const struct raw_field *f,
 }
 
 /* Spellings of one id, such as 4 and 4.0, have one key, as they have in training. */
-static uint64_t key_of(const struct event_table *t, struct text text)
+uint64_t event_table_key(const struct event_table *t, struct text text)
 {
     char room[VALUES_ID];
     struct text id = values_id_by(&t->g->data.values, text, room);
@@ -118,7 +118,7 @@ static enum status add_cell(struct event_table *t, struct event_column *c,
     struct text text;
     if (!has_value(t, f, &text)) return ST_OK;
     size_t n_known = c->keys.n;
-    uint32_t code = key_set_add(&c->keys, key_of(t, text));
+    uint32_t code = key_set_add(&c->keys, event_table_key(t, text));
     if (code == SET_NONE) return mem_error(err, "values of the log", n_known);
     if (code == n_known) {
         TRY(ARRAY_NEED(c->values, c->values_capacity, n_known + 1, "values of the log",
@@ -217,10 +217,10 @@ static enum status sample_row(void *arg, const struct raw_row *row, struct error
     struct event_table *t = s->t;
     struct text user = {0}, item = {0};
     bool has_user = has_value(t, &row->fields[s->user - t->columns], &user);
-    uint64_t key = has_user ? key_of(t, user) : t->all_rows;
+    uint64_t key = has_user ? event_table_key(t, user) : t->all_rows;
     if (key_set_find(&t->skipped_users, key) != SET_NONE) return ST_OK;
     if (has_value(t, &row->fields[s->item - t->columns], &item)) {
-        uint64_t item_key = key_of(t, item);
+        uint64_t item_key = event_table_key(t, item);
         if (key_set_find(&t->skipped_items, item_key) != SET_NONE) return ST_OK;
         if (key_set_add(&t->items, item_key) == SET_NONE)
             return mem_error(err, "items of the log", t->items.n);

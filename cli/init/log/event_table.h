@@ -72,6 +72,9 @@ void event_table_add(struct event_table *t, struct guess_column *c);
 struct event_column *event_table_find(struct event_table *t,
                                       const struct guess_column *c);
 
+/* The key of a value in `keys` and `items`. */
+uint64_t event_table_key(const struct event_table *t, struct text text);
+
 /* Reads about so many first rows, spread over the files. */
 enum status event_table_read_head(struct event_table *t, uint64_t rows,
                                   struct error *err) MUST_USE;

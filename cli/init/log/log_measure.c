@@ -82,7 +82,7 @@ static size_t count_earlier(const struct log_reading *l, const uint32_t *rows, s
     return n;
 }
 
-static bool is_positive(const struct log_reading *l, size_t row)
+bool log_is_positive(const struct log_reading *l, size_t row)
 {
     return !log_has_failed(l, row) && !(l->event.c && event_is_against(l->event.c, row));
 }
@@ -99,7 +99,7 @@ static double share_had_before(struct log_reading *l, const uint32_t *rows, size
         if (item == NO_VALUE) continue;
         if (i < earlier) {
             had[item] = mark;
-        } else if (counted[item] != mark && is_positive(l, rows[i])) {
+        } else if (counted[item] != mark && log_is_positive(l, rows[i])) {
             counted[item] = mark;
             items++;
             again += had[item] == mark;

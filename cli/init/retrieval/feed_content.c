@@ -94,6 +94,12 @@ void feed_write_popularity(struct guess *g, struct buffer *b)
     const struct list_cfg of = guess_vector_names(g, g->retrieval->item.column, NULL);
     const double temperature =
         g->feed->temperature > 0 ? g->feed->temperature : USUAL_TEMPERATURE;
+    if (!g->retrieval->content_tells_popularity) {
+        text_comment(
+            b, 6,
+            "There is no `popularity`, because the content did not predict that of held-out items.");
+        return;
+    }
     text_comment(b, 6,
                  "A new item starts with the popularity that its content predicts.");
     text_list(b, "      popularity: {of: ", &of, 8, "");

@@ -108,6 +108,7 @@ struct guess_retrieval {
 
     const struct join_cfg *items;       /* the side table of the items; NULL: none */
     struct guess_columns item_features; /* its ids and lists, which are features */
+    bool content_tells_popularity;      /* also that of held-out items */
 
     struct guess_log log;
 };

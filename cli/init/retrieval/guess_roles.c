@@ -4,6 +4,7 @@
 #include "cli/init/columns/guess_boolean.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
+#include "cli/init/retrieval/feed_popularity.h"
 #include "cli/init/retrieval/guess_retrieval.h"
 #include "common/base/log.h"
 
@@ -205,6 +206,7 @@ static enum status describe_log(struct log_reading *l, struct error *err)
     TRY(log_describe_columns(l, r, err));
     TRY(log_measure(l, r, err));
     log_hold_out(l, r);
+    TRY(feed_popularity_test(l, r, err));
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_own; c++)
         if (c != r->event.column && guess_hints(c->name) & HINT_OUTCOME &&
             guess_two_values(c->profile, (size_t[2]){0}))

@@ -66,4 +66,18 @@ expect_exit 0 "  trains" train --set train.max_steps=1
 same "  and reaches them" 0 "$(grep -c 'not in the catalogue' "$err")"
 expect_exit 0 "  with the table alone as its catalogue" train --set train.max_steps=1 --set tasks.next.retrieve.catalogue=table
 check "  its evaluation blames the table" grep -q 'not in the catalogue.*side table.*catalogue: both' "$err"
+
+# A new video comes every 20 views. Odd ones get most views, and only the first vectors tell them apart.
+awk 'BEGIN { print "user_id,video_id,time"; for (n = 0; n < 6000; n++)
+    print "u" int(50 * rand()) ",v" 2 * int(n / 40 + 3 * rand()) + (rand() < 0.8) "," 1700000000 + 900 * n }' >views.csv
+popularity() { init --data views.csv 2>"$err" && grep -c '^ *popularity: ' draft.yaml; }
+videos 310 16 'if (k == 0) x = v % 2'
+same "content that predicts the views gives a popularity" 1 "$(popularity)"
+videos 310 16
+same "  but random content does not" 0 "$(popularity)"
+videos 310 16 'if (k == 0) x = (v + (v > 200)) % 2'
+same "  nor does content that fails on the newest videos" 0 "$(popularity)"
+cut -d, -f1,2 views.csv >pairs.csv && mv pairs.csv views.csv
+videos 310 16 'if (k == 0) x = v % 2'
+same "  and a log without times is tested too" 1 "$(popularity)"
 finish
