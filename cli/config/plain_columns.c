@@ -163,6 +163,7 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
               : p->present       ? "the sampled values are texts"
                                  : "it is empty in the sampled rows");
     r.warning = text_warning(g, c);
+    if (!r.warning) r.warning = guess_words_warning(g, c);
     if (!r.warning && is_doubtful_id(c)) r.kind = PLAIN_DOUBTFUL_ID;
     return r;
 }

@@ -46,7 +46,8 @@ enum guess_hint {
     HINT_AMOUNT = 128, /* rating, watch_time: what happened, as a number */
     HINT_ROW = 256,    /* request_id: one row, or a few that were shown together */
     HINT_KEY = 512,    /* shop_id, zip_code: HINT_ID, and its values surely have no order */
-    HINT_POSITION = 1024 /* order, step: it may number the events of a user */
+    HINT_POSITION = 1024, /* order, step: it may number the events of a user */
+    HINT_SEVERAL = 2048   /* tags, keywords: a cell may have several values */
 };
 unsigned guess_hints(const char *name);
 
@@ -71,6 +72,10 @@ struct list_profile {
     uint64_t weighted; /* id:weight, of which the id is looked at */
     uint64_t large;    /* weights above 1000 */
     uint64_t clocks;   /* 12:30 */
+    /* These count words, which are the pieces that do not begin with a digit. */
+    uint64_t linked;   /* distinct cells with a word of an earlier one */
+    uint64_t shared;   /* words that came in a second distinct cell */
+    uint64_t moved[2]; /* of these, those at another position there: from the start, and from the end */
     struct value_tally tally;
 };
 
@@ -182,6 +187,8 @@ enum status guess_kinds(struct guess *g, struct error *err) MUST_USE;
 enum status guess_kind(struct guess *g, struct guess_column *c, bool slot);
 /* NULL unless the column's commas may mean something else than they are read as. */
 const char *guess_comma_warning(struct guess *g, const struct guess_column *c);
+/* For a column that is read as ids: NULL unless its cells may be lists of words. */
+const char *guess_words_warning(struct guess *g, const struct guess_column *c);
 /* The loss for a label with these values, apart from stray ones (guess_label.c). */
 enum loss_kind guess_loss_of_column(const struct guess_profile *p);
 const char *guess_log_mse_note(struct guess *g, const char *task);

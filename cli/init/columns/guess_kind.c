@@ -126,6 +126,33 @@ static bool is_list_of_numbers(const struct guess_column *c, size_t separator)
            !(guess_hints(c->name) & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM));
 }
 
+/* The id of a user, an item or a request stays whole. Titles and names have spaces too, so a space
+ * parts words only if the column's name says so. */
+static bool may_part_words(const struct guess_column *c, size_t separator)
+{
+    const unsigned hints = guess_hints(c->name);
+    if (hints & (HINT_USER | HINT_ITEM | HINT_ROW)) return false;
+    return list_separators[separator] != ' ' || hints & HINT_SEVERAL;
+}
+
+static bool varies_in_length(const struct guess_profile *p, const struct list_profile *l)
+{
+    return l->fewest < l->most || !all(l->rows, p->present);
+}
+
+/* A tag may stand anywhere in its list. A part of a key (web|eu|u7), of a path or of an address keeps
+ * its position, counted from one of the ends. This holds however rare most tags are. */
+static bool has_moving_words(const struct guess_column *c, size_t separator)
+{
+    enum { FEWEST_MOVED = 8 };
+    const struct list_profile *l = &c->profile->lists[separator];
+    const uint64_t moved = l->moved[0] < l->moved[1] ? l->moved[0] : l->moved[1];
+    /* The halves of a pair may have the same values, as the ends of a route do. */
+    const bool is_pair = l->most == 2 && !varies_in_length(c->profile, l);
+    return may_part_words(c, separator) && !is_pair && moved >= FEWEST_MOVED && 4 * moved >= l->shared &&
+           10 * l->linked >= l->cells;
+}
+
 static bool is_list(const struct guess_column *c, size_t separator)
 {
     const struct guess_profile *p = c->profile;
@@ -135,8 +162,8 @@ static bool is_list(const struct guess_column *c, size_t separator)
     if (2 * p->arrays > p->present) return l->rows >= p->arrays;
     if (!all(l->plain, l->pieces)) return false;
     if (!guess_few(l->weighted, l->pieces)) return is_weighted(l);
-    if (list_separators[separator] == '|' && !l->spaced && (l->fewest < l->most || !all(l->rows, p->present)))
-        return true;
+    if (list_separators[separator] == '|' && !l->spaced && varies_in_length(p, l)) return true;
+    if (has_moving_words(c, separator)) return true;
     bool combined = l->pieces >= 3 * l->tally.n && l->tally.n < l->cells;
     bool numbered = all(l->digits, l->pieces) && l->most >= 3 && l->fewest < l->most;
     return !l->tally.n_more ? combined || numbered : numbered;
@@ -324,11 +351,28 @@ const char *guess_comma_warning(struct guess *g, const struct guess_column *c)
                        c->name, c->name, c->name);
 }
 
+const char *guess_words_warning(struct guess *g, const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    if (c->said || c->time) return NULL;
+    for (size_t i = 0; i < LIST_SEPARATORS; i++) {
+        const struct list_profile *l = &p->lists[i];
+        const char separator = list_separators[i];
+        const bool is_key = strchr("|#", separator) && !varies_in_length(p, l);
+        if (separator < ' ' || is_key || !may_part_words(c, i) || 10 * l->plain < 9 * l->pieces) continue;
+        if (l->cells > SHOWN_TEXTS && 3 * l->rows > p->present && 2 * l->linked > l->cells)
+            return guess_print(g, "column '%s' is read as ids, but its cells have words in common; write "
+                                  "{name: %s, split: \"%c\"} if they are lists", c->name, c->name, separator);
+    }
+    return NULL;
+}
+
 /* ---- all of them ---- */
 
 static void warn_of_doubts(struct guess *g, const struct guess_column *c)
 {
     const char *warning = c->read ? NULL : guess_comma_warning(g, c);
+    if (!warning && !c->read && c->kind == GUESS_ID) warning = guess_words_warning(g, c);
     if (warning) log_line(LOG_WARN, "init", "%s", warning);
     if (g->is_partly_read && c->kind == GUESS_OUT && !c->read && c->distinct == (c->profile->numbers > 0))
         log_line(LOG_WARN, "init", "column '%s' does not vary in the sample, so it is dropped; if other rows have "

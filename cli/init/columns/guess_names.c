@@ -38,6 +38,7 @@ WORD_LIST(id_words, "id", "ids", "code", "codes", "zip", "postcode", "category",
           "topic", "site", "domain", "os", "browser", "model", "version", "cluster", "bucket",
           "range", "recode", "onehot", "sparse", "ip", "tab", "scene", "token", "device",
           "slot", "did");
+WORD_LIST(list_words, "tags", "hashtags", "keywords", "topics", "genres");
 /* Id words that also name ordered values or quantities: grade, glucose_level. */
 WORD_LIST(ordered_words, "level", "grade", "range", "class", "bucket", "version");
 WORD_LIST(number_words, "age", "price", "amount", "count", "cnt", "num", "n", "rate", "ratio",
@@ -109,6 +110,8 @@ unsigned guess_hints(const char *name)
     if (word_is_one_of(w.joined, time_names)) hints |= HINT_TIME;
     if (word_is_one_of(w.joined, day_names)) hints |= HINT_DAY;
     if (word_is_one_of(w.joined, position_names)) hints |= HINT_POSITION;
+    for (size_t i = 0; i < w.n; i++)
+        if (word_is_one_of(w.v[i], list_words)) hints |= HINT_SEVERAL;
     if (is_core_one_of(&w, outcome_names))
         hints |= HINT_OUTCOME;
     else if (is_core_one_of(&w, amount_names))

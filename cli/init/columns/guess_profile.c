@@ -109,7 +109,8 @@ static enum status add_piece(struct list_profile *l, struct text piece, char sep
         l->weighted++;
         piece = id;
     }
-    for (size_t i = 0; i < piece.n; i++) {
+    const bool is_hashtag = separator != ' ' && piece.n > 1 && piece.s[0] == '#';
+    for (size_t i = is_hashtag; i < piece.n; i++) {
         if (weighted || separator != ' ')
             plain &= is_word(piece.s[i]) || (separator == '|' && piece.s[i] == ',');
         else
@@ -130,6 +131,38 @@ static bool is_mapping(struct text t, struct values_items *items)
     return items->pair && (items->nested || memchr(t.s, ':', t.n));
 }
 
+/* What a list's tally keeps of a word: its first distinct cell, counted from 1, its position there,
+ * and whether it has come in another. */
+enum { WORD_CELL, WORD_FROM_START, WORD_FROM_END, WORD_IS_SHARED, WORD_FACTS };
+
+/* Compares the n pieces of a new distinct cell with those of earlier ones. Each word counts once, so
+ * that a few frequent ones do not decide. Numbers recur anywhere by chance, as in the key 3|17|3. */
+static void place_words(struct list_profile *l, struct values_items items, char *room, uint64_t n)
+{
+    const double cell = (double)l->cells;
+    bool linked = false;
+    struct text piece;
+    for (uint64_t i = 0; values_next(&items, room, &piece); i++) {
+        if (!piece.n || (piece.s[0] >= '0' && piece.s[0] <= '9')) continue;
+        const size_t place = key_set_find(&l->tally.keys, hash_id(piece.s, piece.n));
+        if (place == SET_NONE) continue;
+        double *word = l->tally.sums + place * WORD_FACTS;
+        if (word[WORD_CELL] == 0 || word[WORD_CELL] == cell) {
+            word[WORD_CELL] = cell;
+            word[WORD_FROM_START] = (double)i;
+            word[WORD_FROM_END] = (double)(n - i);
+            continue;
+        }
+        linked = true;
+        if (word[WORD_IS_SHARED] != 0) continue;
+        word[WORD_IS_SHARED] = 1;
+        l->shared++;
+        l->moved[0] += word[WORD_FROM_START] != (double)i;
+        l->moved[1] += word[WORD_FROM_END] != (double)(n - i);
+    }
+    l->linked += linked;
+}
+
 static enum status add_list(struct profiler *r, struct list_profile *l, char separator,
                             struct text t, bool fresh, struct error *err)
 {
@@ -140,6 +173,7 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     struct values_items items;
     bool mapping = is_mapping(t, &items);
     if (!mapping) items = values_items(t, split);
+    const struct values_items from_start = items;
     while (values_next(&items, r->room, &piece))
         TRY(add_piece(l, piece, separator, mapping, err));
     uint64_t n = l->pieces - before;
@@ -148,6 +182,7 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     l->rows++;
     l->spaced += memchr(t.s, ' ', t.n) != NULL;
     l->cells += fresh;
+    if (fresh) place_words(l, from_start, r->room, n);
     return ST_OK;
 }
 
@@ -332,7 +367,7 @@ static void forget(struct guess *g)
         guess_profile_close(p);
         *p = (struct guess_profile){.hours = p->hours, .days = p->days};
         tally_init(&p->tally, limit, 0);
-        for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_init(&p->lists[k].tally, limit / 4, 0);
+        for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_init(&p->lists[k].tally, limit / 4, WORD_FACTS);
     }
 }
 

@@ -6,6 +6,7 @@ unset MTPS_VERBOSE
 # ROWS X [Y]: the awk expressions of the columns x and y, in the row i
 table() {
     awk "function r(n) { return 1 + int(n * rand()) }
+        function word(n, first) { n = first + r(n); return sprintf(\"w%c%c%c\", 97 + n % 26, 97 + n / 26 % 26, 97 + n / 676) }
         BEGIN { srand(1); print \"part,city,x,y\"
             for (i = 0; i < $1; i++) print int(10 * i / $1) \",c\" r(9) \",\\\"\" ($2) \"\\\",\" (${3:-r(2) - 1}) }"
 }
@@ -62,6 +63,21 @@ both_find list "tags with leading zeros" 'sprintf(i % 3 ? "%02d" : "%02d,%02d", 
 both_find list "a rare second tag" 'r(60) (i % 50 ? "" : "|" r(60))'
 both_find list "an array of ids" '"[" r(9000) (i % 2 ? "" : ", " r(9000)) "]"'
 both_find id "composite keys" '"web#app#s" r(300)'
+both_find list "a topic and rare tags" 'word(9) ", " word(9000) (i % 3 ? ", " word(9000) : "")'
+both_find list "three hashtags" '"#" word(9) ", #" word(9000) ", #" word(9000)'
+both_find list "hashtags without commas" '"#" word(9) " #" word(9000) (i % 3 ? " #" word(9000) : "")'
+both_find id "keys of numbers" 'i % 20 "#" i % 50 "#" i % 200'
+both_find id "titles" 'word(1, i % 200) " " word(1, i % 200 * 7 % 300) (i % 2 ? " " word(1, i % 200 * 3) : "")'
+table 1500 'word(9) " " word(9000) " " word(9000)' | sed 1s/x/video_tags/ >log.csv
+same "spaces part rare words if the name says so" list "$(short_kind --set 'features=[video_tags]')"
+sed -i '1s/video_tags/product/; s/ /, /g' log.csv
+same "  but an item stays whole, even with commas" id "$(short_kind --set 'features=[product]')"
+table 1500 'i % 3 ? (i % 2 ? "Science Fiction" : "Film Noir") : "Drama"' | sed 1s/x/genres/ >log.csv
+same "  and so does the name of a genre" id "$(short_kind --set 'features=[genres]')"
+table 1500 'word(1, 100 + i % 240) (i % 3 ? ", " word(1, 50 + i % 40) : "") ", " word(1, i % 10)' >log.csv
+for kind in short_kind drafted_kind; do
+    same "places stay ids, and $kind names the key for lists" "id 1" "$($kind) $(grep -c '{name: x, split: ","}' "$err")"
+done
 both_find id "intervals" 'i % 2 ? "(0,10]" : "(10,50]"'
 both_find number "a decimal comma" 'sprintf("%d,%02d", r(60), r(100) - 1)'
 table 1500 'sprintf("%d,%03d", r(60), r(1000) - 1)' >log.csv
