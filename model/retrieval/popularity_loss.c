@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-/* The penalty for inputs of length 1. Values from 1 to 5 order new items about equally well. */
-static const double RIDGE = 2;
+#include "common/config/popularity_ridge.h"
+
 static const double SQUARED_LENGTH = POPULARITY_INPUT_LENGTH * POPULARITY_INPUT_LENGTH;
 
 struct popularity_loss popularity_loss_of(const struct side *side,
@@ -21,7 +21,7 @@ void popularity_loss_penalty(const struct popularity_loss *l, const float *param
                              float *grad)
 {
     const struct model *m = &l->side->m;
-    const float slope = (float)(l->factor * RIDGE * SQUARED_LENGTH);
+    const float slope = (float)(l->factor * POPULARITY_RIDGE * SQUARED_LENGTH);
     memset(grad, 0, m->net.n_params * sizeof *grad);
     for (size_t i = 0; i < m->n_tensors; i++) {
         const struct model_tensor *t = &m->tensors[i];

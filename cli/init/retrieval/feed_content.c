@@ -97,7 +97,7 @@ void feed_write_popularity(struct guess *g, struct buffer *b)
     if (!g->retrieval->content_tells_popularity) {
         text_comment(
             b, 6,
-            "There is no `popularity`, because the content did not predict that of held-out items.");
+            "There is no `popularity`, because the content was not shown to predict that of held-out items.");
         return;
     }
     text_comment(b, 6,

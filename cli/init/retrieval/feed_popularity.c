@@ -6,11 +6,11 @@
 
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
+#include "common/config/popularity_ridge.h"
 #include "common/math/fmath.h"
 #include "data/feature/vector_tables.h"
 
 enum { MOST_NUMBERS = 4000000, FEWEST_HELD_OUT = 20, ITERATIONS = 30 };
-static const double RIDGE = 2;
 
 struct regression {
     struct log_reading *l;
@@ -145,7 +145,7 @@ static void centre(double *v, size_t n)
     for (size_t i = 0; i < n; i++) v[i] -= sum / (double)n;
 }
 
-/* Solves (Z'Z + RIDGE) w = Z'y for the first n items, by conjugate gradients. */
+/* Solves (Z'Z + POPULARITY_RIDGE) w = Z'y for the first n items, by conjugate gradients. */
 static void fit(struct regression *s, size_t n)
 {
     const size_t width = s->width;
@@ -154,7 +154,8 @@ static void fit(struct regression *s, size_t n)
     memcpy(s->direction, s->residual, width * sizeof *s->direction);
     double squares = dot(s->residual, s->residual, width);
     for (size_t round = 0; round < ITERATIONS && squares > 1e-9; round++) {
-        for (size_t k = 0; k < width; k++) s->product[k] = RIDGE * s->direction[k];
+        for (size_t k = 0; k < width; k++)
+            s->product[k] = POPULARITY_RIDGE * s->direction[k];
         for (size_t i = 0; i < n; i++)
             add_content(s, i, predict(s, i, s->direction), s->product);
         const double before = squares,

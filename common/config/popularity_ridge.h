@@ -1,0 +1,8 @@
+/* The penalty of the regression of retrieve.popularity, which training fits and mtps init tests. */
+#ifndef MTPS_COMMON_CONFIG_POPULARITY_RIDGE_H
+#define MTPS_COMMON_CONFIG_POPULARITY_RIDGE_H
+
+/* For inputs of length 1. Values from 1 to 5 order new items about equally well. */
+#define POPULARITY_RIDGE 2.0
+
+#endif
