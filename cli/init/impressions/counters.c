@@ -14,7 +14,7 @@
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 86400 };
 enum { MOST_COUNTERS = 33, MOST_OTHER_TASKS = 7, MOST_CATEGORIES = 3 };
-enum { STATE_BYTES = 32, HISTORY_ITEMS = 20, MOST_CATEGORY_VALUES = 100 };
+enum { HISTORY_ITEMS = 20, MOST_CATEGORY_VALUES = 100 };
 
 /* ---- periods ---- */
 
@@ -69,7 +69,6 @@ struct counter_draft {
     const char *comment, *of, *delay; /* of the counter that is added next */
     struct drafted_counter v[MOST_COUNTERS];
     size_t n;
-    double groups, bytes; /* for each row of the log: of the next counter, and of all */
 };
 
 static const char *scalar(struct guess *g, const char *text)
@@ -85,10 +84,6 @@ static void group_by(struct counter_draft *d, const struct guess_column *first,
 {
     struct guess *g = d->g;
     d->of = scalar(g, guess_quoted(g, first->name));
-    d->groups = 1 / (first == g->impressions->user ? g->impressions->user_rows
-                                                   : g->survey->item_rows);
-    if (second)
-        d->groups = fmin(1 - g->survey->repeats, d->groups * (double)second->distinct);
     if (second)
         d->of =
             guess_print(g, "[%s, %s]", d->of, scalar(g, guess_quoted(g, second->name)));
@@ -112,7 +107,6 @@ static void add(struct counter_draft *d, const char *name, const char *keys,
         d->comment, name, d->of, keys,
         guess_print(g, "%s%s%s", before, guess_quoted(g, name), after)};
     d->comment = NULL;
-    d->bytes += STATE_BYTES * d->groups;
 }
 
 static const char *fading(struct counter_draft *d, double half_life)
@@ -278,7 +272,6 @@ static void add_history(struct counter_draft *d, const struct guess_task *task)
     const struct guess_task label = {.label = task->label}; /* without a second `where` */
     add(d, "user_history", of_label(d, key, &label, lasting(d)), "", "");
     d->v[d->n - 1].feature = NULL;
-    d->bytes += HISTORY_ITEMS * sizeof(uint64_t) * d->groups;
 }
 
 static struct counter_draft draft_of(struct guess *g)
@@ -325,11 +318,6 @@ unsigned drafted_counters_by_rule(const struct guess *g)
 size_t drafted_counters_count(struct guess *g)
 {
     return draft_of(g).n;
-}
-
-double drafted_counters_bytes(struct guess *g)
-{
-    return draft_of(g).bytes;
 }
 
 const char *drafted_counters_memory(struct guess *g)

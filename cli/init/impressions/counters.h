@@ -20,9 +20,8 @@ enum drafted_counters {
 /* The sets that the log allows, and those that a draft without trials has. */
 unsigned drafted_counters_allowed(const struct guess *g);
 unsigned drafted_counters_by_rule(const struct guess *g);
-/* The counters in g->plan, and an estimate of their states' bytes for each row of the log. */
+/* The counters in g->plan. */
 size_t drafted_counters_count(struct guess *g);
-double drafted_counters_bytes(struct guess *g);
 /* The time after which an idle user or item is forgotten, such as "7 d". It needs g->survey. */
 const char *drafted_counters_memory(struct guess *g);
 

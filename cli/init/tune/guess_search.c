@@ -1,5 +1,5 @@
-/* A greedy search: each step changes one aspect of the best recipe so far, and keeps the
- * change if the held-out score improves. */
+/* A greedy search from a cheap model: each step changes one aspect of the best recipe so
+ * far, and keeps the change if the held-out score improves by more than its error. */
 #include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/list_weights.h"
 #include "cli/init/impressions/roles.h"
@@ -8,31 +8,39 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/tune/guess_trial_runner.h"
 #include "common/base/log.h"
+#include "common/math/fmath.h"
 
 /* With fewer rows, scores are noise, and so are the edges of pieces. */
 enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Smaller data are cross-validated, because one small validation set is too noisy. */
-enum { ROWS_FOR_VALID = 20000 };
-/* The work of all trials, in multiply-adds of forward passes. It takes about 40 seconds on
- * one core. The rows are sampled so that it pays for at least LEAST_TRIALS. */
-static const double budget = 4e11;
-enum { LEAST_TRIALS = 7 };
-/* Counters bring further choices, and so further trials. */
-enum { LEAST_TRIALS_WITH_COUNTERS = 11 };
+enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
+/* The work of all trials, in multiply-adds of forward passes. It takes about 30 seconds on one core.
+ * The rows are sampled so that it pays for LEAST_TRIALS, and for those of counters. A small sample
+ * misleads, so the budget grows before the sample falls below ENOUGH_ROWS. */
+static const double usual_budget = 1.3e11, largest_budget = 6.5e11;
+enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 
 /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
 enum { MOST_EPOCHS = 25, MOST_EPOCHS_WITH_COUNTERS = 5 };
 
 /* ---- recipes ---- */
 
+enum size { SIZE_SMALL, SIZE_USUAL, SIZE_WIDE, N_SIZES };
+static const struct {
+    const char *expert, *tower, *bottom;
+} layers[N_SIZES] = {
+    {"16", "16", "32, 16"}, {"64", "32", "128, 64"}, {"128", "32", "256, 128"}};
+
 /* Choices that do not depend on the number of rows, so that they carry over from a sample. */
 struct recipe {
-    bool screened, trend, wide, weighs_tasks, own_dim;
+    bool screened, trend, weighs_tasks, own_dim;
+    enum size size;
     /* Embeddings never restart, and a single epoch has a constant learning rate. Products
      * of embeddings need that time to grow. */
     bool is_steady;
@@ -92,10 +100,12 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->smooth_towers = true;
     p->dropout = r->dropout;
     p->members = r->members;
-    if (p->expert)
-        p->expert = r->wide ? "128" : "64";
-    else
-        p->bottom = r->wide ? "256, 128" : "128, 64";
+    if (p->expert) {
+        p->expert = layers[r->size].expert;
+        p->tower = layers[r->size].tower;
+    } else {
+        p->bottom = layers[r->size].bottom;
+    }
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
         p->batch_size *= 2;
@@ -111,18 +121,20 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
 }
 
 /* The work of training g->plan on so many rows. Reading a value costs about as much as 300
- * multiply-adds, and an update as much as 32 more examples. */
+ * multiply-adds, a number of an embedding 100, and an update 32 more examples. */
 static double work_of(struct guess *g, double rows)
 {
     const struct guess_plan *p = &g->plan;
     double inputs = (double)drafted_counters_count(g), values = inputs;
+    double embeddings = p->counters & DRAFTED_HISTORY ? 8 : 0;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         const struct guess_shape *s = &g->shapes[i];
         bool dense = (c->kind == GUESS_NUMBER || c->unsure) && !(p->screened && s->weak);
         double numbers = fmax((double)c->width, fmax((double)s->n_edges[p->pieces], 1));
         inputs += dense * numbers + guess_is_embedded(g, c) * (double)p->dim;
-        values += dense * numbers + guess_is_embedded(g, c) * 2 * fmax(c->per_row, 1);
+        values += dense * numbers;
+        embeddings += guess_is_embedded(g, c) * fmax(c->per_row / 2, 1);
     }
     for (const struct guess_vector *v = g->vectors; v; v = v->next)
         inputs += (double)v->width / 4;
@@ -130,8 +142,22 @@ static double work_of(struct guess *g, double rows)
     double products =
         p->expert ? width * (inputs * (double)p->experts + 64 * (double)g->n_tasks)
                   : width * (inputs + width / 2);
-    double example = products * (1 + 32 / (double)p->batch_size) + 300 * values + 3000;
-    return strtod(p->epochs, NULL) * rows * example;
+    double example = products * (1 + 32 / (double)p->batch_size) + 300 * values +
+                     100 * embeddings * (double)p->dim + 3000;
+    return strtod(p->epochs, NULL) * rows * example * fmax((double)p->members, 1);
+}
+
+/* The work of parsing so many rows for g->plan, and of computing their counters. */
+static double work_of_preparing(struct guess *g, double rows)
+{
+    return rows * (600 * (double)g->n_columns + 4000 * (double)drafted_counters_count(g));
+}
+
+/* Trials with the same features share their prepared rows, through one cache. */
+static bool has_same_features(const struct recipe *a, const struct recipe *b)
+{
+    return a->counters == b->counters && a->screened == b->screened &&
+           a->trend == b->trend && a->pieces == b->pieces && a->amounts == b->amounts;
 }
 
 /* ---- trials ---- */
@@ -144,10 +170,11 @@ struct search {
     double sampled, rows; /* rows of the sample, and training rows of a fold */
     bool is_by_user;      /* ids recur in the sample as they do in the log */
     const char *gains;    /* of the trials so far, for the draft's comment */
-    double spent;         /* of the budget */
+    double budget, spent;
     struct recipe best;
-    struct trial_result result; /* of best; NaN until a trial succeeds */
-    bool improved;              /* by the latest attempt */
+    struct trial_result result;               /* of best; NaN until a trial succeeds */
+    struct trial_result stages[TRIAL_STAGES]; /* of best, if trials have stages */
+    bool improved;                            /* by the latest attempt */
 };
 
 /* AUC alone would not notice overconfidence. In lists the order is what counts, and the loss
@@ -168,47 +195,118 @@ static void plan_trial(struct search *t, const struct recipe *r)
     apply(t->g, r, t->is_by_user ? t->rows * t->g->rows / t->sampled : t->rows);
 }
 
-/* Two trials have the same rows, which about halves the standard error of their difference.
- * Counters must also pay for their states: 0.001 for each 32 bytes that a row of the log adds. */
+static double epochs_of(struct search *t, const struct recipe *r)
+{
+    plan_trial(t, r);
+    return strtod(t->g->plan.epochs, NULL);
+}
+
+/* Two trials have the same rows, which about halves the standard error of their difference. */
+static double error_of(struct trial_result r)
+{
+    return fmax(0.0005, sqrt(r.variance) / 2);
+}
+
+/* A change must also pay for its time. A counter adds about a tenth to training and scoring, and
+ * gains only as long as it is kept fresh. Other work counts where the data are too large for the
+ * trials: it then takes long, and gains less on all rows than on the sample. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
+    const double per_counter = 0.001, per_doubling = 0.002;
     plan_trial(t, &t->best);
-    double bytes = -drafted_counters_bytes(t->g);
+    const double counters = (double)drafted_counters_count(t->g);
+    const double work = work_of(t->g, t->rows);
     plan_trial(t, r);
-    bytes += drafted_counters_bytes(t->g);
-    double error = fmax(0.0005, sqrt(t->result.variance) / 2);
-    return r->members ? -error : error + 0.001 * bytes / 32;
+    double price = per_counter * ((double)drafted_counters_count(t->g) - counters);
+    if (price == 0 && t->sampled < t->g->rows)
+        price = per_doubling * fmax(0, fmath_log2(work_of(t->g, t->rows) / work));
+    return error_of(t->result) + price;
+}
+
+struct outcome {
+    struct trial_result stages[TRIAL_STAGES], result;
+    double gain, needed;
+    double share; /* of its steps that the trial has trained */
+};
+
+/* Another schedule or weight decay may be behind at first, and win in the end. */
+static bool has_same_pace(struct search *t, const struct recipe *r)
+{
+    return r->is_steady == t->best.is_steady && r->memory == t->best.memory &&
+           epochs_of(t, r) == epochs_of(t, &t->best);
+}
+
+/* Ends a trial that is behind the best one after the same stage. */
+static enum status train_in_stages(struct search *t, const struct recipe *r,
+                                   struct outcome *o, struct error *err)
+{
+    const bool is_comparable = t->n_tried && has_same_pace(t, r);
+    plan_trial(t, r);
+    TRY(trial_runner_begin(t->runner, t->folds, err));
+    for (size_t i = 0; i < TRIAL_STAGES; i++) {
+        TRY(trial_runner_next(t->runner, &o->stages[i], err));
+        o->result = o->stages[i];
+        o->share = (double)(i + 1) / TRIAL_STAGES;
+        /* While the learning rate is high, the loss swings from step to step. */
+        o->gain = o->result.auc - t->stages[i].auc;
+        if (is_comparable && o->gain + error_of(t->stages[i]) < o->needed) break;
+    }
+    trial_runner_end(t->runner);
+    return ST_OK;
+}
+
+static enum status train(struct search *t, const struct recipe *r, struct outcome *o,
+                         struct error *err)
+{
+    /* In a short trial, two more validations cost as much as an early end saves. */
+    if (t->n_folds == 1 && t->sampled >= ROWS_FOR_STAGES)
+        TRY(train_in_stages(t, r, o, err));
+    else
+        TRY(trial_runner_train(t->runner, t->folds, t->n_folds, &o->result, err));
+    if (o->share == 1) o->gain = score_of(t->g, o->result) - score_of(t->g, t->result);
+    return ST_OK;
+}
+
+static void tell(struct search *t, const char *what, const struct outcome *o)
+{
+    struct guess *g = t->g;
+    if (isnan(o->result.loss))
+        log_line(LOG_INFO, "init", "trial %zu, %s: failed", t->n_tried, what);
+    else if (o->share < 1)
+        log_line(LOG_INFO, "init", "trial %zu, %s: stopped early, with a gain of %+.4f",
+                 t->n_tried, what, o->gain);
+    else
+        log_line(LOG_INFO, "init", "trial %zu, %s: %s %.4f, relative loss %.4f%s",
+                 t->n_tried, what, auc_name(g), o->result.auc, o->result.loss,
+                 t->improved ? " (best so far)" : "");
+    const char *fate = t->improved ? ", kept" : o->share < 1 ? ", stopped early" : "";
+    if (isfinite(o->gain))
+        t->gains = guess_append(
+            g, t->gains, "; ",
+            guess_print(g, "%s %+.4f (%.4f%s)", what, o->gain, o->needed, fate));
 }
 
 /* Trains the recipe if the budget allows it, and keeps it if it is clearly the best so far. */
 static enum status attempt(struct search *t, const struct recipe *r, const char *what,
                            struct error *err)
 {
-    struct guess *g = t->g;
-    const double needed = least_gain(t, r);
+    struct outcome o = {.needed = least_gain(t, r), .share = 1};
     plan_trial(t, r);
-    double reading = t->sampled * (double)g->n_columns * 300;
-    double work = (double)t->n_folds * (work_of(g, t->rows) + reading);
+    const bool is_prepared = t->n_tried && has_same_features(r, &t->best);
+    const double preparing =
+        is_prepared ? 0 : (double)t->n_folds * work_of_preparing(t->g, t->sampled);
+    const double training = (double)t->n_folds * work_of(t->g, t->rows);
     t->improved = false;
-    if (t->n_tried && !r->members && t->spent + work > budget) return ST_OK;
-    struct trial_result result;
-    TRY(trial_runner_train(t->runner, t->folds, t->n_folds, &result, err));
-    t->spent += work;
-    double gain = score_of(g, result) - score_of(g, t->result);
-    t->improved = t->n_tried++ ? gain > needed : !isnan(result.loss);
-    if (isnan(result.loss))
-        log_line(LOG_INFO, "init", "trial %zu, %s: failed", t->n_tried, what);
-    else
-        log_line(LOG_INFO, "init", "trial %zu, %s: %s %.4f, relative loss %.4f%s",
-                 t->n_tried, what, auc_name(g), result.auc, result.loss,
-                 t->improved ? " (best so far)" : "");
-    if (isfinite(gain))
-        t->gains = guess_append(g, t->gains, "; ",
-                                guess_print(g, "%s %+.4f (%.4f%s)", what, gain, needed,
-                                            t->improved ? ", kept" : ""));
+    if (t->n_tried && t->spent + preparing + training > t->budget) return ST_OK;
+    TRY(train(t, r, &o, err));
+    t->spent += preparing + o.share * training;
+    t->improved =
+        t->n_tried++ ? o.share == 1 && o.gain > o.needed : !isnan(o.result.loss);
+    tell(t, what, &o);
     if (t->improved) {
         t->best = *r;
-        t->result = result;
+        t->result = o.result;
+        memcpy(t->stages, o.stages, sizeof o.stages);
     }
     return ST_OK;
 }
@@ -222,7 +320,8 @@ static struct findings findings_of(const struct guess *g,
                                    const struct guess_shape *shapes)
 {
     struct findings f = {false, false, false, false};
-    struct guess by_shape = *g;
+    struct guess by_shape = *g, as_both = *g;
+    as_both.plan.amounts = AMOUNTS_AS_BOTH;
     by_shape.plan.amounts = AMOUNTS_BY_SHAPE;
     by_shape.shapes = shapes;
     for (size_t i = 0; i < g->n_columns; i++) {
@@ -232,7 +331,7 @@ static struct findings findings_of(const struct guess *g,
         f.strong |=
             embedded || ((c->kind == GUESS_NUMBER || c->unsure) && !shapes[i].weak);
         f.pieces |= shapes[i].n_edges[PIECES_FINE] > 0;
-        f.amounts |= c->kind == GUESS_ID && !embedded;
+        f.amounts |= !embedded && guess_is_embedded(&as_both, c);
     }
     return f;
 }
@@ -303,21 +402,38 @@ static enum status try_features(struct search *t, struct error *err)
     return t->improved ? ST_OK : attempt(t, &r, "without pieces of the numbers", err);
 }
 
-/* Halves the epochs while that helps. If it never does, doubles them. */
-static enum status try_lengths(struct search *t, struct error *err)
+/* Multiplies the length while that gains. Epochs are whole, so some lengths are alike. */
+static enum status try_length(struct search *t, double factor, const char *what,
+                              struct error *err)
 {
     struct recipe r = t->best;
-    plan_trial(t, &r);
-    for (t->improved = true; t->improved && strtod(t->g->plan.epochs, NULL) > 1;) {
-        r.length /= 2;
-        TRY(attempt(t, &r, "half the epochs", err));
+    t->improved = true;
+    while (t->improved && r.length * factor <= 2 &&
+           r.length * factor * MOST_EPOCHS >= 0.5) {
+        r.length *= factor;
+        if (epochs_of(t, &r) != epochs_of(t, &t->best)) TRY(attempt(t, &r, what, err));
     }
-    if (t->best.length < 1) return ST_OK;
-    r.length = 2;
-    return attempt(t, &r, "twice the epochs", err);
+    return ST_OK;
 }
 
-static enum status try_networks(struct search *t, struct error *err)
+static enum status try_lengths(struct search *t, struct error *err)
+{
+    const double first = t->best.length;
+    TRY(try_length(t, 2, "twice the epochs", err));
+    return t->best.length > first ? ST_OK : try_length(t, 0.5, "half the epochs", err);
+}
+
+static enum status try_sizes(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    for (t->improved = true; t->improved && r.size < SIZE_WIDE;) {
+        r.size++;
+        TRY(attempt(t, &r, "wider layers", err));
+    }
+    return ST_OK;
+}
+
+static enum status try_regularisation(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
     r.memory /= 2;
@@ -325,22 +441,31 @@ static enum status try_networks(struct search *t, struct error *err)
     TRY(attempt(t, &r, "more weight decay and less dropout", err));
     r.memory *= 6;
     r.dropout = 0.1;
-    if (!t->improved) TRY(attempt(t, &r, "less weight decay and less dropout", err));
-    r = t->best;
-    r.wide = true;
-    return t->best.wide ? ST_OK : attempt(t, &r, "wider layers", err);
+    return t->improved ? ST_OK
+                       : attempt(t, &r, "less weight decay and less dropout", err);
 }
 
-/* An ensemble stays unless it is clearly worse. Two members show that, and small data can afford more. */
+/* An ensemble gains less on all rows than on a sample, so only small data get one. */
 static enum status try_ensemble(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
-    apply(t->g, &r, t->g->rows);
-    size_t members = (size_t)fmin(4, budget / 3 / work_of(t->g, t->g->rows));
-    r.members = 2;
-    if (members > 1) TRY(attempt(t, &r, "an ensemble", err));
-    if (t->best.members) t->best.members = members;
+    t->improved = t->sampled == t->g->rows;
+    for (r.members = 2; t->improved && r.members <= 4; r.members *= 2)
+        TRY(attempt(t, &r, guess_print(t->g, "an ensemble of %zu", r.members), err));
     return ST_OK;
+}
+
+/* As few as a quarter of the usual epochs, but enough steps for the network to learn. */
+static double first_length(struct guess *g, struct recipe r)
+{
+    enum { LEAST_STEPS = 1000 };
+    for (r.length = 0.25; r.length < 1; r.length *= 2) {
+        apply(g, &r, g->rows);
+        if (strtod(g->plan.epochs, NULL) * g->rows >=
+            LEAST_STEPS * (double)g->plan.batch_size)
+            break;
+    }
+    return r.length;
 }
 
 /* ---- the rows of the trials ---- */
@@ -350,19 +475,38 @@ static const char *both(struct guess *g, const char *a, const char *b)
     return a ? guess_print(g, "(%s) and (%s)", a, b) : b;
 }
 
+/* The work of the trials that the budget must pay for. */
+static double least_work(struct search *t)
+{
+    struct recipe counting = t->best;
+    double n_sets = 0;
+    for (unsigned sets = drafted_counters_allowed(t->g); sets; sets >>= 1)
+        n_sets += sets & 1;
+    counting.counters = drafted_counters_by_rule(t->g);
+    plan_trial(t, &counting);
+    const double preparing = (1 + n_sets) * work_of_preparing(t->g, t->sampled);
+    plan_trial(t, &t->best);
+    return preparing + (LEAST_TRIALS + n_sets) * work_of(t->g, t->rows);
+}
+
 /* Leaves t->g as many rows as the budget pays for, from all of the log's time. */
 static enum status take_sample(struct search *t, struct error *err)
 {
     enum { FEWEST_USERS = 100 };
     struct guess *g = t->g;
     const struct guess_impressions *m = g->impressions;
-    double n_trials = t->best.counters ? LEAST_TRIALS_WITH_COUNTERS : LEAST_TRIALS;
+    const enum size by_rule = t->best.size;
     for (t->sampled = g->rows;; t->sampled *= 0.75) {
         t->rows = 0.8 * t->sampled;
         t->is_by_user =
             m && m->user_rows > 0 && t->sampled >= FEWEST_USERS * m->user_rows;
-        plan_trial(t, &t->best);
-        if (t->sampled < LEAST_ROWS || n_trials * work_of(g, t->rows) <= budget) break;
+        /* A few random rows cannot show how large a network all rows need. */
+        const bool shows_size = t->is_by_user || 4 * t->sampled >= g->rows;
+        t->best.size = m && shows_size ? SIZE_SMALL : by_rule;
+        t->budget = fmax(usual_budget, least_work(t));
+        if (t->budget <= (t->sampled < ENOUGH_ROWS ? largest_budget : usual_budget) ||
+            t->sampled < LEAST_ROWS)
+            break;
     }
     const char *hash = has_lists(g) ? guess_row_hash(g) : NULL;
     /* Rows without a user are drawn as if the log had none. */
@@ -378,7 +522,7 @@ static enum status prepare_trials(struct search *t, struct error *err)
     struct guess *g = t->g;
     const char *hash = guess_row_hash(g), *where = g->data.train.where.text;
     bool folds = hash && !g->valid_where && g->rows < ROWS_FOR_VALID &&
-                 2 * LEAST_TRIALS * work_of(g, t->rows) <= budget;
+                 2 * LEAST_TRIALS * work_of(g, t->rows) <= t->budget;
     t->n_folds = folds ? TRIAL_FOLDS : 1;
     if (folds) t->rows = t->sampled * (TRIAL_FOLDS - 1) / TRIAL_FOLDS;
     for (size_t i = 0; i < t->n_folds; i++) {
@@ -395,6 +539,11 @@ static enum status prepare_trials(struct search *t, struct error *err)
     g->data.train.where.text = where;
     g->data.eval.files.n = 0;
     g->valid_fraction = 0.2;
+    /* Random rows have no new items, so they cannot show that those need counters. */
+    if (!g->valid_where && g->survey && g->survey->is_short_lived) {
+        t->best.counters = DRAFTED_ITEM;
+        t->best.most_epochs = fmin(t->best.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
+    }
     return ST_OK;
 }
 
@@ -407,24 +556,26 @@ static enum status run_trials(struct search *t, struct error *err)
     log_line(LOG_INFO, "init",
              "tuning the model with trial runs on %.0f rows; --quick skips them",
              t->sampled);
-    TRY(attempt(t, &t->best, "the usual settings", err));
+    TRY(attempt(t, &t->best, "the first model", err));
     /* A label that only the newest rows have leaves the older rows nothing to train on. */
     if (!t->improved && t->g->valid_where) {
         t->g->valid_where = NULL;
         t->n_tried = 0;
         t->spent = 0;
         TRY(prepare_trials(t, err));
-        TRY(attempt(t, &t->best, "the usual settings, on random validation rows", err));
+        TRY(attempt(t, &t->best, "the first model, on random validation rows", err));
     }
     if (!t->improved) return ST_OK;
-    TRY(try_schedule(t, err));
     TRY(try_counters(t, err));
+    TRY(try_schedule(t, err));
+    /* These cost nothing, and may gain what more layers or epochs would. */
+    TRY(try_tasks(t, err));
+    TRY(try_sizes(t, err));
+    TRY(try_lengths(t, err));
     /* With counters, other features cost much, because the rows are counted again. */
     if (!t->best.counters) TRY(try_features(t, err));
-    TRY(try_lengths(t, err));
-    TRY(try_tasks(t, err));
+    TRY(try_regularisation(t, err));
     if (t->best.counters) TRY(try_features(t, err));
-    TRY(try_networks(t, err));
     return try_ensemble(t, err);
 }
 
@@ -439,8 +590,10 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
                        .result = {.auc = (double)NAN, .loss = (double)NAN}};
     t.best.screened = f.weak && f.strong;
     t.best.amounts = AMOUNTS_BY_SHAPE;
-    /* No embedding could replace the counters of a new item. All others must gain. */
-    t.best.counters &= g->survey && g->survey->is_short_lived ? DRAFTED_ITEM : 0;
+    t.best.counters = 0;
+    /* A log is mostly learnt by embeddings. A plain table needs both its layers and its epochs,
+     * though each alone gains too little for a trial to show it. */
+    if (g->impressions) t.best.length = first_length(&trial, t.best);
     struct error why = {.text = "the first one failed"};
     if (trial_runner_open(&trial, &t.runner, &why) == ST_OK) {
         enum status st = run_trials(&t, err);
@@ -485,7 +638,7 @@ static void plan_by_rules(struct guess *g, struct recipe *r)
         r->most_epochs = 2;
     r->is_steady = g->impressions && g->rows >= ROWS_FOR_TASTES &&
                    rate * g->impressions->user_rows >= EVENTS_FOR_TASTE;
-    r->wide &= !r->is_steady;
+    r->size = g->rows >= 5e5 && !r->is_steady ? SIZE_WIDE : SIZE_USUAL;
     /* A strong list loss would hide from the embeddings how keen each user is. */
     if (r->is_steady) r->list_weight = fmin(r->list_weight, LIST_WEIGHT_WEAK);
     if (r->is_steady || (r->counters && g->survey->is_short_lived && g->rows >= 5e4))
@@ -509,7 +662,6 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
 {
     struct recipe recipe = {
         .pieces = g->rows >= ROWS_FOR_EDGES && !g->sparse ? PIECES_TREES : PIECES_NONE,
-        .wide = g->rows >= 5e5,
         .amounts = AMOUNTS_AS_BOTH,
         .length = 1,
         .memory = 3,

@@ -6,7 +6,9 @@
 #include <jansson.h>
 #include <math.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,6 +24,7 @@
 #include "data/raw/convert/raw_convert.h"
 
 enum { PATH = 4096 };
+#define ALL_VALIDATIONS SIZE_MAX
 
 static const int stop_signals[] = {SIGINT, SIGTERM, SIGHUP};
 enum { N_SIGNALS = sizeof stop_signals / sizeof *stop_signals };
@@ -29,11 +32,19 @@ enum { N_SIGNALS = sizeof stop_signals / sizeof *stop_signals };
  * BLAS library exist already and do not share this thread's mask. */
 static volatile sig_atomic_t stopped;
 
+struct fold_run {
+    const char *dir; /* NULL if the fold was not reached */
+    pid_t pid;       /* 0 if no child is running */
+    bool is_staged;
+    size_t n_scores; /* that were taken from it */
+};
+
 struct trial_runner {
     struct guess *g;
     char dir[PATH];
     struct sigaction before[N_SIGNALS];
     size_t n_runs;
+    struct fold_run staged;
     const char *input; /* the saved copy of streamed rows, or NULL */
 };
 
@@ -55,15 +66,18 @@ static enum status start_child(const struct trial_runner *r, const char **argv,
     return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
 }
 
-/* Kills the child when this process gets a signal. Returns whether the training finished. */
+/* Kills the child when this process has got a signal. */
+static void wait_a_moment(pid_t pid)
+{
+    if (stopped) kill(pid, SIGKILL);
+    nanosleep(&(struct timespec){0, 10000000}, NULL);
+}
+
+/* Returns whether the child has succeeded. */
 static bool wait_for(pid_t pid)
 {
-    const struct timespec pause = {0, 5000000};
     struct child_exit end;
-    while (!child_poll(pid, &end)) {
-        if (stopped) kill(pid, SIGKILL);
-        nanosleep(&pause, NULL);
-    }
+    while (!child_poll(pid, &end)) wait_a_moment(pid);
     return end.code == 0;
 }
 
@@ -71,6 +85,7 @@ static bool wait_for(pid_t pid)
 
 struct score_reader {
     const struct guess *g;
+    size_t n_read, n_wanted; /* validations */
     struct trial_result result;
 };
 
@@ -88,11 +103,12 @@ static double plain_loss(const struct guess_task *t)
     return -mean * fmath_log(mean) - (1 - mean) * fmath_log(1 - mean);
 }
 
-/* Reads one line of metrics.jsonl. The last validation counts. */
+/* Reads one line of metrics.jsonl. The last of the wanted validations counts. */
 static void read_line(void *arg, const struct run_log_line *line)
 {
     struct score_reader *s = arg;
-    if (strcmp(line->kind, "valid") != 0) return;
+    if (strcmp(line->kind, "valid") != 0 || s->n_read == s->n_wanted) return;
+    s->n_read++;
     s->result = (struct trial_result){0};
     for (size_t k = 0; k < s->g->n_tasks; k++) {
         const struct guess_task *t = &s->g->tasks[k];
@@ -119,11 +135,6 @@ static void read_line(void *arg, const struct run_log_line *line)
 
 /* ---- folds ---- */
 
-struct fold_run {
-    const char *dir; /* NULL if the fold was not reached */
-    pid_t pid;       /* 0 if no child was started */
-};
-
 /* Writes the draft with the validation rows and the shapes of one fold. */
 static enum status write_config(struct trial_runner *r, const struct trial_fold *fold,
                                 const char *path, struct error *err)
@@ -148,7 +159,10 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
     const char *config = guess_print(g, "%s.yaml", dir);
     const char *cache = guess_print(g, "--set=data.cache=%s/cache%zu", r->dir, index);
     const bool validates = fold->valid_where || !g->retrieval;
-    const char *once = guess_print(g, "--set=train.eval_every=%s epochs", g->plan.epochs);
+    /* A stage is a little short, so that rounding cannot move the last one past the end. */
+    const double share = run->is_staged ? 0.9999 / TRIAL_STAGES : 1;
+    const char *period = guess_print(g, "--set=train.eval_every=%.10g epochs",
+                                     share * strtod(g->plan.epochs, NULL));
     TRY(guess_status(g, ST_OK, err));
     run->dir = dir;
     TRY(write_config(r, fold, config, err));
@@ -163,7 +177,7 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
                           "--set=cluster.threads=1",
                           "--set=data.bad_rows.max=100%",
                           "--set=data.skip_empty_rows=true",
-                          validates ? once : "--without-eval",
+                          validates ? period : "--without-eval",
                           NULL};
     return start_child(r, argv, "/dev/null", &run->pid, err);
 }
@@ -175,6 +189,57 @@ static enum status check_stopped(struct error *err)
                      "interrupted during the trial runs; no configuration was written");
 }
 
+/* Waits until the run has so many validations, or has ended. */
+static struct trial_result result_of(const struct trial_runner *r, struct fold_run *run,
+                                     size_t n_wanted)
+{
+    const struct trial_result failure = {.auc = NAN, .loss = NAN, .recall = NAN};
+    const char *path = guess_print(r->g, "%s/%s", run->dir, RUN_LOG_METRICS);
+    for (off_t n_bytes = 0;; wait_a_moment(run->pid)) {
+        struct child_exit end = {0};
+        struct stat now;
+        if (run->pid && child_poll(run->pid, &end)) run->pid = 0;
+        if (run->pid && (stat(path, &now) != 0 || now.st_size == n_bytes)) continue;
+        if (run->pid) n_bytes = now.st_size;
+        struct score_reader s = {r->g, .n_wanted = n_wanted, .result = failure};
+        run_log_read(run->dir, RUN_LOG_METRICS, 0, read_line, &s);
+        if (s.n_read == n_wanted) return s.result;
+        if (!run->pid)
+            return n_wanted == ALL_VALIDATIONS && !end.code ? s.result : failure;
+    }
+}
+
+/* Nothing needs the checkpoint and the report, which can take a fifth of a trial's time. */
+static void end_run(struct fold_run *run)
+{
+    struct error ignored;
+    if (run->pid) {
+        kill(run->pid, SIGKILL);
+        child_wait(run->pid);
+    }
+    if (run->dir) (void)!file_remove_tree(run->dir, &ignored);
+    *run = (struct fold_run){0};
+}
+
+enum status trial_runner_begin(struct trial_runner *r, const struct trial_fold *fold,
+                               struct error *err)
+{
+    r->staged = (struct fold_run){.is_staged = true};
+    return start(r, fold, 0, &r->staged, err);
+}
+
+enum status trial_runner_next(struct trial_runner *r, struct trial_result *out,
+                              struct error *err)
+{
+    *out = result_of(r, &r->staged, ++r->staged.n_scores);
+    return check_stopped(err);
+}
+
+void trial_runner_end(struct trial_runner *r)
+{
+    end_run(&r->staged);
+}
+
 enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *folds,
                                size_t n, struct trial_result *out, struct error *err)
 {
@@ -184,16 +249,14 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
     for (size_t i = 0; i < n && st == ST_OK; i++)
         st = start(r, &folds[i], i, &runs[i], err);
     for (size_t i = 0; i < n && runs[i].dir; i++) {
-        struct score_reader s = {r->g, {.auc = NAN, .loss = NAN, .recall = NAN}};
-        if (runs[i].pid && wait_for(runs[i].pid))
-            run_log_read(runs[i].dir, RUN_LOG_METRICS, 0, read_line, &s);
-        out->auc += s.result.auc / (double)n;
-        out->loss += s.result.loss / (double)n;
-        out->variance += s.result.variance / (double)(n * n);
-        out->users += s.result.users;
-        out->recall += s.result.recall / (double)n;
-        struct error ignored;
-        (void)!file_remove_tree(runs[i].dir, &ignored);
+        const struct trial_result fold =
+            result_of(r, &runs[i], r->g->retrieval ? ALL_VALIDATIONS : 1);
+        out->auc += fold.auc / (double)n;
+        out->loss += fold.loss / (double)n;
+        out->variance += fold.variance / (double)(n * n);
+        out->users += fold.users;
+        out->recall += fold.recall / (double)n;
+        end_run(&runs[i]);
     }
     return st == ST_OK ? check_stopped(err) : st;
 }
@@ -336,6 +399,7 @@ enum status trial_runner_open(struct guess *g, struct trial_runner **out,
 void trial_runner_close(struct trial_runner *r)
 {
     struct error ignored;
+    end_run(&r->staged);
     (void)!file_remove_tree(r->dir, &ignored);
     for (size_t i = 0; i < N_SIGNALS; i++)
         sigaction(stop_signals[i], &r->before[i], NULL);

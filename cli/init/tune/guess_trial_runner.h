@@ -40,6 +40,17 @@ enum status trial_runner_sample(struct trial_runner *r, const char *hash, double
 enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *folds,
                                size_t n, struct trial_result *out,
                                struct error *err) MUST_USE;
+
+/* A trial that is scored after each third of its steps. */
+enum { TRIAL_STAGES = 3 };
+enum status trial_runner_begin(struct trial_runner *r, const struct trial_fold *fold,
+                               struct error *err) MUST_USE;
+/* Waits for the score of the next stage. Gives ST_STOPPED after Ctrl-C. */
+enum status trial_runner_next(struct trial_runner *r, struct trial_result *out,
+                              struct error *err) MUST_USE;
+/* Ends that trial, after any stage. */
+void trial_runner_end(struct trial_runner *r);
+
 /* Trains the current draft, which has data.eval, and gives the result of `mtps weights` for it: a new
  * reference, or NULL if either has failed. Gives ST_STOPPED after Ctrl-C. */
 enum status trial_runner_fit_weights(struct trial_runner *r, json_t **out,

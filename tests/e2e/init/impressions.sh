@@ -72,14 +72,19 @@ check "  few rows are not calibrated" lacks '^calibration:'
 draft shop --eval shop-test.csv
 trial_auc() { sed -n "s/.*trial [0-9]*, $1: \(list \)\{0,1\}AUC \([0-9.]*\).*/\2/p" "$err"; }
 for choice in "the user's counters=user_rate" "the counters of user and item=pair_shown" "the item's counters=item_rate"; do
-    different "  a trial adds ${choice%=*}" "$(trial_auc "the usual settings")" "$(trial_auc "with ${choice%=*}")"
+    different "  a trial adds ${choice%=*}" "$(trial_auc "the first model")" "$(trial_auc "with ${choice%=*}")"
     if grep -q "with ${choice%=*}: list AUC .*best so far" "$err"; then follows=has; else follows=lacks; fi
     check "  and the draft follows its result" "$follows" "${choice#*=}"
 done
 check "  a change is kept only if its gain exceeds what is needed" python3 -c '
 import re
 gains = re.findall(r"([+-][\d.]+) \((-?[\d.]+)(, kept)?\)", re.sub(r"\n *#", "", open("shop.yaml").read()))
-assert len(gains) > 5 and all(float(g) >= float(n) if kept else float(g) <= float(n) for g, n, kept in gains)'
+assert len(gains) > 5 and all(float(g) >= float(n) >= 0 if kept else float(g) <= float(n) for g, n, kept in gains)'
+
+log brief 500 100
+draft brief --eval brief-test.csv
+check "  short-lived items earn their counters in a trial" holds "$(trial_auc "with the item's counters") > $(trial_auc "the first model") + 0.02"
+check "  and keep them" has 'name: item_rate, of: item_id'
 
 # The label is that of the campaign, and no campaign lasts. Only a random split can predict it.
 awk 'BEGIN { print "time,campaign,click"; for (n = 0; n < 500; n++) print 1700000000 + n ",c" int(n / 10) "," (int(n / 10) + (n % 10 == 3)) % 2 }' >all.csv
@@ -87,8 +92,8 @@ head -n 401 all.csv >campaigns.csv
 sed 2,401d all.csv >later.csv
 head -n 101 all.csv >earlier.csv
 draft campaigns --eval later.csv
-check "  trials for later rows hold out the newest ones" holds "$(trial_auc "the usual settings") < 0.65"
+check "  trials for later rows hold out the newest ones" holds "$(trial_auc "the first model") < 0.65"
 draft campaigns --eval earlier.csv
-check "  trials for rows of the same period hold out random ones" holds "$(trial_auc "the usual settings") > 0.75"
+check "  trials for rows of the same period hold out random ones" holds "$(trial_auc "the first model") > 0.75"
 
 finish
