@@ -18,6 +18,15 @@ static inline int order_doubles(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+/* A key for key_sort.h in the order of order_doubles(), so both zeros have the same one. */
+static inline uint64_t order_key_of_double(double x)
+{
+    const double unsigned_zero = x + 0.0;
+    uint64_t bits;
+    memcpy(&bits, &unsigned_zero, sizeof bits);
+    return bits >> 63 ? ~bits : bits | UINT64_C(1) << 63;
+}
+
 /* The elements are pointers to strings. */
 static inline int order_strings(const void *a, const void *b)
 {

@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "common/base/order.h"
 #include "common/base/team.h"
 
 enum { METRIC_MOST_PARTS = 1024 };
@@ -51,10 +52,7 @@ static inline float metric_value_of(uint32_t word)
  * take such scores (metric_rank.h). */
 static inline void metric_set_wide_score(struct metric_row *row, double score)
 {
-    uint64_t bits;
-    score += 0.0;
-    memcpy(&bits, &score, sizeof bits);
-    bits = bits >> 63 ? ~bits : bits | UINT64_C(1) << 63;
+    const uint64_t bits = order_key_of_double(score);
     row->word[WORD_SCORE] = (uint32_t)(bits >> 32);
     row->word[WORD_SCORE_LOW] = (uint32_t)bits;
 }

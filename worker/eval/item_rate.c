@@ -1,4 +1,4 @@
-/* The rates come from one sweep through the rows in the order of time, for each task and half-life. */
+/* The rates come from one sweep through the rows in the order of time, for each task. */
 #include "worker/eval/item_rate.h"
 
 #include <assert.h>
@@ -28,11 +28,14 @@ static const struct half_life {
 } half_lives[] = {
     {900, "15 min"}, {3600, "1 h"}, {21600, "6 h"}, {172800, "2 d"}, {2592000, "30 d"}};
 
+/* The exponentials of all half-lives fill one vector. */
+enum { N_HALF_LIVES = sizeof half_lives / sizeof *half_lives, PADDED = 8 };
+
 enum { POSITIVES, ROWS, N_SUMS };
 
 struct item_sums {
     double time; /* to which they have faded */
-    double of[N_SUMS];
+    double of[N_HALF_LIVES][N_SUMS];
 };
 
 struct baseline {
@@ -41,7 +44,7 @@ struct baseline {
     struct shown_rows shown;
     double delay;
     struct item_sums *items; /* [shown.items.n] */
-    float *rates;            /* [shown.n_measured] */
+    float *rates;            /* [N_HALF_LIVES, shown.n_measured] */
     size_t *chosen;          /* [n_scores] indices of half_lives */
 };
 
@@ -60,15 +63,19 @@ static double label_delay(const struct data_cfg *data)
     return delay;
 }
 
-/* The share of an item's sums that is left at this time. */
-static double left_at(const struct item_sums *item, double time, double half_life)
+/* The share of an item's sums that is left at this time, for each half-life. */
+static void left_at(const struct item_sums *item, double time, double left[PADDED])
 {
-    return item->of[ROWS] > 0 ? fmath_exp((item->time - time) * (M_LN2 / half_life)) : 0;
+    for (size_t h = 0; h < PADDED; h++)
+        left[h] = h < N_HALF_LIVES && item->of[h][ROWS] > 0
+                      ? (item->time - time) * (M_LN2 / half_lives[h].seconds)
+                      : -(double)INFINITY;
+    fmath_exps(PADDED, left);
 }
 
 /* Adds a row whose label has become known to its item, and to the sums of all rows, which do not fade. */
 static void add_known(struct baseline *b, const struct shown_row *row, size_t score,
-                      double half_life, double all[N_SUMS])
+                      double all[N_SUMS])
 {
     const size_t at = row->place * b->settings->n_scores + score;
     const double label = (double)b->shown.labels[at],
@@ -76,41 +83,50 @@ static void add_known(struct baseline *b, const struct shown_row *row, size_t sc
     if (row->item == SET_NONE || isnan(label)) return;
     struct item_sums *item = &b->items[row->item];
     const double amounts[N_SUMS] = {[POSITIVES] = weight * label, [ROWS] = weight};
-    const double left = left_at(item, row->time, half_life);
+    double left[PADDED];
+    left_at(item, row->time, left);
     item->time = row->time;
     for (size_t k = 0; k < N_SUMS; k++) {
-        item->of[k] = left * item->of[k] + amounts[k];
+        for (size_t h = 0; h < N_HALF_LIVES; h++)
+            item->of[h][k] = left[h] * item->of[h][k] + amounts[k];
         all[k] += amounts[k];
     }
 }
 
+static float *rates_of(const struct baseline *b, size_t half_life)
+{
+    return b->rates + half_life * b->shown.n_measured;
+}
+
 /* A row without an item gets the mean of all labels that it knows. */
-static void compute_rates(struct baseline *b, size_t score, double half_life)
+static void compute_rates(struct baseline *b, size_t score)
 {
     const struct shown_row *rows = b->shown.rows, *unknown = rows;
-    double all[N_SUMS] = {0};
+    double all[N_SUMS] = {0}, left[PADDED];
     memset(b->items, 0, b->shown.items.n * sizeof *b->items);
     for (const struct shown_row *row = rows; row < rows + b->shown.n; row++) {
         if (row->place >= b->shown.n_measured) continue;
         for (; unknown->time < row->time - b->delay; unknown++)
-            add_known(b, unknown, score, half_life, all);
+            add_known(b, unknown, score, all);
         assert(unknown <= row); /* a row never knows its own label */
-        double rate = all[ROWS] > 0 ? all[POSITIVES] / all[ROWS] : 0;
-        if (row->item != SET_NONE) {
-            const struct item_sums *item = &b->items[row->item];
-            const double left = left_at(item, row->time, half_life);
-            rate = (left * item->of[POSITIVES] + SMOOTHING_ROWS * rate) /
-                   (left * item->of[ROWS] + SMOOTHING_ROWS);
-        }
-        b->rates[row->place] = (float)rate;
+        const double mean = all[ROWS] > 0 ? all[POSITIVES] / all[ROWS] : 0;
+        const struct item_sums *item =
+            row->item == SET_NONE ? NULL : &b->items[row->item];
+        if (item) left_at(item, row->time, left);
+        for (size_t h = 0; h < N_HALF_LIVES; h++)
+            rates_of(b, h)[row->place] =
+                (float)(item
+                            ? (left[h] * item->of[h][POSITIVES] + SMOOTHING_ROWS * mean) /
+                                  (left[h] * item->of[h][ROWS] + SMOOTHING_ROWS)
+                            : mean);
     }
 }
 
 /* ---- metrics ---- */
 
 /* Whole groups are left out, so that about `most` rows remain. */
-static enum status add_rates(const struct baseline *b, size_t score, size_t most,
-                             struct metric *m, struct error *err)
+static enum status add_rates(const struct baseline *b, size_t score, size_t half_life,
+                             size_t most, struct metric *m, struct error *err)
 {
     const struct shown_rows *r = &b->shown;
     float labels[SCORE_BLOCK], weights[SCORE_BLOCK];
@@ -122,21 +138,23 @@ static enum status add_rates(const struct baseline *b, size_t score, size_t most
             labels[i] = is_kept ? r->labels[at] : NAN;
             weights[i] = r->weights[at];
         }
-        const float *rates = b->rates + first; /* as logits too, which no order needs */
+        const float *rates = rates_of(b, half_life) + first;
+        /* They serve as logits too, which no order needs. */
         TRY(metric_add(m, first, n, rates, rates, labels, weights, r->groups + first,
                        err));
     }
     return ST_OK;
 }
 
-static enum status measure_rates(const struct baseline *b, size_t score, size_t most,
-                                 struct metric_result *out, struct error *err)
+static enum status measure_rates(const struct baseline *b, size_t score, size_t half_life,
+                                 size_t most, struct metric_result *out,
+                                 struct error *err)
 {
     struct metric *m;
     TRY(evaluator_metric(b->settings, 1, &m, err));
     if (most != SIZE_MAX)
         metric_set_top_k(m, (struct sizes_cfg){0}); /* the AUC chooses */
-    enum status st = add_rates(b, score, most, m, err);
+    enum status st = add_rates(b, score, half_life, most, m, err);
     if (st == ST_OK) st = metric_finalize(m, NULL, out, err);
     metric_destroy(m);
     return st;
@@ -147,15 +165,14 @@ static enum status measure_task(struct baseline *b, size_t score,
 {
     struct metric_result found;
     double best = 0;
-    for (size_t i = 0; i < sizeof half_lives / sizeof *half_lives; i++) {
-        compute_rates(b, score, half_lives[i].seconds);
-        TRY(measure_rates(b, score, CHOOSING_ROWS, &found, err));
+    compute_rates(b, score);
+    for (size_t i = 0; i < N_HALF_LIVES; i++) {
+        TRY(measure_rates(b, score, i, CHOOSING_ROWS, &found, err));
         if (found.lists.n && found.lists.auc < best) continue;
         best = found.lists.auc;
         b->chosen[score] = i;
     }
-    compute_rates(b, score, half_lives[b->chosen[score]].seconds);
-    TRY(measure_rates(b, score, SIZE_MAX, &found, err));
+    TRY(measure_rates(b, score, b->chosen[score], SIZE_MAX, &found, err));
     model->item_rate.lists = found.lists;
     for (size_t i = 0; i < found.n_top; i++) model->item_rate.ndcg[i] = found.top[i].ndcg;
     log_line(LOG_DETAIL, "baseline",
@@ -236,7 +253,7 @@ static enum status make_room(struct baseline *b, struct error *err)
 {
     struct arena *arena = &b->shown.arena;
     ARENA_ARRAY(arena, b->items, b->shown.items.n + 1);
-    ARENA_ARRAY(arena, b->rates, b->shown.n_measured);
+    ARENA_ARRAY(arena, b->rates, N_HALF_LIVES * b->shown.n_measured);
     ARENA_ARRAY(arena, b->chosen, b->settings->n_scores);
     return arena_status(arena, "the items' rates", err);
 }

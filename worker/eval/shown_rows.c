@@ -5,7 +5,9 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "common/base/containers/key_sort.h"
 #include "common/base/hash.h"
+#include "common/base/order.h"
 #include "common/base/smaller.h"
 #include "data/feature/feature.h"
 #include "data/feature/values/values.h"
@@ -182,12 +184,12 @@ static bool add_row(void *rows, const struct visit *v)
     return r->rows[at].item != SET_NONE;
 }
 
-static int by_time(const void *left, const void *right)
+static uint64_t key_of_time(const struct shown_row *row)
 {
-    const struct shown_row *a = left, *b = right;
-    if (a->time != b->time) return a->time < b->time ? -1 : 1;
-    return (a->place > b->place) - (a->place < b->place);
+    return order_key_of_double(row->time);
 }
+
+KEY_SORT_DEFINE(sort_by_time, struct shown_row, key_of_time)
 
 static struct range last_rows(const struct dataset *d)
 {
@@ -212,6 +214,9 @@ enum status shown_rows_read(const struct session *s, struct shown_rows *r,
     assert(r->n == r->n_measured);
     if (s->train) TRY(visit_rows(&to, s->train, s->fit, train, err));
     if (s->valid) TRY(visit_rows(&to, s->valid, s->fit, valid, err));
-    qsort(r->rows, r->n, sizeof *r->rows, by_time);
+    void *scratch = mem_array(r->n + 1, sizeof *r->rows);
+    if (!scratch) return mem_error(err, WHAT, r->n * sizeof *r->rows);
+    sort_by_time(r->rows, scratch, r->n);
+    mem_free(scratch);
     return ST_OK;
 }

@@ -319,12 +319,27 @@ static bool parse_yymmddhh(struct text t, double *seconds)
     return true;
 }
 
+/* Most times are Unix times in seconds or milliseconds, which need none of the other rules. */
+static bool parse_unix_digits(struct text t, double *number)
+{
+    uint64_t sum = 0;
+    if ((t.n != 10 && t.n != 13) || t.s[0] == '0') return false;
+    for (size_t i = 0; i < t.n; i++) {
+        const unsigned digit = (unsigned)(t.s[i] - '0');
+        if (digit > 9) return false;
+        sum = 10 * sum + digit;
+    }
+    *number = (double)sum;
+    return true;
+}
+
 enum values_result values_time(const struct values_cfg *cfg, struct text t,
                                double *seconds)
 {
     struct date_time m;
     struct value v;
     double number;
+    if (parse_unix_digits(t, &number)) return values_time_of_number(number, seconds);
     t = values_trim(t);
     if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
     if (parse_yymmddhh(t, seconds)) return VALUES_OK;

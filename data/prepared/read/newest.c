@@ -4,8 +4,10 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "common/base/containers/key_sort.h"
 #include "common/base/containers/sets.h"
 #include "common/base/log.h"
+#include "common/base/order.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/check/splits.h"
 #include "data/feature/expr/expr_call.h"
@@ -94,11 +96,12 @@ static enum status add_segment(void *arg, UNUSED size_t segment, struct unpacker
     return ST_OK;
 }
 
-static int by_value(const void *a, const void *b)
+static uint64_t key_of_value(const struct row_value *row)
 {
-    const struct row_value *x = a, *y = b;
-    return (x->value > y->value) - (x->value < y->value);
+    return order_key_of_double(row->value);
 }
+
+KEY_SORT_DEFINE(sort_by_value, struct row_value, key_of_value)
 
 struct sorted {
     struct row_value *v;
@@ -119,7 +122,7 @@ static enum status collect(struct resolver *r, const char *text, uint64_t one_in
     out->v = arena_take(&r->arena, out->n + 1, sizeof *out->v);
     if (st == ST_OK && out->v && out->n) {
         memcpy(out->v, c.values.text, c.values.n);
-        qsort(out->v, out->n, sizeof *out->v, by_value);
+        sort_by_value(out->v, c.values.text, out->n);
     }
     buffer_close(&c.values);
     TRY(st);

@@ -2,7 +2,8 @@
  * al. 2019). The pair (i, j) with j < i is column i (i - 1) / 2 + j. */
 #include <string.h>
 
-#include "common/math/vec.h"
+#include "common/base/compiler.h"
+#include "common/math/vec_sums.h"
 #include "model/blocks/graph.h"
 #include "model/plan/plan.h"
 
@@ -55,7 +56,7 @@ static size_t common_width(const size_t *at, size_t i, size_t j)
     return a < b ? a : b;
 }
 
-static void forward(const struct op_run *r)
+VECTOR_CLONES static void forward_clones(const struct op_run *r)
 {
     const size_t *at = r->op->spec;
     const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
@@ -64,11 +65,17 @@ static void forward(const struct op_run *r)
         float *pair = y.act + row * y.ld;
         for (size_t i = 1; at[i] < x.width; i++)
             for (size_t j = 0; j < i; j++)
-                *pair++ = vec_dot(common_width(at, i, j), v + at[i], v + at[j]);
+                *pair++ = vec_dot_inline(common_width(at, i, j), v + at[i], v + at[j]);
     }
 }
 
-static void backward(const struct op_run *r)
+ALWAYS_INLINE void add_scaled(size_t n, float a, const float *restrict x,
+                              float *restrict y)
+{
+    for (size_t i = 0; i < n; i++) y[i] += a * x[i];
+}
+
+VECTOR_CLONES static void backward_clones(const struct op_run *r)
 {
     const size_t *at = r->op->spec;
     const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
@@ -79,10 +86,21 @@ static void backward(const struct op_run *r)
         for (size_t i = 1; at[i] < x.width; i++)
             for (size_t j = 0; j < i; j++, pair++) {
                 const size_t d = common_width(at, i, j);
-                vec_axpy(d, *pair, v + at[j], dv + at[i]);
-                vec_axpy(d, *pair, v + at[i], dv + at[j]);
+                add_scaled(d, *pair, v + at[j], dv + at[i]);
+                add_scaled(d, *pair, v + at[i], dv + at[j]);
             }
     }
+}
+
+/* The table of ops cannot point to clones: with debugging information, ld 2.40 aborts on them. */
+static void forward(const struct op_run *r)
+{
+    forward_clones(r);
+}
+
+static void backward(const struct op_run *r)
+{
+    backward_clones(r);
 }
 
 static void trace(const struct net_op *op, const struct op_trace *t)
