@@ -8,260 +8,18 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/smaller.h"
-#include "common/base/text/nearest.h"
 #include "common/base/threads.h"
 #include "common/config/config.h"
 #include "data/counters/arithmetic/cell.h"
 #include "data/feature/values/values.h"
 #include "data/counters/warnings.h"
-#include "data/feature/vector_tables.h"
 #include "data/prepared/rows/row_labels.h"
 #include "data/raw/join/join_warnings.h"
-#include "serve/infer/sent_vectors.h"
-#include "serve/score/file_vectors.h"
-#include "serve/score/score_columns.h"
-#include "serve/score/score_warnings.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
+#include "serve/score/score_rows_impl.h"
 
-/* Consecutive rows of the block, which one thread scores. */
-struct share {
-    struct mtps_scorer *scorer; /* its chunk has the rows */
-    size_t first;               /* in the block */
-    enum status status;
-    struct error err;
-};
-
-enum { MOST_SHARES = SCORE_ROWS_BLOCK / CHUNK_ROWS };
-
-struct row_scoring {
-    struct arena arena;
-    const struct score_rows_spec *spec;
-    const struct mtps_model *model;
-    struct score_columns files;
-    struct buffer kept_list;
-    struct schema *schema;
-    struct schema_expr where;
-    struct expr_scratch *where_scratch;
-    struct text *where_inputs;
-    struct feature_scratch *scratch;
-    float negative_weight;
-    /* columns asked for: those of the schema, of where, kept ones, the model's inputs */
-    const char **names;
-    const struct list_cfg **missing;
-    size_t n_names;
-    size_t *keep, *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
-    size_t *keep_states;   /* [n_keep] from column_of_states(); such a column has no place in `keep` */
-    size_t n_values;       /* of a row of the model */
-    struct file_vectors *newer; /* [n_values]; where one has a model, `inputs` has the place of the id */
-    struct error bad_vector;     /* why a column of vectors is joined as text instead */
-    struct raw_followed followed;
-    struct raw *raw;
-    struct threads *threads;
-    struct share shares[MOST_SHARES];
-    size_t n_shares, filling; /* the shares before `filling` wait to be scored */
-    /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
-    struct mtps_scorer *reader;
-    struct mtps_value *row; /* [n_values] */
-    struct mtps_value *items; /* of lists of the row */
-    size_t max_items;
-    /* the block */
-    struct scored_block block;
-    float *scores, *logits, *labels, *weights, *durations, *vectors;
-    double *named;
-    size_t n_named; /* of a row */
-    size_t width;   /* of a row's vectors */
-    uint64_t *group;
-    struct text *kept;
-    struct mtps_value *values;
-    struct arena *texts; /* of the block */
-    uint64_t rows;
-    const struct row_slice *slice; /* NULL: all rows of the files */
-    uint64_t n_dealt;            /* the rows of all its parts so far */
-    uint64_t n_own, n_own_bad;   /* those of this part */
-    uint64_t n_read, *n_matched; /* [n_joins] of the rows that were read */
-    struct score_warnings warnings;
-};
-
-/* ---- what is asked for ---- */
-
-/* Nothing is missing yet: the model decides it. */
-static const struct list_cfg nothing;
-
-/* Adds a column to those that are read, unless it is there with the same texts for a missing
- * value. Returns its place in a row's fields. */
-static size_t need_column(struct row_scoring *s, const char *name,
-                          const struct list_cfg *missing)
-{
-    for (size_t i = 0; i < s->n_names; i++)
-        if (!strcmp(s->names[i], name) && s->missing[i] == missing) return i;
-    s->names[s->n_names] = name;
-    s->missing[s->n_names] = missing;
-    return s->n_names++;
-}
-
-static enum status parse_where(struct row_scoring *s, struct error *err)
-{
-    const struct text_cfg *text = &s->spec->source->where;
-    if (!text->text) return ST_OK;
-    TRY(expr_parse(text, s->files.columns.names, s->files.columns.n, &s->where.expr, err));
-    s->where.n = expr_n_columns(s->where.expr);
-    return ST_OK;
-}
-
-static enum status unknown_kept(const struct row_scoring *s, const char *name, struct error *err)
-{
-    const struct raw_columns *c = &s->files.columns;
-    const char *near = s->files.absent ? NULL : nearest_word(name, c->names, c->n);
-    error_set(err, ST_USAGE, "%s: column \"%s\" is not in the data", s->spec->keep_option, name);
-    if (near) return error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
-    if (c->n) error_hint(err, ST_USAGE, "choose one of the data's columns (the first is \"%s\", the last \"%s\")",
-                                        c->names[0], c->names[c->n - 1]);
-    return score_columns_fault(&s->files, ST_USAGE, err);
-}
-
-static const char *kept_name(const struct row_scoring *s, size_t i)
-{
-    return known_spelling(s->spec->keep[i], s->files.columns.names, s->files.columns.n);
-}
-
-static enum status check_keep(const struct row_scoring *s, struct error *err)
-{
-    if (source_is_sparse(s->spec->settings->data.train.format)) return ST_OK;
-    for (size_t i = 0; i < s->spec->n_keep; i++)
-        if (!score_columns_have(&s->files, kept_name(s, i))) return unknown_kept(s, s->spec->keep[i], err);
-    return ST_OK;
-}
-
-static bool is_counted(const struct row_scoring *s, const char *name)
-{
-    size_t i = name_index_find(&s->files.index, name);
-    return i == SIZE_MAX || s->files.columns.owner[i] == COLUMN_OF_COUNTER;
-}
-
-/* Whether the files have the column themselves, and not from a side table or a counter. */
-static bool is_own_column(const struct row_scoring *s, const char *name)
-{
-    size_t i = name_index_find(&s->files.index, name);
-    return i != SIZE_MAX && s->files.columns.owner[i] < 0 && !is_counted(s, name);
-}
-
-/* Whether the column is in a side table whose key the files have. */
-static bool can_be_joined(const struct row_scoring *s, const char *name)
-{
-    size_t i = name_index_find(&s->files.index, name);
-    int owner = i == SIZE_MAX ? -1 : s->files.columns.owner[i];
-    if (owner < 0 || s->files.data.joins[owner].events.given) return false;
-    const struct list_cfg *keys = &s->files.data.joins[owner].keys;
-    for (size_t k = 0; k < keys->n; k++)
-        if (!is_own_column(s, keys->v[k])) return false;
-    return true;
-}
-
-/* A list without times cannot be computed from the scored files. */
-static bool is_untimed(const struct row_scoring *s, const char *name)
-{
-    const struct counter_cfg *c = counter_named(&s->model->settings->data, name);
-    return c && counter_is_untimed(c);
-}
-
-static bool takes_states(const struct row_scoring *s, const char *name)
-{
-    return (s->spec->as_requests || is_untimed(s, name)) && is_counted(s, name);
-}
-
-/* Side tables are the model's own, unless the files are a table of users or items themselves. A
- * column of the files wins over a counter's state. */
-static bool is_sent(const struct row_scoring *s, size_t place)
-{
-    const char *name = s->model->inputs.v[place].name;
-    const struct user_list *lists = s->model->catalogue.lists;
-    const bool is_vector = vector_tables_use_column(s->model->settings, name);
-    if ((s->spec->vectors || is_vector) && is_own_column(s, name)) return true;
-    if (s->spec->joins_files && score_columns_in_side_table(&s->files, name)) return true;
-    const bool is_joined = place < s->model->inputs.n && score_columns_have(&s->files, name);
-    if (sent_vectors_is_stored(s->model, place) && !is_joined) return false;
-    for (size_t i = 0; i < s->model->catalogue.n_lists; i++)
-        if (lists[i].is_unscored && s->model->inputs.columns[lists[i].column].sent == place) return false;
-    if (!score_columns_need(&s->files, place)) return place < s->model->inputs.n && can_be_joined(s, name);
-    if (place < s->model->inputs.n) return true;
-    if (!loaded_history_counter(&s->model->history, name)) return false;
-    return !takes_states(s, name);
-}
-
-static enum status check_untimed(const struct row_scoring *s, struct error *err)
-{
-    for (size_t i = 0; i < s->model->inputs.n; i++) {
-        const char *name = s->model->inputs.v[i].name;
-        if (!is_untimed(s, name) || !is_counted(s, name) || !is_sent(s, i)) continue;
-        error_set(err, ST_USAGE, "the model reads the list %s, which neither the bundle nor the files have", name);
-        return error_hint(err, ST_USAGE, "export the bundle with --with-counters");
-    }
-    return ST_OK;
-}
-
-/* The model's column for a counter whose values come from the bundle's states, or else SIZE_MAX. */
-static size_t column_of_states(const struct row_scoring *s, const char *name)
-{
-    const struct mtps_model *m = s->model;
-    if (!takes_states(s, name)) return SIZE_MAX;
-    for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
-        const struct loaded_counter *counter = m->inputs.columns[c].counter;
-        if (counter && !strcmp(counter->cfg->name, name)) return c;
-    }
-    return SIZE_MAX;
-}
-
-/* A side table with a bad vector is joined as text, which spoils only the rows that need that vector. */
-static enum status need_input(struct row_scoring *s, size_t place, struct error *err)
-{
-    const char *name = s->model->inputs.v[place].name;
-    s->inputs[place] = SIZE_MAX;
-    if (!is_sent(s, place)) return ST_OK;
-    const size_t feature = can_be_joined(s, name) ? file_vectors_feature(s->model, place) : SIZE_MAX;
-    if (feature != SIZE_MAX) {
-        const struct join_cfg *join = &s->files.data.joins[s->files.columns.owner[name_index_find(&s->files.index, name)]];
-        const enum status st = file_vectors_read(s->model, feature, join, &s->newer[place], &s->bad_vector);
-        if (st == ST_OK) s->inputs[place] = need_column(s, join->keys.v[0], NULL);
-        if (st != ST_OK && st != ST_DATA && err) *err = s->bad_vector;
-        if (st != ST_DATA) return st;
-    }
-    s->inputs[place] = need_column(s, name, &nothing);
-    return ST_OK;
-}
-
-static enum status list_columns(struct row_scoring *s, struct error *err)
-{
-    const struct schema_plan *p = s->schema->plan;
-    s->n_values = s->model->history.n_counters || s->spec->vectors || s->spec->joins_files ||
-                          vector_tables_exist(s->model->schema)
-                      ? s->model->inputs.n_wide
-                      : s->model->inputs.n;
-    size_t most = p->n_columns + s->where.n + s->spec->n_keep + s->n_values + 1;
-    size_t *where;
-    s->where.inputs = ARENA_ARRAY(&s->arena, where, most);
-    ARENA_ARRAY(&s->arena, s->names, most);
-    ARENA_ARRAY(&s->arena, s->missing, most);
-    ARENA_ARRAY(&s->arena, s->keep, most);
-    ARENA_ARRAY(&s->arena, s->keep_states, most);
-    ARENA_ARRAY(&s->arena, s->inputs, most);
-    ARENA_ARRAY(&s->arena, s->newer, s->n_values + 1);
-    TRY(arena_status(&s->arena, "columns", err));
-    /* First, so that fields of a row are those of the schema. */
-    for (size_t i = 0; i < p->n_columns; i++) {
-        s->names[i] = p->columns[i].name;
-        s->missing[i] = p->columns[i].missing;
-    }
-    s->n_names = p->n_columns;
-    for (size_t i = 0; i < s->where.n; i++)
-        where[i] = need_column(s, expr_column(s->where.expr, i), NULL);
-    for (size_t i = 0; i < s->spec->n_keep; i++) {
-        s->keep_states[i] = column_of_states(s, s->spec->keep[i]);
-        s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, kept_name(s, i), NULL) : SIZE_MAX;
-    }
-    for (size_t i = 0; i < s->n_values; i++) TRY(need_input(s, i, err));
-    return ST_OK;
-}
+/* ---- opening and closing ---- */
 
 static enum status make_block(struct row_scoring *s, struct error *err)
 {
@@ -282,47 +40,6 @@ static enum status make_block(struct row_scoring *s, struct error *err)
     if (s->spec->values) ARENA_ARRAY(&s->arena, s->values, n * (s->n_values + 1));
     score_warnings_init(&s->warnings, s->model, &s->arena);
     return arena_status(&s->arena, "scores", err);
-}
-
-/* A file of users or items has no labels in event logs or counters, and lacks the time to look for them. */
-static enum status find_label_columns(struct row_scoring *s, struct raw_columns *out,
-                                      struct error *err)
-{
-    const struct raw_columns *all = &s->files.columns;
-    const char **names;
-    int *owners;
-    *out = *all;
-    if (!s->spec->vectors) return ST_OK;
-    out->names = ARENA_ARRAY(&s->arena, names, all->n + 1);
-    out->owner = ARENA_ARRAY(&s->arena, owners, all->n + 1);
-    TRY(arena_status(&s->arena, "columns", err));
-    out->n = 0;
-    for (size_t i = 0; i < all->n; i++) {
-        if (all->owner[i] >= 0 && s->files.data.joins[all->owner[i]].events.given) continue;
-        if (all->owner[i] == COLUMN_OF_COUNTER && s->spec->labels_optional) continue;
-        names[out->n] = all->names[i];
-        owners[out->n++] = all->owner[i];
-    }
-    return ST_OK;
-}
-
-/* What the files have, and what is asked of them. */
-static enum status open_columns(struct row_scoring *s, struct error *err)
-{
-    const struct score_rows_spec *spec = s->spec;
-    struct score_columns *files = &s->files;
-    TRY(score_columns_read(spec, files, err));
-    TRY(score_columns_check(files, spec, err));
-    TRY(check_untimed(s, err));
-    struct raw_columns labelled;
-    TRY(find_label_columns(s, &labelled, err));
-    enum status st = schema_build_tasks(spec->settings, &labelled,
-                                        spec->labels_optional, &s->schema, err);
-    if (st == ST_OK) st = parse_where(s, err);
-    TRY(score_columns_fault(files, st, err));
-    TRY(check_keep(s, err));
-    score_columns_warn(files, spec, s->schema);
-    return ST_OK;
 }
 
 static enum status open_shares(struct row_scoring *s, struct error *err)
@@ -364,8 +81,7 @@ static enum status open_rows(struct row_scoring *s, struct bad_rows *ledger, str
     bad_rows_init(ledger, &s->spec->settings->data);
     if (s->spec->every_row) bad_rows_allow_half(ledger);
     s->negative_weight = score_columns_negative_weight(s->spec);
-    TRY(open_columns(s, err));
-    TRY(list_columns(s, err));
+    TRY(score_fields_choose(s, err));
     const enum status st = open_reader(s, ledger, err);
     if (st == ST_NOMEM && *s->bad_vector.text) {
         if (err) *err = s->bad_vector;

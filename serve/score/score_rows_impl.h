@@ -1,0 +1,79 @@
+/* The state of a scoring of rows. score_fields.c chooses its columns, and score_rows.c reads and
+ * scores the rows. */
+#ifndef MTPS_SERVE_SCORE_SCORE_ROWS_IMPL_H
+#define MTPS_SERVE_SCORE_SCORE_ROWS_IMPL_H
+
+#include "common/base/containers/buffer.h"
+#include "common/base/threads.h"
+#include "serve/infer/scorer.h"
+#include "serve/score/file_vectors.h"
+#include "serve/score/score_columns.h"
+#include "serve/score/score_warnings.h"
+
+/* Consecutive rows of the block, which one thread scores. */
+struct share {
+    struct mtps_scorer *scorer; /* its chunk has the rows */
+    size_t first;               /* in the block */
+    enum status status;
+    struct error err;
+};
+
+enum { MOST_SHARES = SCORE_ROWS_BLOCK / CHUNK_ROWS };
+
+struct row_scoring {
+    struct arena arena;
+    const struct score_rows_spec *spec;
+    const struct mtps_model *model;
+    struct score_columns files;
+    struct buffer kept_list;
+    struct schema *schema;
+    struct schema_expr where;
+    struct expr_scratch *where_scratch;
+    struct text *where_inputs;
+    struct feature_scratch *scratch;
+    float negative_weight;
+    /* columns asked for: those of the schema, of where, kept ones, the model's inputs */
+    const char **names;
+    const struct list_cfg **missing;
+    size_t n_names;
+    size_t *keep,
+        *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
+    size_t *
+        keep_states; /* [n_keep] from column_of_states(); such a column has no place in `keep` */
+    size_t n_values; /* of a row of the model */
+    struct file_vectors
+        *newer; /* [n_values]; where one has a model, `inputs` has the place of the id */
+    struct error bad_vector; /* why a column of vectors is joined as text instead */
+    struct raw_followed followed;
+    struct raw *raw;
+    struct threads *threads;
+    struct share shares[MOST_SHARES];
+    size_t n_shares, filling; /* the shares before `filling` wait to be scored */
+    /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
+    struct mtps_scorer *reader;
+    struct mtps_value *row;   /* [n_values] */
+    struct mtps_value *items; /* of lists of the row */
+    size_t max_items;
+    /* the block */
+    struct scored_block block;
+    float *scores, *logits, *labels, *weights, *durations, *vectors;
+    double *named;
+    size_t n_named; /* of a row */
+    size_t width;   /* of a row's vectors */
+    uint64_t *group;
+    struct text *kept;
+    struct mtps_value *values;
+    struct arena *texts; /* of the block */
+    uint64_t rows;
+    const struct row_slice *slice; /* NULL: all rows of the files */
+    uint64_t n_dealt;              /* the rows of all its parts so far */
+    uint64_t n_own, n_own_bad;     /* those of this part */
+    uint64_t n_read, *n_matched;   /* [n_joins] of the rows that were read */
+    struct score_warnings warnings;
+};
+
+/* Checks the files' columns against what the spec and the model need, and lists those to read. It
+ * fills the members from `files` to `where`, and from `names` to `bad_vector`. */
+enum status score_fields_choose(struct row_scoring *s, struct error *err) MUST_USE;
+
+#endif
