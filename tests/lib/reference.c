@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/name_index.h"
 #include "model/blocks/graph.h"
 #include "model/layers/gather.h"
 #include "model/layers/layers.h"
@@ -20,7 +21,7 @@ struct ref {
     const double *x;  /* [D] of this row, after the cross layers */
     const double *x0; /* before them */
     size_t width;        /* of the widest layer */
-    size_t *last;        /* tensor found last: they are asked for nearly in order */
+    const struct name_index *tensors; /* their places in m->tensors */
     const uint64_t *key; /* of this row's dropout; NULL: none */
     const size_t *col;   /* [n_inputs + 1] where each input begins in x, and D */
     const bool *is_item; /* [n_inputs] it is on the item's side of two_tower */
@@ -63,13 +64,8 @@ static double *take(size_t n)
 
 static const struct model_tensor *find(const struct ref *r, const char *name)
 {
-    for (size_t i = 0; i < r->m->n_tensors; i++) {
-        size_t at = (*r->last + i) % r->m->n_tensors;
-        if (strcmp(r->m->tensors[at].name, name) != 0) continue;
-        *r->last = at;
-        return &r->m->tensors[at];
-    }
-    return NULL;
+    size_t at = name_index_find(r->tensors, name);
+    return at == SIZE_MAX ? NULL : &r->m->tensors[at];
 }
 
 /* out[t->cols] += in[t->rows] . tensor */
@@ -650,9 +646,12 @@ static bool is_item(const struct model *m, const char *feature)
 void reference_logits(const struct model *m, const float *params, const struct batch *b,
                       const struct model_rows *rows, bool training, double *logits)
 {
-    size_t *col = mem_zeroed(m->n_inputs + 1, sizeof *col), last = 0;
+    size_t *col = mem_zeroed(m->n_inputs + 1, sizeof *col);
     bool *items = mem_zeroed(m->n_inputs, sizeof *items);
+    struct name_index tensors = {0};
     if (col == NULL || items == NULL) abort();
+    for (size_t i = 0; i < m->n_tensors; i++)
+        if (name_index_add(&tensors, m->tensors[i].name, i, NULL) != ST_OK) abort();
     for (size_t i = 0; i < m->n_inputs; i++) {
         col[i + 1] = col[i] + (m->inputs[i].direct ? 0 : m->inputs[i].width);
         items[i] = is_item(m, m->inputs[i].name);
@@ -660,7 +659,7 @@ void reference_logits(const struct model *m, const float *params, const struct b
     size_t D = col[m->n_inputs];
     double *x = take(D + 1), *x0 = take(D + 1), *z = take(m->n_tasks);
     uint64_t key;
-    struct ref ref = {m, params, x, x0, 1, &last, training && m->net.dropout ? &key : NULL, col, items, false};
+    struct ref ref = {m, params, x, x0, 1, &tensors, training && m->net.dropout ? &key : NULL, col, items, false};
     for (size_t i = 0; i < m->net.n_layers; i++)
         if (m->net.layers[i].out > ref.width) ref.width = m->net.layers[i].out;
     for (size_t i = 0; i < m->net.n_attentions; i++)
@@ -677,6 +676,7 @@ void reference_logits(const struct model *m, const float *params, const struct b
             if (m->inputs[i].direct) add_direct(&ref, &m->inputs[i], b, rows, r, z);
         for (size_t k = 0; k < m->n_tasks; k++) logits[r * m->n_tasks + k] = z[k];
     }
+    name_index_close(&tensors);
     mem_free(z);
     mem_free(items);
     mem_free(col);

@@ -8,6 +8,7 @@
 The reference scores come from the bundle `bare`, which has no states and is sent every value."""
 
 import csv
+import functools
 import json
 import math
 import os
@@ -86,6 +87,7 @@ def make_log():
 LOG = make_log()
 HELD, LATER = LOG[:N_HELD], LOG[N_HELD:]
 assert HELD[-1]["t"] == LATER[0]["t"]
+FIRST_CLICKS = [row["click"] for row in HELD if row["t"] <= HELD[999]["t"]]  # they give the learnt prior
 
 
 def write(path, names, rows):
@@ -130,13 +132,19 @@ def group_of(counter, rows, asked):
     return [row for row in same if row[counter["where"]]] if "where" in counter else same
 
 
+@functools.cache
+def held_group(name, *ids):
+    counter = next(counter for counter in COUNTERS if counter["name"] == name)
+    return group_of(counter, HELD, dict(zip(counter["of"], ids, strict=True)))
+
+
 def is_new_like(counter, held, row):
     return row["liked"] and max(known_at(counter, old) for old in held) < min(known_at(counter, row), row["t"] + WAIT)
 
 
 def seen_events(counter, asked, sent):
     """The times and values of what a row sees, oldest first. `sent` are rows that the bundle lacks."""
-    rows = group_of(counter, HELD, asked)
+    rows = held_group(counter["name"], *(asked[name] for name in counter["of"]))
     further = group_of(counter, sent, asked) if "user" in counter["of"] else []
     if is_late(counter) and rows:
         further = [row for row in further if row["t"] > rows[-1]["t"] or is_new_like(counter, rows, row)]
@@ -169,8 +177,7 @@ def value(counter, asked, sent):
     total = sum(weight(counter, known, time) * number for known, number in events)
     if "mean" not in counter:
         return total
-    first = [row["click"] for row in HELD if row["t"] <= HELD[999]["t"]]
-    return (total + counter["smooth"] * counter.get("prior", sum(first) / len(first))) / (n + counter["smooth"])
+    return (total + counter["smooth"] * counter.get("prior", sum(FIRST_CLICKS) / len(FIRST_CLICKS))) / (n + counter["smooth"])
 
 
 def whole(row, sent=()):

@@ -243,9 +243,14 @@ static bool check_in_context(const struct option_place *place, const char *const
 
 static bool check_key(void *n_missed, const struct option_place *place)
 {
-    if (!is_leaf(place->o)) return true;
-    for (size_t i = 0; i < COUNT(contexts); i++)
-        if (check_in_context(place, contexts[i])) return true;
+    static size_t latest; /* neighbours mostly need the same context, and a wrong one costs most */
+    if (!is_leaf(place->o) || check_in_context(place, contexts[0])) return true;
+    if (latest && check_in_context(place, contexts[latest])) return true;
+    for (size_t i = 1; i < COUNT(contexts); i++) {
+        if (i == latest || !check_in_context(place, contexts[i])) continue;
+        latest = i;
+        return true;
+    }
     print_error("%s: no two values give different fingerprints\n", place->path);
     ++*(size_t *)n_missed;
     return true;

@@ -1,5 +1,5 @@
-mtps_test(unit model_gradient LINK mtps::reference SOURCES test_model_toy.c toy_gradient.c)
-mtps_test(unit option_gradient LINK mtps::reference SOURCES test_model_toy.c toy_gradient.c)
+mtps_test(unit model_gradient LINK mtps::reference SOURCES test_model_toy.c toy_gradient.c COST 15)
+mtps_test(unit option_gradient LINK mtps::reference SOURCES test_model_toy.c toy_gradient.c COST 25)
 mtps_test(unit model_tensors LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_routing LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_step LINK mtps::reference SOURCES test_model_toy.c)

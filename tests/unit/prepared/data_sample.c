@@ -169,7 +169,7 @@ uint64_t batch_key(const struct data_sample *s, const struct batch *b, const cha
     return b->tables[f->table].keys[id->row[id->idx[at]]];
 }
 
-static void check_id(const struct batch *b, const struct batch_id *id, uint32_t *count)
+static void check_id(const struct batch *b, const struct batch_id *id)
 {
     assert_true(id->off ? id->off[0] == 0 && id->off[b->n_rows] == id->n
                         : id->n == b->n_rows);
@@ -183,7 +183,6 @@ static void check_id(const struct batch *b, const struct batch_id *id, uint32_t 
             uint32_t u = id->idx[at];
             assert_true(u < id->n_distinct);
             assert_int_equal(id->t_row[id->t_off[u] + next[u]++], r);
-            count[id->row[u]]++;
         }
     for (size_t u = 0; u < id->n_distinct; u++) {
         assert_true(next[u] > 0);
@@ -204,12 +203,10 @@ void batch_check(const struct batch *b)
             assert_true(partition_before(table->keys[u - 1], table->keys[u]));
         }
     }
-    uint32_t *count = calloc(1 << 20, sizeof *count);
     for (size_t i = 0; i < b->n_ids; i++) {
-        check_id(b, &b->ids[i], count);
+        check_id(b, &b->ids[i]);
         occurrences += b->ids[i].n;
     }
-    free(count);
     assert_int_equal(occurrences, counted);
 }
 

@@ -12,5 +12,5 @@ mtps_test(unit raw_compressed LINK mtps::raw PkgConfig::ARCHIVE SOURCES raw_samp
 mtps_test(unit source_lines LINK mtps::raw)
 mtps_test(unit source_guard LINK mtps::raw SOURCES raw_sample.c)
 mtps_test(unit raw_parquet LINK mtps::raw SOURCES raw_sample.c)
-mtps_test(unit prefix_plan LINK mtps::raw -Wl,--wrap=remote_list,--wrap=remote_stat)
+mtps_test(unit prefix_plan LINK mtps::raw -Wl,--wrap=remote_list,--wrap=remote_stat COST 25)
 mtps_test(unit row_sample LINK mtps::raw)

@@ -152,7 +152,17 @@ static void refuses(struct bundle_sample *s, const unsigned char *bytes, size_t 
         fail_msg("status %d, '%s' without '%s'", (int)st, s->err.text, why);
 }
 
-/* Each byte to one of four other values; to all of them where MTPS_THOROUGH is set. */
+/* The header is parsed before a section is checked, which is slow. So this samples the bytes behind
+ * it: the first of every section, the last of its padding, and every 13th. */
+static bool is_sampled(const unsigned char *bytes, size_t at)
+{
+    struct bundle_prefix p;
+    memcpy(&p, bytes, sizeof p);
+    if (at <= bundle_align(BUNDLE_PREFIX + p.header_bytes)) return true;
+    return bundle_align(at) == at || bundle_align(at) == at + 1 || at % 13 == 0;
+}
+
+/* Each sampled byte to one of four other values; each byte to all of them where MTPS_THOROUGH is set. */
 static void change_bytes(struct bundle_sample *s, const char *from)
 {
     bool all = getenv("MTPS_THOROUGH") != NULL;
@@ -167,7 +177,7 @@ static void change_bytes(struct bundle_sample *s, const char *from)
         static const unsigned char flips[] = {0x01, 0x10, 0x80, 0xff};
         unsigned char changed = bytes[i / 4] ^ flips[i % 4];
         struct bundle *b;
-        if (!all && i % 4 != i / 4 % 4) continue;
+        if (!all && (i % 4 != i / 4 % 4 || !is_sampled(bytes, i / 4))) continue;
         assert_int_equal(pwrite(fd, &changed, 1, (off_t)(i / 4)), 1);
         if (bundle_open(path, BUNDLE_CHECK_ALL, &b, &s->err) != ST_DATA)
             fail_msg("byte %zu changed to %d unnoticed", i / 4, changed);

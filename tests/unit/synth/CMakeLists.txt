@@ -1,1 +1,1 @@
-mtps_test(unit synth OPTIMISED LINK mtps::synth mtps::config mtps::store)
+mtps_test(unit synth OPTIMISED LINK mtps::synth mtps::config mtps::store COST 8)
