@@ -6,10 +6,20 @@ add_custom_target(unit_tests)
 add_custom_target(quick_tests)
 add_dependencies(quick_tests mtps mtps_infer mtps_faults mtps_site)
 
+# gold links the hundreds of test programs in a third of the time. It is used only beside gcc 12, whose
+# binutils still have it. The product keeps the default linker.
+add_library(mtps_quick_link INTERFACE)
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION MATCHES "^12[.]"
+   AND CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CROSSCOMPILING AND NOT MTPS_SANITIZE)
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=gold MTPS_HAS_GOLD)
+  target_link_options(mtps_quick_link INTERFACE $<$<BOOL:${MTPS_HAS_GOLD}>:-fuse-ld=gold>)
+endif()
+
 # testlib: what test programs share (tests/lib).
 add_library(mtps_testlib STATIC lib/tmpdir.c)
 add_library(mtps::testlib ALIAS mtps_testlib)
-target_link_libraries(mtps_testlib PUBLIC mtps_options mtps::base cmocka::cmocka)
+target_link_libraries(mtps_testlib PUBLIC mtps_options mtps_quick_link mtps::base cmocka::cmocka)
 # cmocka 2 deprecates assert_in_range, whose successors cmocka 1 lacks. Tests join strings in tables,
 # and compare counts with fractions.
 target_compile_options(mtps_testlib PUBLIC

@@ -1,7 +1,7 @@
 # Fuzz targets. By default each is a test that replays its corpus (tests/fuzz/corpus/NAME);
 # with MTPS_FUZZ (clang) they are libFuzzer programs, bin/fuzz_NAME (docs/internals/testing.md).
 add_library(mtps_fuzzlib STATIC fuzz.c)
-target_link_libraries(mtps_fuzzlib PUBLIC mtps_options)
+target_link_libraries(mtps_fuzzlib PUBLIC mtps_options mtps_quick_link)
 
 add_custom_target(fuzz) # all of them
 
