@@ -1,3 +1,2 @@
 mtps_e2e(changes changes ARGS 0..11 124 295 COST 12)
-mtps_e2e(changes_more changes ARGS 12..35 EXTENDED "more seeds" COST 24 TIMEOUT 300)
-mtps_e2e(changes_long changes ARGS 36..299 THOROUGH TIMEOUT 1800)
+mtps_e2e(changes_long changes ARGS 12..299 THOROUGH TIMEOUT 1800)

@@ -1,15 +1,19 @@
 #!/usr/bin/env bash
 # A few seasons of nights on untidy logs, judged by what is served (season/season.py).
+# With the argument `drawn`, a seed chooses what happens.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 python=$(python_with numpy pandas) || skip "no Python with NumPy and pandas"
 season() { expect_exit 0 "$1" "$python" -B "$TOP/tests/e2e/outcomes/season/season.py" "${@:2}"; }
 
+if [ "${1:-}" = drawn ]; then
+    season "a season that the seed draws" 3 --no-tidy
+    finish
+fi
 season "late rows and another unit cost no AUC" 1 --only --may-cost 0.005 \
     --with plain hot folder late-rows other-unit log_mse
 season "a feed keeps its counts through late labels, a broken day and an erasure" 2 --only --no-tidy \
     --with feed hot window count-test late-labels inverted-clicks erasure
 season "placeholder labels make a followed job set no day aside" 1086 --only --no-tidy \
     --with counters followed folder placeholders tweedie
-season "a season that the seed draws" 3 --no-tidy
 finish
