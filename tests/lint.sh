@@ -14,7 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 release=ff38302369d678df2c5bc410a1cd66a8a554d165
 build=${BUILD:-build/tests} # its compile_commands.json says how C files are compiled
 verdict=0
-nodes=5000 # of the static analyzer's graph for one function, which is where the time goes
+nodes=20000 # of the static analyzer's graph for one function, which is where the time goes
 if [ "${1:-}" = --deep ]; then nodes=225000 && shift; fi
 
 cannot() { # what, why

@@ -1,4 +1,4 @@
-# Shared by the scripts that run a set of tests (run.sh, full.sh, extended.sh, thorough.sh, stacks.sh). Sourced.
+# Shared by the scripts that run a set of tests (run.sh, full.sh, extended.sh, thorough.sh, stacks.sh, .ci/run). Sourced.
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
