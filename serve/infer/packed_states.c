@@ -140,6 +140,7 @@ static void search_layer(const struct packed_family *f, const uint64_t *keys,
     while (open->n) {
         const size_t n = open->n;
         for (size_t k = 0; k < n; k++) {
+            // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): n grows by 0 or 1, after a write
             PREFETCH(open->rest[k].s);
             if (open->rest[k].n > LINE / 2) PREFETCH(open->rest[k].s + LINE / 2);
         }
