@@ -267,7 +267,7 @@ static struct chunk *open_chunk(const struct row_scoring *s)
 }
 
 /* Writes only the share's own rows of the block, so shares may be scored at the same time. */
-static enum status score_share(const struct row_scoring *s, struct share *share)
+static enum status score_share(const struct row_scoring *s, struct chunk_share *share)
 {
     struct mtps_scorer *scorer = share->scorer;
     size_t tasks = s->model->settings->n_tasks, n = scorer->chunk.n_rows, first = share->first;
@@ -307,7 +307,7 @@ static enum status score_shares(struct row_scoring *s, struct error *err)
     TRY(close_chunk(s, err));
     if (!s->filling) return ST_OK;
     threads_run(s->threads, "scoring", score_in_thread, s);
-    for (const struct share *share = s->shares; share < s->shares + s->filling; share++) {
+    for (const struct chunk_share *share = s->shares; share < s->shares + s->filling; share++) {
         if (share->status != ST_OK) return error_set(err, share->status, "%s", share->err.text);
         if (!s->spec->vectors && !s->spec->unscored) score_warnings_add_chunk(&s->warnings, share->scorer);
     }

@@ -11,7 +11,7 @@
 #include "serve/score/score_warnings.h"
 
 /* Consecutive rows of the block, which one thread scores. */
-struct share {
+struct chunk_share {
     struct mtps_scorer *scorer; /* its chunk has the rows */
     size_t first;               /* in the block */
     enum status status;
@@ -47,7 +47,7 @@ struct row_scoring {
     struct raw_followed followed;
     struct raw *raw;
     struct threads *threads;
-    struct share shares[MOST_SHARES];
+    struct chunk_share shares[MOST_SHARES];
     size_t n_shares, filling; /* the shares before `filling` wait to be scored */
     /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
     struct mtps_scorer *reader;
