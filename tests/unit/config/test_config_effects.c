@@ -243,7 +243,8 @@ static bool check_in_context(const struct option_place *place, const char *const
 
 static bool check_key(void *n_missed, const struct option_place *place)
 {
-    static size_t latest; /* neighbours mostly need the same context, and a wrong one costs most */
+    static size_t
+        latest; /* neighbours mostly need the same context, and a wrong one costs most */
     if (!is_leaf(place->o) || check_in_context(place, contexts[0])) return true;
     if (latest && check_in_context(place, contexts[latest])) return true;
     for (size_t i = 1; i < COUNT(contexts); i++) {
