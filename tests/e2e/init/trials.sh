@@ -11,7 +11,7 @@ expect_exit 0 "trials on an easy log" env TMPDIR="$PWD/trials" "$MTPS" init --da
 check "  reach that AUC" grep -qE '^trial 1, .*AUC 0\.(7[89]|8[01])' "$err"
 check "  end a hopeless one early" grep -q 'without pieces of the numbers: stopped early' "$err"
 check "  keep the small network" grep -q 'bottom: {layers: .32, 16.' plain.yaml
-same "  leave no temporary files" "" "$(ls -A trials)"
+check "  leave no temporary files" rmdir trials
 same "  and draft no ensemble" 0 "$(grep -c '^  members:' plain.yaml)"
 
 finish
