@@ -2,6 +2,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
@@ -351,10 +352,24 @@ const char *guess_comma_warning(struct guess *g, const struct guess_column *c)
                        c->name, c->name, c->name);
 }
 
+/* Such as <a><b>, c("a", "b"), a / b, a line for each, or Chinese commas. */
+static bool has_other_separators(const struct guess_profile *p)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < SHOWN_TEXTS && p->texts[i]; i++)
+        n += strpbrk(p->texts[i], "<\"/\n") || strstr(p->texts[i], "\xe3\x80\x81") ||
+             strstr(p->texts[i], "\xef\xbc\x8c");
+    return 2 * n > SHOWN_TEXTS;
+}
+
 const char *guess_words_warning(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     if (c->said || c->time) return NULL;
+    if (p->texts[0] && guess_vector_is_printed(raw_text_of(p->texts[0])))
+        return c->join ? NULL /* guess_vectors_find() says how to save them */
+                       : guess_print(g, "column '%s' is read as ids, but looks like printed vectors; save them "
+                                        "as plain lists of numbers, as with tolist()", c->name);
     for (size_t i = 0; i < LIST_SEPARATORS; i++) {
         const struct list_profile *l = &p->lists[i];
         const char separator = list_separators[i];
@@ -364,7 +379,9 @@ const char *guess_words_warning(struct guess *g, const struct guess_column *c)
             return guess_print(g, "column '%s' is read as ids, but its cells have words in common; write "
                                   "{name: %s, split: \"%c\"} if they are lists", c->name, c->name, separator);
     }
-    return NULL;
+    if (!(guess_hints(c->name) & HINT_SEVERAL) || !has_other_separators(p)) return NULL;
+    return guess_print(g, "column '%s' is read as ids, but its cells may be lists in a form that mtps does not "
+                          "know; if so, save them as a|b|c", c->name);
 }
 
 /* ---- all of them ---- */

@@ -29,6 +29,7 @@ enum odd_form {
     ODD_WRAPPED,
     ODD_ENCODED,
     ODD_WHOLE,
+    ODD_COMMAS,
     N_ODD_FORMS
 };
 
@@ -48,7 +49,9 @@ static const char *const odd_advice[N_ODD_FORMS] = {
         "if they are vectors in base64 or hex, decode them and save them as lists",
     [ODD_WHOLE] =
         "the same count of whole numbers in each cell, which are taken for ids; "
-        "if they are quantised vectors, save them as fractions"};
+        "if they are quantised vectors, save them as fractions",
+    [ODD_COMMAS] = "fractions with a decimal comma, which are not read as a vector; "
+                   "save them with decimal points"};
 
 /* Boyer and Moore's majority vote. A cell that is no vector has the width 0. */
 struct width_vote {
@@ -85,11 +88,12 @@ static bool is_long_binary(struct text cell)
     return cell.n > 3 * escapes + 64 && 8 * escapes > cell.n;
 }
 
-/* A hash as an id is rarely longer than 64 characters. */
+/* A hash as an id is rarely longer than 64 characters. A code may be quoted, broken into lines, or
+ * begin with PostgreSQL's \x. */
 static bool is_long_code(struct text cell)
 {
     for (size_t i = 0; i < cell.n; i++)
-        if (!isalnum((unsigned char)cell.s[i]) && !strchr("+/=-_", cell.s[i]))
+        if (!isalnum((unsigned char)cell.s[i]) && !strchr("+/=-_\\'\r\n", cell.s[i]))
             return false;
     return cell.n > 64;
 }
@@ -106,11 +110,22 @@ static bool may_be_quantised(const float *v, size_t n)
            (low < -1 ? low >= INT16_MIN : low == 0 && high <= UINT8_MAX);
 }
 
+enum { PRINTED_NUMBERS = 6 }; /* of an abridged array */
+
+/* Counts the beginnings of numbers such as -0,025. A list of ids has no such run of zeros. */
+static size_t count_comma_fractions(struct text cell)
+{
+    size_t n = 0;
+    for (size_t i = 1; i + 2 < cell.n; i++)
+        n += strchr(" ;|-", cell.s[i - 1]) && cell.s[i] == '0' && cell.s[i + 1] == ',' &&
+             isdigit((unsigned char)cell.s[i + 2]);
+    return n;
+}
+
 /* Looks for fractions among few other words. The name of a call is no such word, but a list of
  * weighted ids has one for each weight. */
 static enum odd_form form_of_words(struct text cell)
 {
-    enum { PRINTED_NUMBERS = 6 }; /* of an abridged array */
     size_t fractions = 0, others = 0;
     bool is_abridged = false;
     for (size_t start = 0, end = 0; start < cell.n; start = ++end) {
@@ -126,8 +141,16 @@ static enum odd_form form_of_words(struct text cell)
             others++;
     }
     if (is_abridged && fractions > others) return ODD_ABRIDGED;
-    return fractions >= PRINTED_NUMBERS && fractions > 2 * others ? ODD_WRAPPED
-                                                                  : ODD_NONE;
+    /* Spark prints a sparse vector as (size,[indices],[values]). */
+    const bool is_sparse = cell.n && cell.s[0] == '(' && others == fractions + 1;
+    if (fractions >= PRINTED_NUMBERS && (fractions > 2 * others || is_sparse))
+        return ODD_WRAPPED;
+    return count_comma_fractions(cell) >= PRINTED_NUMBERS ? ODD_COMMAS : ODD_NONE;
+}
+
+bool guess_vector_is_printed(struct text cell)
+{
+    return form_of_words(cell) != ODD_NONE;
 }
 
 static enum odd_form form_of_text(const struct width_vote *vote, struct text cell)
@@ -158,6 +181,8 @@ static enum status add_votes(void *inspection, const struct raw_row *row,
             continue; /* the id has no vector */
         else if (memchr(cell.s, '.', cell.n) || is_quantised(numbers, n))
             width = v.n;
+        else if (count_comma_fractions(cell) >= PRINTED_NUMBERS)
+            vote->odd[ODD_COMMAS]++;
         else if (v.n == vote->last_numbers && may_be_quantised(numbers, n))
             vote->odd[ODD_WHOLE]++;
         if (!vote->lead) vote->width = width;

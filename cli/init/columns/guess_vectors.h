@@ -24,6 +24,8 @@ enum status guess_vectors_find(struct guess *g, const struct guess_request *q,
                                struct error *err) MUST_USE;
 void guess_vectors_leave_out(const struct guess *g, struct raw_columns *known);
 bool guess_is_vector(const struct guess *g, const char *column);
+/* Whether a cell looks like a vector in a form that is not read, such as tensor([0.1, ...]). */
+bool guess_vector_is_printed(struct text cell);
 bool guess_vector_describes(const struct guess_vector *v, const struct guess_column *key);
 /* Of all vectors that describe the values of a column, side by side. Without any, both are 0. */
 struct guess_vector_size {

@@ -44,6 +44,12 @@ same "so do printed tensors" 1 "$(warnings 'numbers inside')"
 videos 300 30 'x = sprintf("%c%c+%d", 65 + 26 * x, 97 + k % 26, v % 10)'
 sed -i 's/ //g' videos.csv
 same "  and base64" 1 "$(warnings 'long codes')"
+videos 300 16 'x = sprintf("%s%08x", k ? "" : "\\x", 2e9 * x)'
+sed -i 's/ //g' videos.csv
+same "  and PostgreSQL's hex" 1 "$(warnings 'long codes')"
+videos 300 16 'x = sprintf("0,%03d", 1000 * x)'
+sed -i -E '2,$s/,([^,]*,.*)/,"\1"/' videos.csv
+same "  and decimal commas" 1 "$(warnings 'decimal comma')"
 videos 300 16 'x = int(256 * x)'
 same "  and unsigned bytes" 1 "$(warnings 'the same count')"
 for x in 'int(5000 * x)' '"t" k ":" x'; do
