@@ -109,7 +109,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
         p->batch_size *= 2;
-    double epochs = fmax(1, floor(r->length * fmin(r->most_epochs, 2800 / sqrt(rows))));
+    /* A short length must not shorten the limit too, or counters would get fewer epochs than their rival. */
+    double epochs = r->length * fmin(MOST_EPOCHS, 2800 / sqrt(rows));
+    epochs = fmax(1, floor(fmin(epochs, fmax(r->length, 1) * r->most_epochs)));
     if (r->is_steady) epochs = ceil(r->length);
     double rate = rows < 5e5 && !r->is_steady ? 0.01 : 0.003;
     double decay = fmin((double)p->batch_size / (rate * rows), 3) / r->memory;
