@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import csv
 import html
 import json
@@ -101,6 +102,17 @@ class Run:
     def __getstate__(self) -> dict[str, Any]:
         model = models.identity(self._place) if self._pickled_model is None else self._pickled_model
         return {**vars(self), "_pickled_model": model}
+
+    def __copy__(self) -> Run:
+        """Unlike a pickle, a copy follows its folder as the original does."""
+        other = object.__new__(type(self))
+        vars(other).update(vars(self))
+        return other
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Run:
+        other = self.__copy__()
+        vars(other).update(copy.deepcopy(vars(self), memo))
+        return other
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         # A pickle of release 0.8.0 has only a `_path`, and does not know its model.

@@ -67,6 +67,7 @@ def train(**changes):
 
 def test_a_pickled_run_notices_another_model(run):
     scores, model, kept = run.predict(ROWS), run.model(), again(run)
+    copies = copy.copy(run), copy.deepcopy(run)
     assert kept.predict(ROWS).equals(scores)
     train(**{"checkpoint.keep": 2})
     assert kept.predict(ROWS).equals(scores), "the same training gives the same model"
@@ -76,6 +77,7 @@ def test_a_pickled_run_notices_another_model(run):
     for use in lambda: kept.metrics, kept.export, kept.model, kept._repr_html_, again(kept).evaluate:
         refuses(mtps.Error, "holds another model", use)
     assert not run.predict(ROWS).equals(scores), "a run that was not pickled follows its folder"
+    assert all(other.predict(ROWS).equals(run.predict(ROWS)) for other in copies), "and so does its copy"
 
     # What release 0.8.0 has pickled.
     old = mtps.Run.__new__(mtps.Run)
