@@ -49,7 +49,7 @@ sed -i 's/ //g' videos.csv
 same "  and PostgreSQL's hex" 1 "$(warnings 'long codes')"
 videos 300 16 'x = sprintf("0,%03d", 1000 * x)'
 sed -i -E '2,$s/,([^,]*,.*)/,"\1"/' videos.csv
-same "  and decimal commas" 1 "$(warnings 'decimal comma')"
+same "  and decimal commas" 1 "$(warnings 'fractions with a decimal comma')"
 videos 300 16 'x = int(256 * x)'
 same "  and unsigned bytes" 1 "$(warnings 'the same count')"
 for x in 'int(5000 * x)' '"t" k ":" x'; do
