@@ -1,8 +1,11 @@
-/* A bin is its extents in a file, and then its tail in memory. */
+/* A bin is its extents in a file, then its *filled* buffers, and then its tail. A large tail is set
+ * aside when it is full, because growing would copy it and leave up to half of its memory unused. */
 #include "data/counters/finished/spool.h"
 
 #include <assert.h>
+#include <string.h>
 
+#include "common/base/compiler.h"
 #include "common/base/containers/array.h"
 #include "common/base/os/spill_file.h"
 #include "common/base/parallel.h"
@@ -13,6 +16,7 @@ enum {
     /* With less memory, the lists of extents would take more than it saves. */
     LEAST_MEMORY = 8192,
     BYTES_AHEAD = 64,
+    LEAST_FILLED = 24 << 10,
     PACKED_AT_ONCE = 256 << 10,
     /* The kernel lets one thread at a time write to a file. So many keep a disk busy. */
     MOST_FILES = 8
@@ -24,23 +28,41 @@ struct extent {
 
 struct spool_bin {
     pthread_mutex_t lock; /* in a shared spool */
-    struct buffer tail;
+    struct buffer tail, *filled;
+    size_t n_filled, max_filled;
+    uint64_t filled_bytes;
     struct extent *extents;
     size_t n_extents, max_extents;
     uint64_t extent_bytes;
 };
 
-static void close_tail(struct spool *s, struct spool_bin *b)
+static void close_buffer(struct spool *s, struct buffer *buffer)
 {
-    __atomic_fetch_sub(&s->used, b->tail.capacity, __ATOMIC_RELAXED);
-    buffer_close(&b->tail);
+    __atomic_fetch_sub(&s->used, buffer->capacity, __ATOMIC_RELAXED);
+    buffer_close(buffer);
+}
+
+static void close_buffers(struct spool *s, struct spool_bin *b)
+{
+    while (b->n_filled) close_buffer(s, &b->filled[--b->n_filled]);
+    close_buffer(s, &b->tail);
+    mem_free(b->filled);
+    b->filled = NULL;
+    b->max_filled = b->filled_bytes = 0;
+}
+
+/* Buffer i of the n_filled + 1 that a bin has in memory. */
+static struct text buffer_at(const struct spool_bin *b, size_t i)
+{
+    const struct buffer *buffer = i < b->n_filled ? &b->filled[i] : &b->tail;
+    return (struct text){buffer->text, buffer->n};
 }
 
 void spool_drop(struct spool *s, size_t bin)
 {
     if (bin >= s->n_bins) return;
     struct spool_bin *b = &s->bins[bin];
-    close_tail(s, b);
+    close_buffers(s, b);
     mem_free(b->extents);
     b->extents = NULL;
     b->n_extents = b->max_extents = b->extent_bytes = 0;
@@ -131,13 +153,15 @@ static enum status write_packed(struct spool *s, struct spool_bin *b, struct tex
     return st;
 }
 
-static enum status write_tail(struct spool *s, struct spool_bin *b, struct error *err)
+static enum status write_buffers(struct spool *s, struct spool_bin *b, struct error *err)
 {
-    const struct text tail = {b->tail.text, b->tail.n};
-    if (!tail.n) return ST_OK;
-    TRY(s->has_records ? write_packed(s, b, tail, err)
-                       : write_extent(s, b, tail, tail.n, err));
-    close_tail(s, b);
+    for (size_t i = 0; i <= b->n_filled; i++) {
+        const struct text bytes = buffer_at(b, i);
+        if (!bytes.n) continue;
+        TRY(s->has_records ? write_packed(s, b, bytes, err)
+                           : write_extent(s, b, bytes, bytes.n, err));
+    }
+    close_buffers(s, b);
     return ST_OK;
 }
 
@@ -155,10 +179,31 @@ static enum status make_room(struct spool *s, struct error *err)
         struct spool_bin *b =
             &s->bins[__atomic_fetch_add(&s->turn, 1, __ATOMIC_RELAXED) % s->n_bins];
         if (s->is_shared) pthread_mutex_lock(&b->lock);
-        st = write_tail(s, b, err);
+        st = write_buffers(s, b, err);
         if (s->is_shared) pthread_mutex_unlock(&b->lock);
     }
     return st;
+}
+
+/* Makes room for n more bytes in the tail. False if memory is lacking. */
+NEVER_INLINE bool widen_tail(struct spool *s, struct spool_bin *b, size_t n)
+{
+    size_t wanted = b->tail.n + n;
+    if (b->tail.n >= LEAST_FILLED) {
+        if (!ARRAY_RESERVE(b->filled, b->max_filled, b->n_filled + 1)) return false;
+        b->filled[b->n_filled++] = b->tail;
+        b->filled_bytes += b->tail.n;
+        b->tail = (struct buffer){0};
+        wanted = smaller(b->filled_bytes, PACKED_AT_ONCE);
+    } else if (!b->tail.capacity && b->n_extents) {
+        /* A bin that has filled once will do so again. */
+        wanted = smaller(s->memory / s->n_bins / 2, PACKED_AT_ONCE);
+    }
+    const size_t before = b->tail.capacity;
+    if (!ARRAY_RESERVE(b->tail.text, b->tail.capacity, wanted > n ? wanted : n))
+        return false;
+    __atomic_fetch_add(&s->used, b->tail.capacity - before, __ATOMIC_RELAXED);
+    return true;
 }
 
 enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
@@ -168,20 +213,19 @@ enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
     if (bin >= s->n_bins) TRY(make_bins(s, bin + 1, err));
     struct spool_bin *b = &s->bins[bin];
     if (s->is_shared) pthread_mutex_lock(&b->lock);
-    const size_t before = b->tail.capacity, wanted = b->tail.n + n;
-    /* Many bins are filled in turn, which the processor does not foresee. */
-    if (wanted + BYTES_AHEAD < before)
-        __builtin_prefetch(b->tail.text + wanted + BYTES_AHEAD, 1);
-    /* A bin that has filled once will do so again. If this fails, it grows in small steps. */
-    if (!before && b->n_extents)
-        (void)ARRAY_RESERVE(b->tail.text, b->tail.capacity, s->memory / s->n_bins / 2);
-    buffer_add(&b->tail, bytes, n);
-    const size_t growth = b->tail.capacity - before;
-    const bool has_failed = b->tail.failed;
-    if (growth) __atomic_fetch_add(&s->used, growth, __ATOMIC_RELAXED);
+    const bool fits = n <= b->tail.capacity - b->tail.n;
+    const bool has_room = fits || widen_tail(s, b, n);
+    if (has_room) {
+        char *to = b->tail.text + b->tail.n;
+        b->tail.n += n;
+        /* Many bins are filled in turn, which the processor does not foresee. */
+        if (b->tail.n + BYTES_AHEAD < b->tail.capacity)
+            __builtin_prefetch(to + n + BYTES_AHEAD, 1);
+        memcpy(to, bytes, n);
+    }
     if (s->is_shared) pthread_mutex_unlock(&b->lock);
-    if (has_failed) return mem_error(err, "counters", wanted);
-    return growth && is_full(s) ? make_room(s, err) : ST_OK;
+    if (!has_room) return mem_error(err, "counters", n);
+    return !fits && is_full(s) ? make_room(s, err) : ST_OK;
 }
 
 /* ---- reading ---- */
@@ -194,12 +238,14 @@ static const struct spool_bin *bin_at(const struct spool *s, size_t bin)
 
 uint64_t spool_bytes(const struct spool *s, size_t bin)
 {
-    return bin_at(s, bin)->extent_bytes + bin_at(s, bin)->tail.n;
+    const struct spool_bin *b = bin_at(s, bin);
+    return b->extent_bytes + b->filled_bytes + b->tail.n;
 }
 
 size_t spool_n_chunks(const struct spool *s, size_t bin)
 {
-    return bin_at(s, bin)->n_extents + (bin_at(s, bin)->tail.n > 0);
+    const struct spool_bin *b = bin_at(s, bin);
+    return b->n_extents + b->n_filled + (b->tail.n > 0);
 }
 
 /* Appends its bytes to `room`. Packed ones lie behind them meanwhile. */
@@ -221,8 +267,10 @@ enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk,
 {
     const struct spool_bin *b = bin_at(s, bin);
     assert(chunk < spool_n_chunks(s, bin));
-    *out = (struct text){b->tail.text, b->tail.n};
-    if (chunk == b->n_extents) return ST_OK;
+    if (chunk >= b->n_extents) {
+        *out = buffer_at(b, chunk - b->n_extents);
+        return ST_OK;
+    }
     buffer_clear(room);
     TRY(read_extent(s, b, chunk, room, err));
     *out = (struct text){room->text, room->n};
@@ -234,17 +282,24 @@ enum status spool_read(const struct spool *s, size_t bin, struct buffer *room,
 {
     const struct spool_bin *b = bin_at(s, bin);
     *out = (struct text){b->tail.text, b->tail.n};
-    if (!b->n_extents) return ST_OK;
+    if (!b->n_extents && !b->n_filled) return ST_OK;
+    uint64_t most_stored = 0;
+    for (size_t i = 0; s->has_records && i < b->n_extents; i++)
+        if (b->extents[i].stored > most_stored) most_stored = b->extents[i].stored;
+    const size_t needed = spool_bytes(s, bin) + most_stored + 1;
+    if (needed > room->capacity) buffer_close(room);
+    TRY(ARRAY_NEED(room->text, room->capacity, needed, "counters", err));
     buffer_clear(room);
     for (size_t i = 0; i < b->n_extents; i++) TRY(read_extent(s, b, i, room, err));
-    buffer_add(room, b->tail.text, b->tail.n);
+    for (size_t i = 0; i <= b->n_filled; i++)
+        buffer_add(room, buffer_at(b, i).s, buffer_at(b, i).n);
     *out = (struct text){room->text, room->n};
     return room->failed ? mem_error(err, "counters", spool_bytes(s, bin)) : ST_OK;
 }
 
 enum status spool_load(struct spool *s, size_t bin, struct error *err)
 {
-    if (!bin_at(s, bin)->n_extents) return ST_OK;
+    if (!bin_at(s, bin)->n_extents && !bin_at(s, bin)->n_filled) return ST_OK;
     struct buffer all = {0};
     struct text bytes;
     const enum status st = spool_read(s, bin, &all, &bytes, err);
