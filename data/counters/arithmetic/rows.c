@@ -91,7 +91,8 @@ void counter_record_add(struct counter_family family, const struct counter_row *
     for (size_t i = 0; i < family.n; i++) {
         const struct counter_event *e = &rows[i].event;
         stored[i] = (struct stored_event){e->known, .number = e->number};
-        if (is_list(family, i)) {
+        /* Every event of a list has an id. */
+        if ((e->id.n || isnan(e->known)) && is_list(family, i)) {
             stored[i].id_length = (uint32_t)e->id.n;
             stored[i].rank = e->id.n ? (uint32_t)(e->number - 1) : 0;
         }
@@ -192,6 +193,8 @@ struct timed_row {
 
 /* One counter in the current group. */
 struct counter_lane {
+    bool is_list, has_totals, learns_prior;
+    double prior; /* unless it is learnt */
     uint64_t seed;
     struct counter_group group;
     struct counter_event *events;
@@ -260,6 +263,8 @@ static enum status sort_by_group(struct rows_run *run, struct text set, struct e
     for (size_t g = 1; g < run->groups.n; g++) run->ends[g] += run->ends[g - 1];
     for (size_t at = 0, i = 0; at < set.n; at += record_at(set, at)->size, i++) {
         const struct counter_record *r = record_at(set, at);
+        if (i + ROWS_AHEAD < run->n_rows && at + ROWS_AHEAD * r->size < set.n)
+            __builtin_prefetch(set.s + at + ROWS_AHEAD * r->size);
         run->rows[run->ends[groups[i]]++] = (struct timed_row){r->time, r};
     }
     return ST_OK;
@@ -317,7 +322,7 @@ static void add_events(struct rows_run *run, const struct counter_record *r)
     for (size_t i = 0; i < family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
         struct counter_event e = {r->time, stored[i].known, stored[i].number, {NULL, 0}};
-        if (is_list(family, i)) {
+        if (lane->is_list) {
             e.number = 1 + (double)stored[i].rank;
             e.id = (struct text){id, stored[i].id_length};
             id += e.id.n;
@@ -367,11 +372,12 @@ static struct text state_before(const struct rows_run *run,
                             : (struct text){0};
 }
 
-static double prior_at(const struct counter_rows_spec *spec, size_t i, double time)
+static double prior_at(const struct rows_run *run, size_t i, double time)
 {
-    const struct counter_cfg *cfg = spec->family.counters[i];
-    return counter_learns_prior(cfg) ? counter_prior(cfg, spec->priors[i], time)
-                                     : cfg->prior;
+    const struct counter_rows_spec *spec = run->spec;
+    return run->lanes[i].learns_prior
+               ? counter_prior(spec->family.counters[i], spec->priors[i], time)
+               : run->lanes[i].prior;
 }
 
 /* Rows of a group, and the distinct times of those that get values. */
@@ -393,9 +399,9 @@ static void take_stretch(struct stretch *s, const struct timed_row *group_end)
     }
 }
 
-static bool is_by_column(const struct counter_cfg *cfg, const struct stretch *s)
+static bool is_by_column(const struct counter_lane *lane, const struct stretch *s)
 {
-    return s->n_times >= LEAST_TIMES && counter_has_totals(cfg);
+    return s->n_times >= LEAST_TIMES && lane->has_totals;
 }
 
 static void find_columns(struct rows_run *run, const struct stretch *s)
@@ -404,10 +410,10 @@ static void find_columns(struct rows_run *run, const struct stretch *s)
     for (size_t i = 0; i < family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
         double priors[TOTALS_ROWS];
-        if (!is_by_column(family.counters[i], s)) continue;
+        if (!is_by_column(lane, s)) continue;
         for (size_t k = 0; family.counters[i]->kind == COUNTER_MEAN && k < s->n_times;
              k++)
-            priors[k] = prior_at(run->spec, i, s->times[k]);
+            priors[k] = prior_at(run, i, s->times[k]);
         counter_walk_values(&lane->walk, s->times, priors, s->n_times, lane->numbers);
         run->values[i] = (struct counter_value){.items = {"", 0}};
     }
@@ -420,11 +426,11 @@ static enum status find_values(struct rows_run *run, const struct stretch *s, si
     const struct counter_rows_spec *spec = run->spec;
     for (size_t i = 0; i < spec->family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
-        if (is_by_column(spec->family.counters[i], s))
+        if (is_by_column(lane, s))
             run->values[i].number = lane->numbers[k];
         else
             TRY(counter_walk_value(&lane->walk, s->times[k],
-                                   prior_at(spec, i, s->times[k]), &run->values[i], err));
+                                   prior_at(run, i, s->times[k]), &run->values[i], err));
     }
     return ST_OK;
 }
@@ -485,8 +491,15 @@ static enum status run_groups(struct rows_run *run, struct text set, struct erro
     ARENA_ARRAY(&run->arena, run->lanes, family.n);
     ARENA_ARRAY(&run->arena, run->values, family.n);
     TRY(arena_status(&run->arena, "counters", err));
-    for (size_t i = 0; i < family.n; i++)
-        run->lanes[i].seed = counter_key_begin(family.counters[i]->name);
+    for (size_t i = 0; i < family.n; i++) {
+        const struct counter_cfg *cfg = family.counters[i];
+        struct counter_lane *lane = &run->lanes[i];
+        lane->is_list = is_list(family, i);
+        lane->has_totals = counter_has_totals(cfg);
+        lane->learns_prior = counter_learns_prior(cfg);
+        lane->prior = cfg->prior;
+        lane->seed = counter_key_begin(cfg->name);
+    }
     TRY(sort_by_group(run, set, err));
     for (size_t g = 0, first = 0; g < run->groups.n; first = run->ends[g++])
         TRY(run_group(run, run->rows + first, run->ends[g] - first, err));

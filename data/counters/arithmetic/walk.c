@@ -137,7 +137,8 @@ static double kept_at(struct counter_walk *w, double time)
     return starts_anew(w, time) ? 0 : decay(w, time - w->last);
 }
 
-static void fold_with_half_life(struct counter_walk *w, const struct counter_event *e)
+ALWAYS_INLINE void fold_with_half_life(struct counter_walk *w,
+                                       const struct counter_event *e)
 {
     double kept = kept_at(w, e->known);
     double weight = decay(w, w->last - e->known);
@@ -188,7 +189,7 @@ static double first_known(const struct counter_walk *w, double known)
     return is_before_gap ? w->sum : fmin(w->sum, known);
 }
 
-static void fold_count(struct counter_walk *w, double known)
+ALWAYS_INLINE void fold_count(struct counter_walk *w, double known)
 {
     if (w->cfg->gives == COUNTER_AGE)
         w->sum = first_known(w, known);
@@ -199,7 +200,7 @@ static void fold_count(struct counter_walk *w, double known)
 
 /* ---- walking ---- */
 
-static void fold_since_gap(struct counter_walk *w, const struct counter_event *e)
+ALWAYS_INLINE void fold_since_gap(struct counter_walk *w, const struct counter_event *e)
 {
     if (starts_anew(w, e->known)) {
         w->n = w->sum = 0;
@@ -211,15 +212,32 @@ static void fold_since_gap(struct counter_walk *w, const struct counter_event *e
     if (w->cfg->kind == COUNTER_LIST) fold_item(w, e->id);
 }
 
-static void fold(struct counter_walk *w, const struct counter_event *e)
+enum fold_rule {
+    FOLD_IN_WINDOW,
+    FOLD_ONCE,
+    FOLD_WITH_HALF_LIFE,
+    FOLD_COUNT,
+    FOLD_SINCE_GAP
+};
+
+static enum fold_rule rule_of(const struct counter_cfg *cfg)
 {
-    if (w->cfg->window > 0)
+    if (cfg->window > 0) return FOLD_IN_WINDOW;
+    if (cfg->once_per.text) return FOLD_ONCE;
+    if (cfg->half_life > 0) return FOLD_WITH_HALF_LIFE;
+    return counter_remembers_value(cfg) ? FOLD_COUNT : FOLD_SINCE_GAP;
+}
+
+ALWAYS_INLINE void fold_by(enum fold_rule rule, struct counter_walk *w,
+                           const struct counter_event *e)
+{
+    if (rule == FOLD_IN_WINDOW)
         fold_in_window(w, e);
-    else if (w->cfg->once_per.text)
+    else if (rule == FOLD_ONCE)
         fold_once(w, e);
-    else if (w->cfg->half_life > 0)
+    else if (rule == FOLD_WITH_HALF_LIFE)
         fold_with_half_life(w, e);
-    else if (counter_remembers_value(w->cfg))
+    else if (rule == FOLD_COUNT)
         fold_count(w, e->known);
     else
         fold_since_gap(w, e);
@@ -265,37 +283,44 @@ static void look_ahead(const struct counter_walk *w, struct decays_ahead *a)
     fmath_exps(a->n, a->decay);
 }
 
-/* decay() takes a factor from `ahead` only if its seconds are right. `ahead` may be NULL. */
-static inline void fold_before(struct counter_walk *w, double before,
-                               struct decays_ahead *ahead)
+/* Folds events for as long as the state has pending ones. */
+NEVER_INLINE void fold_pending(struct counter_walk *w, double before)
 {
     for (struct counter_event e;
          w->pending != w->pending_end && counter_walk_next(w, before, &e);)
-        fold(w, &e);
+        fold_by(rule_of(w->cfg), w, &e);
+}
+
+/* decay() takes a factor from `ahead` only if its seconds are right. `ahead` may be NULL. */
+ALWAYS_INLINE void fold_before(enum fold_rule rule, struct counter_walk *w, double before,
+                               struct decays_ahead *ahead)
+{
+    if (w->pending != w->pending_end) fold_pending(w, before);
     while (w->events != w->events_end && w->events->known < before) {
         if (ahead) {
             if (ahead->next == ahead->n) look_ahead(w, ahead);
             w->decayed_seconds = ahead->seconds[ahead->next];
             w->decay = ahead->decay[ahead->next++];
         }
-        fold(w, w->events++);
+        fold_by(rule, w, w->events++);
     }
 }
 
-NEVER_INLINE void fold_many(struct counter_walk *w, double before)
+NEVER_INLINE void fold_some(struct counter_walk *w, double before)
 {
     struct decays_ahead ahead;
     ahead.n = ahead.next = 0;
-    fold_before(w, before, &ahead);
+    const bool are_many = w->cfg->half_life > 0 && w->events != w->events_end &&
+                          w->events_end - w->events > LEAST_AHEAD &&
+                          w->events[LEAST_AHEAD].known < before;
+    fold_before(rule_of(w->cfg), w, before, are_many ? &ahead : NULL);
 }
 
 void counter_walk_fold(struct counter_walk *w, double before)
 {
-    if (w->cfg->half_life > 0 && w->events != w->events_end &&
-        w->events_end - w->events > LEAST_AHEAD && w->events[LEAST_AHEAD].known < before)
-        fold_many(w, before);
-    else
-        fold_before(w, before, NULL);
+    if (w->pending != w->pending_end ||
+        (w->events != w->events_end && w->events->known < before))
+        fold_some(w, before);
 }
 
 /* Copies the folded ids of a list, which leaves the pending ones. */
@@ -383,6 +408,18 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
     return ST_OK;
 }
 
+/* With a constant rule, the loop has only the arithmetic of that rule. */
+ALWAYS_INLINE void find_totals(enum fold_rule rule, struct counter_walk *w,
+                               struct totals_rows *rows, struct decays_ahead *ahead)
+{
+    for (size_t i = 0; i < rows->n; i++) {
+        fold_before(rule, w, rows->times[i], ahead);
+        rows->last[i] = w->last;
+        rows->count[i] = w->n;
+        rows->sum[i] = w->sum;
+    }
+}
+
 void counter_walk_values(struct counter_walk *w, const double *times,
                          const double *priors, size_t n, double *values)
 {
@@ -393,11 +430,14 @@ void counter_walk_values(struct counter_walk *w, const double *times,
     rows.n = n;
     rows.times = times;
     rows.priors = priors;
-    for (size_t i = 0; i < n; i++) {
-        fold_before(w, times[i], w->cfg->half_life > 0 ? &ahead : NULL);
-        rows.last[i] = w->last;
-        rows.count[i] = w->n;
-        rows.sum[i] = w->sum;
-    }
+    const enum fold_rule rule = rule_of(w->cfg);
+    if (rule == FOLD_WITH_HALF_LIFE)
+        find_totals(FOLD_WITH_HALF_LIFE, w, &rows, &ahead);
+    else if (rule == FOLD_COUNT)
+        find_totals(FOLD_COUNT, w, &rows, NULL);
+    else if (rule == FOLD_SINCE_GAP)
+        find_totals(FOLD_SINCE_GAP, w, &rows, NULL);
+    else
+        find_totals(rule, w, &rows, w->cfg->half_life > 0 ? &ahead : NULL);
     counter_totals_values(w->cfg, &rows, values);
 }

@@ -27,6 +27,7 @@ struct scan {
     size_t n_columns;
     struct expr *where;      /* or NULL */
     bool *repeated, *cut;    /* [n_files] */
+    bool *learns_prior;      /* [plan->n] */
     struct bad_rows ignored; /* the main pass reports them */
     struct raw *raw;
     struct record_exchange exchange;
@@ -146,11 +147,15 @@ static enum status read_row(struct scanner *t, const struct raw_row *row,
     counter_reading_begin(t->reading, row->fields, row->happened);
     for (size_t k = 0; k < s->plan->n_families; k++) {
         const struct planned_family *f = &s->plan->families[k];
-        struct counter_row query;
-        TRY(counter_read_query(t->reading, f->first, &query, err));
-        for (size_t i = f->first; i < f->first + f->family.n; i++) {
-            t->rows[i] = query;
-            TRY(counter_read_event(t->reading, i, &t->rows[i], err));
+        struct counter_row *rows = &t->rows[f->first];
+        TRY(counter_read_query(t->reading, f->first, rows, err));
+        const struct counter_row query = {
+            .key = rows->key,
+            .parts = rows->parts,
+            .event = {.time = rows->event.time, .known = NAN}};
+        for (size_t i = 0; i < f->family.n; i++) {
+            rows[i] = query;
+            TRY(counter_read_event(t->reading, f->first + i, &rows[i], err));
         }
     }
     return ST_OK;
@@ -170,7 +175,7 @@ static size_t choose_events(struct scanner *t, const struct planned_family *f,
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
         struct counter_event *e = &t->rows[i].event;
         if (isnan(e->known)) continue;
-        if (counts && counter_learns_prior(s->plan->counters[i]))
+        if (counts && s->learns_prior[i])
             counter_first_events_add(&t->seen.first[i], e->time, e->number);
         if (is_repeated || is_skipped) e->known = NAN;
         n_events += !isnan(e->known);
@@ -194,6 +199,9 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag,
     if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;
+    /* Hundreds of bins are filled in turn, which the processor does not foresee. */
+    for (size_t next = out->n; next < smaller(2 * out->n - at, out->capacity); next += 64)
+        __builtin_prefetch(out->text + next, 1);
     return out->failed ? mem_error(err, "counters", out->n) : ST_OK;
 }
 
@@ -527,7 +535,10 @@ static enum status scan_own_ranges(struct scan *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->scanners, n_threads);
     ARENA_ARRAY(&s->arena, s->repeated, a->all->n_files + 1);
     ARENA_ARRAY(&s->arena, s->cut, a->all->n_files + 1);
+    ARENA_ARRAY(&s->arena, s->learns_prior, s->plan->n + 1);
     TRY(arena_status(&s->arena, "counters", err));
+    for (size_t i = 0; i < s->plan->n; i++)
+        s->learns_prior[i] = counter_learns_prior(s->plan->counters[i]);
     TRY(record_exchange_begin(&s->exchange, err));
     TRY(parse_counters(s, err));
     if (!a->n_own) return ST_OK;

@@ -57,7 +57,7 @@ struct counter_values {
     size_t n_senders;          /* the members, and then the threads */
     struct shared_ids *shared; /* [plan->n][n_senders] */
     _Atomic uint64_t shared_bytes;
-    size_t blocks_in_bin; /* of `store` */
+    unsigned bin_bits; /* a bin of `store` has two to this power of blocks */
     struct spool store;
     struct buffer *rooms; /* [n_threads] */
 };
@@ -72,6 +72,12 @@ static size_t fixed_bytes(const struct planned_family *f)
 {
     size_t n_cells = f->family.n + f->n_lists * (LIST_CELLS - 1);
     return sizeof(struct value_record) + n_cells * sizeof(union value_cell);
+}
+
+/* Most families have no list, and the loops over their rows then read no configuration. */
+static bool is_list(const struct planned_family *f, size_t i)
+{
+    return f->n_lists && f->family.counters[i]->kind == COUNTER_LIST;
 }
 
 static enum column_use use_of(const struct counter_values *v, size_t counter)
@@ -106,9 +112,9 @@ enum status counter_values_create(const struct counter_values_spec *spec,
     v->n_senders = v->n_members + spec->n_threads;
     v->shared = mem_zeroed(spec->plan->n * v->n_senders, sizeof *v->shared);
     v->rooms = mem_zeroed(spec->n_threads, sizeof *v->rooms);
-    v->blocks_in_bin = (n_blocks(v) - 1) / MOST_BINS + 1;
+    while ((n_blocks(v) - 1) >> v->bin_bits >= MOST_BINS) v->bin_bits++;
     v->store = counter_spool(spec->plan, counter_memory(spec->plan, MEMORY_OF_VALUES));
-    const size_t n_bins = (n_blocks(v) - 1) / v->blocks_in_bin + 1;
+    const size_t n_bins = ((n_blocks(v) - 1) >> v->bin_bits) + 1;
     const enum status st = v->shared && v->rooms
                                ? spool_share(&v->store, n_bins, spec->n_threads, err)
                                : mem_error(err, "the values of counters", sizeof *v);
@@ -215,7 +221,7 @@ static enum status keep_record(struct counter_values *v, size_t from,
                                const struct value_record *r, struct buffer *room,
                                struct error *err)
 {
-    const size_t bin = (size_t)r->row / COUNTER_BLOCK_ROWS / v->blocks_in_bin;
+    const size_t bin = (size_t)r->row / COUNTER_BLOCK_ROWS >> v->bin_bits;
     if (v->spec.plan->families[r->family].n_lists) {
         TRY(keep_lists(v, from, r, room, err));
         r = (const void *)room->text;
@@ -284,10 +290,10 @@ static enum status add_record(const struct counter_values *v, struct counter_out
     char *ids = bytes + fixed;
     *r = (struct value_record){size, tag & ROW_MASK,
                                family & (UINT64_MAX >> COUNTER_TAG_ROW_BITS)};
-    memset(ids, 0, size - fixed);
+    if (size > fixed) memset(ids, 0, size - fixed);
     for (size_t i = 0; i < f->family.n; i++) {
         const struct counter_value *value = &values[i];
-        if (f->family.counters[i]->kind != COUNTER_LIST) {
+        if (!is_list(f, i)) {
             cell++->number = value->number;
             continue;
         }
@@ -386,7 +392,7 @@ static enum status move_to_blocks(void *sorting, size_t thread, size_t bin,
 /* With a bin for each block from the start, a large log would be written in tiny chunks. */
 enum status counter_values_finish(struct counter_values *v, struct error *err)
 {
-    if (v->blocks_in_bin == 1) return ST_OK;
+    if (!v->bin_bits) return ST_OK;
     log_line(LOG_DEBUG, "prepare", "sorting the values of counters in a second pass");
     struct sorting s = {
         v, counter_spool(v->spec.plan, v->store.memory),
@@ -397,7 +403,7 @@ enum status counter_values_finish(struct counter_values *v, struct error *err)
     spool_close(&v->store);
     for (size_t t = 0; t < v->spec.n_threads; t++) buffer_close(&v->rooms[t]);
     v->store = s.blocks;
-    v->blocks_in_bin = 1;
+    v->bin_bits = 0;
     return st;
 }
 
@@ -450,13 +456,16 @@ static enum status set_fields(const struct counter_values *v,
 {
     const union value_cell *cell = (const void *)(r + 1);
     const char *in_record = (const char *)r + fixed_bytes(f);
+    struct counter_value value = {0};
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
-        size_t asked = v->spec.plan->asked[i];
-        bool is_list = v->spec.plan->counters[i]->kind == COUNTER_LIST;
-        const struct counter_value value =
-            is_list ? stored_list(v, i, cell, &in_record)
-                    : (struct counter_value){.number = cell->number};
-        cell += is_list ? LIST_CELLS : 1;
+        const size_t asked = v->spec.plan->asked[i];
+        if (is_list(f, i - f->first)) {
+            value = stored_list(v, i, cell, &in_record);
+            cell += LIST_CELLS;
+        } else {
+            value.n_items = 0;
+            value.number = cell++->number;
+        }
         if (value.n_items && use_of(v, i) == COLUMN_KEYS)
             counter_cell_set_keys(&cells[asked], (const void *)value.items.s,
                                   value.n_items, &fields[asked]);
@@ -492,9 +501,9 @@ ALWAYS_INLINE void fetch_ahead(const struct counter_values *v,
         const union value_cell *cell = (const void *)(near + 1);
         const char *in_record = (const char *)near + fixed_bytes(f);
         for (size_t i = f->first; i < f->first + f->family.n; i++) {
-            bool is_list = plan->counters[i]->kind == COUNTER_LIST;
-            if (is_list) fetch(stored_list(v, i, cell, &in_record).items);
-            cell += is_list ? LIST_CELLS : 1;
+            const bool has_items = is_list(f, i - f->first);
+            if (has_items) fetch(stored_list(v, i, cell, &in_record).items);
+            cell += has_items ? LIST_CELLS : 1;
         }
     }
 }
@@ -504,7 +513,7 @@ enum status counter_values_get(const struct counter_values *v, uint64_t row,
                                struct raw_field *fields, struct error *err)
 {
     const struct counter_plan *plan = v->spec.plan;
-    assert(row < v->spec.n_rows && v->blocks_in_bin == 1);
+    assert(row < v->spec.n_rows && !v->bin_bits);
     if (!b->records || b->index != row / COUNTER_BLOCK_ROWS)
         TRY(read_block(v, row / COUNTER_BLOCK_ROWS, b, err));
     fetch_ahead(v, b, row % COUNTER_BLOCK_ROWS);
