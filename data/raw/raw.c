@@ -17,6 +17,7 @@
 #include "data/raw/join/events.h"
 #include "data/raw/join/raw_join.h"
 #include "data/raw/join/row_time.h"
+#include "data/raw/join/side_ahead.h"
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
@@ -38,6 +39,7 @@ struct joined {
     size_t n;
     struct text *texts; /* [n] of the current row */
     struct raw_field *fields;
+    struct side_ahead ahead;
 };
 
 /* The counters of an open raw. */
@@ -624,6 +626,14 @@ static uint32_t find_side(const struct raw *r, const struct joined *join, const 
     return raw_join_find(join->table, key, time);
 }
 
+static void look_ahead(const struct raw *r, struct joined *join)
+{
+    struct text key[JOIN_MAX_KEYS];
+    for (size_t k = 0; k < join->n_key; k++)
+        key[k] = join->key[k].owner < 0 ? raw_reader_peek(r->main, join->key[k].place) : (struct text){0};
+    side_ahead_add(&join->ahead, raw_join_table(join->table), &r->data->values, key, join->n_key);
+}
+
 /* Find the side rows of the main row just read and their cells. ST_DATA means a bad row. */
 static enum status join_row(struct raw *r, const struct raw_field *main, struct error *err)
 {
@@ -632,6 +642,7 @@ static enum status join_row(struct raw *r, const struct raw_field *main, struct 
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
         if (!join->table) continue;
+        if (side_ahead_pays(raw_join_table(join->table))) look_ahead(r, join);
         r->side[j] = find_side(r, join, main, time);
         side_cells(join, r->side[j]);
     }

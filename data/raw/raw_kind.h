@@ -56,6 +56,8 @@ struct raw_kind {
     /* Gives the line and column, from 1, of a wanted column's value in the current row.
      * The column is 0 if it is unknown. */
     void (*locate)(const void *self, size_t i, uint64_t *line, uint64_t *column);
+    /* As raw_reader_peek(), or NULL. */
+    struct text (*peek)(void *self, size_t i);
     double (*done)(const void *self);
     enum status (*finish)(void *self, struct raw_range_end *out, struct error *err);
 };

@@ -195,6 +195,12 @@ void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
     if (i != SIZE_MAX) r->kind->locate(r->rows, i, line, column);
 }
 
+struct text raw_reader_peek(const struct raw_reader *r, size_t i)
+{
+    if (r->paths) i = raw_path_index(r->paths, i);
+    return i != SIZE_MAX && r->kind->peek ? r->kind->peek(r->rows, i) : (struct text){0};
+}
+
 void raw_reader_add_bad(const struct raw_reader *r, struct bad_rows *bad, uint64_t line,
                         uint64_t column, const char *why, struct text excerpt)
 {

@@ -68,6 +68,8 @@ const struct raw_field *raw_csv_fields(const struct raw_csv *c);
 /* NULL unless the row just parsed is plain. */
 const struct plain_row *raw_csv_plain(const struct raw_csv *c);
 size_t raw_csv_offset(const struct raw_csv *c, size_t column);
+/* As raw_reader_peek(). */
+struct text raw_csv_peek(const struct raw_csv *c, struct source_lines *lines, size_t column);
 
 /* ---- slot text (raw_slot.c) ---- */
 
@@ -149,6 +151,9 @@ void raw_reader_add_bad(const struct raw_reader *r, struct bad_rows *bad, uint64
 /* Line and column (from 1) where the value of wanted column i begins; 0 when missing. */
 void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
                       uint64_t *column);
+/* Guesses the text of wanted column i in a row that comes a few rows later, for fetching memory ahead. It is
+ * empty if the format allows no quick guess, and valid until the next row is read. */
+struct text raw_reader_peek(const struct raw_reader *r, size_t i);
 
 void raw_reader_progress(const struct raw_reader *r, uint64_t *done, uint64_t *total);
 struct raw_slot *raw_reader_slot(const struct raw_reader *r); /* NULL for csv */

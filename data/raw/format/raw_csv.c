@@ -663,6 +663,23 @@ const struct plain_row *raw_csv_plain(const struct raw_csv *c)
     return c->is_plain ? &c->plain : NULL;
 }
 
+/* It takes every delimiter for one, even within quotes. A cell far into a line costs more to find than a
+ * guess can save. */
+struct text raw_csv_peek(const struct raw_csv *c, struct source_lines *lines, size_t column)
+{
+    enum { MOST_CELLS = 16 };
+    if (c->place[column] >= MOST_CELLS || c->split.n_delimiter != 1) return (struct text){0};
+    struct text t = source_lines_peek(lines);
+    for (size_t cell = 0;; cell++) {
+        const char *end = memchr(t.s, c->split.delimiter[0], t.n);
+        const size_t n = end ? (size_t)(end - t.s) : t.n;
+        if (cell == c->place[column])
+            return n > 1 && t.s[0] == '"' ? (struct text){t.s + 1, n - 2} : (struct text){t.s, n};
+        if (!end) return (struct text){0};
+        t = (struct text){end + 1, t.n - n - 1};
+    }
+}
+
 size_t raw_csv_offset(const struct raw_csv *c, size_t column)
 {
     if (c->place[column] == SET_NONE) return 0;

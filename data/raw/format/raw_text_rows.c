@@ -360,6 +360,12 @@ static void locate(const void *self, size_t i, uint64_t *line, uint64_t *column)
     locate_offset(r, offset, line, column);
 }
 
+static struct text peek(void *self, size_t i)
+{
+    const struct text_rows *r = self;
+    return r->csv ? raw_csv_peek(r->csv, r->lines, i) : (struct text){0};
+}
+
 static double done(const void *self)
 {
     const struct text_rows *r = self;
@@ -560,5 +566,6 @@ const struct raw_kind raw_text_kind = {.split = split,
                                        .take = take,
                                        .next = next,
                                        .locate = locate,
+                                       .peek = peek,
                                        .done = done,
                                        .finish = finish};

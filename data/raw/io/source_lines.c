@@ -22,6 +22,8 @@ struct source_lines {
     size_t next;       /* behind the record and its line end */
     size_t filled;     /* bytes in the buffer */
     size_t plain_end;  /* if it is after `begin`, the bytes between them are plain */
+    size_t peek_begin, peek_next; /* of the line that source_lines_peek() has given ... */
+    size_t peeked_at;             /* ... when `next` was this */
     uint64_t line;     /* number of the record's first line */
     uint64_t n_more;   /* further lines in the record */
     uint64_t stop_offset; /* in the file: no record starts there or later */
@@ -115,6 +117,7 @@ static enum status fill(struct source_lines *l, struct error *err)
         l->first_next -= gone;
         l->next -= gone;
         l->filled -= gone;
+        l->peek_begin = l->peek_next = l->peeked_at = 0;
         l->plain_end = l->plain_end > gone ? l->plain_end - gone : 0;
         if (l->stop != SIZE_MAX) l->stop = l->stop > gone ? l->stop - gone : 0;
     }
@@ -259,6 +262,25 @@ bool source_lines_is_plain(struct source_lines *l)
     if (l->plain_end < l->end)
         l->plain_end += count_plain(l->buffer + l->plain_end, l->filled - l->plain_end);
     return l->plain_end >= l->end;
+}
+
+struct text source_lines_peek(struct source_lines *l)
+{
+    enum { LINES_AHEAD = 5 };
+    size_t n_steps = l->peeked_at != l->next;
+    l->peeked_at = l->next;
+    if (l->peek_next <= l->next) {
+        l->peek_next = l->next;
+        n_steps = LINES_AHEAD;
+    }
+    while (n_steps--) {
+        l->peek_begin = l->peek_next;
+        const char *end = memchr(l->buffer + l->peek_begin, '\n', l->filled - l->peek_begin);
+        if (!end) break;
+        l->peek_next = (size_t)(end + 1 - l->buffer);
+    }
+    const size_t n = l->peek_next - l->peek_begin;
+    return (struct text){l->buffer + l->peek_begin, n ? n - 1 : 0};
 }
 
 void source_lines_cut_back(struct source_lines *l)

@@ -49,6 +49,10 @@ enum status source_lines_extend(struct source_lines *l, enum source_line *kind,
  * search in each line, because one search covers all lines up to the next such byte. */
 bool source_lines_is_plain(struct source_lines *l);
 
+/* A line that comes a few lines after the record just given, or an empty text if it has not been read
+ * yet. It is one line further for each record, and is valid as long as that. */
+struct text source_lines_peek(struct source_lines *l);
+
 /* Only the first line of the record counts; the next call goes on behind it. */
 void source_lines_cut_back(struct source_lines *l);
 

@@ -188,11 +188,39 @@ static void test_plain_lines(void **state)
     }
 }
 
+/* The file is larger than the buffer, and its last line has no end. */
+static void test_peeking_ahead(void **state)
+{
+    enum { LINES = 400000, AHEAD = 5 };
+    struct fixture *f = *state;
+    size_t n_seen = 0;
+    tmpdir_path(&f->dir, "a", f->path, sizeof f->path);
+    FILE *file = fopen(f->path, "w");
+    assert_non_null(file);
+    for (size_t i = 0; i < LINES; i++) fprintf(file, "%s%zu", i ? "\n" : "", i);
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(source_lines_open(f->path, false, &f->lines, &f->err), ST_OK);
+    for (size_t i = 0; i < LINES; i++) {
+        char line[32];
+        snprintf(line, sizeof line, "%zu", i);
+        expect(f, line);
+        const struct text ahead = source_lines_peek(f->lines);
+        assert_int_equal(source_lines_peek(f->lines).n, ahead.n);
+        if (!ahead.n) continue;
+        assert_int_equal(ahead.n, snprintf(line, sizeof line, "%zu", i + AHEAD));
+        assert_memory_equal(ahead.s, line, ahead.n);
+        n_seen++;
+    }
+    expect(f, NULL);
+    assert_true(n_seen > LINES / 100 * 99);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_lines),    TEST(test_empty),        TEST(test_extend),
-        TEST(test_cut_back), TEST(test_random_lines), TEST(test_plain_lines),
+        TEST(test_lines),         TEST(test_empty),        TEST(test_extend),
+        TEST(test_cut_back),      TEST(test_random_lines), TEST(test_plain_lines),
+        TEST(test_peeking_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
