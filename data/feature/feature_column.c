@@ -74,13 +74,13 @@ static bool read_text(const struct values_cfg *values, struct text t, struct val
     return values_number(values, t, out) == VALUES_OK;
 }
 
-bool feature_column_put_text(struct feature_column *c, size_t input, size_t row,
-                             const struct raw_field *field)
+bool feature_input_put_text(const struct feature_input *in, size_t row,
+                            const struct raw_field *field)
 {
     struct value v = {.kind = VALUE_MISSING};
-    if (field->n > 1 || (field->n && !read_text(c->values, field->v[0], &v)))
+    if (field->n > 1 || (field->n && !read_text(in->values, field->v[0], &v)))
         return false;
-    return feature_column_put_value(c, input, row, &v);
+    return feature_input_put_value(in, row, &v);
 }
 
 /* As in counter_cell_set(), a whole number is an integer. */

@@ -27,27 +27,41 @@ enum status feature_column_open(const struct schema *s, size_t feature,
                                 const bool *is_counted, struct arena *arena,
                                 struct feature_column **out, struct error *err) MUST_USE;
 
-/* feature_column_put() for a field that is not typed. */
-bool feature_column_put_text(struct feature_column *c, size_t input, size_t row,
-                             const struct raw_field *field) MUST_USE;
+/* All that putting one input of a feature needs. A reader keeps those of its features side by side. */
+struct feature_input {
+    size_t feature, column;
+    struct expr_range range;
+    struct expr_numbers *numbers;
+    const struct values_cfg *values;
+};
 
-static inline bool feature_column_put_value(struct feature_column *c, size_t input,
-                                            size_t row, const struct value *v)
+static inline struct feature_input feature_column_input(const struct feature_column *c,
+                                                        size_t i)
 {
-    struct expr_numbers *to = &c->inputs[input];
-    const struct expr_range range = c->ranges[input];
-    return expr_numbers_set(to, row, v) &&
-           !(to->x[row] < range.low || to->x[row] > range.high);
+    return (struct feature_input){c->feature, c->columns[i], c->ranges[i], &c->inputs[i],
+                                  c->values};
 }
 
-/* Takes one input of a row from the fields of the schema's columns. False if the row cannot be put
- * off. */
-static inline MUST_USE bool feature_column_put(struct feature_column *c, size_t input,
-                                               size_t row, const struct raw_field *fields)
+/* feature_input_put() for a field that is not typed. */
+bool feature_input_put_text(const struct feature_input *in, size_t row,
+                            const struct raw_field *field) MUST_USE;
+
+static inline bool feature_input_put_value(const struct feature_input *in, size_t row,
+                                           const struct value *v)
 {
-    const struct raw_field *f = &fields[c->columns[input]];
-    return f->typed ? feature_column_put_value(c, input, row, &f->typed->number)
-                    : feature_column_put_text(c, input, row, f);
+    struct expr_numbers *to = in->numbers;
+    return expr_numbers_set(to, row, v) &&
+           !(to->x[row] < in->range.low || to->x[row] > in->range.high);
+}
+
+/* Takes the input of a row from the fields of the schema's columns. False if the row cannot be put
+ * off. */
+static inline MUST_USE bool feature_input_put(const struct feature_input *in, size_t row,
+                                              const struct raw_field *fields)
+{
+    const struct raw_field *f = &fields[in->column];
+    return f->typed ? feature_input_put_value(in, row, &f->typed->number)
+                    : feature_input_put_text(in, row, f);
 }
 
 /* Takes one input of n rows from a counter's values, of which NaN is missing. */

@@ -8,12 +8,6 @@
 
 _Static_assert((int)CHUNK_ROWS <= (int)EXPR_BLOCK_ROWS, "a chunk is one block");
 
-/* An input that each row brings itself. */
-struct own_input {
-    struct feature_column *column;
-    size_t input;
-};
-
 struct deferred_features {
     const struct mtps_model *model;
     struct row_part whole; /* of a row that is computed at once */
@@ -23,7 +17,7 @@ struct deferred_features {
     uint64_t *parts; /* of the current row */
     struct feature_column **features;
     size_t n_features;
-    struct own_input *inputs;
+    struct feature_input *inputs; /* those that each row brings itself */
     size_t n_inputs;
     bool *is_counted;                   /* [n_columns] */
     struct deferred_counters *counters; /* of those; NULL if there are none */
@@ -139,7 +133,7 @@ static enum status choose_features(struct deferred_features *l, struct choice *c
     for (size_t i = 0; i < l->n_features; i++)
         for (size_t k = 0; k < l->features[i]->n_inputs; k++)
             if (!l->is_counted[l->features[i]->columns[k]])
-                l->inputs[l->n_inputs++] = (struct own_input){l->features[i], k};
+                l->inputs[l->n_inputs++] = feature_column_input(l->features[i], k);
     return ST_OK;
 }
 
@@ -274,8 +268,9 @@ static bool put_off(struct deferred_features *l, struct row_parser *parser,
         ST_OK)
         return false;
     bool ok = true;
-    for (const struct own_input *in = l->inputs; ok && in < l->inputs + l->n_inputs; in++)
-        ok = feature_column_put(in->column, in->input, row, parser->fields);
+    for (const struct feature_input *in = l->inputs; ok && in < l->inputs + l->n_inputs;
+         in++)
+        ok = feature_input_put(in, row, parser->fields);
     if (ok && l->counters && !parts)
         ok = deferred_counters_read_parts(l->counters, parser, l->parts, &ignored) ==
              ST_OK;

@@ -44,19 +44,18 @@ struct parsers {
     uint64_t known_bytes;
 };
 
-/* An expression that is computed for a block of the page's rows at once. */
-struct deferred_feature {
-    struct feature_column *column; /* NULL: the feature is computed row by row */
-    bool is_put_off[EXPR_BLOCK_ROWS];
-};
-
 struct parser {
     struct parsers *all;
     struct raw *raw;
     struct feature_scratch *scratch;
-    struct deferred_feature *deferred; /* [n_features] */
-    struct expr_block *block;          /* NULL if no feature is deferred */
-    size_t n_deferred_rows;            /* the last ones of the page */
+    struct feature_column *
+        *deferred;                /* [n_features] computed by blocks of rows, or NULL */
+    struct feature_input *inputs; /* of all those */
+    size_t n_inputs;
+    bool *is_deferred;        /* [n_features] */
+    bool *is_put_off;         /* [EXPR_BLOCK_ROWS][n_features] */
+    struct expr_block *block; /* NULL if no feature is deferred */
+    size_t n_deferred_rows;   /* the last ones of the page */
     struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] open for the lists without times */
@@ -298,15 +297,16 @@ static enum status set_reference(struct parser *p, size_t m,
     return no_memory(err);
 }
 
-/* Returns false if the feature must be computed at once. */
-static inline bool put_off(struct parser *p, size_t f, const struct raw_field *fields)
+/* Gives a flag for each feature, which is false if it must be computed at once. */
+static const bool *put_off(struct parser *p, const struct raw_field *fields)
 {
-    struct deferred_feature *deferred = &p->deferred[f];
-    const size_t row = p->n_deferred_rows;
-    bool ok = true;
-    for (size_t i = 0; ok && i < deferred->column->n_inputs; i++)
-        ok = feature_column_put(deferred->column, i, row, fields);
-    return deferred->is_put_off[row] = ok;
+    const size_t row = p->n_deferred_rows, n = p->all->layout->schema->n_features;
+    if (!p->block) return p->is_deferred;
+    bool *is_put_off = memcpy(p->is_put_off + row * n, p->is_deferred, n);
+    const struct feature_input *end = p->inputs + p->n_inputs;
+    for (const struct feature_input *in = p->inputs; in < end; in++)
+        if (!feature_input_put(in, row, fields)) is_put_off[in->feature] = false;
+    return is_put_off;
 }
 
 static enum status compute_deferred(struct parser *p, struct error *err)
@@ -316,12 +316,11 @@ static enum status compute_deferred(struct parser *p, struct error *err)
     float *first = (float *)page_next_words(&p->writer) - n * stride;
     p->n_deferred_rows = 0;
     for (size_t f = 0; p->block && n && f < s->n_features; f++) {
-        const struct deferred_feature *deferred = &p->deferred[f];
         float numbers[EXPR_BLOCK_ROWS], *to = first + s->plan->features[f].at;
-        if (!deferred->column) continue;
-        TRY(feature_column_compute(deferred->column, n, p->block, numbers, err));
+        if (!p->deferred[f]) continue;
+        TRY(feature_column_compute(p->deferred[f], n, p->block, numbers, err));
         for (size_t i = 0; i < n; i++)
-            if (deferred->is_put_off[i]) to[i * stride] = numbers[i];
+            if (p->is_put_off[i * s->n_features + f]) to[i * stride] = numbers[i];
     }
     return ST_OK;
 }
@@ -389,13 +388,16 @@ static enum status remember(struct parsers *all, _Atomic(const void *) *known,
     return copy || !fits ? ST_OK : mem_error(err, "rows of side tables", values->n);
 }
 
+static _Atomic(const void *) *known_of(const struct feature_group *g, uint32_t side)
+{
+    return &g->known[side == RAW_NO_MATCH ? g->n_known - 1 : side];
+}
+
 static enum status set_side(struct parser *p, size_t join, const struct raw_row *row,
                             struct error *err)
 {
     const struct feature_group *g = &p->all->sides[join];
-    uint32_t side = row->side[join];
-    _Atomic(const void *) *known =
-        &g->known[side == RAW_NO_MATCH ? g->n_known - 1 : side];
+    _Atomic(const void *) *known = known_of(g, row->side[join]);
     struct unpacker u = {atomic_load_explicit(known, memory_order_acquire), SIZE_MAX,
                          false};
     if (u.at) {
@@ -465,17 +467,23 @@ static enum status check_kept(struct parser *p, const struct raw_field *fields,
 }
 
 /* Single ids and numbers, which are most of the work, take the shortest way. */
-static enum status set_main(struct parser *p, const struct raw_field *fields,
+static enum status set_main(struct parser *p, const struct raw_row *row,
                             struct error *err)
 {
+    const struct raw_field *fields = row->fields;
     const struct feature_group g = p->all->main;
     const struct schema *s = p->all->layout->schema;
     const struct feature_plan *plans = s->plan->features;
     uint64_t *keys = page_next_keys(&p->writer);
     float *numbers = (float *)page_next_words(&p->writer);
+    const bool *is_put_off = put_off(p, fields);
+    for (size_t j = 0; j < s->settings->data.n_joins; j++)
+        if (p->all->sides[j].n)
+            __builtin_prefetch(atomic_load_explicit(
+                known_of(&p->all->sides[j], row->side[j]), memory_order_relaxed));
     for (size_t i = 0; i < g.n; i++) {
         size_t f = g.features[i], at = plans[f].at;
-        if (p->deferred[f].column && put_off(p, f, fields)) continue;
+        if (is_put_off[f]) continue;
         if (plans[f].store == STORE_SINGLE)
             TRY(feature_id(s, f, fields, p->scratch, &keys[at], err));
         else if (plans[f].store == STORE_NUMBER)
@@ -495,11 +503,12 @@ static enum status set_plain(struct parser *p, const struct plain_row *row,
     float *numbers = (float *)page_next_words(&p->writer);
     for (size_t i = 0; i < runs->n_other_columns; i++)
         plain_row_set_field(row, runs->other_columns[i]);
+    const bool *is_put_off = put_off(p, row->fields);
     for (const struct run *r = runs->v; r < runs->v + runs->n; r++) {
         /* `left` has a bit for each feature of the run that must take the general way. A
          * run of RUN_OTHER is a single such feature. */
         uint32_t left = 1;
-        if (p->deferred[r->first].column && put_off(p, r->first, row->fields)) continue;
+        if (is_put_off[r->first]) continue;
         if (r->kind == RUN_KEYS)
             left = plain_row_keys(row, r->columns, r->n, keys + r->at);
         else if (r->kind == RUN_NUMBERS)
@@ -518,7 +527,10 @@ static enum status set_row(struct parser *p, const struct raw_row *row, struct e
 {
     const struct parsers *all = p->all;
     const struct schema *s = all->layout->schema;
-    TRY(row->plain ? set_plain(p, row->plain, err) : set_main(p, row->fields, err));
+    /* This fetches the address of a side row's values into the cache, and set_main() fetches the values. */
+    for (size_t j = 0; j < s->settings->data.n_joins; j++)
+        if (all->sides[j].n) __builtin_prefetch(known_of(&all->sides[j], row->side[j]));
+    TRY(row->plain ? set_plain(p, row->plain, err) : set_main(p, row, err));
     TRY(check_kept(p, row->fields, err));
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (all->sides[j].n) TRY(set_side(p, j, row, err));
@@ -609,14 +621,26 @@ static enum status open_untimed(struct parser *p, struct error *err)
 static enum status open_deferred(struct parser *p, struct error *err)
 {
     const struct schema *s = p->all->layout->schema;
-    ARENA_ARRAY(&p->arena, p->deferred, s->n_features + 1);
+    size_t n_inputs = 0;
+    p->deferred = arena_take(&p->arena, s->n_features + 1, sizeof(void *));
+    ARENA_ARRAY(&p->arena, p->is_deferred, s->n_features + 1);
     TRY(arena_status(&p->arena, "features", err));
     for (size_t i = 0; i < p->all->main.n; i++) {
         const size_t f = p->all->main.features[i];
         if (s->plan->features[f].from != FROM_EXPR) continue;
-        TRY(feature_column_open(s, f, NULL, &p->arena, &p->deferred[f].column, err));
-        if (p->deferred[f].column && !p->block) TRY(expr_block_create(&p->block, err));
+        TRY(feature_column_open(s, f, NULL, &p->arena, &p->deferred[f], err));
+        if (!p->deferred[f]) continue;
+        if (!p->block) TRY(expr_block_create(&p->block, err));
+        p->is_deferred[f] = true;
+        n_inputs += p->deferred[f]->n_inputs;
     }
+    if (!p->block) return ST_OK;
+    ARENA_ARRAY(&p->arena, p->inputs, n_inputs + 1);
+    ARENA_ARRAY(&p->arena, p->is_put_off, EXPR_BLOCK_ROWS * s->n_features);
+    TRY(arena_status(&p->arena, "features", err));
+    for (size_t f = 0; f < s->n_features; f++)
+        for (size_t i = 0; p->deferred[f] && i < p->deferred[f]->n_inputs; i++)
+            p->inputs[p->n_inputs++] = feature_column_input(p->deferred[f], i);
     return ST_OK;
 }
 
