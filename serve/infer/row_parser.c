@@ -273,6 +273,24 @@ static enum status read_key(struct row_parser *s, const struct mtps_value *value
     return ST_OK;
 }
 
+/* As side_table_find(). A bundle has its rows in the order of their keys, so the directory already tells
+ * where the cells roughly are, and they arrive while the keys are compared. */
+static struct side_match find_side(const struct loaded_join *join, const struct text *key, double time)
+{
+    const struct side_table *t = &join->table;
+    char buf[VALUES_ID];
+    uint64_t hash = 0;
+    for (size_t k = 0; k < join->n_keys; k++)
+        hash = side_table_hash_next(hash, k, side_key(join->keys->values, key[k], buf));
+    const size_t first = t->keys.directory[lookup_entry(hash_mix(hash), t->keys.bits)];
+    if (!side_table_is_dated(t) && t->n_cells && first + 2 < t->n_rows) {
+        PREFETCH(t->keys.keys + first);
+        PREFETCH(side_table_cell(t, first, 0).s);
+        PREFETCH(side_table_cell(t, first + 2, 0).s);
+    }
+    return side_table_find_hash(t, hash, time);
+}
+
 /* The row of each chosen side table that the row's keys lead to. */
 static enum status find_sides(struct row_parser *s, const struct mtps_value *values,
                               struct error *err)
@@ -287,7 +305,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
         if (!s->needs_side[j]) continue;
         TRY(read_key(s, values, join, key, &is_whole, err));
         if (!is_whole) continue;
-        const struct side_match match = side_table_find(&join->table, join->keys->values, key, join->n_keys, time);
+        const struct side_match match = find_side(join, key, time);
         row_history_narrow(&s->history, (struct valid_times){match.after, match.until});
         s->side[j] = match.row;
     }
