@@ -394,7 +394,8 @@ static bool add_group_top(struct metric_top *sums, size_t n_top,
                   "fits spare");
     struct metric_top_row *top = group->spare;
     for (size_t i = 0; i < group->n; i++) {
-        const struct metric_row *row = &group->rows[i];
+        const struct metric_row *row =
+            &group->rows[group->n - 1 - i]; /* the best is often the last */
         top[i] =
             (struct metric_top_row){metric_value_of(row->word[WORD_SCORE]),
                                     metric_value_of(row->word[WORD_LABEL]), row->weight};
