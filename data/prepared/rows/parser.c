@@ -634,9 +634,8 @@ static enum status open_deferred(struct parser *p, struct error *err)
         p->is_deferred[f] = true;
         n_inputs += p->deferred[f]->n_inputs;
     }
-    if (!p->block) return ST_OK;
     ARENA_ARRAY(&p->arena, p->inputs, n_inputs + 1);
-    ARENA_ARRAY(&p->arena, p->is_put_off, EXPR_BLOCK_ROWS * s->n_features);
+    ARENA_ARRAY(&p->arena, p->is_put_off, EXPR_BLOCK_ROWS * s->n_features + 1);
     TRY(arena_status(&p->arena, "features", err));
     for (size_t f = 0; f < s->n_features; f++)
         for (size_t i = 0; p->deferred[f] && i < p->deferred[f]->n_inputs; i++)
