@@ -14,16 +14,16 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/tune/guess_trial_runner.h"
 #include "common/base/log.h"
-#include "common/math/fmath.h"
 
 /* With fewer rows, scores are noise, and so are the edges of pieces. */
 enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Smaller data are cross-validated, because one small validation set is too noisy. */
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
-/* The work of all trials, in multiply-adds of forward passes. It takes about 30 seconds on one core.
- * The rows are sampled so that it pays for LEAST_TRIALS, and for those of counters. A small sample
- * misleads, so the budget grows before the sample falls below ENOUGH_ROWS. */
-static const double usual_budget = 1.3e11, largest_budget = 6.5e11;
+/* The work of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays
+ * for LEAST_TRIALS, and for those of counters. A small sample misleads, so a log's budget grows before
+ * the sample falls below ENOUGH_ROWS. A plain table has the largest one: its products are quicker
+ * than a log's look-ups, so either takes about 30 seconds on one core. */
+static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 
 /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
@@ -209,20 +209,17 @@ static double error_of(struct trial_result r)
     return fmax(0.0005, sqrt(r.variance) / 2);
 }
 
-/* A change must also pay for its time. A counter adds about a tenth to training and scoring, and
- * gains only as long as it is kept fresh. Other work counts where the data are too large for the
- * trials: it then takes long, and gains less on all rows than on the sample. */
+/* A counter must also pay for itself: it adds about a tenth to the time of training and scoring, and
+ * gains only as long as it is kept fresh. Twice the epochs gain less on all rows than on a sample. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    const double per_counter = 0.001, per_doubling = 0.002;
+    const double per_counter = 0.001, for_epochs = 0.002;
     plan_trial(t, &t->best);
     const double counters = (double)drafted_counters_count(t->g);
-    const double work = work_of(t->g, t->rows);
     plan_trial(t, r);
-    double price = per_counter * ((double)drafted_counters_count(t->g) - counters);
-    if (price == 0 && t->sampled < t->g->rows)
-        price = per_doubling * fmax(0, fmath_log2(work_of(t->g, t->rows) / work));
-    return error_of(t->result) + price;
+    const bool is_longer = r->length > t->best.length && t->sampled < t->g->rows;
+    return error_of(t->result) + (is_longer ? for_epochs : 0) +
+           per_counter * ((double)drafted_counters_count(t->g) - counters);
 }
 
 struct outcome {
@@ -505,8 +502,9 @@ static enum status take_sample(struct search *t, struct error *err)
         /* A few random rows cannot show how large a network all rows need. */
         const bool shows_size = t->is_by_user || 4 * t->sampled >= g->rows;
         t->best.size = m && shows_size ? SIZE_SMALL : by_rule;
-        t->budget = fmax(usual_budget, least_work(t));
-        if (t->budget <= (t->sampled < ENOUGH_ROWS ? largest_budget : usual_budget) ||
+        const double usual = m ? budget_of_log : largest_budget;
+        t->budget = fmax(usual, least_work(t));
+        if (t->budget <= (t->sampled < ENOUGH_ROWS ? largest_budget : usual) ||
             t->sampled < LEAST_ROWS)
             break;
     }
