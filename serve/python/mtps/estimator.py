@@ -6,6 +6,8 @@ import contextlib
 import inspect
 import json
 import os
+import uuid
+import warnings
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
@@ -177,6 +179,7 @@ class Estimator:
         self.feature_names_in_, self.n_features_in_ = np.array(self._columns, dtype=object), len(self._columns)
         self._id_types: dict[str, type] = dict(before._id_types) if before else {}
         if isinstance(rows, Table):
+            self._warn_of_rounded_ids(self._inputs(rows))
             self._id_types.update({name: _id_type(rows[name]) for name in self.model_.inputs if name in names})
 
     # ---- scoring ----
@@ -220,11 +223,15 @@ class Estimator:
         self._require_fit()
         model, users = self.model_, tables.as_table(users)
         if tables.is_table(users):
-            columns = dict(_foreign._columns(self._inputs(tables.columns_of(users))))
+            table = self._inputs(tables.columns_of(users))
+            self._warn_of_rounded_ids(table)
+            columns = dict(_foreign._columns(table))
             users = [dict(zip(columns, row)) for row in zip(*columns.values())]  # noqa: B905 (Python 3.9)
-        elif not isinstance(users := _foreign._python(users), (list, tuple, range)):
+        elif isinstance(users, uuid.UUID) or not isinstance(users := _foreign._python(users), (list, tuple, range)):
             users = [users]
         user, item = (model._wide.names[max(place, 0)] for place in (model._user_place, model._item_place))
+        if any(map(_is_rounded, users)):
+            _warn_of_rounding(user)
         rows = []
         for one in users:
             for rank, found in enumerate(model.recommend(one, top_k, **options), 1):
@@ -247,6 +254,7 @@ class Estimator:
                 if not any(_holds(column, name) for column in rows.columns):
                     hint = "check the spelling, or add it with missing values"
                     raise Error(f"X has no column '{name}', which the model reads", hint, 65)
+        self._warn_of_rounded_ids(rows)
         if not rows.columns:
             rows = [{}] * (1 if tables.is_row(X) else len(X))
         scores = [[row[name] for name in self.tasks_] for row in self.model_.score(rows)]
@@ -256,6 +264,13 @@ class Estimator:
         """The columns that the model reads."""
         inputs = [*self.model_.inputs, *self.model_.optional_inputs]
         return table.select(column for column in table.columns if any(_holds(column, name) for name in inputs))
+
+    def _warn_of_rounded_ids(self, inputs: Table) -> None:
+        for name in inputs.columns:
+            if name in self.model_._wide.numbers or name in self.model_._times:
+                continue
+            if _has_rounded_value(inputs[name]):
+                _warn_of_rounding(name)
 
     def _true_labels(self, X: Data, y: Any) -> list[list[Any]]:
         """The values of each of tasks_."""
@@ -425,11 +440,34 @@ def _side_by_side(columns: Sequence[numpy.ndarray]) -> numpy.ndarray:
 def _id_type(column: Any) -> type:
     """The type of a column's first value that is not missing."""
     for first in range(0, len(column), 1024):
-        for value in map(_foreign._python, _foreign._column_values(tables.rows_of(column, first, 1024))):
-            if not _foreign._is_missing(value):
+        for value in _foreign._column_values(tables.rows_of(column, first, 1024)):
+            if isinstance(value, uuid.UUID):
+                return uuid.UUID
+            if not _foreign._is_missing(value := _foreign._python(value)):
                 kind: type = type(value)
                 return kind if kind in (int, float) else str
     return str
+
+
+def _is_rounded(value: Any) -> bool:
+    """From 2**53 on, several whole numbers share one float."""
+    return isinstance(value, float) and 2**53 <= abs(value) <= 2**64
+
+
+def _has_rounded_value(column: Any) -> bool:
+    kind = str(column.type if hasattr(column, "to_pylist") else column.dtype).lower()
+    if not kind.startswith(("float", "double", "object")):
+        return False
+    parts = (tables.rows_of(column, first, 65536) for first in range(0, len(column), 65536))
+    return any(any(map(_is_rounded, _foreign._column_values(part))) for part in parts)
+
+
+def _warn_of_rounding(name: str) -> None:
+    warnings.warn(
+        f"the column '{name}' has ids above 2**53 as floats, which have lost their last digits and name other ids; "
+        "keep them as integers, as X.iloc[[i]] and X.astype(object) do, unlike X.iloc[i] and X.values",
+        stacklevel=2,
+    )
 
 
 def _typed(text: str, kind: type) -> Any:

@@ -370,6 +370,7 @@ class _Layout:
         self.names = [_text(e.name) for e in entries]
         self.place = {name: i for i, name in enumerate(self.names)}
         self.weighted = {_text(e.name) for e in entries if e.is_weighted}
+        self.numbers = {_text(e.name) for e in entries if e.is_number}
         dotted = (*self.names, *self.ignored)
         self.objects = {name[:i] for name in dotted for i, c in enumerate(name) if c == "."}  # "a" of "a.b"
 

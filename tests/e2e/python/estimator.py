@@ -4,6 +4,8 @@ import os
 import pickle
 import re
 import subprocess
+import uuid
+import warnings
 
 import mtps
 import numpy as np
@@ -68,6 +70,13 @@ def test_rows_in_any_form(run, model):
     refuses(mtps.Error, "X has no column 'price'", model.predict, X[["user", "item"]])
     refuses(mtps.Error, "X has no column 'user'", model.predict, {"usr": "u1"})
     refuses(TypeError, "pandas.DataFrame(columns)", run.predict, {"user": ["u1", "u2"]})
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        row = dict(records[0], price=float(BIG))
+        model.predict(row)
+        model.predict(dict(row, item=7.0))
+        for rounded in dict(row, item=float(row["item"])), X_later.astype({"item": float}):
+            refuses(UserWarning, "'item' has ids above 2**53", model.predict, rounded)
 
 
 def test_kinds_of_labels():
@@ -165,6 +174,10 @@ def test_a_feed_keeps_the_types_of_ids():
     assert lists.item.dtype == np.int64 and len(lists.merge(shops)) == 6
     assert [str(item) for item in lists.item[:3]] == [item["id"] for item in feed.model_.recommend("4", 3)]
     assert feed.recommend(pd.DataFrame({"user": ["4", "9"], "unused": 1}), 3).equals(lists)
+    events = events[["user", "item", "time"]][:400]
+    events = events.assign(item=[uuid.UUID(int=int(item) << 60) for item in events.item])
+    lists = feed.fit(events).recommend(nobody := uuid.UUID(int=1), 3)
+    assert list(lists.user) == [nobody] * 3 and lists.item.isin(events.item).all()
 
 
 test_rows_in_any_form(*test_it_is_the_model_of_train())
