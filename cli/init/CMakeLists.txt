@@ -18,7 +18,8 @@ mtps_library(init
     log/log_measure.c log/log_order.c log/log_patterns.c
     lists/step.c lists/step_actions.c lists/step_joins.c lists/step_yaml.c
     sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
-    sniff/guess_locale.c sniff/guess_sparse.c sniff/guess_table.c sniff/guess_title_lines.c
+    sniff/guess_locale.c sniff/guess_reader.c sniff/guess_sparse.c sniff/guess_table.c
+    sniff/guess_title_lines.c
     times/formula.c times/parts.c times/prepare.c times/tell.c
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
     write/guess_features.c write/guess_text.c write/guess_yaml.c

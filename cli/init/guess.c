@@ -9,6 +9,7 @@
 #include "cli/init/impressions/shown_lists.h"
 #include "cli/init/lists/step.h"
 #include "cli/init/retrieval/feed.h"
+#include "cli/init/sniff/guess_reader.h"
 #include "cli/init/times/times.h"
 
 enum status guess_create(struct guess **out, struct error *err)
@@ -118,8 +119,11 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     g->data.values.dates = q->dates;
     TRY(guess_layout(g, q, err));
     TRY(guess_split_labels(g, q, err));
+    if (g->data.train.header) TRY(guess_respell_request(g, q, err));
     if (g->data.train.header && !g->names_listed) {
+        const struct source_cfg before = g->data.train;
         TRY(guess_allow_absent_labels(g, q, err));
+        TRY(guess_keep_names(g, &before, err));
         TRY(guess_compare_headers(&g->data.train, err));
     }
     TRY(shown_lists_find(g, q, err));

@@ -8,7 +8,11 @@
  * configured source must keep its `values`, or else drop its `key`. */
 const struct settings *source_settings(const struct source_cfg *source);
 
-/* Whether the configuration leaves the delimiter of a configured source open. `format: csv` does,
+/* A source that `init` drafts may have `settings` without a tree. Their data.train.columns stand for
+ * the names in the future draft, and data.train.delimiter is NULL if it stays open. NULL for others. */
+const struct settings *source_draft(const struct source_cfg *source);
+
+/* Whether a configuration or draft leaves the delimiter of its source open. `format: csv` does,
  * because it is the default, which every stored configuration spells out. */
 bool source_delimiter_is_open(const struct source_cfg *source);
 

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
+#include "cli/init/sniff/guess_reader.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
+#include "common/config/source_settings.h"
 #include "data/raw/io/source_guard.h"
 
 enum { MAX_SIDES = 2 };
@@ -46,7 +48,8 @@ static enum status inspect_table(struct guess *g, struct side_table *side,
                          "%s: a side table must be CSV, TSV, JSON Lines or Parquet, not "
                          "a sparse format such as slot text or libsvm",
                          file);
-    if (!has_name(names, join->key.text)) {
+    size_t key = guess_find_in_any_case(names, join->key.text);
+    if (key == SIZE_MAX || (!join->source.header && !has_name(names, join->key.text))) {
         error_set(err, ST_USAGE, "--join: %s has no column '%s'", file, join->key.text);
         return error_hint(err, ST_USAGE,
                           "give the name of the key column after the colon; the file's "
@@ -54,8 +57,11 @@ static enum status inspect_table(struct guess *g, struct side_table *side,
                           names->v[0], names->n > 1 ? ", " : "",
                           names->n > 1 ? names->v[1] : "");
     }
+    names->v[key] = join->key.text;
     side->columns = *names;
     *listed = !clean || g->names_listed;
+    if (!*listed && join->source.header)
+        return guess_leave_to_reader(g, &join->source, *names, err);
     if (!*listed) join->source.columns = (struct list_cfg){0};
     return ST_OK;
 }
@@ -84,6 +90,19 @@ static enum status parse_join(struct guess *g, const char *text, struct side_tab
     side->key = guess_copy(g, colon + 1);
     const char *file = guess_print(g, "%.*s", (int)(colon - text), text);
     return guess_copy_list(g, &file, 1, &side->files, err);
+}
+
+/* The key of sides[n] as the log spells it, unless an earlier table has it. The reader then
+ * respells the side table's. */
+static const char *key_in_log(const struct guess *g, const struct side_table *sides,
+                              size_t n)
+{
+    const struct settings *draft = source_draft(&g->data.train);
+    const struct list_cfg *names = &(draft ? &draft->data : &g->data)->train.columns;
+    for (size_t i = 0; i < n; i++)
+        if (has_name(&sides[i].columns, sides[n].key)) return sides[n].key;
+    size_t i = guess_find_in_any_case(names, sides[n].key);
+    return i == SIZE_MAX ? sides[n].key : names->v[i];
 }
 
 /* A column belongs to the first table that has it. Tables of vectors often share the name "embedding". */
@@ -186,6 +205,7 @@ enum status guess_joins(struct guess *g, const struct guess_request *q, struct e
     }
     for (size_t i = 0; i < n; i++) {
         struct join_cfg *join = &g->data.joins[g->data.n_joins];
+        if (q->joins.n) sides[i].key = key_in_log(g, sides, i);
         TRY(inspect_table(g, &sides[i], join, &g->join_listed[g->data.n_joins], err));
         bool has_key = source_is_sparse(g->data.train.format) ||
                        !g->data.train.columns.n ||

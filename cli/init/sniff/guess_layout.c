@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
+#include "cli/init/sniff/guess_reader.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/check/command.h"
@@ -121,13 +122,14 @@ static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
                                 struct error *err)
 {
     struct source_cfg *train = &g->data.train, *eval = &g->data.eval;
-    if (train->format != eval->format || strcmp(train->delimiter, eval->delimiter) != 0)
+    bool by_name = clean && eval_clean;
+    bool is_alike = train->format == eval->format && !strcmp(train->delimiter, eval->delimiter);
+    if (!is_alike && !(by_name && train->header && eval->header))
         return error_set(err, ST_DATA,
                          "the training file %s and the evaluation file %s differ in "
                          "format or delimiter",
                          train->files.v[0], eval->files.v[0]);
     if (source_is_sparse(train->format)) return ST_OK;
-    bool by_name = clean && eval_clean;
     /* The longest line of the first ones says how many columns there are. */
     bool is_short = train->short_rows || eval->short_rows;
     train->short_rows = eval->short_rows = is_short;
@@ -215,10 +217,12 @@ static enum status look_at_rows(struct guess *g, const struct guess_request *q,
         TRY(join_layouts(g, clean, eval_clean, err));
     }
     if (source_is_sparse(train->format)) return ST_OK;
-    if (!g->names_listed)
-        train->columns = eval->columns = (struct list_cfg){0};
-    else
-        eval->columns = train->columns;
+    if (!g->names_listed && train->header) {
+        if (q->eval.n) TRY(guess_leave_to_reader(g, eval, train->columns, err));
+        return guess_leave_to_reader(g, train, train->columns, err);
+    }
+    if (!g->names_listed) train->columns = (struct list_cfg){0};
+    eval->columns = train->columns;
     return ST_OK;
 }
 

@@ -304,6 +304,14 @@ static bool is_time(struct text cell)
     return values_time(NULL, cell, &seconds) != VALUES_INVALID && values_truth(cell) < 0;
 }
 
+/* Files that were joined with cat repeat their header line. */
+static bool repeats_first_line(const struct cell_grid *grid, size_t i)
+{
+    for (size_t k = 0; k < grid->fields; k++)
+        if (!raw_text_equal(grid->cells[i * grid->fields + k], grid->cells[k])) return false;
+    return true;
+}
+
 /* Compares cell k of the first line with the cells below it. Returns 1 if only they are
  * numbers or times, which suggests a header; -1 if it occurs again among them; 0 otherwise. */
 static int header_evidence(const struct cell_grid *grid, size_t k)
@@ -314,6 +322,7 @@ static int header_evidence(const struct cell_grid *grid, size_t k)
     for (size_t i = 1; i < grid->n; i++) {
         struct text cell = raw_text_trim(grid->cells[i * grid->fields + k]);
         if (cell.n == 0 || guess_token(cell) != SIZE_MAX) continue;
+        if (raw_text_equal(cell, name) && repeats_first_line(grid, i)) continue;
         bool is_number = text_number(cell, &number);
         bool is_typed = is_number || (is_time(cell) && !is_time(name));
         numbers += is_typed;
@@ -346,6 +355,9 @@ static bool has_header(const struct cell_grid *grid, const struct guess_request 
     }
     if (against || empty > 1) return false;
     if (strong) return true;
+    /* Among texts alone, a line that occurs again is more likely a row. */
+    for (size_t i = 1; i < grid->n; i++)
+        if (repeats_first_line(grid, i)) return false;
     return !numbers && grid->n > 1 && judged && wordy == judged && !empty;
 }
 

@@ -11,6 +11,7 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 #include "common/config/shape.h"
+#include "common/config/source_settings.h"
 
 /* ---- top and data ---- */
 
@@ -33,6 +34,14 @@ static void write_head(const struct guess *g, struct buffer *b)
 static const char *const formats[] = {"csv",    "tsv",    "slot", "jsonl",
                                       "libsvm", "libffm", "vw",   "aliccp"};
 
+/* Whether the reader would miss the delimiter if the draft did not give it. */
+static bool needs_delimiter(const struct source_cfg *s)
+{
+    return s->format != SOURCE_SLOT && !source_names_values(s->format) &&
+           !source_delimiter_is_open(s) &&
+           strcmp(s->delimiter, s->format == SOURCE_TSV ? "\t" : ",") != 0;
+}
+
 static void write_format(const struct guess *g, struct buffer *b)
 {
     const struct source_cfg *s = &g->data.train;
@@ -49,8 +58,7 @@ static void write_format(const struct guess *g, struct buffer *b)
     }
     if (s->format == SOURCE_JSONL) return;
     bool named = source_names_values(s->format);
-    if (!named && strcmp(s->delimiter, s->format == SOURCE_TSV ? "\t" : ",") != 0)
-        text_entry(b, "  delimiter: ", s->delimiter, "\n");
+    if (needs_delimiter(s)) text_entry(b, "  delimiter: ", s->delimiter, "\n");
     if (named ? s->columns.n > 0 : g->names_listed)
         text_list(b, "  columns: ", &s->columns, 12, "\n");
 }
@@ -85,6 +93,16 @@ static void write_reading(const struct guess *g, struct buffer *b)
     }
 }
 
+/* Evaluation files inherit the form of the training files. */
+static void write_own_form(const struct source_cfg *s, const struct source_cfg *train,
+                           struct buffer *b)
+{
+    if (!source_draft(s)) return;
+    if (s->format != train->format) buffer_printf(b, ", format: %s", formats[s->format]);
+    if (needs_delimiter(train) ? strcmp(s->delimiter, train->delimiter) != 0 : needs_delimiter(s))
+        text_entry(b, ", delimiter: ", s->delimiter, "");
+}
+
 static void write_source(struct guess *g, const char *key,
                          const struct source_cfg *s, struct buffer *b)
 {
@@ -98,6 +116,7 @@ static void write_source(struct guess *g, const char *key,
     if (!source_is_command(s))
         text_list(b, s->command.n ? ",\n    files: " : "files: ", &s->files, 12, "");
     if (g->names_listed && s->header) buffer_puts(b, ", header: true");
+    write_own_form(s, &g->data.train, b);
     if (s->skip_lines) buffer_printf(b, ", skip_lines: %zu", s->skip_lines);
     shown_lists_write(&s->items, b);
     if (where) text_entry(b, ",\n    where: ", where, "");
@@ -115,7 +134,8 @@ static void write_joins(const struct guess *g, struct buffer *b)
         text_entry(b, ", key: ", j->key.text, "");
         buffer_printf(b, ",\n       format: %s", formats[j->source.format]);
         if (!source_names_values(j->source.format)) {
-            text_entry(b, ", delimiter: ", j->source.delimiter, "");
+            if (!source_delimiter_is_open(&j->source) || needs_delimiter(&g->data.train))
+                text_entry(b, ", delimiter: ", j->source.delimiter, "");
             buffer_printf(b, ", header: %s", j->source.header ? "true" : "false");
         }
         if (j->source.skip_lines)

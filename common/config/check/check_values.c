@@ -35,9 +35,16 @@ const struct settings *source_settings(const struct source_cfg *source)
     return (const void *)(values - offsetof(struct settings, data.values));
 }
 
+const struct settings *source_draft(const struct source_cfg *source)
+{
+    const struct settings *s = source->key ? NULL : source->settings;
+    return s && !s->tree && s->data.train.columns.n ? s : NULL;
+}
+
 bool source_delimiter_is_open(const struct source_cfg *source)
 {
-    const struct settings *s = source_settings(source);
+    const struct settings *s = source_settings(source), *draft = source_draft(source);
+    if (!s) return draft && !draft->data.train.delimiter;
     char key[128];
     snprintf(key, sizeof key, "%s.delimiter", source->key);
     return source->format == SOURCE_CSV && !config_given(s, key) &&

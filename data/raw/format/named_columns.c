@@ -113,10 +113,11 @@ static void add_data(struct collecting *x, const struct data_cfg *d)
 enum status named_columns_open(struct named_columns *c, const struct source_cfg *source,
                                struct error *err)
 {
-    const struct settings *s = source_settings(source);
+    const struct settings *s = source_settings(source), *draft = source_draft(source);
     struct collecting x = {c, ST_OK, err};
-    *c = (struct named_columns){.settings = s, .source = source};
-    if (!s) return ST_OK;
+    *c = (struct named_columns){.settings = s ? s : draft, .source = source};
+    if (draft) add_names(&x, &draft->data.train.columns);
+    if (!s) return x.st;
     add_data(&x, &s->data);
     for (size_t i = 0; i < s->n_features; i++) add_feature(&x, &s->features[i]);
     for (size_t i = 0; i < s->n_tables; i++) add_name(&x, s->tables[i].vectors.text);

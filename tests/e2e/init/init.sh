@@ -35,28 +35,28 @@ has "one label makes a dnn" made 'type: dnn'
 has "another column that is called like an outcome is no input" made '#   like +its name suggests an outcome'
 
 # Lines above the header line.
-same_draft() { # SENTENCE NAME FILE KEY: as that of train.csv, but for the file
+same_draft() { # SENTENCE NAME FILE [KEY]: as that of train.csv, but for the file
     drafts "$1" "$2" --data "$3" --label click like
-    check "which its draft skips" grep -qF "files: [$3], $4" "$2.yaml"
-    same "and all else is as without" "$(sed "s/$3/train.csv/; s/$2/plain/; s/, $4//" "$2.yaml")" "$(cat plain.yaml)"
+    check "its draft has only the keys that the reader needs" grep -qF "files: [$3]${4:+, $4}" "$2.yaml"
+    same "and all else is as without" "$(sed "s/$3/train.csv/; s/$2/plain/; ${4:+s/, $4//}" "$2.yaml")" "$(cat plain.yaml)"
 }
 drafts "the file as it is" plain --data train.csv --label click like
 { echo "Clicks of January"; echo; echo "all shops"; cat train.csv; } >title.csv
-same_draft "titles" above1 title.csv 'skip_lines: 3'
+same_draft "titles" above1 title.csv
 { echo "Clicks of January,,,"; cat train.csv; } >filled.csv
-same_draft "a title filled up with empty cells" above2 filled.csv 'skip_lines: 1'
+same_draft "a title filled up with empty cells" above2 filled.csv
 empty_row=$(head -n 1 train.csv | tr -cd ,)
 { echo "Clicks of January$empty_row"; echo "$empty_row"; cat train.csv; } >sheet.csv
-same_draft "a title and an empty row" above4 sheet.csv 'skip_lines: 1'
+same_draft "a title and an empty row" above4 sheet.csv
 { echo '"Clicks: January, all shops"'; echo "exported,2026-02-01"; echo "rows,4000${empty_row#,}"; echo 'the 5" screens'; cat train.csv; } >report.csv
-same_draft "the details of a report" above5 report.csv 'skip_lines: 4'
+same_draft "the details of a report" above5 report.csv
 { for i in $(seq 320); do echo "# note $i: a, b; c"; done; echo "# $(head -n 1 train.csv)"; cat train.csv; } >notes.csv
 same_draft "many comments" above6 notes.csv 'skip_lines: 321'
 expect_exit 0 "are also found without --label" "$MTPS" init --quick --data notes.csv
 check "  and skipped" grep -q 'skip_lines: 321' "$out"
 { head -n 1 train.csv | sed 's/[a-z]*/shop/g; s/,/, /g'; cat train.csv; } >prose.csv
 expect_exit 0 "a title with as many commas as a row" "$MTPS" init --quick --data prose.csv
-check "  is no header" grep -q 'skip_lines: 1' "$out"
+check "  is no header" grep -qF 'names: [day, user, item]' "$out"
 trains above5
 awk 'BEGIN { print "who,what,liked"; for (i = 0; i < 300; i++) print "u" i % 7 ",song " i % 11 "," (i % 3 ? "no" : "yes") }' >words.csv
 sed 's/$/,/' words.csv >separator.csv
@@ -88,7 +88,7 @@ done
 same "rows of only separators change no draft" "$(cat whole/draft.yaml)" "$(cat gaps/draft.yaml)"
 expect_exit 0 "which trains on them" env -C gaps "$MTPS" train -c draft.yaml -q
 { echo "sep=,"; cat train.csv; } >sep.csv
-same_draft "the separator for a spreadsheet" above3 sep.csv 'skip_lines: 1'
+same_draft "the separator for a spreadsheet" above3 sep.csv
 expect_exit 0 "the draft reads the same rows" "$MTPS" data stats -c above3.yaml
 rows=$(cat "$out")
 same "as that of the plain file" "$rows" "$("$MTPS" data stats -c plain.yaml 2>/dev/null)"
@@ -145,8 +145,36 @@ trains bare
 has "lists the names" bare 'columns: \[day, user, item'
 rows 1 900 | sed '1s/.*/day;user;item;tags;price;click;like;play;length/; 2,$s/,/;/g' >semi.csv
 drafts "semicolons" semi --data semi.csv --label click
-has "are the delimiter" semi 'delimiter: ";"'
+lacks "are left to the reader" semi 'delimiter'
 trains semi
+tr ';' , <semi.csv >comma.csv
+tr ';' '\t' <semi.csv >tabs.tsv
+sed 's/;/::/g' semi.csv >colons.csv
+{ echo "Clicks of May"; sed '1s/.*/\U&/' semi.csv; } >capitals.csv
+{ echo item,SHELF; seq 0 82 | awk '{ print "i" $1 ",s" $1 % 5 }'; } >shelves.csv
+{ echo "Shelves"; sed '1s/item/ITEM/; s/,/;/' shelves.csv; } >export.csv
+stats() { "$MTPS" data stats -q -c "$@" 2>&1 | sed -E 's/[a-z]+\.[ct]sv/FILE/g'; }
+mixed() { # NAME FIRST SECOND EVAL TABLE
+    drafts "a draft of ${*:2}" "$1" --data "$2" "$3" --eval "$4" --join "$5:item" --label click like
+}
+cp comma.csv again.csv
+mixed alike again.csv comma.csv comma.csv shelves.csv
+mixed unlike semi.csv again.csv capitals.csv export.csv
+same "  reads the rows of the clean files" "$(stats alike.yaml)" "$(stats unlike.yaml)"
+trains unlike
+for pair in "comma.csv tabs.tsv" "tabs.tsv semi.csv" "colons.csv comma.csv" "semi.csv colons.csv"; do
+    drafts "training and evaluation files $pair" pair --data "${pair% *}" --eval "${pair#* }" --label click --force
+    trains pair --fresh
+    check "  evaluates all rows" grep -q '"rows": \?900' "$out"
+done
+drafts "options name columns in other capitals" capitals --data capitals.csv --join shelves.csv:item \
+    --label click 'long=play > 5 and not like' --ids day
+has "  also in an expression" capitals 'long: .label: "PLAY > 5 and not LIKE"'
+trains capitals
+expect_exit 0 "  and the model scores the clean file" "$MTPS" predict runs/capitals comma.csv -o scores.csv
+{ head -n 50 comma.csv; cat comma.csv; } >twice.csv
+expect_exit 0 "a header line that is soon repeated" "$MTPS" init --quick --data twice.csv
+check "  is the header" grep -q '^  click: {label: click[,}]' "$out"
 awk 'BEGIN { print "uid,sku,ts,bought"; for (i = 0; i < 4000; i++) print i * 7 % 90 "," i * 13 % 40 "," 1650000000 + i * 500 "," ((i * 7 % 90 + i * 13 % 40) % 3 == 0 ? "yes" : "no") }' >timed.csv
 drafts "a file with times" timed --data timed.csv --label bought
 has "is split by time" timed 'holdout: "newest.ts, 0.1'
