@@ -308,7 +308,8 @@ static bool is_time(struct text cell)
 static bool repeats_first_line(const struct cell_grid *grid, size_t i)
 {
     for (size_t k = 0; k < grid->fields; k++)
-        if (!raw_text_equal(grid->cells[i * grid->fields + k], grid->cells[k])) return false;
+        if (!raw_text_equal(grid->cells[i * grid->fields + k], grid->cells[k]))
+            return false;
     return true;
 }
 
