@@ -21,13 +21,18 @@ enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
 /* The work of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays
  * for LEAST_TRIALS, and for those of counters. A small sample misleads, so a log's budget grows before
- * the sample falls below ENOUGH_ROWS. A plain table has the largest one: its products are quicker
- * than a log's look-ups, so either takes about 30 seconds on one core. */
+ * the sample falls below ENOUGH_ROWS. Smaller logs and plain tables have the largest one, because
+ * they gain from the late trials, such as the ensemble. */
 static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 
 /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
 enum { MOST_EPOCHS = 25, MOST_EPOCHS_WITH_COUNTERS = 5 };
+
+static bool is_large_log(const struct guess *g)
+{
+    return g->impressions && g->rows >= ENOUGH_ROWS;
+}
 
 /* ---- recipes ---- */
 
@@ -358,7 +363,10 @@ static enum status try_counters(struct search *t, struct error *err)
         struct recipe r = t->best;
         r.counters |= 1U << i;
         r.most_epochs = fmin(r.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
-        if (untried & 1U << i) TRY(attempt(t, &r, sets[i], err));
+        /* Where items are often shown again, these gain, but by about the noise of a trial. */
+        if (1U << i == DRAFTED_ITEM)
+            r.counters |= drafted_counters_by_rule(t->g) & DRAFTED_PAIR;
+        if (untried & ~t->best.counters & 1U << i) TRY(attempt(t, &r, sets[i], err));
     }
     return ST_OK;
 }
@@ -502,7 +510,7 @@ static enum status take_sample(struct search *t, struct error *err)
         /* A few random rows cannot show how large a network all rows need. */
         const bool shows_size = t->is_by_user || 4 * t->sampled >= g->rows;
         t->best.size = m && shows_size ? SIZE_SMALL : by_rule;
-        const double usual = m ? budget_of_log : largest_budget;
+        const double usual = is_large_log(g) ? budget_of_log : largest_budget;
         t->budget = fmax(usual, least_work(t));
         if (t->budget <= (t->sampled < ENOUGH_ROWS ? largest_budget : usual) ||
             t->sampled < LEAST_ROWS)
@@ -570,8 +578,8 @@ static enum status run_trials(struct search *t, struct error *err)
     TRY(try_schedule(t, err));
     /* These cost nothing, and may gain what more layers or epochs would. */
     TRY(try_tasks(t, err));
-    TRY(try_sizes(t, err));
     TRY(try_lengths(t, err));
+    TRY(try_sizes(t, err));
     /* With counters, other features cost much, because the rows are counted again. */
     if (!t->best.counters) TRY(try_features(t, err));
     TRY(try_regularisation(t, err));
@@ -591,9 +599,9 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
     t.best.screened = f.weak && f.strong;
     t.best.amounts = AMOUNTS_BY_SHAPE;
     t.best.counters = 0;
-    /* A log is mostly learnt by embeddings. A plain table needs both its layers and its epochs,
-     * though each alone gains too little for a trial to show it. */
-    if (g->impressions) t.best.length = first_length(&trial, t.best);
+    /* A large log is mostly learnt by embeddings. Other data need both their layers and their
+     * epochs, though each alone gains too little for a trial to show it. */
+    if (is_large_log(g)) t.best.length = first_length(&trial, t.best);
     struct error why = {.text = "the first one failed"};
     if (trial_runner_open(&trial, &t.runner, &why) == ST_OK) {
         enum status st = run_trials(&t, err);
