@@ -214,11 +214,11 @@ static double error_of(struct trial_result r)
     return fmax(0.0005, sqrt(r.variance) / 2);
 }
 
-/* A counter must also pay for itself: it adds about a tenth to the time of training and scoring, and
- * gains only as long as it is kept fresh. Twice the epochs gain less on all rows than on a sample. */
+/* On a large log, a counter must also pay for its time: it adds about a tenth to training and scoring,
+ * and gains only as long as it is kept fresh. Twice the epochs gain less on all rows than on a sample. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    const double per_counter = 0.001, for_epochs = 0.002;
+    const double per_counter = is_large_log(t->g) ? 0.001 : 0, for_epochs = 0.002;
     plan_trial(t, &t->best);
     const double counters = (double)drafted_counters_count(t->g);
     plan_trial(t, r);

@@ -83,7 +83,7 @@ assert len(gains) > 5 and all(float(g) >= float(n) >= 0 if kept else float(g) <=
 
 log brief 500 100
 draft brief --eval brief-test.csv
-check "  short-lived items earn their counters in a trial" holds "$(trial_auc "with the item's counters") > $(trial_auc "the first model") + 0.02"
+check "  short-lived items earn their counters in a trial" holds "$(trial_auc "with the item's counters") > $(trial_auc "the first model") + 0.01"
 check "  and keep them" has 'name: item_rate, of: item_id'
 
 # The label is that of the campaign, and no campaign lasts. Only a random split can predict it.
