@@ -13,7 +13,7 @@ from pathlib import Path
 IMAGES = Path(__file__).resolve().parent
 INK, MUTED, GRID, BLUE, GREY = "#1f2328", "#59636e", "#d8dee4", "#2a78d6", "#a8b1bb"
 PALE_BLUE, PALE_ORANGE, PALE_GREEN, PALE_GREY = "#dcebfb", "#fde8d9", "#dcf3e6", "#f3f5f7"
-PEERS = ("JAX", "PyTorch", "Vowpal Wabbit", "ONNX Runtime")
+PEERS = ("JAX", "PyTorch", "ONNX Runtime")
 Row = dict[str, str]
 Bar = tuple[str, str]  # a label, and a number as the page writes it
 
@@ -130,10 +130,8 @@ def bars(title: str, unit: str, groups: dict[str, list[Bar]], one_scale: bool) -
 
 
 def speed() -> Drawing:
-    networks, linear = table("| model | mtps, samples/s"), table("| linear model |")
-    rows = networks + [r | {"model": f"linear, {r['linear model']}"} for r in linear]
-    groups = {}
-    for peer in ("JAX", "PyTorch", "Vowpal Wabbit"):
+    rows, groups = table("| model | mtps, samples/s"), {}
+    for peer in ("JAX", "PyTorch"):
         column = f"times as fast as {peer}"
         groups[f"against {peer}"] = [(peer, "1.0"), *((r["model"], r[column]) for r in rows if r.get(column))]
     return bars("Training speed of mtps as a multiple of the peer's (2 cores, f32)", " ×", groups, one_scale=True)
@@ -141,7 +139,7 @@ def speed() -> Drawing:
 
 def hosts() -> Drawing:
     groups = {"each host has a tenth of a core": [(r["emulated hosts"], r["rows/s"]) for r in table("| emulated hosts |")]}
-    return bars("Rows a second on emulated hosts, with default settings (median of three rounds)", "", groups, one_scale=True)
+    return bars("Rows a second on emulated hosts, with default settings", "", groups, one_scale=True)
 
 
 def scoring() -> Drawing:

@@ -7,6 +7,7 @@
 #   tests/bench/more_hosts.sh CONFIG [OPTION OF TRAIN...]      from the folder that CONFIG's paths begin in
 #
 # LAYOUTS has numbers of hosts (default: "8 8-slow"); with -slow, the last host has half its share.
+# A layout may be named several times, to measure it again while the single host is still training.
 # Each of ROUNDS rounds (3) times the STEPS steps (10) after step WARM (30), a multiple of STEPS. The table has medians.
 # Earlier steps are slower, because fewer activations are zero. A job with a slow host resumes ADAPT steps (14)
 # before that, so that its lanes can move. KEEP names a folder that keeps the cache, the checkpoints and the last profiles.
@@ -98,7 +99,7 @@ done
 
 echo "| emulated hosts | rows/s | times one host | each round |"
 echo "| --- | --- | --- | --- |"
-for layout in 1 "${layouts[@]}"; do
+for layout in 1 $(printf '%s\n' "${layouts[@]}" | awk '!seen[$0]++'); do
     printf '| %s | %s | %.2f | %s |\n' "${layout/-slow/, one at half speed}" "$(median "$layout")" \
         "$(jq -n "$(median "$layout") / $(median 1)")" "$(xargs <"$layout.speeds")"
 done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures all speeds of docs/results.md on this machine, and prints their tables.
+# Measures the speeds of training, counters, scoring, serving and publishing on this machine, and prints their tables.
 #
 #   tests/bench/results.sh [ROUNDS] [DIR]        peers/rounds.sh has the settings
 #
