@@ -73,7 +73,7 @@ balance() { compare balance auc -c configs/kuairand-mmoe.yaml --vary 'model.bala
 
 # ---- the best shipped configurations ----
 
-best_kuairand() { compare best_kuairand auc -c configs/kuairand-{mmoe,w2,best,histories}.yaml; }
+best_kuairand() { compare best_kuairand auc -c configs/kuairand-{mmoe,w2,best}.yaml; }
 best_census() { compare best_census auc -c configs/census-mmoe.yaml configs/census-best.yaml; }
 
 histories() {
