@@ -215,15 +215,17 @@ static double error_of(struct trial_result r)
 }
 
 /* On a large log, a counter must also pay for its time: it adds about a tenth to training and scoring,
- * and gains only as long as it is kept fresh. Twice the epochs gain less on all rows than on a sample. */
+ * and gains only as long as it is kept fresh. A sample gains from more epochs partly because it has
+ * too few steps: about 0.01 with 200 of them, where all rows gain nothing. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    const double per_counter = is_large_log(t->g) ? 0.001 : 0, for_epochs = 0.002;
-    plan_trial(t, &t->best);
+    const double per_counter = is_large_log(t->g) ? 0.001 : 0;
+    const double epochs = epochs_of(t, &t->best);
+    const double steps = epochs * t->rows / (double)t->g->plan.batch_size;
     const double counters = (double)drafted_counters_count(t->g);
     plan_trial(t, r);
     const bool is_longer = r->length > t->best.length && t->sampled < t->g->rows;
-    return error_of(t->result) + (is_longer ? for_epochs : 0) +
+    return error_of(t->result) + (is_longer ? 2 / steps : 0) +
            per_counter * ((double)drafted_counters_count(t->g) - counters);
 }
 
