@@ -215,8 +215,8 @@ static double error_of(struct trial_result r)
 }
 
 /* On a large log, a counter must also pay for its time: it adds about a tenth to training and scoring,
- * and gains only as long as it is kept fresh. A sample gains from more epochs partly because it has
- * too few steps: about 0.01 with 200 of them, where all rows gain nothing. */
+ * and gains only as long as it is kept fresh. A sample gains from more epochs or units partly because it
+ * has too few steps: up to 0.01 with 200 of them, where all rows gain nothing. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
@@ -224,8 +224,8 @@ static double least_gain(struct search *t, const struct recipe *r)
     const double steps = epochs * t->rows / (double)t->g->plan.batch_size;
     const double counters = (double)drafted_counters_count(t->g);
     plan_trial(t, r);
-    const bool is_longer = r->length > t->best.length && t->sampled < t->g->rows;
-    return error_of(t->result) + (is_longer ? 2 / steps : 0) +
+    const bool is_larger = r->length > t->best.length || r->size > t->best.size;
+    return error_of(t->result) + (is_larger && t->sampled < t->g->rows ? 2 / steps : 0) +
            per_counter * ((double)drafted_counters_count(t->g) - counters);
 }
 
@@ -520,7 +520,7 @@ static enum status take_sample(struct search *t, struct error *err)
     }
     const char *hash = has_lists(g) ? guess_row_hash(g) : NULL;
     /* Rows without a user are drawn as if the log had none. */
-    if (t->is_by_user)
+    if (m && t->is_by_user)
         hash = guess_print(g, "coalesce(hash(%s), %s)", guess_quoted(g, m->user->name),
                            hash ? hash : "missing");
     return trial_runner_sample(t->runner, hash, t->sampled / g->rows, err);
