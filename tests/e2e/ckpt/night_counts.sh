@@ -93,7 +93,8 @@ repaired() { # WHAT, with the broken day on the standard input
     put log/5.csv
     night "$1"
     cp sound.csv log/5.csv
-    day "$((++later))" | put "log/later-$later.csv"
+    later=$((later + 1))
+    day "$later" | put "log/later-$later.csv"
     night "its repair"
     serves "leaves nothing of it" < <(cat log/*.csv | grep -v time)
 }

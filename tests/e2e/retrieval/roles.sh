@@ -45,6 +45,11 @@ write() { # FEATURES USER-SIDE ITEM-SIDE COLUMNS
     echo "{include: base.yaml, features: [{names: [user, item]}, $1], tasks: {next: {retrieve:
         {user_side: {of: [user, $2]}, item_side: {of: [item, $3]}, columns: [$4]}}}}" >job.yaml
 }
+launcher=()
+train_anew() { # OPTION...: writes the messages to the file `log`, and prints them only after a failure
+    rm -rf run
+    "${launcher[@]}" "$MTPS" train -c job.yaml --run-dir run "$@" >log 2>&1 || echo "exit code $?: $(tail -n 5 log)"
+}
 
 # ---- what the configuration shows
 refuses() { # SENTENCE FEATURES COLUMN
@@ -64,7 +69,7 @@ expect_error 64 "depends on the column 'price'" "config check says so too" "$MTP
 write "{name: x, column: slot}" x "" topic
 warned() { # OPTION...: the warnings of the configuration, which config check and train must share
     "$MTPS" config check job.yaml "$@" 2>&1 | grep '^warning: ' >checked || true
-    "$MTPS" train -c job.yaml --run-dir "warned$RANDOM$RANDOM" --set train.max_steps=1 "$@" >log 2>&1 || echo failed
+    train_anew --set train.max_steps=1 "$@"
     sed -n '/^warning: /p' log | cmp -s - checked || echo differs
     sed -n 's/.*reads the list counter \([a-z]*\) as a number.*/number:\1/p
             s/.*the list [a-z]* has values of \([a-z]*\),.*/value:\1/p
@@ -99,15 +104,13 @@ expect_exit 0 "an export with it" "$MTPS" export boosted -o whole --with-counter
 check "  does not warn" lacks "side table"
 
 # ---- what the rows show
-n_runs=0
 found() { # OPTION...: the columns that get a warning, each with its kind
-    "${launcher[@]}" "$MTPS" train -c job.yaml --run-dir "run$((n_runs += 1))_$RANDOM" "$@" >log 2>&1 || echo failed
+    train_anew "$@"
     sed -n 's/.*reads the column \([a-z_]*\), which depends on the item.*/leak:\1/p
             s/.*the column \([a-z_]*\) does not belong to the item.*/foreign:\1/p
             s/.*the column \([a-z_]*\), which moves with time.*/drifts:\1/p
             s/.*the column \([a-z_]*\) belongs to the item.*/missed:\1/p' log | LC_ALL=C sort | xargs echo found
 }
-launcher=()
 follow=(--follow --set follow.stop_when_idle=0 --set data.train=passes)
 all='{names: [topic, country, city, slot, day, before]}, {name: makers}, {name: tags, split: " "}, {name: price, kind: dense}'
 write "$all" "country, city, slot, day, before, makers" "topic, price" tags
