@@ -4,6 +4,7 @@
 #   launch/install.sh            what it takes to build and run mtps
 #   launch/install.sh test       also the tools of tests/run.sh
 #   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, linters
+#   launch/install.sh ccache     only the compiler cache, and only as root on Debian
 #
 # It takes the first of these that works, and otherwise says what is missing:
 #
@@ -234,8 +235,13 @@ provide_tools() {
 }
 
 group=${1:-}
-[[ $group =~ ^(test|extended)?$ ]] || fail "$group: unknown package group" "launch/install.sh [test | extended]" 64
+[[ $group =~ ^(test|extended|ccache)?$ ]] || fail "$group: unknown package group" "launch/install.sh [test | extended | ccache]" 64
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+# It is in no other group, because a build that gains ccache compiles everything again.
+if [ "$group" = ccache ]; then
+    if may_install; then debian_install ccache; fi
+    exit
+fi
 provide_libraries
 [ -z "$group" ] || provide_tools
