@@ -168,7 +168,6 @@ static enum status read_names(const struct data_cfg *data, struct text_set *name
 
 enum status guess_compare_headers(const struct source_cfg *source, struct error *err)
 {
-    enum { MAX_FILES = 32 };
     struct data_cfg data = {.train = *source};
     struct text_set names = {0};
     const char **files;
@@ -176,7 +175,7 @@ enum status guess_compare_headers(const struct source_cfg *source, struct error 
     data.train.columns = (struct list_cfg){0};
     TRY(raw_expand(source, &files, &n_files, err));
     enum status st = n_files > 1 ? read_names(&data, &names, err) : ST_OK;
-    size_t n_first = names.n, n_chosen = n_files < MAX_FILES ? n_files : MAX_FILES;
+    size_t n_first = names.n, n_chosen = n_files < GUESS_MOST_HEADERS ? n_files : GUESS_MOST_HEADERS;
     /* read_names() adds to `names`, so the loop ends at the first file with a new column. */
     for (size_t i = 1; i < n_chosen && st == ST_OK && names.n == n_first; i++) {
         data.train.files = (struct list_cfg){.v = &files[row_sample_spread(i, n_chosen, n_files)], .n = 1};

@@ -6,6 +6,7 @@
 
 #include "common/config/source_settings.h"
 #include "data/raw/raw.h"
+#include "data/raw/row_sample.h"
 
 size_t guess_find_in_any_case(const struct list_cfg *names, const char *name)
 {
@@ -41,9 +42,32 @@ static bool finds_header(const struct source_cfg *source, const char *delimiter,
     return is_same;
 }
 
+/* `format: tsv` holds for all files. So a table becomes csv, whose delimiter the reader finds in
+ * each file, if tabs split the header of some file into too few columns. */
+static enum status allow_other_delimiters(struct source_cfg *source, struct error *err)
+{
+    struct data_cfg data = {.train = *source};
+    const char **files;
+    size_t n_files;
+    data.train.columns = (struct list_cfg){0};
+    TRY(raw_expand(source, &files, &n_files, err));
+    size_t n = n_files < GUESS_MOST_HEADERS ? n_files : GUESS_MOST_HEADERS;
+    for (size_t i = 1; i < n && source->format == SOURCE_TSV; i++) {
+        struct raw_columns known;
+        data.train.files =
+            (struct list_cfg){.v = &files[row_sample_spread(i, n, n_files)], .n = 1};
+        if (raw_columns_read(&data, &data.train, &known, NULL) != ST_OK) continue;
+        if (known.n < source->columns.n) source->format = SOURCE_CSV;
+        raw_columns_close(&known);
+    }
+    mem_free(files);
+    return ST_OK;
+}
+
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source,
                                   struct list_cfg names, struct error *err)
 {
+    if (source->format == SOURCE_TSV) TRY(allow_other_delimiters(source, err));
     struct settings *draft = arena_take(g->arena, 1, sizeof *draft);
     if (!draft) return guess_no_memory(err);
     draft->data.train.columns = names;

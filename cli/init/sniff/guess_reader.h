@@ -6,6 +6,9 @@
 
 #include "cli/init/guess_impl.h"
 
+/* Init compares the header lines of at most so many files of a table. */
+enum { GUESS_MOST_HEADERS = 32 };
+
 /* For a table whose header line has source->columns. Its files are then searched for `names`.
  * Empties source->columns, and clears skip_lines if the reader skips those lines by itself. */
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source,

@@ -162,6 +162,11 @@ mixed alike again.csv comma.csv comma.csv shelves.csv
 mixed unlike semi.csv again.csv capitals.csv export.csv
 same "  reads the rows of the clean files" "$(stats alike.yaml)" "$(stats unlike.yaml)"
 trains unlike
+tr , '\t' <comma.csv >ahead.tsv
+head -n 40 shelves.csv | tr , '\t' >racka.tsv
+sed 2,40d shelves.csv >rackb.csv
+mixed tabbed ahead.tsv comma.csv comma.csv 'rack*'
+same "  reads them too if the first file has tabs" "$(stats alike.yaml)" "$(stats tabbed.yaml | sed 's/rack[*]/FILE/')"
 for pair in "comma.csv tabs.tsv" "tabs.tsv semi.csv" "colons.csv comma.csv" "semi.csv colons.csv"; do
     drafts "training and evaluation files $pair" pair --data "${pair% *}" --eval "${pair#* }" --label click --force
     trains pair --fresh
