@@ -214,18 +214,18 @@ static double error_of(struct trial_result r)
     return fmax(0.0005, sqrt(r.variance) / 2);
 }
 
-/* On a large log, a counter must also pay for its time: it adds about a tenth to training and scoring,
- * and gains only as long as it is kept fresh. A sample gains from more epochs or units partly because it
- * has too few steps: up to 0.01 with 200 of them, where all rows gain nothing. */
+/* A sample has too few steps, and too few rows for each item's embedding. Counters, more epochs and wider
+ * layers make up for that: they gain up to 0.01 with 200 steps, where all rows gain nothing. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
+    if (t->sampled == t->g->rows) return error_of(t->result);
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
     const double epochs = epochs_of(t, &t->best);
     const double steps = epochs * t->rows / (double)t->g->plan.batch_size;
     const double counters = (double)drafted_counters_count(t->g);
     plan_trial(t, r);
     const bool is_larger = r->length > t->best.length || r->size > t->best.size;
-    return error_of(t->result) + (is_larger && t->sampled < t->g->rows ? 2 / steps : 0) +
+    return error_of(t->result) + (is_larger ? 2 / steps : 0) +
            per_counter * ((double)drafted_counters_count(t->g) - counters);
 }
 
