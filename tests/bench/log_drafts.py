@@ -12,6 +12,12 @@ DATA has the folders that tests/bench/data.md describes. Each LOG is one of thes
   movielens       DATA/movielens-1m: each rating and ten unrated films, in random order
   videos          a generated week of lists, tested on the next six hours
 
+These logs have no impressions, so their labels are made from the events. Each is tested on its newest tenth:
+
+  taobao, tmall   DATA/taobao-events, DATA/tmall-brands: the event is a purchase, or a favourite
+  retail          DATA/online-retail: the line of an invoice has at least a dozen pieces
+  globo           DATA/globo-week1, the first 48 hours: the reader clicks again in the same session
+
 The road `short` trains a short file with `model: deepfm`. The others train an unedited draft, made with --quick or with
 trials. The figure is the AUC, within the lists if the log has lists. Its standard error counts the test rows and the
 seeds. The seconds are those of init and of the first seed's training. It needs NumPy, pandas, pyarrow and zstandard.
@@ -44,7 +50,8 @@ def read(path: Path) -> pd.DataFrame:
 
 
 def newest_tenth(rows: pd.DataFrame, time: str) -> Split:
-    rows = rows.sort_values(time, key=pd.to_numeric, kind="stable")
+    parse = pd.to_numeric if rows[time].str.isdigit().all() else pd.to_datetime
+    rows = rows.sort_values(time, key=parse, kind="stable")
     cut = len(rows) * 9 // 10
     return rows[:cut], rows[cut:]
 
@@ -61,6 +68,28 @@ def movietweetings(data: Path) -> Split:
     rows = read(data / "movietweetings/ratings.csv.zst")
     stars = pd.to_numeric(rows.pop("rating"))
     return newest_tenth(rows.assign(good=(stars >= 8).astype(int), bad=(stars <= 3).astype(int)), "timestamp")
+
+
+def shop_events(name: str, kind: str, time: str) -> Callable[[Path], Split]:
+    def load(data: Path) -> Split:
+        rows = read(data / name / "events.csv.zst")
+        kinds = rows.pop(kind)
+        return newest_tenth(rows.assign(buy=(kinds == "buy").astype(int), fav=(kinds == "fav").astype(int)), time)
+
+    return load
+
+
+def retail(data: Path) -> Split:
+    rows = read(data / "online-retail/invoices.csv.zst").query("CustomerID != ''").drop(columns="InvoiceNo")
+    pieces = pd.to_numeric(rows.pop("Quantity"))
+    return newest_tenth(rows.assign(dozen=(pieces >= 12).astype(int)), "InvoiceDate")
+
+
+def globo(data: Path) -> Split:
+    hours = sorted((data / "globo-week1/clicks").iterdir())[:48]
+    rows = pd.concat(map(read, hours), ignore_index=True).sort_values("click_timestamp", kind="stable")
+    rows["again"] = rows.duplicated("session_id", keep="last").astype(int)
+    return newest_tenth(rows.drop(columns=["session_id", "session_start", "session_size"]), "click_timestamp")
 
 
 def movielens(data: Path) -> Split:
@@ -105,6 +134,10 @@ LOGS = {
     "movietweetings": Log(movietweetings, "good bad", "user_id movie_id"),
     "movielens": Log(movielens, "watched", "user_id movie_id"),
     "videos": Log(videos, "click like", "user_id video_id author_id", "request_id"),
+    "taobao": Log(shop_events("taobao-events", "event", "time"), "buy fav", "user item"),
+    "tmall": Log(shop_events("tmall-brands", "type", "visit_datetime"), "buy fav", "user_id brand_id"),
+    "retail": Log(retail, "dozen", "CustomerID StockCode"),
+    "globo": Log(globo, "again", "user_id click_article_id"),
 }
 
 
