@@ -92,7 +92,9 @@ static enum status open_path(const char *path, unsigned flags,
     if (flags & MTPS_BF16) cli_say_bf16();
     enum status st = settings_print((*model)->settings, false, &text, err);
     if (st == ST_OK) {
-        const struct lists_source lists = {find_lists, *model};
+        const struct node *build = node_get((*model)->bundle->header, "trained_by");
+        const struct lists_source lists = {find_lists, *model,
+                                           build ? build->text : NULL};
         st = scoring_settings_from(common, text, (*model)->bundle->path, lists, settings,
                                    err);
         mem_free(text);

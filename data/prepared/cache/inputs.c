@@ -12,6 +12,7 @@
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_input.h"
 #include "data/counters/finished/history.h"
+#include "data/raw/join/replace_rule.h"
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/parquet/parquet_file.h"
 
@@ -306,6 +307,15 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
+/* The digest leaves this out too, so that the runs of earlier releases resume. */
+static void hash_replace_rules(struct source_hash *h, const struct data_cfg *data)
+{
+    for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
+        const uint64_t rule = replace_rule_of(j);
+        if (j->replaces && j->source.where.text) source_hash_add(h, &rule, sizeof rule);
+    }
+}
+
 /* The digest of a data set leaves this out, so that a run still resumes after an erasure. */
 static void hash_earlier_runs(const struct dataset_spec *spec, struct source_hash *h)
 {
@@ -348,6 +358,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
     source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
     hash_alignment(&in->rules, &in->spec->schema->settings->data);
+    hash_replace_rules(&in->rules, &in->spec->schema->settings->data);
     hash_earlier_runs(in->spec, &in->rules);
     inputs_hash_form(&in->form, in->spec->source);
     return ST_OK;

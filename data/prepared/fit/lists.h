@@ -19,12 +19,13 @@ enum status lists_count(const struct data_cfg *data, size_t join, struct arena *
 struct lists_source {
     enum status (*find)(void *arg, const char *name, struct text *out, struct error *err);
     void *arg;
+    const char *build; /* that has trained the model, or NULL */
 };
 struct lists_source lists_of_ckpt(struct ckpt *ckpt);
 
 /* Give each join of `now` a copy of the array of the same join of `trained`, which may be `now`.
  * One that training had not, or whose files --set names, is left to its files with a warning; one
- * of a model without arrays silently. */
+ * of a model without arrays silently. The joins also get their release's rule for `replace`. */
 enum status lists_attach(const struct settings *trained, struct lists_source from,
                          struct settings *now, struct error *err) MUST_USE;
 

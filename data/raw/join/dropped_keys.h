@@ -8,6 +8,7 @@
 
 /* It starts zeroed. A `file` is that of raw_reader_file(). */
 struct dropped_keys {
+    uint64_t n_harmless; /* the next rows hide nothing (replace_rule.h) */
     struct key_set hashes;
     const char *file;   /* of the last one */
     size_t n_of_others; /* the first hashes, which come from other files than that */
@@ -16,6 +17,10 @@ struct dropped_keys {
 static inline enum status dropped_keys_add(struct dropped_keys *d, const char *file,
                                            uint64_t hash, struct error *err)
 {
+    if (d->n_harmless) {
+        d->n_harmless--;
+        return ST_OK;
+    }
     if (file != d->file) d->n_of_others = d->hashes.n;
     d->file = file;
     if (key_set_add(&d->hashes, hash) != SET_NONE) return ST_OK;

@@ -3,6 +3,7 @@
 
 #include "common/base/log.h"
 #include "data/raw/join/raw_join.h"
+#include "data/raw/join/replace_rule.h"
 
 enum { MIN_ROWS = 20 }; /* fewer rows may lack a match by chance */
 
@@ -20,6 +21,7 @@ static void warn_empty_table(const struct join_cfg *join, const char *what)
 void join_warn_unmatched(const struct join_cfg *join, uint64_t n_matched, uint64_t n_rows,
                          const char *what)
 {
+    replace_rule_warn(join);
     if (n_matched * 100 >= n_rows || (join->events.given && n_matched)) return;
     if (join->events.given)
         log_line(LOG_WARN, "data",

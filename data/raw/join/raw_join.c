@@ -10,6 +10,7 @@
 #include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/join/dropped_keys.h"
+#include "data/raw/join/replace_rule.h"
 #include "data/raw/join/side_index.h"
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/raw_reader.h"
@@ -524,6 +525,7 @@ static enum status read_table(struct loader *l, struct error *err)
                               .n = l->n,
                               .last_file_first = l->spec->cfg->replaces};
     TRY(raw_reader_open(&want, l->bad, &l->reader, err));
+    TRY(replace_rule_count_harmless(l->spec->cfg, &l->dropped.n_harmless, err));
     return load(l, err);
 }
 

@@ -13,6 +13,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/values/values.h"
 #include "data/raw/join/dropped_keys.h"
+#include "data/raw/join/replace_rule.h"
 #include "data/raw/raw_reader.h"
 
 enum { KEY_FIELD, VECTOR_FIELD, WHERE_FIELDS };
@@ -176,6 +177,7 @@ static enum status hand_over(struct reading *r, struct error *err)
 static enum status read_all(struct reading *r, struct error *err)
 {
     TRY(open_files(r, err));
+    TRY(replace_rule_count_harmless(r->source->files, &r->dropped.n_harmless, err));
     for (;;) {
         bool got, wanted;
         TRY(raw_reader_next(r->reader, &got, err));

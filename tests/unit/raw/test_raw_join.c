@@ -11,6 +11,7 @@
 
 #include "common/base/mem.h"
 #include "data/feature/values/side_table.h"
+#include "data/raw/join/replace_rule.h"
 #include "tests/unit/raw/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -139,6 +140,36 @@ static void test_side_table_settings(void **state)
     assert_int_equal(s->status, ST_USAGE);
     assert_non_null(
         strstr(s->err.text, "f.yaml:9:1: in expression 'ww > 1' at character 1"));
+}
+
+/* An upload hides its keys, a later snapshot hides none, and a stored model keeps the rule of its release. */
+static void test_replace_with_where(void **state)
+{
+    static const char ONE[] = "k,day,off\n1,3,1\n", MOST[] = "k,day,off\n1,3,1\n2,3,1\n",
+                      ALL[] = "k,day,off\n1,3,0\n2,3,0\n3,3,0\n4,3,0\n";
+    static const struct {
+        const char *where, *last_file, *build, *days;
+    } cases[] = {{"off == 0", ONE, NULL, "~\n2\n2\n~\n"},
+                 {"off < 1", ONE, NULL, "~\n2\n2\n~\n"},
+                 {"off == 0", MOST, NULL, "~\n~\n2\n~\n"},
+                 {"day <= 2", ALL, NULL, "2\n2\n2\n2\n"},
+                 {"day <= 1", ALL, "0.10.0-a", "1\n1\n1\n1\n"},
+                 {"day == 2", ALL, NULL, "2\n2\n2\n2\n"},
+                 {"day <= 2 and off == 0", MOST, NULL, "2\n2\n2\n~\n"},
+                 {"off == 0", ONE, "0.8.0-a", "2\n2\n2\n1\n"},
+                 {"day <= 2", ALL, "0.9.0-a", "~\n~\n~\n~\n"}};
+    struct raw_sample *s = *state;
+    struct join_cfg *join = raw_sample_join(s, "u*.csv", "k");
+    join->replaces = true;
+    raw_sample_file(s, "u1.csv", "k,day,off\n1,1,0\n2,1,0\n3,1,0\n4,1,0\n");
+    raw_sample_file(s, "u2.csv", "k,day,off\n4,2,1\n1,2,0\n2,2,0\n3,2,0\n");
+    raw_sample_file(s, "a.in", "k\n1\n2\n3\n4\n");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        raw_sample_file(s, "u3.csv", cases[i].last_file);
+        join->source.where = (struct text_cfg){.text = cases[i].where};
+        replace_rule_keep(join, cases[i].build);
+        assert_string_equal(raw_sample_read(s, "day"), cases[i].days);
+    }
 }
 
 /* A key that nobody has, or only a later join, is a configuration error. */
@@ -327,6 +358,7 @@ int main(void)
         TEST(test_missing_keys),
         TEST(test_bad_side_rows),
         TEST(test_side_table_settings),
+        TEST(test_replace_with_where),
         TEST(test_unknown_key),
         TEST(test_dated_lookup),
         TEST(test_slot_side_table),
