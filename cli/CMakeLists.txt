@@ -41,7 +41,7 @@ add_executable(mtps
   predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
   recommend/cmd_recommend.c recommend/list_file.c
   retrain/candidate.c retrain/cmd_retrain.c retrain/counted.c retrain/promotion.c retrain/reissue.c
-  retrain/older_run.c retrain/retrain_options.c retrain/runs.c retrain/survey.c
+  retrain/older_run.c retrain/retrain_options.c retrain/runs.c retrain/served_tables.c retrain/survey.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/feed.c weights/stored_scores.c)

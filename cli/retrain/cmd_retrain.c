@@ -132,7 +132,7 @@ static enum status reissue(struct retraining *r, enum status night, struct error
     if (st == ST_OK && *r->runs.live && newest.number == r->runs.version)
         st = reissue_if_due(&r->runs, &r->reissue, &why);
     if (r->reissue) p->version = r->reissue;
-    if (r->reissue && night != ST_OK)
+    if (r->reissue && (night != ST_OK || st != ST_OK))
         log_line(LOG_WARN, "retrain", REISSUED, r->runs.live,
                  (unsigned long long)r->reissue);
     if (st == ST_OK) return night;

@@ -1,12 +1,13 @@
 /* Removals must not wait for a better model. If a night publishes nothing, and the served version still has
  * ids that were erased from its run, or items that their side table no longer lists, then that run is exported
- * again. This *reissue* has the same weights and counts, less those ids, and today's side tables. */
+ * again. This *reissue* has the same weights, counts and side tables, less those ids. */
 #ifndef MTPS_CLI_RETRAIN_REISSUE_H
 #define MTPS_CLI_RETRAIN_REISSUE_H
 
 #include "cli/retrain/runs.h"
 
-/* Leader, once the folder of versions is free. *version is the new one, or 0 if none was due. */
+/* Leader, once the folder of versions is free. *version is the new one, or 0 if none was due.
+ * A broken table of items is an error, but the erasures are published all the same. */
 enum status reissue_if_due(const struct run_series *r, uint64_t *version,
                            struct error *err) MUST_USE;
 

@@ -7,7 +7,7 @@
  *     test_name          a hash of the test files
  *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
- *     reissues           the numbers of its later versions, and `removals` (reissue.h)
+ *     reissues           the numbers of its later versions (reissue.h)
  *     counted/           the test files that its version has counted (counted.h)
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last

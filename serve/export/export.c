@@ -202,6 +202,8 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
     if (spec->later_rows) {
         e->settings->data.eval = *spec->later_rows;
         e->settings->data.eval_counters = EVAL_COUNTERS_CONTINUED;
+        for (size_t j = 0; spec->later_joins && j < e->settings->data.n_joins; j++)
+            e->settings->data.joins[j].source = spec->later_joins[j].source;
     }
     TRY(ckpt_read_state(e->ckpt, err));
     warn_uncalibrated(e);

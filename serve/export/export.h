@@ -8,6 +8,12 @@
 
 struct settings;
 
+/* A side table with a single layer, and its columns. */
+struct export_table {
+    const struct side_table *rows; /* or NULL */
+    const char *const *names;
+};
+
 struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
     void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
@@ -50,6 +56,9 @@ struct export_spec {
     const struct source_cfg *later_rows;
     const struct catalogue *catalogue;
     const struct histories *histories;
+    const struct join_cfg *later_joins; /* [data.n_joins] name the files that those rows are joined with */
+    /* [data.n_joins] or NULL. They replace today's files, and the vectors stay those of the checkpoint. */
+    const struct export_table *tables;
 };
 /* What the keys under `publish` ask for. */
 struct export_spec export_spec_of_published(const struct settings *s);

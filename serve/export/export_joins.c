@@ -9,6 +9,7 @@
 #include "data/feature/vector_tables.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/join/raw_join.h"
+#include "data/raw/join/replace_rule.h"
 
 struct export_join {
     const char **names; /* [n] columns that scoring reads */
@@ -236,6 +237,21 @@ static void leave_to_base(struct export *e, struct side_contents *side)
     e->shares_sides |= lists || table;
 }
 
+/* False if spec.tables lacks the table, or has other columns. */
+static bool take_given_table(struct export *e, size_t join)
+{
+    const struct join_cfg *cfg = &e->settings->data.joins[join];
+    const struct export_join *x = &e->joins[join];
+    if (!e->spec->tables || !x->n) return false;
+    const struct export_table *given = &e->spec->tables[join];
+    bool fits = given->rows && given->rows->n_cells == x->n;
+    for (size_t i = 0; fits && i < x->n; i++) fits = !strcmp(given->names[i], x->names[i]);
+    if (fits) e->sides[join] = (struct side_contents){join, given->rows, cfg->kept, cfg->n_kept};
+    else if (e->spec->warn)
+        e->spec->warn(NULL, "the served version has other side tables than this run, so their files are read");
+    return fits;
+}
+
 enum status export_read_joins(struct export *e, struct error *err)
 {
     const struct data_cfg *d = &e->settings->data;
@@ -243,7 +259,9 @@ enum status export_read_joins(struct export *e, struct error *err)
     if (e->spec->recount) TRY(recount(e->settings, err));
     else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     for (size_t j = 0; j < d->n_joins; j++) {
+        if (take_given_table(e, j)) continue;
         TRY(export_read_join(e, d, j, &d->joins[j], &used, err));
+        if (e->spec->warn && export_has_join(e, j)) replace_rule_warn(&d->joins[j]);
         if (e->base) leave_to_base(e, &e->sides[j]);
     }
     return ST_OK;

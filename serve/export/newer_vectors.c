@@ -107,6 +107,7 @@ enum status newer_vectors_read(struct export *e, struct error *err)
     const struct erased_ids erased = ckpt_erased_ids(e->ckpt);
     e->newer_vectors = mem_zeroed(e->kinds->n + 1, sizeof *e->newer_vectors);
     if (!e->newer_vectors) return mem_error(err, "tables", e->kinds->n);
+    if (e->spec->tables) return ST_OK;
     for (size_t t = 0; t < e->kinds->n; t++) {
         const size_t join = vector_table_join(e->schema, e->kinds->source[t]);
         if (!e->kinds->is_given[t] || join == SIZE_MAX) continue;

@@ -1,4 +1,4 @@
-/* Both operations choose keys, and then copy all rows of these in the order of a bundle. */
+/* All operations choose keys, and then copy all rows of these in the order of a bundle. */
 #include "serve/publish/side_layers.h"
 
 #include <stdlib.h>
@@ -115,6 +115,21 @@ enum status side_layers_merge(const struct side_table *layers, size_t n,
                 keys[n_keys++] = key_at(&layers[i], k);
     qsort(keys, n_keys, sizeof *keys, by_mixed_hash);
     return copy_keys(keys, n_keys, layers, arena, out, err);
+}
+
+enum status side_layers_remove(const struct side_table *layer, side_key_leaves *leaves,
+                               const void *arg, struct arena *arena,
+                               struct side_table *out, struct error *err)
+{
+    struct table_key *keys;
+    size_t n_keys = 0;
+    ARENA_WITH(mem_array, arena, keys, layer->keys.n);
+    TRY(arena_status(arena, WHAT, err));
+    for (size_t i = 0; i < layer->keys.n; i++)
+        if (!leaves(arg, layer->keys.keys[i])) keys[n_keys++] = key_at(layer, i);
+    *out = *layer;
+    return n_keys == layer->keys.n ? ST_OK
+                                   : copy_keys(keys, n_keys, layer, arena, out, err);
 }
 
 static bool have_same_rows(struct table_key a, struct table_key b)

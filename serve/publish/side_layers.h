@@ -16,5 +16,10 @@ enum status side_layers_subtract(const struct side_table *whole,
                                  const struct side_table *layers, size_t n,
                                  struct arena *arena, struct side_table *out,
                                  struct error *err) MUST_USE;
+/* A single layer without the keys for which `leaves` is true. */
+typedef bool side_key_leaves(const void *arg, uint64_t hash);
+enum status side_layers_remove(const struct side_table *layer, side_key_leaves *leaves,
+                               const void *arg, struct arena *arena,
+                               struct side_table *out, struct error *err) MUST_USE;
 
 #endif

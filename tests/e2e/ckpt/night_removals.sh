@@ -184,6 +184,36 @@ sed -i '12,$d' videos/all.csv
 run night --hot
 same "a table that was cut short is not published" "5 1" "$(newest) $(grep -c 'would leave the catalogue' "$err")"
 
+# ---- broken tables beside removals
+restore && sed -i '30,$d' videos/all.csv
+printf 'video,hidden\nv20,1\nv99,0\n' >videos/upload-1.csv
+run "$MTPS" forget runs/served --id user=u7
+expect_exit 66 "a failed night has a cut table, an erasure, a hidden video and a new one" night --hot --test none.csv
+serves "  and publishes only the two removals" "u7 v20" log/* test.csv
+rm -r videos && run "$MTPS" forget runs/served --id user=u1
+expect_exit 66 "the table is gone in a night with an erasure" night --hot
+serves "  which still arrives" "u1 u7 v20" log/* test.csv
+restore && sed -i 's/^v3\(.\),/w3\1,/' videos/all.csv
+expect_exit 66 "a quarter of the videos make way for new ones in a failed night" night --hot --test none.csv
+serves "  and leave" "$(seq -s ' ' -f v%g 30 39)" log/* test.csv
+
+restore && rm -r runs served
+(echo video,topic,e && seq 0 39 | awk '{ print "v" $1 ",t" $1 % 3 "," $1 " 9" }') >topics.csv
+(echo user,town && seq 0 199 | awk '{ print "u" $1 ",town-of-" $1 "." }') >towns.csv
+tables=(--count-test --set 'data.joins=[{files: topics.csv, key: video}, {files: towns.csv, key: user}]'
+    --set 'data.counters=[{name: views, of: [user, topic]}]' --set 'tables.e={vectors: e, dim: 2}' --set publish.with_counters=true
+    --set 'features=[{names: [user, topic, town]}, {name: views, kind: dense}, {name: e, column: video, table: e}]')
+day 9 | grep -v ,u7, >probe.csv
+expect_exit 0 "a ranking model reads columns, vectors and counters of side tables" clicks "${tables[@]}"
+run "$MTPS" predict served probe.csv --keep views -o before.csv
+mkdir sound && cp topics.csv towns.csv sound
+run "$MTPS" forget runs/served --id user=u7
+sed -i 's/,t[0-9],/,,/; 2,6s/ 9/ -9/' topics.csv && sed -i '/^u7,/d; 195,$d' towns.csv
+expect_exit 66 "  which are broken in a failed night" clicks "${tables[@]}" --test none.csv
+cp sound/* . && run "$MTPS" predict served probe.csv --keep views -o after.csv
+same_bytes "  but the other users keep their scores" before.csv after.csv
+same "  and only the erased user's row is gone" "town-of-199." "$(grep -aoE 'town-of-(7|199)\.' served/2/model.mtps)"
+
 restore && rm -r runs served
 run night --set tasks.next.retrieve.catalogue=log
 run "$MTPS" forget runs/served --id video=v20

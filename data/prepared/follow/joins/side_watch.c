@@ -190,6 +190,11 @@ static enum status copy_files(const struct side_watch *w, struct side_files *f,
 
 /* ---- versions ---- */
 
+bool side_watch_may_be_cut(uint64_t rows_before, uint64_t rows)
+{
+    return (double)rows < LEAST_KEPT * (double)rows_before;
+}
+
 /* Refuses a new version of a side table that looks half written beside the current one. The first
  * version is believed, and so is one that its own done file vouches for. */
 static enum status check_whole(const struct side_files *f,
@@ -206,7 +211,7 @@ static enum status check_whole(const struct side_files *f,
             err, ST_DATA,
             "it has fewer files and rows than before, so its done file may have come too "
             "early; if the table is complete, touch the done file");
-    if ((double)rows < LEAST_KEPT * (double)before)
+    if (side_watch_may_be_cut(before, rows))
         return error_set(err, ST_DATA,
                          "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "
                          "off; if it is whole, create %s.done",

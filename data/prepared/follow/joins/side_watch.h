@@ -54,6 +54,9 @@ bool side_watch_has_bad_vectors(struct side_watch *w, const struct schema *schem
 void side_watch_prepare(struct side_watch *w, const struct schema *schema,
                         const struct side_version *version);
 
+/* Whether a table has lost so many rows that its export may have broken off. */
+bool side_watch_may_be_cut(uint64_t rows_before, uint64_t rows);
+
 /* Names the contents of a version, apart from the few keys by which it extends an earlier one. The
  * arena remembers a failure. */
 const char *side_watch_name(const struct side_version *v, struct arena *arena);

@@ -1,0 +1,189 @@
+#include "cli/retrain/served_tables.h"
+
+#include <string.h>
+
+#include "data/prepared/follow/joins/side_watch.h"
+#include "data/raw/join/raw_join.h"
+#include "serve/publish/side_layers.h"
+
+struct table_work {
+    const struct served_tables_spec *spec;
+    const struct join_cfg *cfg;
+    const struct side_table *served;
+    bool lists_items;
+    struct raw_join *listed; /* today's keys; NULL if the files cannot be read */
+    bool is_whole;
+    struct raw_join *unfiltered; /* the same without `where`, if the table is not whole */
+    struct key_set viewed;       /* items that stay in the catalogue without a row */
+};
+
+/* ---- today's files ---- */
+
+static enum status read_keys(const struct data_cfg *data, const struct join_cfg *cfg,
+                             struct raw_join **out, struct error *err)
+{
+    struct bad_rows bad = {.max = INFINITY};
+    uint64_t used = 0;
+    const struct raw_join_spec spec = {cfg, .limit = data->join_memory, .used = &used};
+    TRY(raw_join_create(&spec, &bad, out, err));
+    return side_trial_check_rows(data, &bad, raw_join_rows(*out), err);
+}
+
+static bool has_key(const struct raw_join *files, uint64_t key)
+{
+    return files && lookup_find(&raw_join_table(files)->keys, key) != SIZE_MAX;
+}
+
+/* Whether the files still have the key, but `where` drops it. */
+static bool is_hidden(const struct table_work *t, uint64_t key)
+{
+    return has_key(t->unfiltered, key) && !has_key(t->listed, key);
+}
+
+/* A tiny table may always lose one key. */
+static bool has_shrunk(size_t before, size_t now)
+{
+    return now + 1 < before && side_watch_may_be_cut(before, now);
+}
+
+/* Short-lived items leave in great numbers, but others take their places. If most leave, their spelling has changed. */
+static enum status check_whole(const struct table_work *t, struct error *err)
+{
+    const struct lookup_keys *keys = &t->served->keys;
+    size_t n_gone = 0;
+    for (size_t i = 0; i < keys->n; i++) n_gone += !has_key(t->listed, keys->keys[i]);
+    if (2 * n_gone <= keys->n && !has_shrunk(keys->n, raw_join_table(t->listed)->keys.n))
+        return ST_OK;
+    error_set(err, ST_DATA,
+              "%s: %zu of the %zu served items would leave the catalogue, "
+              "so the table may be cut off, and they stay",
+              t->cfg->source.files.v[0], n_gone, keys->n);
+    return error_hint(err, ST_DATA,
+                      "repair the items' side table, or use --force if that is intended");
+}
+
+/* Even a table that is cut off can hide a few items by rows of their own. */
+static void find_hidden(struct table_work *t)
+{
+    const struct lookup_keys *keys = &t->served->keys;
+    struct join_cfg all = *t->cfg;
+    struct error why;
+    size_t n_shown = 0;
+    all.source.where.text = NULL;
+    const bool is_read = read_keys(t->spec->data, &all, &t->unfiltered, &why) == ST_OK;
+    for (size_t i = 0; i < keys->n; i++) n_shown += !is_hidden(t, keys->keys[i]);
+    if (is_read && !has_shrunk(keys->n, n_shown)) return;
+    raw_join_destroy(t->unfiltered);
+    t->unfiltered = NULL;
+}
+
+static enum status find_viewed(struct table_work *t, struct error *err)
+{
+    const struct mtps_model *m = t->spec->served;
+    const struct side_table *cells = &m->catalogue.cells;
+    if (m->settings->retrieve->catalogue != CATALOGUE_BOTH) return ST_OK;
+    for (size_t row = 0; row < cells->n_rows; row++) {
+        char room[VALUES_ID];
+        const struct text id = side_table_cell(cells, row, 0);
+        if (!id.n || !m->catalogue.counts[row]) continue;
+        const uint64_t key =
+            side_table_hash(side_key(&m->settings->data.values, id, room));
+        if (key_set_add(&t->viewed, key) == SET_NONE)
+            return mem_error(err, "the catalogue", row * sizeof key);
+    }
+    return ST_OK;
+}
+
+/* ---- one table ---- */
+
+/* A version has only the hash of a key of several columns, which cannot tell whether it has an erased id. */
+static bool leaves(const void *table_work, uint64_t key)
+{
+    const struct table_work *t = table_work;
+    if (has_key(t->listed, key)) return false;
+    if (t->cfg->keys.n > 1) return t->is_whole;
+    if (erased_lists_id(&t->spec->erased, t->cfg->keys.v[0], key)) return true;
+    if (!t->lists_items || key_set_find(&t->viewed, key) != SET_NONE) return false;
+    return t->is_whole || is_hidden(t, key);
+}
+
+static enum status remove_keys(struct table_work *t, struct served_tables *out,
+                               struct side_table *rest, struct error *err)
+{
+    struct error why = {0};
+    enum status doubt = read_keys(t->spec->data, t->cfg, &t->listed, &why);
+    if (doubt == ST_OK) doubt = check_whole(t, &why);
+    t->is_whole = doubt == ST_OK;
+    if (t->lists_items) {
+        out->doubt = doubt;
+        out->why = why;
+        if (!t->is_whole && t->listed && t->cfg->source.where.text) find_hidden(t);
+        TRY(find_viewed(t, err));
+    }
+    TRY(side_layers_remove(t->served, leaves, t, &out->arena, rest, err));
+    out->n_removed += t->served->keys.n - rest->keys.n;
+    return ST_OK;
+}
+
+static enum status flatten(const struct side_table *table, struct arena *arena,
+                           struct side_table *out, struct error *err)
+{
+    struct side_table *layers;
+    size_t n = 0;
+    *out = *table;
+    if (!table->newer) return ST_OK;
+    for (const struct side_table *t = table; t; t = t->newer) n++;
+    ARENA_ARRAY(arena, layers, n);
+    TRY(arena_status(arena, "side table", err));
+    for (size_t i = 0; table; table = table->newer, i++) {
+        layers[i] = *table;
+        layers[i].newer = NULL;
+    }
+    return side_layers_merge(layers, n, arena, out, err);
+}
+
+static enum status take_table(const struct served_tables_spec *spec, size_t join,
+                              struct served_tables *out, struct error *err)
+{
+    const struct loaded_join *stored = &spec->served->inputs.joins[join];
+    const struct loaded_catalogue *c = &spec->served->catalogue;
+    struct side_table *flat;
+    ARENA_ARRAY(&out->arena, flat, 1);
+    TRY(arena_status(&out->arena, "side table", err));
+    TRY(flatten(&stored->table, &out->arena, flat, err));
+    out->v[join] = (struct export_table){flat, stored->names};
+    const struct side_table whole = *flat;
+    struct table_work t = {spec, &spec->data->joins[join], &whole,
+                           .lists_items = c->listing_table &&
+                                          c->tables[c->listing_table].join == join};
+    if (!spec->removes ||
+        (!t.lists_items && (!spec->erased.n || t.cfg->source.items.given)))
+        return ST_OK;
+    const enum status st = remove_keys(&t, out, flat, err);
+    raw_join_destroy(t.listed);
+    raw_join_destroy(t.unfiltered);
+    key_set_close(&t.viewed);
+    return st;
+}
+
+/* A run that stands in for a damaged one may have other joins than the version. */
+static bool has_table(const struct mtps_model *m, size_t join, const struct join_cfg *cfg)
+{
+    const struct data_cfg *data = &m->settings->data;
+    return m->inputs.joins && join < data->n_joins &&
+           m->inputs.joins[join].table.n_cells &&
+           !strcmp(data->joins[join].key.text, cfg->key.text) &&
+           !data->joins[join].as_of.text == !cfg->as_of.text;
+}
+
+enum status served_tables_make(const struct served_tables_spec *spec,
+                               struct served_tables *out, struct error *err)
+{
+    *out = (struct served_tables){0};
+    ARENA_ARRAY(&out->arena, out->v, spec->data->n_joins + 1);
+    TRY(arena_status(&out->arena, "side table", err));
+    for (size_t j = 0; j < spec->data->n_joins; j++)
+        if (has_table(spec->served, j, &spec->data->joins[j]))
+            TRY(take_table(spec, j, out, err));
+    return ST_OK;
+}

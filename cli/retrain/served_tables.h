@@ -1,0 +1,32 @@
+/* The side tables of a reissue (reissue.h). No test guards a reissue, and tonight's files may be the very reason
+ * why the night was refused. So every value comes from the served version, and the files only say which keys leave:
+ *
+ *   - an item that its table no longer lists, unless the table looks broken;
+ *   - an erased id whose row has been deleted, or whose table cannot be read. */
+#ifndef MTPS_CLI_RETRAIN_SERVED_TABLES_H
+#define MTPS_CLI_RETRAIN_SERVED_TABLES_H
+
+#include "common/store/ckpt/ckpt_erasure.h"
+#include "serve/export/export.h"
+#include "serve/infer/loaded.h"
+
+struct served_tables {
+    struct export_table *v; /* [data.n_joins]; they borrow from the served model */
+    size_t n_removed;       /* keys, of all tables */
+    /* Why some unlisted items stay, or ST_OK. The tables can be used all the same. */
+    enum status doubt;
+    struct error why;
+    struct arena arena;
+};
+
+struct served_tables_spec {
+    const struct mtps_model *served;
+    const struct data_cfg *data; /* of the run that is exported */
+    bool removes;                /* otherwise no file is read */
+    struct erased_ids erased;    /* since that run was trained */
+};
+/* Close out->arena also after a failure. */
+enum status served_tables_make(const struct served_tables_spec *spec,
+                               struct served_tables *out, struct error *err) MUST_USE;
+
+#endif
