@@ -154,7 +154,7 @@ def bundle(wheel: Path, folder: Path, work: Path) -> Path:
     (work / "packed").mkdir()
     output("wheel", "pack", "--dest-dir", work / "packed", repaired)
     packed = next((work / "packed").iterdir())
-    return shutil.move(packed, folder / packed.name)
+    return Path(shutil.move(packed, folder / packed.name))
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ def tasks_of(label: Label) -> dict[str, str]:
     """The expression of each task, from labels as init() takes them."""
     if isinstance(label, Mapping):
         return dict(label)
-    tasks = {}
+    tasks: dict[str, str] = {}
     for text in texts(label):
         named = re.fullmatch(r"([\w-]+)=(?!=)(.+)", text, re.S)
         if not named and not re.fullmatch(r"[\w-]+", text):

@@ -113,7 +113,7 @@ def _share(line: str) -> Optional[float]:
 def _read_log(stderr: IO[bytes], shown: Progress) -> list[str]:
     """Shows the log, and returns the lines without a timestamp, which include the error and its hint."""
     messages = []
-    announced = None  # the share of the work that the next line reports
+    announced: Optional[float] = None  # the share of the work that the next line reports
     for raw in stderr:
         line = raw.decode("utf-8", "replace").rstrip("\n")
         share, announced = announced, _share(line)
