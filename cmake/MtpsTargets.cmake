@@ -83,6 +83,21 @@ function(mtps_vector_file file)
   endif()
 endfunction()
 
+# mtps_add_test(NAME PROGRAM argument... [WORKING_DIRECTORY folder]): adds a test whose output ends with its
+# CPU time. PROGRAM may be a target.
+function(mtps_add_test name program)
+  # CMake allows one name in two folders, and CTest then gives each test the labels of both.
+  get_property(other GLOBAL PROPERTY MTPS_FOLDER_OF_${name})
+  if(other)
+    message(FATAL_ERROR "${other} already has a test named ${name}. Rename one of the two.")
+  endif()
+  set_property(GLOBAL PROPERTY MTPS_FOLDER_OF_${name} ${CMAKE_CURRENT_SOURCE_DIR})
+  if(TARGET ${program})
+    set(program ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${program}>)
+  endif()
+  add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/lib/run_test.sh ${program} ${ARGN})
+endfunction()
+
 # mtps_test_properties(TEST LABELS label... [TIMEOUT seconds] [COST seconds] [ALONE "why"]
 #                      [EXTENDED "why" | THOROUGH])
 #
@@ -168,6 +183,6 @@ function(mtps_test kind name)
   if(kind STREQUAL "unit")
     add_dependencies(unit_tests ${target})
   endif()
-  add_test(NAME ${kind}.${name} COMMAND ${target} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  mtps_add_test(${kind}.${name} ${target} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   mtps_pass_test_options(${kind}.${name} ${kind} ${rooms})
 endfunction()

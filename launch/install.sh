@@ -186,6 +186,14 @@ pypi_modules() { # FOLDER PACKAGE==VERSION...
 
 pypi_module() { pypi_modules build/python "$1"; } # PACKAGE==VERSION
 
+# The tests write no bytecode, so they would compile these modules at each import. pip would compile far more.
+compile_imports() {
+    local module
+    for module in pyarrow.{parquet,compute,pandas_compat} duckdb onnxruntime; do
+        env -u PYTHONDONTWRITEBYTECODE build/python/bin/python -c "import $module" 2>/dev/null || true
+    done
+}
+
 # tests/lib/store.py looks for them in this environment, and then on the PATH.
 provide_store() {
     if conda_program >/dev/null; then
@@ -213,6 +221,8 @@ provide_tools() {
         pypi_program duckdb "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
         pypi_module "pyarrow==$old_pyarrow"
         pypi_module "duckdb==$duckdb"
+        # The tests' python3. The user's own may have other modules, and hooks that slow every start.
+        [ -x build/python/plain/bin/python3 ] || "$python" -m venv --without-pip build/python/plain
     elif missing=$(missing_tools) && [ -n "$missing" ]; then
         if conda_program >/dev/null; then
             conda_make build/tools "${conda_test[@]}"
@@ -232,6 +242,7 @@ provide_tools() {
         pypi_module "kubernetes_validate==$kubernetes"
         pypi_modules build/python-ml "${python_ml[@]}"
     fi
+    compile_imports
 }
 
 group=${1:-}

@@ -69,38 +69,38 @@ if(MTPS_MPI) # tests/machines compiles it itself; this target tells the linters 
   target_link_libraries(plain_mpi PRIVATE mtps::base MPI::MPI_C)
 endif()
 
-add_test(NAME lint.includes
-         COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckIncludes.cmake)
+mtps_add_test(lint.includes
+  ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckIncludes.cmake)
 mtps_test_properties(lint.includes LABELS lint)
-add_test(NAME lint.model_type
-         COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckModelType.cmake)
+mtps_add_test(lint.model_type
+  ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckModelType.cmake)
 mtps_test_properties(lint.model_type LABELS lint)
-add_test(NAME lint.kinds
-         COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckKinds.cmake)
+mtps_add_test(lint.kinds
+  ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckKinds.cmake)
 mtps_test_properties(lint.kinds LABELS lint)
-add_test(NAME lint.paths
-         COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckPaths.cmake)
+mtps_add_test(lint.paths
+  ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckPaths.cmake)
 mtps_test_properties(lint.paths LABELS lint docs)
-add_test(NAME lint.comparisons COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/comparisons.py ${CMAKE_CURRENT_SOURCE_DIR})
+mtps_add_test(lint.comparisons ${CMAKE_CURRENT_SOURCE_DIR}/lint/comparisons.py ${CMAKE_CURRENT_SOURCE_DIR})
 mtps_test_properties(lint.comparisons LABELS lint)
-add_test(NAME lint.rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
+mtps_add_test(lint.rules ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
 mtps_test_properties(lint.rules LABELS lint)
-add_test(NAME lint.tidy_passes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_tidy.py)
+mtps_add_test(lint.tidy_passes ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_tidy.py)
 mtps_test_properties(lint.tidy_passes EXTENDED "needs clang-tidy" LABELS lint)
-add_test(NAME lint.shell_passes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_shell.py)
+mtps_add_test(lint.shell_passes ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_shell.py)
 mtps_test_properties(lint.shell_passes EXTENDED "needs shellcheck" LABELS lint)
-add_test(NAME lint.headers
-         COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
-                 -DGENERATED=${CMAKE_BINARY_DIR}/generated -DMPI_HEADERS=${MPI_C_HEADER_DIR}
-                 -P ${CMAKE_SOURCE_DIR}/cmake/CheckHeaders.cmake)
+mtps_add_test(lint.headers
+  ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
+  -DGENERATED=${CMAKE_BINARY_DIR}/generated -DMPI_HEADERS=${MPI_C_HEADER_DIR}
+  -P ${CMAKE_SOURCE_DIR}/cmake/CheckHeaders.cmake)
 mtps_test_properties(lint.headers EXTENDED "it compiles each header alone" COST 30 LABELS lint)
-add_test(NAME lint.new_files COMMAND ${CMAKE_SOURCE_DIR}/tests/lint.sh)
+mtps_add_test(lint.new_files ${CMAKE_SOURCE_DIR}/tests/lint.sh)
 mtps_test_properties(lint.new_files EXTENDED "clang-tidy takes minutes" TIMEOUT 1500 COST 300 LABELS lint)
 set_tests_properties(lint.new_files PROPERTIES ENVIRONMENT BUILD=${CMAKE_BINARY_DIR})
 if(NOT MTPS_SANITIZE)
-  add_test(NAME lint.hardening
-           COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:mtps> -DLIBRARY=$<TARGET_FILE:mtps_infer>
-                   "-DOBJECTS=$<JOIN:$<TARGET_OBJECTS:mtps_base>,|>" -DREADELF=${CMAKE_READELF} -DFORTIFY=${MTPS_FORTIFY}
-                   -DCF_PROTECTION=$<BOOL:${MTPS_HAS_CF_PROTECTION}> -P ${CMAKE_SOURCE_DIR}/cmake/CheckHardening.cmake)
+  mtps_add_test(lint.hardening
+    ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:mtps> -DLIBRARY=$<TARGET_FILE:mtps_infer>
+    "-DOBJECTS=$<JOIN:$<TARGET_OBJECTS:mtps_base>,|>" -DREADELF=${CMAKE_READELF} -DFORTIFY=${MTPS_FORTIFY}
+    -DCF_PROTECTION=$<BOOL:${MTPS_HAS_CF_PROTECTION}> -P ${CMAKE_SOURCE_DIR}/cmake/CheckHardening.cmake)
   mtps_test_properties(lint.hardening LABELS lint)
 endif()

@@ -1,6 +1,7 @@
 """Summarises the JUnit files that ctest writes.
 
-    summary.py slowest RESULTS.xml             prints the skips and the 10 slowest tests
+    summary.py slowest RESULTS.xml             prints the skips and the 10 tests with the most CPU time
+    summary.py times RESULTS.xml...            prints the CPU time and wall time of every test
     summary.py verdict EXPECTED RESULTS.xml... prints the totals; exits with 1 if a test failed,
                                                or if a skip is not listed in the file EXPECTED
 """
@@ -13,19 +14,23 @@ from xml.etree import ElementTree
 
 # Scripts print the first form (tests/e2e/lib.sh, tests/lint.sh), cmocka prints the second.
 SKIP_LINE = re.compile(r"^(?:skipped: (.+)|\[  SKIPPED \] (\w+))$", re.MULTILINE)
+CPU_LINE = re.compile(r"^CPU time: ([\d.]+) s$", re.MULTILINE)  # from tests/lib/run_test.sh
 
 
 @dataclass
 class Test:
     name: str
     seconds: float
+    cpu_seconds: float  # 0 if the test was killed
     outcome: str  # passed, failed or skipped
     skips: list[str]  # "NAME: reason", for the whole test or for some of its cases
 
 
 def read_test(case: ElementTree.Element) -> Test:
     name = case.attrib["name"]
-    reasons = {script or cmocka for script, cmocka in SKIP_LINE.findall(case.findtext("system-out", ""))}
+    output = case.findtext("system-out", "")
+    cpu_seconds = max(map(float, CPU_LINE.findall(output)), default=0)
+    reasons = {script or cmocka for script, cmocka in SKIP_LINE.findall(output)}
     skipped = case.find("skipped")
     if case.get("status") == "run":
         outcome = "passed"
@@ -34,11 +39,19 @@ def read_test(case: ElementTree.Element) -> Test:
         reasons = reasons or {"no reason given"}
     else:  # ctest also writes <skipped> for a test whose program is missing
         outcome = "failed"
-    return Test(name, float(case.attrib["time"]), outcome, [f"{name}: {reason}" for reason in sorted(reasons)])
+    skips = [f"{name}: {reason}" for reason in sorted(reasons)]
+    return Test(name, float(case.attrib["time"]), cpu_seconds, outcome, skips)
 
 
 def read_tests(paths: list[str]) -> list[Test]:
     return [read_test(case) for path in paths for case in ElementTree.parse(path).iter("testcase")]
+
+
+def print_times(tests: list[Test], limit: int | None = None) -> None:
+    print("   CPU s   wall s  test")
+    for test in sorted(tests, key=lambda test: -test.cpu_seconds)[:limit]:
+        print(f"{test.cpu_seconds:8.1f} {test.seconds:8.1f}  {test.name}")
+    print(f"{sum(test.cpu_seconds for test in tests):8.1f} {'':8}  all {len(tests)} tests")
 
 
 def print_slowest(tests: list[Test]) -> None:
@@ -46,9 +59,8 @@ def print_slowest(tests: list[Test]) -> None:
     if skips:
         print("\nSkipped tests and cases:", *skips, sep="\n  ")
     if tests:
-        print("\nSlowest tests (wall time, beside other tests):")
-    for test in sorted(tests, key=lambda test: -test.seconds)[:10]:
-        print(f"{test.seconds:8.1f} s  {test.name}")
+        print()
+        print_times(tests, limit=10)
 
 
 def print_verdict(tests: list[Test], expected: Path) -> bool:
@@ -71,6 +83,8 @@ if __name__ == "__main__":
     match sys.argv[1:]:
         case ["slowest", results]:
             print_slowest(read_tests([results]))
+        case ["times", *results]:
+            print_times(read_tests(results))
         case ["verdict", expected, *results]:
             sys.exit(0 if print_verdict(read_tests(results), Path(expected)) else 1)
         case _:

@@ -30,23 +30,23 @@ endif()
 add_executable(bench_rank_twice instructions/rank_twice.c)
 target_link_libraries(bench_rank_twice PRIVATE mtps_options mtps::infer_core mtps::math)
 if(NOT MTPS_SANITIZE)
-  add_test(NAME bench.instructions
-           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/instructions/check.py --build ${CMAKE_BINARY_DIR})
+  mtps_add_test(bench.instructions
+    python3 ${CMAKE_CURRENT_SOURCE_DIR}/instructions/check.py --build ${CMAKE_BINARY_DIR})
   mtps_test_properties(bench.instructions EXTENDED "needs valgrind" COST 150 LABELS bench)
 endif()
 
 # Experiments with a verdict: long, outside of the full set.
-add_test(NAME bench.synth_mmoe COMMAND bench_synth_mmoe)
+mtps_add_test(bench.synth_mmoe bench_synth_mmoe)
 set_tests_properties(bench.synth_mmoe PROPERTIES
   LABELS "bench;thorough" TIMEOUT 1800 PROCESSORS 2)
-add_test(NAME bench.watch_time COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/watch_time.sh)
+mtps_add_test(bench.watch_time bash ${CMAKE_CURRENT_SOURCE_DIR}/watch_time.sh)
 set_tests_properties(bench.watch_time PROPERTIES
   LABELS "bench;thorough" TIMEOUT 600 PROCESSORS 2 ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>")
-add_test(NAME bench.hot_start COMMAND bash -c "rm -rf hot_start && bash '${CMAKE_CURRENT_SOURCE_DIR}/hot_start.sh' synthetic")
+mtps_add_test(bench.hot_start bash -c "rm -rf hot_start && bash '${CMAKE_CURRENT_SOURCE_DIR}/hot_start.sh' synthetic")
 set_tests_properties(bench.hot_start PROPERTIES
   LABELS "bench;thorough" TIMEOUT 600 PROCESSORS 2 SKIP_RETURN_CODE 77
   ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;EXPERIMENTS=${CMAKE_CURRENT_BINARY_DIR}/hot_start")
-add_test(NAME bench.switches COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/rehearsal/switches.sh)
+mtps_add_test(bench.switches bash ${CMAKE_CURRENT_SOURCE_DIR}/rehearsal/switches.sh)
 set_tests_properties(bench.switches PROPERTIES
   LABELS "bench;thorough" TIMEOUT 900 SKIP_RETURN_CODE 77
   ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${PROJECT_SOURCE_DIR}")

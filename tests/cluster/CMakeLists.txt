@@ -6,5 +6,5 @@ mtps_test(cluster snapshot LINK mtps::loopback mtps::ps mtps::worker mtps::math 
           SOURCES ${toy_sources} ../lib/toy_save.c ../lib/rows_digest.c)
 mtps_test(cluster tables LINK mtps::loopback mtps::ps mtps::worker mtps::math mtps::store
           SOURCES ${toy_sources} ../lib/toy_save.c ../lib/rows_digest.c)
-add_test(NAME cluster.tables_all COMMAND test_cluster_tables WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+mtps_add_test(cluster.tables_all test_cluster_tables WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(cluster.tables_all PROPERTIES LABELS thorough TIMEOUT 1800 ENVIRONMENT "MTPS_THOROUGH=1")

@@ -19,7 +19,7 @@ function(mtps_e2e name script)
     list(APPEND ARG_ROOMS quick)
     set_property(GLOBAL APPEND PROPERTY MTPS_QUICK_TESTS ${name})
   endif()
-  add_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${ARG_ARGS})
+  mtps_add_test(e2e.${name} bash ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${ARG_ARGS})
   mtps_pass_test_options(e2e.${name} e2e ${ARG_ROOMS})
   set_tests_properties(e2e.${name} PROPERTIES
     ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR}")

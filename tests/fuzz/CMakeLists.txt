@@ -17,7 +17,7 @@ function(mtps_fuzz name room)
     return()
   endif()
   target_sources(fuzz_${name} PRIVATE replay.c)
-  add_test(NAME fuzz.${name} COMMAND fuzz_${name} ${corpus})
+  mtps_add_test(fuzz.${name} fuzz_${name} ${corpus})
   mtps_test_properties(fuzz.${name} LABELS fuzz ${room})
 endfunction()
 

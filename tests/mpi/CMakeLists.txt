@@ -5,9 +5,12 @@ function(mtps_mpi_test name)
   if(NOT ARG_CODE)
     set(ARG_CODE 0)
   endif()
-  add_test(NAME mpi.${name}.n${ARG_RANKS}
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/expect.sh "${ARG_CODE}" "${ARG_LINE}"
-                   $<TARGET_FILE:mtps> launch --local ${ARG_RANKS} ${ARG_COMMAND})
+  if(NOT ARG_LINE)
+    set(ARG_LINE "^") # any line
+  endif()
+  mtps_add_test(mpi.${name}.n${ARG_RANKS}
+    ${CMAKE_CURRENT_SOURCE_DIR}/expect.sh "${ARG_CODE}" "${ARG_LINE}"
+    $<TARGET_FILE:mtps> launch --local ${ARG_RANKS} ${ARG_COMMAND})
   mtps_test_properties(mpi.${name}.n${ARG_RANKS} COST 4 LABELS mpi ${rooms})
 endfunction()
 

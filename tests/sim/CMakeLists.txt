@@ -7,8 +7,8 @@ set_target_properties(mtps_sim_clock PROPERTIES C_VISIBILITY_PRESET default)
 
 # Python loads the serving library, and lacks a sanitizer's runtime.
 if(NOT MTPS_SANITIZE)
-  add_test(NAME sim.rules COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_rules.py ${CMAKE_BINARY_DIR})
+  mtps_add_test(sim.rules python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_rules.py ${CMAKE_BINARY_DIR})
   mtps_test_properties(sim.rules COST 3 LABELS sim)
-  add_test(NAME sim.seeds COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/run.py --build ${CMAKE_BINARY_DIR} --jobs 2 1-20)
+  mtps_add_test(sim.seeds python3 ${CMAKE_CURRENT_SOURCE_DIR}/run.py --build ${CMAKE_BINARY_DIR} --jobs 2 1-20)
   mtps_test_properties(sim.seeds COST 20 TIMEOUT 400 LABELS sim ${rooms})
 endif()

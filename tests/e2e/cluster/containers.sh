@@ -34,7 +34,7 @@ limited() { # command...: in the group
 
 if one_core 2>/dev/null; then
     expect_exit 0 "a quota of one core" limited "$MTPS" train "${common[@]}" --run-dir runs/quota
-    check "gives one thread" grep -q 'one process, 1 thread,' "$err"
+    check "gives one thread" grep -q 'one process, 1 thread$' "$err"
 else
     skip_cases "a quota of processor time (no control group can be made here)"
 fi

@@ -2,6 +2,7 @@
 # Under a limit on virtual memory, training succeeds or fails with a message; it never hangs.
 # No thread exists before mtps starts one.
 . "${TOP:?}/tests/e2e/lib.sh"
+unset OPENBLAS_NUM_THREADS # users do not set it
 
 limited() { # MIB ARGUMENT...
     (ulimit -v $(($1 * 1024)) && exec timeout -s KILL "$patience" "$MTPS" "${@:2}")

@@ -25,7 +25,7 @@ done < <(section 1 %files)
 needed "the first stage builds the package" inside build sh -ec "$(section 1 %post | sed "s|{{ CMAKE_OPTIONS }}|$unoptimised|")"
 while read -r file; do cp "build$file" "final$file"; done < <(section 2 '%files from build')
 cp /etc/ssl/certs/ca-certificates.crt final/trusted.crt # this machine's way to reach PyPI
-index=${PIP_INDEX_URL:-$(python3 -m pip config get global.index-url 2>/dev/null || true)}
+index=${PIP_INDEX_URL:-$("$(python_with pip)" -m pip config get global.index-url 2>/dev/null || true)}
 printf '[global]\ncert = /trusted.crt\n%s\n' "${index:+index-url = $index}" >final/etc/pip.conf
 needed "the second stage installs it" inside final sh -ec "$(section 2 %post)"
 expect_exit 0 "its own test passes" inside final sh -ec "$(section 2 %test)"

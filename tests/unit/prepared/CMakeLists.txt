@@ -14,7 +14,7 @@ mtps_test(unit reshape LINK mtps::prepared mtps::team_run SOURCES data_sample.c 
 mtps_test(unit pages LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit summaries LINK mtps::prepared m SOURCES data_sample.c)
 mtps_test(unit plain_rows LINK mtps::prepared SOURCES data_sample.c)
-add_test(NAME unit.plain_rows_without_avx512 COMMAND test_unit_plain_rows WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+mtps_add_test(unit.plain_rows_without_avx512 test_unit_plain_rows WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 mtps_test_properties(unit.plain_rows_without_avx512 LABELS unit ${rooms})
 set_tests_properties(unit.plain_rows_without_avx512 PROPERTIES ENVIRONMENT GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX512F)
 mtps_test(unit negatives_pool LINK mtps::prepared m SOURCES data_sample.c)

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# CTest starts every test through this script. It turns off what slows the start of many short processes, and ends the
+# test's output with its CPU time, which tests/summary.py reads. A process that nobody waits for is not counted.
+top=${BASH_SOURCE[0]%/tests/lib/*}
+
+# NumPy would start a spinning thread for each core.
+export OPENBLAS_NUM_THREADS=1
+# Each rank of Open MPI would load the libraries of Omni-Path and TrueScale, which measure the clock when they start.
+export OMPI_MCA_mtl=^ofi,psm,psm2
+# launch/install.sh makes this Python, which has only the standard library. python_with finds those with modules.
+if [ -x "$top/build/python/plain/bin/python3" ]; then PATH=$top/build/python/plain/bin:$PATH; fi
+
+code=0
+"$@" || code=$?
+# shellcheck source=tests/lib/cpu_time.sh
+. "$top/tests/lib/cpu_time.sh"
+read_cpu_time
+printf '\nCPU time: %d.%02d s\n' $((cpu_ticks / 100)) $((cpu_ticks % 100))
+exit "$code"
