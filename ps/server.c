@@ -338,6 +338,7 @@ static enum status plan_step(struct server *s, struct error *err)
     uint64_t total = step_shifted(spec->total_steps, spec->step_shift);
     const struct optimizer_cfg *o = &spec->dense_optimizer;
     double lr = scheduled_lr(spec->schedule, o, done, total);
+    if (spec->later_rate > 0 && s->updates >= spec->later_step) lr *= spec->later_rate;
     uint64_t dense_t = s->past.dense_updates + t;
     s->dense_step = optim_make(o, lr, dense_t);
     o = &spec->dense_part.optimizer;

@@ -60,6 +60,8 @@ struct server_spec {
      * (common/base/step_shapes.h), and no table is emptied before the step first_epoch. */
     int64_t step_shift;
     uint64_t first_epoch;
+    double later_rate; /* if above 0, it multiplies the network's learning rate ... */
+    uint64_t later_step; /* ... from this update on */
     double clip_norm;
     uint64_t table_memory; /* bytes of all tables on all servers; 0: no limit */
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */

@@ -173,7 +173,7 @@ static enum status run(const struct args *a, struct job *j, struct error *err)
     if (cluster) TRY(check_cluster(a, j, err));
     if (cluster) j->settings->train.fresh_steps = 0; /* the speed of a long run */
     TRY(job_data(j, &data, err));
-    TRY(job_agree(j, j->leader ? job_shape_choose(j, true, err) : ST_OK, "choosing the batch", err));
+    TRY(job_agree(j, j->leader ? job_shape_choose(j, NULL, err) : ST_OK, "choosing the batch", err));
     TRY(job_shape_tell(j, err));
     layout_log_lanes(j);
     TRY(job_model(j, NULL, err));

@@ -58,15 +58,21 @@ static enum status settle_shape(struct planner *p, struct compare_cell *cell,
                                                           : "cluster.wire=f32");
 }
 
+static bool has_open_batch(const struct settings *s)
+{
+    return shape_batch_is_auto(s) || small_batch_is_allowed(s);
+}
+
 /* A batch that auto raises or lowers becomes part of the cell, so that its name and its steps show it. */
 static enum status settle_batch(struct planner *p, struct compare_cell *cell,
                                 const struct settings *s)
 {
     struct length length;
-    if (!shape_batch_is_auto(s))
-        return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
+    struct small_batch small;
+    if (!has_open_batch(s)) return settle_beta2(p, cell, shape_begun(s, shape_of(s)));
     TRY(session_shape(p->session, s, 1, &length.shape, p->err));
-    length.shape = session_shape_lowered(p->session, s, 1, length.shape);
+    TRY(session_small_batch(p->session, s, 1, length.shape, &small, p->err));
+    length.shape = small.shape;
     if (s->split_by || planner_may_skip_rows(s))
         TRY(planner_decide_length(p, cell, true, &length));
     return length.shape.batch == s->train.batch_size
@@ -102,8 +108,7 @@ enum status planner_name_and_settle(struct planner *p, struct compare_cell *cell
     size_t n = 0;
     TRY(name_with_batch(p, cell, s, NULL, final));
     const size_t today = (*final)->train.batch_size;
-    if (shape_batch_is_auto(s))
-        TRY(compare_older_cells(p->c, cell->id, &older, &n, p->err));
+    if (has_open_batch(s)) TRY(compare_older_cells(p->c, cell->id, &older, &n, p->err));
     for (size_t i = 0; i < n; i++) {
         if (older[i].shape.base != s->train.base_batch_size ||
             !shape_may_be_automatic(older[i].shape))

@@ -274,17 +274,19 @@ static enum status shape_new_run(struct job *j, const struct run_start *start,
 {
     struct settings *s = j->settings;
     char *first = NULL;
+    const char *obstacle = NULL;
     bool asks_for_auto = false;
     if (s->holdout && start->in_place)
         TRY(holdout_find_checkpoint(s, &start->hot, &first, err));
     enum status st = first ? job_shape_resume(s, first, &asks_for_auto, err)
-                           : job_shape_choose(j, start->stops_at_step, err);
+                           : job_shape_choose(j, &obstacle, err);
     if (st == ST_OK && asks_for_auto) st = job_shape_choose_again(j, err);
     decide_record_shape(
         s,
         first
             ? "the run takes it from the checkpoint of its first training (data.holdout)"
             : NULL);
+    if (obstacle) decide_record_obstacle(s, obstacle);
     mem_free(first);
     return st;
 }

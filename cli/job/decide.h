@@ -27,7 +27,6 @@ struct run_start {
     bool needs_all_files;  /* a new file is a mismatch, also for a stopped run */
     bool checks_hashes;    /* of the hot start's checkpoint, in advance */
     bool skips_test_files; /* they decide nothing, and a preview may not have them yet */
-    bool stops_at_step;    /* --until counts steps, so auto does not lower the batch */
     /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;

@@ -125,6 +125,14 @@ void decide_record_shape(const struct settings *s, const char *taken)
                       t->lanes, SHAPE_LEAST_FACTOR, s->data.shuffle_window);
 }
 
+void decide_record_obstacle(const struct settings *s, const char *obstacle)
+{
+    const char *key = "train.batch_size";
+    decisions_put(s,
+                  (struct decision){key, DECIDED_COUNT(s->train.batch_size), .key = key},
+                  "this small log gets no smaller batch, because %s", obstacle);
+}
+
 /* ---- the length ---- */
 
 static void record_epochs(const struct session *session)

@@ -276,7 +276,9 @@ static char *plan_text(const struct job *j)
     /* One pass has no second epoch, though it may take longer than expected. */
     uint64_t epoch_steps = s->train && !j->settings->data.one_pass ? session_epoch_steps(s) : 0;
     struct model_direct direct = model_direct_params(s->model);
-    json_t *doc = json_pack("{s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}", "step_shift",
+    json_t *doc = json_pack("{s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}", "later_rate",
+                            s->later_rate, "later_step",
+                            (json_int_t)shape_history_second_epoch(s), "step_shift",
                             (json_int_t)shape_history_shift(s), "first_epoch",
                             (json_int_t)shape_history_first_epoch(s), "n_dense",
                             (json_int_t)model_n_params(s->model), "total_steps",
@@ -352,6 +354,8 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .total_steps = (uint64_t)json_integer_value(json_object_get(plan, "total_steps")),
         .step_shift = json_integer_value(json_object_get(plan, "step_shift")),
         .first_epoch = (uint64_t)json_integer_value(json_object_get(plan, "first_epoch")),
+        .later_rate = json_number_value(json_object_get(plan, "later_rate")),
+        .later_step = (uint64_t)json_integer_value(json_object_get(plan, "later_step")),
         .table_memory = s->train.table_memory,
         .clip_norm = s->train.clip_norm,
         .increments = s->checkpoint.increments > 0,

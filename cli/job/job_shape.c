@@ -91,21 +91,22 @@ enum status job_shape_tell(struct job *j, struct error *err)
     return job_agree(j, st, "choosing the batch", err);
 }
 
-static struct run_shape lower_batch(const struct job *j, bool stops_at_step,
-                                    struct run_shape shape)
+static enum status set_lowered(struct job *j, struct run_shape shape,
+                               const char **obstacle, struct error *err)
 {
-    const struct run_shape lowered =
-        session_shape_lowered(j->session, j->settings, j->planned_workers, shape);
-    if (lowered.batch == shape.batch) return shape;
-    if (stops_at_step)
-        log_line(LOG_INFO, "train",
-                 "train.batch_size: auto keeps %zu rows, because --until counts steps; "
-                 "without it, this small log would get %zu",
-                 shape.batch, lowered.batch);
-    return stops_at_step ? shape : lowered;
+    struct small_batch small;
+    TRY(session_small_batch(j->session, j->settings, j->planned_workers, shape, &small,
+                            err));
+    *obstacle = small.obstacle;
+    if (small.obstacle)
+        log_line(
+            LOG_INFO, "train",
+            "train.batch_size: auto gives this small log batches of %zu rows instead of %zu, because %s",
+            small.shape.batch, small.wanted, small.obstacle);
+    return shape_set(j->settings, small.shape, err);
 }
 
-enum status job_shape_choose(struct job *j, bool stops_at_step, struct error *err)
+enum status job_shape_choose(struct job *j, const char **obstacle, struct error *err)
 {
     struct run_shape shape;
     TRY(session_shape(j->session, j->settings, j->planned_workers, &shape, err));
@@ -118,7 +119,8 @@ enum status job_shape_choose(struct job *j, bool stops_at_step, struct error *er
             (unsigned long long)shape.staleness,
             shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32",
             (unsigned long long)shape.network_staleness);
-    return shape_set(j->settings, lower_batch(j, stops_at_step, shape), err);
+    return obstacle ? set_lowered(j, shape, obstacle, err)
+                    : shape_set(j->settings, shape, err);
 }
 
 enum status job_shape_choose_again(struct job *j, struct error *err)

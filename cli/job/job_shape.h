@@ -15,8 +15,9 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
                              struct error *err) MUST_USE;
 /* Collective: gives all ranks the leader's shape. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
-/* Leader, between job_data() and the model: for a new run, and for a resumed one that asks for auto. */
-enum status job_shape_choose(struct job *j, bool stops_at_step,
+/* Leader, between job_data() and the model: for a new run, and for a resumed one that asks for auto.
+ * *obstacle is that of struct small_batch. A benchmark passes NULL, and gets no small batch. */
+enum status job_shape_choose(struct job *j, const char **obstacle,
                              struct error *err) MUST_USE;
 enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
 /* For a followed job that has no journal yet. */

@@ -7,7 +7,6 @@
 
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
-#include "common/config/lists.h"
 #include "common/kinds/optimizer.h"
 
 enum {
@@ -27,7 +26,7 @@ static bool is_auto(const struct settings *s, const char *key)
     return node && node->kind == NODE_SCALAR && strcmp(node->text, "auto") == 0;
 }
 
-static bool is_open(const struct settings *s, const char *key)
+bool shape_is_open(const struct settings *s, const char *key)
 {
     return is_auto(s, key) || !config_given(s, key);
 }
@@ -56,7 +55,7 @@ static enum status put_text(struct settings *s, const char *section, const char 
 {
     char path[64];
     snprintf(path, sizeof path, "%s.%s", section, key);
-    const struct origin at = is_open(s, path) ? nowhere : config_node(s, path)->at;
+    const struct origin at = shape_is_open(s, path) ? nowhere : config_node(s, path)->at;
     struct node *map = config_node(s, section);
     struct node *value = node_scalar(s->arena, text, strlen(text), true, at);
     if (!value || !node_put(s->arena, map, key, at, value)) return config_no_memory(err);
@@ -183,18 +182,20 @@ enum status shape_set_base(struct settings *s, size_t base, struct error *err)
 
 enum status shape_reopen_lanes(struct settings *s, struct error *err)
 {
-    return is_open(s, "train.lanes") ? put_text(s, "train", "lanes", "auto", err) : ST_OK;
+    return shape_is_open(s, "train.lanes") ? put_text(s, "train", "lanes", "auto", err)
+                                           : ST_OK;
 }
 
 enum status shape_reopen(struct settings *s, struct error *err)
 {
-    if (is_open(s, "train.batch_size")) {
+    if (shape_is_open(s, "train.batch_size")) {
         s->train.batch_size = s->train.base_batch_size;
         TRY(put_text(s, "train", "batch_size", "auto", err));
     }
-    if (is_open(s, "train.staleness"))
+    if (shape_is_open(s, "train.staleness"))
         TRY(put_text(s, "train", "staleness", "auto", err));
-    if (is_open(s, "cluster.wire")) TRY(put_text(s, "cluster", "wire", "auto", err));
+    if (shape_is_open(s, "cluster.wire"))
+        TRY(put_text(s, "cluster", "wire", "auto", err));
     return shape_reopen_lanes(s, err);
 }
 
@@ -361,7 +362,7 @@ static size_t lanes_for(size_t factor, size_t params)
 
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape)
 {
-    if (is_open(s, "train.rescale_beta2"))
+    if (shape_is_open(s, "train.rescale_beta2"))
         shape.rescales_beta2 = shape.batch > shape.base;
     return shape;
 }
@@ -380,42 +381,7 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts,
     if (!is_auto(s, "train.staleness")) return shape;
     /* Only the embeddings: a stale network oscillates at Adam's raised rate. */
     shape.staleness = 1;
-    if (is_open(s, "train.network_staleness")) shape.network_staleness = 0;
-    return shape;
-}
-
-/* These act once in each step, so more steps would make them stronger. */
-static bool has_penalty(const struct settings *s)
-{
-    const struct optimizer_cfg *wide = &s->model.wide_optimizer;
-    for (const struct table_cfg *t = s->tables; t < s->tables + s->n_tables; t++)
-        if (t->l2 > 0 || t->optimizer.l1 > 0 || t->optimizer.l2 > 0) return true;
-    return s->train.optimizer.weight_decay > 0 || wide->l1 > 0 || wide->l2 > 0;
-}
-
-/* A small batch overfits sooner in a second epoch, and has not been measured with staleness, lists or
- * other optimisers (tests/bench/studies.md). */
-static bool may_lower(const struct settings *s)
-{
-    const bool counts_steps = shape_key_in_steps(s) || s->log.every.steps ||
-                              s->checkpoint.every.steps || s->publish.max_age;
-    if (counts_steps || config_given(s, "train.base_batch_size")) return false;
-    return shape_batch_is_auto(s) && s->train.epochs <= 1 && !has_penalty(s) &&
-           !s->train.staleness && !lists_are_learnt(s) && !shape_why_fixed(s);
-}
-
-struct run_shape shape_lowered(const struct settings *s, struct shape_facts facts,
-                               size_t workers, struct run_shape shape)
-{
-    if (!may_lower(s) || !facts.rows || facts.continues_model) return shape;
-    struct settings lowered = *s;
-    size_t *batch = &lowered.train.batch_size;
-    while (*batch > SHAPE_LEAST_BATCH && *batch > s->train.lanes &&
-           facts.rows < SHAPE_SMALL_STEPS * *batch)
-        *batch /= 2;
-    if (*batch == s->train.batch_size) return shape;
-    shape.batch = shape.base = *batch;
-    if (settings_lanes_auto(s)) shape.lanes = settings_lanes_for(&lowered, workers);
+    if (shape_is_open(s, "train.network_staleness")) shape.network_staleness = 0;
     return shape;
 }
 
@@ -436,15 +402,15 @@ static size_t lanes_after(struct run_shape then, size_t batch)
 struct run_shape shape_resumed(const struct settings *s, struct run_shape then)
 {
     struct run_shape shape = shape_of(s);
-    const bool keeps_staleness = is_open(s, "train.staleness");
-    if (is_open(s, "train.batch_size")) shape.batch = then.batch;
-    if (is_open(s, "train.base_batch_size")) shape.base = then.base;
-    if (is_open(s, "train.lanes")) shape.lanes = lanes_after(then, shape.batch);
-    if (is_open(s, "cluster.wire")) shape.wire = then.wire;
+    const bool keeps_staleness = shape_is_open(s, "train.staleness");
+    if (shape_is_open(s, "train.batch_size")) shape.batch = then.batch;
+    if (shape_is_open(s, "train.base_batch_size")) shape.base = then.base;
+    if (shape_is_open(s, "train.lanes")) shape.lanes = lanes_after(then, shape.batch);
+    if (shape_is_open(s, "cluster.wire")) shape.wire = then.wire;
     if (keeps_staleness) shape.staleness = then.staleness;
-    if (keeps_staleness && is_open(s, "train.network_staleness"))
+    if (keeps_staleness && shape_is_open(s, "train.network_staleness"))
         shape.network_staleness = then.network_staleness;
-    if (is_open(s, "train.rescale_beta2"))
+    if (shape_is_open(s, "train.rescale_beta2"))
         shape.rescales_beta2 =
             then.rescales_beta2 || (shape.batch > then.batch && shape.batch > shape.base);
     return shape;

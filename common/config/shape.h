@@ -38,6 +38,8 @@ struct shape_facts {
 /* The steps that auto leaves a run whose batch is so many base batches. */
 size_t shape_least_steps(size_t factor);
 
+/* Whether the configuration lacks this key, or has it as auto. That holds after shape_set() too. */
+bool shape_is_open(const struct settings *s, const char *key);
 bool shape_batch_is_auto(const struct settings *s);
 struct run_shape shape_of(const struct settings *s);
 bool shape_equal(struct run_shape a, struct run_shape b);
@@ -61,11 +63,6 @@ const char *shape_key_in_steps(const struct settings *s);
 /* The shape of a new run. `workers` counts only for the lanes of a batch that auto does not raise. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts,
                            size_t workers);
-/* Gives a new run on a small log a smaller batch than shape_for() has, and so more steps. That is
- * also its base batch, since rescaled optimisers would learn no more than before. A run that has
- * begun never gets it. */
-struct run_shape shape_lowered(const struct settings *s, struct shape_facts facts,
-                               size_t workers, struct run_shape shape);
 /* Gives a new run the default of train.rescale_beta2, as shape_for() does. Loading cannot, because a
  * stored configuration without that key was trained without it. */
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape);

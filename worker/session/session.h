@@ -85,6 +85,7 @@ struct session {
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
     bool keeps_shape;     /* a resumed run goes on in the shape of its checkpoint, ... */
     uint16_t kept_sweeps; /* ... which has these */
+    double later_rate;    /* of small_batch_later_rate(), if it is below 1; else 0 */
 };
 
 static inline bool session_follows(const struct session *s)

@@ -31,6 +31,10 @@ enum status store_layout(const struct run_parts *state, struct state_arrays *out
                                          {"data_rows", DTYPE_U64, 1, 0, 0, &rows},
                                          state_bytes("columns", names, n_bytes)};
     state_arrays_copy(out, arrays, sizeof arrays / sizeof *arrays);
+    double rate = s->later_rate;
+    if (rate > 0)
+        state_arrays_copy(
+            out, &(struct named_array){"later_rate", DTYPE_F64, 1, 0, 0, &rate}, 1);
     state_arrays_lend(out, s->lists, s->n_lists);
     mem_free(names);
     return ST_OK;

@@ -51,11 +51,20 @@ static struct shape_facts facts_of_rows(const struct session *s)
                                 .continues_model = s->continues_model};
 }
 
-struct run_shape session_shape_lowered(const struct session *s,
-                                       const struct settings *settings, size_t workers,
-                                       struct run_shape shape)
+/* A hot start of an unchanged model keeps its checkpoint's base batch, unless it has rows for a larger one.
+ * So each day of incremental training is learnt as thoroughly as the first. */
+enum status session_small_batch(const struct session *s, const struct settings *settings,
+                                size_t workers, struct run_shape shape,
+                                struct small_batch *out, struct error *err)
 {
-    return shape_lowered(settings, facts_of_rows(s), workers, shape);
+    struct settings *then = NULL;
+    if (s->continues_model && s->hot && small_batch_is_allowed(settings))
+        TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then,
+                           err));
+    const size_t least = then ? then->train.base_batch_size : 0;
+    settings_destroy(then);
+    *out = small_batch_choose(settings, facts_of_rows(s).rows, least, workers, shape);
+    return ST_OK;
 }
 
 enum status session_shape(const struct session *s, const struct settings *settings,

@@ -2,7 +2,7 @@
 #ifndef MTPS_WORKER_SESSION_SESSION_SHAPE_H
 #define MTPS_WORKER_SESSION_SESSION_SHAPE_H
 
-#include "common/config/shape.h"
+#include "common/config/small_batch.h"
 #include "worker/session/session.h"
 
 /* The session has opened its training rows, and needs no model yet. `settings` may differ from its
@@ -10,9 +10,9 @@
 enum status session_shape(const struct session *s, const struct settings *settings,
                           size_t workers, struct run_shape *out,
                           struct error *err) MUST_USE;
-/* shape_lowered() for the session's rows. */
-struct run_shape session_shape_lowered(const struct session *s,
-                                       const struct settings *settings, size_t workers,
-                                       struct run_shape shape);
+/* small_batch_choose() for the session's rows. */
+enum status session_small_batch(const struct session *s, const struct settings *settings,
+                                size_t workers, struct run_shape shape,
+                                struct small_batch *out, struct error *err) MUST_USE;
 
 #endif

@@ -2,8 +2,9 @@
 
 #include <string.h>
 
+#include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/config/shape.h"
+#include "common/config/small_batch.h"
 #include "data/prepared/stream/mixing.h"
 #include "worker/state/epochs.h"
 #include "worker/state/part_functions.h"
@@ -60,6 +61,13 @@ uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
     return end;
 }
 
+uint64_t shape_history_second_epoch(const struct session *s)
+{
+    if (!s->train || session_follows(s) || s->spec.settings->data.one_pass)
+        return UINT64_MAX;
+    return shape_history_end(shape_history(s), dataset_expected_rows(s->train), 1);
+}
+
 bool shape_history_is_stored(const struct session *s)
 {
     const struct settings *cfg = s->spec.settings;
@@ -85,12 +93,34 @@ static enum status stored_shapes(const struct ckpt *from, struct step_shapes *ou
     return ST_OK;
 }
 
+/* The resume that adds epochs decides, and its checkpoints carry the rate to later resumes. */
+static enum status load_later_rate(struct session *s, struct ckpt *from,
+                                   struct error *err)
+{
+    const struct named_array *a = ckpt_find_state(from, "later_rate");
+    struct settings *then;
+    TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
+    const double rate = a && a->type == DTYPE_F64 && a->rows == 1
+                            ? *(const double *)a->data
+                            : small_batch_later_rate(s->spec.settings, then);
+    settings_destroy(then);
+    s->later_rate = rate < 1 ? rate : 0;
+    if (rate < 1 && !a && !team_self(s->team))
+        log_line(
+            LOG_INFO, "train",
+            "the run's small batch would overfit after the first epoch, so the network's learning rate "
+            "is then multiplied by %g; write train.batch_size to keep the full rate",
+            rate);
+    return ST_OK;
+}
+
 enum status load_layout(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     const struct step_shape wanted = shape_from(s->spec.settings, ckpt_meta(from)->step);
     struct step_shapes stored;
     if (!s->train || session_follows(s)) return ST_OK;
+    TRY(load_later_rate(s, from, err));
     TRY(stored_shapes(from, &stored, err));
     size_t n = stored.n_earlier;
     struct step_shape *v = mem_array(n + 1, sizeof *v);

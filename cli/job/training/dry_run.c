@@ -30,7 +30,6 @@ static struct trial trial_of(const struct training_options *a, const struct job 
                       .job = *j,
                       .start = {.in_place = !a->fresh,
                                 .checks_hashes = true,
-                                .stops_at_step = a->until > 0,
                                 .hot = {.in_run_dir = true, .precedes_move = a->fresh}}};
     t.job.settings = s;
     t.job.session = NULL;

@@ -342,7 +342,6 @@ static enum status train(const struct training_options *a, struct job *j, struct
     if (!j->leader) place_open_log(j);
     TRY(job_tell(j, &start->resume, err));
     if (!start->resume && s->pretrain.settings) TRY(pretrain(a, j, p, err));
-    start->stops_at_step = a->until > 0;
     TRY(decide(j, p, err));
     if (p->is_skipped) return ST_OK;
     TRY(job_agree(j, j->leader ? commit(j, p, err) : ST_OK, "run directory", err));

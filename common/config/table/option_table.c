@@ -73,7 +73,7 @@ static const struct option train_rows[] = {
      .help = "Global batch size, whatever the number of workers. auto: the largest of 8, 16 ... 128 "
              "base batches that leaves enough steps (4,000 for 8, down to 1,500 for 64), or else one. One epoch of a small log "
              "gets 512, 256 or 128 rows, so that it has 300 steps. A file that counts training in "
-             "steps gets a larger batch only by naming auto, and never a smaller one (docs/train/tuning.md)."},
+             "steps gets a larger batch only by naming auto (docs/train/tuning.md)."},
     {"base_batch_size", OPTION_COUNT, .def_text = "the run's first train.batch_size; at most 1024 with auto",
      .min = 1, .max = 1 << 24, .unit = "rows", AT(train_cfg, base_batch_size),
      .unhashed = UNHASHED_ALWAYS, .since = "0.7.0",

@@ -66,7 +66,24 @@ measure batch-1024 "${small[@]}" --set train.batch_size=1024
 check "  and is clearly worse" holds "$(metric batch-1024 auc) < $(metric batch-128 auc) - 0.004"
 measure small "${small[@]}"
 check "  with the AUC of batch 128" holds "$(metric small auc) > $(metric batch-128 auc) - 0.004"
-expect_exit 75 "--until counts steps of 1,024 rows" train stopped "${small[@]}" --until 5
-expect_exit 0 "  and the run resumes" train stopped "${small[@]}" --set train.batch_size=auto
-same "  with that batch" "$(digest batch-1024)" "$(digest stopped)"
+expect_exit 75 "a run on the small log pauses" train stopped "${small[@]}" --until 5
+expect_exit 0 "  and resumes" train stopped "${small[@]}"
+same "  to the model of a run without a pause" "$(digest small)" "$(digest stopped)"
+measure periods "${small[@]}" --set 'log.every=9 steps' --set 'checkpoint.every=99 steps' --set train.max_steps=999
+same "  to that model too, although three keys count steps" "$(digest small)" "$(digest periods)"
+for key in max_steps=10 schedule.warmup_steps=10 optimizer.adam.weight_decay=0.5; do
+    measure "large-$key" "${small[@]}" --set "train.$key" --set train.batch_size=1024
+    measure "$key" "${small[@]}" --set "train.$key"
+    check "  no worse than with 1,024 rows" holds "$(metric "$key" auc) >= $(metric "large-$key" auc)"
+done
+expect_exit 0 "a key that prevents the small batch" "$MTPS" train m.yaml --run-dir few "${small[@]}" --set train.max_steps=3
+check "  is named" grep -q "instead of 128, because train.max_steps" "$err"
+
+longer=("${small[@]}" --set train.epochs=2)
+measure small "${longer[@]}"
+measure batch-128 "${longer[@]}" --set train.batch_size=128
+check "an added epoch overfits less than with a written batch" holds "$(metric small logloss) < $(metric batch-128 logloss)"
+expect_exit 75 "  and pauses" train stopped "${longer[@]}" --until 150
+expect_exit 0 "  and resumes on a server" ranks 2 "$MTPS" train m.yaml --run-dir stopped --servers 1 "${longer[@]}"
+same "  with the same bits" "$(digest small)" "$(digest stopped)"
 finish

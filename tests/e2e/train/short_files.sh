@@ -25,7 +25,7 @@ task_names() { shown "$@" | sed -n '/^tasks:/,/^[a-z]/s/^  \([a-z]*\):.*/\1/p' |
 expect_exit 0 "a short file trains" "$MTPS" train short.yaml
 check "  and names its column of numbers" grep -q 'hold numbers: price$' "$err"
 check "  and gives its few rows more steps" grep -q ', 13 steps$' "$err"
-expect_exit 0 "a key that counts steps" "$MTPS" train short.yaml --run-dir counted --set 'log.every=5 steps'
+expect_exit 0 "a penalty" "$MTPS" train short.yaml --run-dir counted --set tables.default.l2=0.001
 check "  keeps the batch, and says that its steps are few" grep -q ' 2 steps, which may be too few' "$err"
 expect_exit 0 "a chosen batch size" "$MTPS" train short.yaml --run-dir chosen --set train.batch_size=1024
 same "  gets no such advice" 0 "$(grep -c 'which may be too few' "$err")"

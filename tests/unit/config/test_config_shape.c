@@ -10,6 +10,7 @@
 
 #include "common/base/mem.h"
 #include "common/config/shape.h"
+#include "common/config/small_batch.h"
 #include "tests/unit/config/config_text.h"
 
 static const struct shape_facts large = {.rows = 100000000, .params = 500000};
@@ -78,7 +79,8 @@ static void test_the_batch_leaves_enough_steps(void **state)
 static void expect_lowered(const char *lines, struct shape_facts facts, const char *want)
 {
     struct settings *s = config_more(lines);
-    expect_shape(s, shape_lowered(s, facts, 2, shape_for(s, facts, 2)), want);
+    expect_shape(s, small_batch_choose(s, facts.rows, 0, 2, shape_for(s, facts, 2)).shape,
+                 want);
 }
 
 static void test_a_small_log_gets_more_steps(void **state)
@@ -88,10 +90,10 @@ static void test_a_small_log_gets_more_steps(void **state)
         "train: {batch_size: 1024}\n",
         "train: {base_batch_size: 1024}\n",
         "train: {batch_size: auto, max_steps: 5}\n",
-        "log: {every: 5 steps}\n",
-        "checkpoint: {every: 5 steps}\n",
+        "train: {schedule: {decay: {step: {every: 5, factor: 0.5}}}}\n",
+        "publish: {max_age: 5}\n",
         "train: {epochs: 2}\n",
-        "train: {optimizer: {adam: {weight_decay: 0.001}}}\n",
+        "train: {optimizer: {adam: {lr: 0.01, weight_decay: 1}}}\n",
         "tables: {default: {l2: 0.001}}\n",
         "train: {optimizer: adagrad}\n",
         "follow: {enabled: true}\n"};
@@ -99,8 +101,14 @@ static void test_a_small_log_gets_more_steps(void **state)
         expect_lowered(keep_base[i], rows(14000), SHORT);
     expect_lowered("", rows(307200), SHORT);
     expect_lowered("", large, LONG);
-    expect_lowered("", (struct shape_facts){.rows = 14000, .continues_model = true},
-                   SHORT);
+    static const char *const unrelated[] = {
+        "log: {every: 5 steps}\n", "checkpoint: {every: 5 steps}\n",
+        "train: {max_steps: 110}\n", "train: {schedule: {warmup_steps: 5}}\n",
+        "train: {optimizer: {adam: {weight_decay: 0.01}}}\n"};
+    for (size_t i = 0; i < sizeof unrelated / sizeof *unrelated; i++)
+        expect_lowered(unrelated[i], rows(14000), "128/128 lanes 2 stale 0,0 f32");
+    expect_lowered("train: {max_steps: 109}\n", rows(14000),
+                   "256/256 lanes 2 stale 0,0 f32");
     expect_lowered("", rows(307199), "512/512 lanes 2 stale 0,0 f32");
     expect_lowered("", rows(76800), "256/256 lanes 2 stale 0,0 f32");
     expect_lowered("train: {batch_size: auto}\n", rows(10),

@@ -1,0 +1,81 @@
+#include "common/config/small_batch.h"
+
+#include "common/config/config.h"
+#include "common/config/lists.h"
+
+/* A weight decay that shrinks a weight by less than this share in a run hardly changes the model. */
+static const double WEAK_DECAY = 0.1;
+
+bool small_batch_is_allowed(const struct settings *s)
+{
+    return shape_is_open(s, "train.batch_size") &&
+           !config_given(s, "train.base_batch_size") && !s->follow.enabled &&
+           !s->retrieve;
+}
+
+static bool has_sparse_penalty(const struct settings *s)
+{
+    const struct optimizer_cfg *wide = &s->model.wide_optimizer;
+    for (const struct table_cfg *t = s->tables; t < s->tables + s->n_tables; t++)
+        if (t->l2 > 0 || t->optimizer.l1 > 0 || t->optimizer.l2 > 0) return true;
+    return wide->l1 > 0 || wide->l2 > 0;
+}
+
+/* tests/bench/studies.md has the measurements. */
+static const char *obstacle_of_model(const struct settings *s)
+{
+    if (s->train.epochs > 1)
+        return "train.epochs is above 1, and a small batch overfits in later epochs";
+    if (has_sparse_penalty(s)) return "the strength of l1 and l2 depends on the batch";
+    if (s->train.staleness) return "a smaller batch is untested with train.staleness";
+    if (lists_are_learnt(s)) return "a smaller batch is untested with list_weight";
+    return shape_why_fixed(s) ? "a smaller batch is untested with these optimisers"
+                              : NULL;
+}
+
+/* These settings cut the learning short after some steps, which would then cover fewer rows. */
+static const char *obstacle_of_steps(const struct settings *s, uint64_t steps)
+{
+    const struct train_cfg *t = &s->train;
+    const double patience = (double)t->eval_every.steps * (double)t->early_stop_patience;
+    if (t->has_max_steps && t->max_steps && t->max_steps < steps)
+        return "train.max_steps would cover fewer rows";
+    if (t->schedule.decay == DECAY_STEP && t->schedule.decay_every < steps)
+        return "train.schedule.decay.step would lower the learning rates after fewer rows";
+    if (t->early_stop && t->eval_every.steps && patience < (double)steps)
+        return "train.early_stop would lose its patience after fewer rows";
+    if (s->publish.max_age && s->publish.max_age < steps)
+        return "publish.max_age would leave out more ids";
+    if (t->optimizer.lr * t->optimizer.weight_decay * (double)steps > WEAK_DECAY)
+        return "more steps would make weight_decay stronger";
+    return NULL;
+}
+
+struct small_batch small_batch_choose(const struct settings *s, uint64_t rows,
+                                      size_t least, size_t workers,
+                                      struct run_shape shape)
+{
+    struct small_batch out = {.shape = shape, .wanted = shape.batch};
+    struct settings lowered = *s;
+    if (!small_batch_is_allowed(s) || !rows || shape.batch != shape.base) return out;
+    while (out.wanted > SHAPE_LEAST_BATCH && out.wanted >= 2 * least &&
+           out.wanted > s->train.lanes && rows < SHAPE_SMALL_STEPS * out.wanted) {
+        out.wanted /= 2;
+        if (!out.obstacle) out.obstacle = obstacle_of_model(s);
+        if (!out.obstacle)
+            out.obstacle = obstacle_of_steps(s, (rows + out.wanted - 1) / out.wanted);
+        if (out.obstacle) continue;
+        lowered.train.batch_size = out.shape.batch = out.shape.base = out.wanted;
+        if (settings_lanes_auto(s))
+            out.shape.lanes = settings_lanes_for(&lowered, workers);
+    }
+    return out;
+}
+
+double small_batch_later_rate(const struct settings *s, const struct settings *then)
+{
+    const size_t base = then->train.base_batch_size;
+    const bool was_lowered = small_batch_is_allowed(s) && !obstacle_of_model(then) &&
+                             base >= SHAPE_LEAST_BATCH && SHAPE_BASE_BATCH % base == 0;
+    return was_lowered && s->train.epochs > 1 ? (double)base / SHAPE_BASE_BATCH : 1;
+}
