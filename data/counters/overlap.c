@@ -169,9 +169,11 @@ static bool take_repeated(struct overlap *o, size_t era, const struct counter_ro
     return !o->are_new && take_pending(p, (struct counter_mark){event, 0});
 }
 
-/* An unchanged row without an event has only lost its event log or side row, so its event stays. */
+/* An absent label never replaces a known one. An unchanged row without an event has only lost its event log or side
+ * row, so its event stays too. */
 static bool note_changed(struct overlap *o, size_t era, const struct counter_row *row)
 {
+    if (row->lacks_outcome) return false;
     struct overlap_marked_row *m =
         find_marked_row(&o->pending[era], row->key, row->fingerprint);
     /* In a large group, a later row may have the same identity by chance. */

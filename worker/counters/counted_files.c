@@ -1,4 +1,4 @@
-/* The stored list is a word that says whether it has all files of the chain, and a struct entry for each file. */
+/* The stored list is a word that says whether it has all files that were ever counted, and an entry for each file. */
 #include "worker/counters/counted_files.h"
 
 #include <math.h>
@@ -9,49 +9,20 @@
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/config/config.h"
-#include "data/counters/finished/glance.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/stand_in.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/listing/left_out.h"
 #include "worker/counters/fates.h"
-#include "worker/counters/learnt_whole.h"
+#include "worker/counters/file_changes.h"
+#include "worker/learnt/old_files.h"
 
 #define WHAT "the list of counted files"
-
-/* Days may overlap by so many seconds. If more than a few rows are older, training needs the rest of their days. */
-enum { OVERLAP_S = 3 * 3600, LATE_ONE_IN = 100 };
-/* Repairing a time zone moves a file by at most this, and a daily export moves further. */
-enum { ZONE_S = 15 * 3600 };
-
-struct entry {
-    uint64_t name, bytes, stamp; /* the first is a hash of the path */
-    uint64_t hash;               /* as in struct learnt_file */
-    uint64_t head, n_head;       /* as in struct glance */
-    double head_last;
-    uint64_t is_left_out;
-};
-_Static_assert(sizeof(struct entry) == 64, "checkpoints store it");
-
-struct file {
-    const char *path;
-    struct entry now;
-    const struct entry *then; /* of the same name, or NULL */
-    bool is_unchanged;
-    bool is_rewritten; /* it has changed, and still stands for the same rows */
-    double head_middle;
-};
 
 struct comparison {
     const struct settings *s;
     struct arena arena;
-    struct entry *then;
-    size_t n_then;
-    bool was_complete;
-    struct file *files;
-    size_t n, n_unchanged, n_new;
-    /* Of the stored states; NaN if a counter has none. */
-    double latest, folded;
+    struct file_facts facts;
 };
 
 void counted_files_close(struct counted_files *c)
@@ -75,21 +46,21 @@ static enum status read_list(struct comparison *c, struct ckpt *ckpt, struct err
     uint64_t is_complete;
     TRY(ckpt_read_state(ckpt, err));
     const struct text list = carried_stored_counted(ckpt);
-    if (list.n % sizeof *c->then != sizeof is_complete) return ST_OK;
+    if (list.n % sizeof *c->facts.then != sizeof is_complete) return ST_OK;
     memcpy(&is_complete, list.s, sizeof is_complete);
-    c->was_complete = is_complete;
-    c->n_then = list.n / sizeof *c->then;
-    ARENA_ARRAY(&c->arena, c->then, c->n_then + 1);
-    if (c->then)
-        memcpy(c->then, list.s + sizeof is_complete, list.n - sizeof is_complete);
+    c->facts.was_complete = is_complete;
+    c->facts.n_then = list.n / sizeof *c->facts.then;
+    ARENA_ARRAY(&c->arena, c->facts.then, c->facts.n_then + 1);
+    if (c->facts.then)
+        memcpy(c->facts.then, list.s + sizeof is_complete, list.n - sizeof is_complete);
     return arena_status(&c->arena, WHAT, err);
 }
 
 /* The hash of a large file is only of samples, so any write to that file counts as a change. */
-static enum status describe(struct file *f, struct error *err)
+static enum status describe(struct present_file *f, struct error *err)
 {
     struct source_guard state;
-    const struct entry *then = f->then;
+    const struct counted_entry *then = f->then;
     TRY(source_guard_take(f->path, &state, err));
     f->now.bytes = state.bytes;
     f->now.stamp = learnt_stamp(f->path, &state);
@@ -106,6 +77,7 @@ static enum status describe(struct file *f, struct error *err)
     f->now.head = then->head;
     f->now.n_head = then->n_head;
     f->now.head_last = then->head_last;
+    f->now.outcomes = then->outcomes;
     return ST_OK;
 }
 
@@ -113,23 +85,27 @@ static enum status describe_all(struct comparison *c, const char **paths,
                                 struct key_set *names, struct error *err)
 {
     size_t *places;
-    ARENA_ARRAY(&c->arena, places, c->n_then + 1);
-    ARENA_ARRAY(&c->arena, c->files, c->n + 1);
+    ARENA_ARRAY(&c->arena, places, c->facts.n_then + 1);
+    ARENA_ARRAY(&c->arena, c->facts.is_named, c->facts.n_then + 1);
+    ARENA_ARRAY(&c->arena, c->facts.is_kept, c->facts.n_then + 1);
+    ARENA_ARRAY(&c->arena, c->facts.files, c->facts.n + 1);
     TRY(arena_status(&c->arena, WHAT, err));
-    for (size_t i = 0; i < c->n_then; i++) {
-        const uint32_t k = key_set_add(names, c->then[i].name);
+    for (size_t i = 0; i < c->facts.n_then; i++) {
+        const uint32_t k = key_set_add(names, c->facts.then[i].name);
         if (k == SET_NONE) return mem_error(err, WHAT, i);
         places[k] = i;
     }
-    for (size_t i = 0; i < c->n; i++) {
-        struct file *f = &c->files[i];
+    for (size_t i = 0; i < c->facts.n; i++) {
+        struct present_file *f = &c->facts.files[i];
         f->path = paths[i];
         f->now.name = hash_bytes(f->path, strlen(f->path), 0);
         const uint32_t k = key_set_find(names, f->now.name);
-        if (k != SET_NONE) f->then = &c->then[places[k]];
+        if (k != SET_NONE) f->then = &c->facts.then[places[k]];
         TRY(describe(f, err));
-        c->n_unchanged += f->is_unchanged;
-        c->n_new += !f->then;
+        c->facts.n_unchanged += f->is_unchanged;
+        c->facts.n_new += !f->then;
+        if (f->then) c->facts.is_named[places[k]] = true;
+        if (f->then) c->facts.is_kept[places[k]] = f->is_unchanged;
     }
     return ST_OK;
 }
@@ -138,15 +114,30 @@ static enum status list_files(struct comparison *c, struct error *err)
 {
     const char **paths;
     struct key_set names = {0};
-    TRY(raw_expand(&c->s->data.train, &paths, &c->n, err));
-    if (!arena_own(&c->arena, (void *)paths, c->n, sizeof *paths))
+    TRY(raw_expand(&c->s->data.train, &paths, &c->facts.n, err));
+    if (!arena_own(&c->arena, (void *)paths, c->facts.n, sizeof *paths))
         return arena_status(&c->arena, WHAT, err);
     enum status st = describe_all(c, paths, &names, err);
     key_set_close(&names);
     return st;
 }
 
-static enum status read_times(struct comparison *c, struct ckpt *hot, struct error *err)
+/* The list numbers the counters as the checkpoint's configuration does. */
+static uint32_t renumber(const struct data_cfg *now, const struct counter_fates *fates,
+                         uint32_t outcomes)
+{
+    uint32_t bits = 0;
+    for (size_t i = 0; i < now->n_counters; i++) {
+        const struct counter_cfg *earlier = fates->v[i].earlier;
+        for (size_t k = 0; k < fates->then->data.n_counters; k++)
+            if (earlier == &fates->then->data.counters[k] && outcomes & glance_bit(k))
+                bits |= glance_bit(i);
+    }
+    return bits;
+}
+
+static enum status read_counters(struct comparison *c, struct ckpt *hot,
+                                 struct error *err)
 {
     struct counter_fates fates;
     struct carried *old;
@@ -155,77 +146,74 @@ static enum status read_times(struct comparison *c, struct ckpt *hot, struct err
     if (st == ST_OK) st = carried_read(old, hot, err);
     struct text snapshots = st == ST_OK ? old->after.snapshots : (struct text){0};
     for (struct counter_snapshot s; counter_past_next(&snapshots, &s);) {
-        c->latest = fmax(c->latest, s.times.latest);
-        c->folded = fmax(c->folded, s.times.folded);
+        c->facts.origin = fmin(c->facts.origin, s.times.origin);
+        c->facts.latest = fmax(c->facts.latest, s.times.latest);
+        c->facts.folded = fmax(c->facts.folded, s.times.folded);
     }
+    for (size_t i = 0; st == ST_OK && i < c->facts.n_then; i++)
+        c->facts.then[i].outcomes =
+            c->facts.can_recount
+                ? renumber(&c->s->data, &fates, c->facts.then[i].outcomes)
+                : 0;
     counter_fates_close(&fates);
     return st;
 }
 
-/* A rolling export, or today's file under yesterday's name, has lost rows that still count. It begins later, and has
- * the new day's rows. A repaired day may begin with other rows too, but it keeps its period among other files. */
-static enum status judge_change(const struct comparison *c, struct file *f,
-                                const char *pattern, struct glance *g, struct error *err)
-{
-    const struct entry *then = f->then;
-    const double latest_start = then->head_last + ZONE_S;
-    f->is_rewritten = then->n_head <= g->n_head && g->heads[then->n_head] == then->head;
-    if (f->is_rewritten || c->n_then < 2) return ST_OK;
-    f->is_rewritten = c->n_unchanged && g->head_last <= c->latest &&
-                      g->head_middle <= (c->n_new ? latest_start : then->head_last);
-    if (f->is_rewritten || !c->was_complete || !(g->first <= c->latest)) return ST_OK;
-    /* The head says little if the rows have another order. */
-    TRY(glance_at(&c->s->data, pattern, c->latest + OVERLAP_S, g, err));
-    f->is_rewritten =
-        g->first <= latest_start && g->n_rows - g->n_early <= g->n_rows / LATE_ONE_IN;
-    return ST_OK;
-}
-
-/* Reads the heads of the new and changed files, or all their rows. *all gets the totals. */
-static enum status glance_at_others(struct comparison *c, bool reads_all,
-                                    struct glance *all, struct error *err)
-{
-    *all = (struct glance){.first = NAN};
-    for (struct file *f = c->files; f < c->files + c->n; f++) {
-        char pattern[2 * PATH_MAX];
-        struct glance g;
-        if (f->is_unchanged || !f->now.bytes) continue;
-        log_file_pattern(f->path, pattern);
-        TRY(glance_at(&c->s->data, pattern,
-                      reads_all ? c->latest - OVERLAP_S : (double)NAN, &g, err));
-        f->now.head = g.heads[g.n_head];
-        f->now.n_head = g.n_head;
-        f->now.head_last = g.head_last;
-        f->head_middle = g.head_middle;
-        all->first = fmin(all->first, g.first);
-        all->n_rows += g.n_rows;
-        all->n_early += g.n_early;
-        if (f->then) TRY(judge_change(c, f, pattern, &g, err));
-    }
-    return ST_OK;
-}
-
-/* ---- whether all are there ---- */
-
 static bool has_bytes(const struct comparison *c, uint64_t bytes, uint64_t hash)
 {
-    for (size_t i = 0; hash && i < c->n; i++)
-        if (c->files[i].now.bytes == bytes && c->files[i].now.hash == hash) return true;
+    for (size_t i = 0; hash && i < c->facts.n; i++)
+        if (c->facts.files[i].now.bytes == bytes && c->facts.files[i].now.hash == hash)
+            return true;
     return false;
 }
 
-static enum status has_listed_files(struct comparison *c, bool *out, struct error *err)
+/* Returns whether some entry has lost both its name and its bytes. */
+static bool find_kept(struct comparison *c)
 {
-    bool *is_there;
-    ARENA_ARRAY(&c->arena, is_there, c->n_then + 1);
-    TRY(arena_status(&c->arena, WHAT, err));
-    for (const struct file *f = c->files; f < c->files + c->n; f++)
-        if (f->then && (f->is_unchanged || f->is_rewritten))
-            is_there[f->then - c->then] = true;
-    *out = c->was_complete;
-    for (size_t i = 0; *out && i < c->n_then; i++)
-        *out = is_there[i] || !c->then[i].bytes ||
-               has_bytes(c, c->then[i].bytes, c->then[i].hash);
+    bool is_any_gone = false;
+    for (size_t i = 0; c->facts.was_complete && i < c->facts.n_then; i++) {
+        const struct counted_entry *e = &c->facts.then[i];
+        if (!c->facts.is_kept[i])
+            c->facts.is_kept[i] = !e->bytes || has_bytes(c, e->bytes, e->hash);
+        is_any_gone |= !c->facts.is_kept[i] && !c->facts.is_named[i];
+    }
+    return is_any_gone;
+}
+
+static enum status glance_at_file(const struct comparison *c, struct present_file *f,
+                                  bool reads_all, struct error *err)
+{
+    char pattern[2 * PATH_MAX];
+    struct glance g;
+    log_file_pattern(f->path, pattern);
+    const struct glance_spec spec = {pattern, reads_all, c->facts.can_recount,
+                                     c->facts.latest - SLOTS_OVERLAP_S,
+                                     c->facts.latest + SLOTS_OVERLAP_S};
+    TRY(glance_at(&c->s->data, spec, &g, err));
+    f->now.head = g.heads[g.n_head];
+    f->now.n_head = g.n_head;
+    f->now.head_last = g.head_last;
+    f->now.outcomes = g.rows.outcomes;
+    f->keeps_head = f->then && f->then->n_head <= g.n_head &&
+                    g.heads[f->then->n_head] == f->then->head;
+    f->is_read_whole = reads_all;
+    f->rows = g.rows;
+    return ST_OK;
+}
+
+/* Reads the heads of the new and changed files, and all their rows where the decision may depend on them. */
+static enum status glance_at_others(struct comparison *c, struct error *err)
+{
+    const bool is_any_gone = find_kept(c);
+    for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++) {
+        if (f->is_unchanged || !f->now.bytes) continue;
+        TRY(glance_at_file(c, f, file_changes_only_add(&c->facts), err));
+        const enum file_change change = file_changes_classify(&c->facts, f);
+        const bool is_in_doubt =
+            change == FILE_HAS_LOST_DATA || (change == FILE_IS_NEW && is_any_gone);
+        if (is_in_doubt && c->facts.was_complete && f->rows.first <= c->facts.latest)
+            TRY(glance_at_file(c, f, true, err));
+    }
     return ST_OK;
 }
 
@@ -245,8 +233,10 @@ static enum status has_learnt_files(const struct comparison *c, struct ckpt *hot
 
 static void warn_of_folded_rows(const struct comparison *c)
 {
-    for (const struct file *f = c->files; f < c->files + c->n; f++) {
-        if (f->is_unchanged || !f->is_rewritten || !(f->head_middle <= c->folded))
+    for (const struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n;
+         f++) {
+        if (file_changes_classify(&c->facts, f) != FILE_IS_REWRITTEN ||
+            !(f->rows.head_middle <= c->facts.folded))
             continue;
         log_line(
             LOG_WARN, "hot",
@@ -263,48 +253,43 @@ static enum status write_lists(const struct comparison *c, bool is_complete,
                                struct counted_files *out, struct error *err)
 {
     pack_u64(&out->stored, is_complete);
-    for (const struct file *f = c->files; f < c->files + c->n; f++) {
+    for (const struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n;
+         f++) {
         pack(&out->stored, &f->now, sizeof f->now);
         if (f->now.is_left_out)
             left_out_append(&out->left_out, &c->s->data.train, f->path);
     }
-    return out->stored.failed || out->left_out.failed ? mem_error(err, WHAT, c->n)
+    return out->stored.failed || out->left_out.failed ? mem_error(err, WHAT, c->facts.n)
                                                       : ST_OK;
 }
 
 static void leave_out_unchanged(struct comparison *c)
 {
-    for (struct file *f = c->files; f < c->files + c->n; f++)
+    for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++)
         f->now.is_left_out = f->is_unchanged;
     log_line(
         LOG_INFO, "hot",
         "hot start: %zu of the %zu training files are learnt and counted, and are not read again",
-        c->n_unchanged, c->n);
+        c->facts.n_unchanged, c->facts.n);
 }
 
 static enum status plan(struct comparison *c, struct ckpt *hot, bool keeps_settings,
                         struct counted_files *out, struct error *err)
 {
-    struct glance others;
-    bool is_complete = true, may_leave_out = false;
+    TRY(old_files_can_be_recounted(&c->s->data, &c->facts.can_recount, err));
     if (hot) TRY(read_list(c, hot, err));
-    if (hot) TRY(read_times(c, hot, err));
+    if (hot) TRY(read_counters(c, hot, err));
     TRY(list_files(c, err));
-    if (keeps_settings && c->was_complete && c->n_unchanged == c->n_then &&
-        !isnan(c->latest))
-        TRY(learnt_whole_stays(c->s, hot, &may_leave_out, err));
-    TRY(glance_at_others(c, may_leave_out, &others, err));
-    if (hot)
-        TRY(c->then ? has_listed_files(c, &is_complete, err)
-                    : has_learnt_files(c, hot, &is_complete, err));
-    /* A row must not come after later ones that are summed up, since lists and gaps depend on the order. */
-    if (may_leave_out && others.first > c->folded &&
-        others.n_early <= others.n_rows / LATE_ONE_IN)
-        leave_out_unchanged(c);
-    else if (hot && is_complete)
-        TRY(learnt_whole_counts_stay(&c->s->data, &out->starts_at_zero, err));
-    if (!is_complete) warn_of_folded_rows(c);
-    return write_lists(c, is_complete, out, err);
+    if (hot && !c->facts.then) TRY(has_learnt_files(c, hot, &c->facts.was_complete, err));
+    if (keeps_settings && !isnan(c->facts.latest))
+        TRY(old_files_can_be_skipped(c->s, hot, &c->facts.can_skip, err));
+    TRY(glance_at_others(c, err));
+    if (!hot) return write_lists(c, true, out, err);
+    const struct file_decision d = file_changes_decide(&c->facts);
+    if (d.reading == READ_NEW_FILES) leave_out_unchanged(c);
+    out->starts_at_zero = d.reading == READ_ALL_FROM_ZERO;
+    if (!d.is_complete) warn_of_folded_rows(c);
+    return write_lists(c, d.is_complete, out, err);
 }
 
 static enum status finish(struct comparison *c, enum status st, const struct error *why,
@@ -321,7 +306,8 @@ enum status counted_files_plan(const struct settings *s, struct ckpt *hot,
                                bool keeps_settings, struct counted_files *out,
                                struct error *err)
 {
-    struct comparison c = {.s = s, .latest = NAN, .folded = NAN};
+    struct comparison c = {.s = s,
+                           .facts = {.origin = NAN, .latest = NAN, .folded = NAN}};
     struct error why = {0};
     if (!keeps_list(&s->data)) return ST_OK;
     return finish(&c, plan(&c, hot, keeps_settings, out, &why), &why, out, err);
@@ -331,11 +317,11 @@ static enum status recall(struct comparison *c, struct ckpt *resumed,
                           struct counted_files *out, struct error *err)
 {
     TRY(read_list(c, resumed, err));
-    if (!c->n_then) return ST_OK;
+    if (!c->facts.n_then) return ST_OK;
     TRY(list_files(c, err));
-    for (struct file *f = c->files; f < c->files + c->n; f++)
+    for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++)
         f->now.is_left_out = f->is_unchanged && f->then->is_left_out;
-    return write_lists(c, c->was_complete, out, err);
+    return write_lists(c, c->facts.was_complete, out, err);
 }
 
 enum status counted_files_recall(const struct settings *s, struct ckpt *resumed,
@@ -344,4 +330,13 @@ enum status counted_files_recall(const struct settings *s, struct ckpt *resumed,
     struct comparison c = {.s = s};
     struct error why = {0};
     return finish(&c, recall(&c, resumed, out, &why), &why, out, err);
+}
+
+bool counted_files_leaves_out(const struct carried *c)
+{
+    struct counted_entry e = {0};
+    for (size_t at = sizeof(uint64_t);
+         c && !e.is_left_out && at + sizeof e <= c->counted.n; at += sizeof e)
+        memcpy(&e, c->counted.s + at, sizeof e);
+    return e.is_left_out;
 }

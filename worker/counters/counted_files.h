@@ -1,10 +1,6 @@
-/* The files that a chain of `mtps retrain` has counted. As long as data.train still has them all, a night can do
- * better than to compare rows with the stored states (data/counters/overlap.h):
- *
- *   - if none has changed, it leaves them out, and goes on from the states with the new files alone;
- *   - otherwise it counts all files from zero, which is exact whatever has changed.
- *
- * All functions are for the leader. */
+/* The files that incremental training with `mtps retrain` has counted. As long as data.train still has them all, a
+ * run can do better than to compare rows with the stored states; file_changes.h decides how. All functions are for
+ * the leader. */
 #ifndef MTPS_WORKER_COUNTERS_COUNTED_FILES_H
 #define MTPS_WORKER_COUNTERS_COUNTED_FILES_H
 
@@ -25,5 +21,7 @@ enum status counted_files_plan(const struct settings *s, struct ckpt *hot,
 /* Gives `left_out` for a resume: the files that the run has left out, unless they have changed since. */
 enum status counted_files_recall(const struct settings *s, struct ckpt *resumed,
                                  struct counted_files *out, struct error *err) MUST_USE;
+/* Whether the run leaves its learnt files unread. `c` may be NULL. */
+bool counted_files_leaves_out(const struct carried *c);
 
 #endif

@@ -10,22 +10,17 @@
 #include "common/config/decisions.h"
 #include "common/config/print/diff.h"
 #include "common/config/seen.h"
-#include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/means.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/replaced.h"
 #include "data/prepared/learnt/verdict.h"
+#include "worker/counters/counted_files.h"
 #include "worker/learnt/frozen_tasks.h"
+#include "worker/learnt/old_files.h"
 #include "worker/state/train_state.h"
 
 /* ---- what the checkpoint has learnt ---- */
-
-static bool loads_everything(const struct hot_start_cfg *h)
-{
-    bool drops_rows = h->rows.min_count > 1 || h->rows.max_age;
-    return h->mode == HOT_ALL && !h->exclude.n && !h->n_perturb && !drops_rows;
-}
 
 static bool are_same(const struct text_cfg *a, const struct text_cfg *b)
 {
@@ -45,10 +40,9 @@ static const struct task_cfg *find_task(const struct settings *s,
 static bool follows_from_file(const struct schema *s, size_t k,
                               const struct task_cfg *old)
 {
-    const struct task_plan *p = &s->plan->tasks[k];
-    const struct schema_expr *all[] = {&p->label, &p->present, &p->weight, &p->duration};
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (census_origins(s, all[i]->inputs, all[i]->n)) return false;
+    const struct raw_columns all = schema_columns(s);
+    if (old_files_target_origins(&s->settings->data, &all, &s->settings->tasks[k]))
+        return false;
     return old && old->weight > 0 &&
            are_same(&old->present, &s->settings->tasks[k].present);
 }
@@ -91,7 +85,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     struct settings *then;
     bool keeps_model;
     s->learnt->frozen_tasks = frozen_tasks(now, from, 0);
-    if (!from || !now->hot_start.from || !loads_everything(&now->hot_start)) {
+    if (!from || !now->hot_start.from || !old_files_stay_learnt(&now->hot_start)) {
         learnt_hand_on_periods(s->learnt, false, false);
         s->learnt->plan = (struct learnt_plan){0};
         return slots_set_tasks(&s->learnt->before, now, err);
@@ -115,7 +109,7 @@ struct choice {
     struct learnt_plan *plan;
     struct learnt_slots before;
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
-    bool may_lack_labels, trusts_sample;
+    bool may_lack_labels, trusts_sample, lacks_learnt_files;
     struct learnt *files; /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
@@ -132,6 +126,7 @@ static enum status share_record(struct choice *c, struct error *err)
         pack_u64(&c->message, s->learnt->frozen_in_files);
         pack_u64(&c->message, s->learnt->tasks_of_files);
         pack_u64(&c->message, s->learnt->may_lack_labels);
+        pack_u64(&c->message, counted_files_leaves_out(s->spec.carried));
         slots_pack(&s->learnt->before, &c->message);
     }
     TRY(team_tell(s->team, &c->message, err));
@@ -140,6 +135,7 @@ static enum status share_record(struct choice *c, struct error *err)
     c->frozen_in_files = unpack_u64(&u);
     c->tasks_of_files = unpack_u64(&u);
     c->may_lack_labels = unpack_u64(&u) != 0;
+    c->lacks_learnt_files = unpack_u64(&u) != 0;
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n)
         st = slots_set_tasks(&c->before, s->spec.settings, err);
@@ -164,6 +160,8 @@ static enum status compare_listed(struct choice *c, struct tally spec, struct er
     c->tally = spec;
     c->tally.chunk_level = tally_chunk_level(c->session->train, &c->before);
     slots_raise_chunk_level(&c->before, c->tally.chunk_level);
+    tally_choose_features(c->session->train->spec.schema, &c->before);
+    c->tally.lacks_learnt_files = c->lacks_learnt_files;
     c->tally.record = &c->before;
     c->tally.listed = c->listed;
     for (size_t k = 0; k < s->n_tasks && k < 63; k++)
@@ -371,6 +369,12 @@ static void log_choice(const struct learnt_plan *plan, const struct learnt_verdi
                  "because they cannot be told from the learnt rows around them; "
                  "late rows at the end of a file, or in a new file, are always learnt",
                  v->n_spared);
+    if (v->n_corrected)
+        log_line(
+            LOG_INFO, "hot",
+            "hot start: about %" PRIu64 " corrected labels are skipped too, "
+            "because repeating their days for so few would overfit; training from scratch learns them",
+            v->n_corrected);
 }
 
 /* ---- choosing ---- */

@@ -346,6 +346,7 @@ enum { KEPT_INPUT_BYTES = 40 };
 struct term_result {
     uint64_t row;    /* for which it was evaluated */
     bool is_present; /* it is not missing; of a condition: it is true */
+    bool is_missing; /* which tells a missing condition from a false one */
     double number;   /* or time */
     uint64_t part;
     struct buffer id;
@@ -445,7 +446,8 @@ static enum status convert(const struct values_cfg *values, enum term_type type,
                            const struct value *v, struct term_result *out,
                            struct error *err)
 {
-    out->is_present = v->kind != VALUE_MISSING;
+    out->is_missing = v->kind == VALUE_MISSING;
+    out->is_present = !out->is_missing;
     if (!out->is_present) return ST_OK;
     switch (type) {
     case TERM_TIME:
@@ -476,6 +478,7 @@ static bool convert_digits(const struct term *t, const struct raw_field *fields,
     if (!values_digits(digits, &number) || (digits.n > 1 && digits.s[0] == '0'))
         return false;
     out->is_present = true;
+    out->is_missing = false;
     out->number = (double)number;
     switch (t->type) {
     case TERM_PART:
@@ -673,10 +676,12 @@ enum status counter_read_event(struct counter_reading *x, size_t i,
                                struct counter_row *row, struct error *err)
 {
     const struct read_counter *c = &x->reader->counters[i];
+    row->lacks_outcome = c->lacks_events;
     if (!row->key || c->lacks_events) return ST_OK;
     row->fingerprint = fingerprint_of_row(x);
     if (c->where != NO_TERM) {
         TRY(evaluate(x, c, c->where, err));
+        row->lacks_outcome = x->results[c->where].is_missing;
         if (!x->results[c->where].is_present) return ST_OK;
     }
     if (c->beside) return read_aligned(x, c, &row->event, err);
@@ -685,6 +690,7 @@ enum status counter_read_event(struct counter_reading *x, size_t i,
     if (c->value != NO_TERM) {
         const struct term_result *value = &x->results[c->value];
         TRY(evaluate(x, c, c->value, err));
+        row->lacks_outcome = !value->is_present;
         if (!value->is_present) return ST_OK;
         if (c->cfg->kind == COUNTER_LIST)
             row->event.id = (struct text){value->id.text, value->id.n};

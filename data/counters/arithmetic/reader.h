@@ -81,6 +81,7 @@ struct counter_row {
     struct counter_event
         event;            /* `time` is the row's; `known` is NaN if it gives no event */
     uint64_t fingerprint; /* comes with the event; 0: it has none */
+    bool lacks_outcome;   /* it gives no event because `where` or the value is missing */
 };
 /* These return ST_DATA for a bad row. The first reads the key and the time, and leaves no event.
  * The second adds the event to such a row. */

@@ -26,7 +26,8 @@ enum {
 };
 
 struct stored_event {
-    double known; /* NaN: there is none */
+    double
+        known; /* NaN: there is none, and `number` or `rank` is the row's lacks_outcome */
     union {
         double number;
         struct {
@@ -90,11 +91,13 @@ void counter_record_add(struct counter_family family, const struct counter_row *
     for (size_t k = 0; k < n_parts(family); k++) parts[k] = rows->parts[k];
     for (size_t i = 0; i < family.n; i++) {
         const struct counter_event *e = &rows[i].event;
-        stored[i] = (struct stored_event){e->known, .number = e->number};
+        const bool is_none = isnan(e->known);
+        stored[i] = (struct stored_event){
+            e->known, .number = is_none ? rows[i].lacks_outcome : e->number};
         /* Every event of a list has an id. */
-        if ((e->id.n || isnan(e->known)) && is_list(family, i)) {
+        if ((e->id.n || is_none) && is_list(family, i)) {
             stored[i].id_length = (uint32_t)e->id.n;
-            stored[i].rank = e->id.n ? (uint32_t)(e->number - 1) : 0;
+            stored[i].rank = is_none ? rows[i].lacks_outcome : (uint32_t)(e->number - 1);
         }
         if (e->id.n) memcpy(id, e->id.s, e->id.n);
         id += e->id.n;
@@ -126,6 +129,9 @@ struct counter_row counter_record_row_of(struct counter_family family, size_t i,
         }
         id += stored[k].id_length;
     }
+    if (isnan(stored[i].known))
+        row.lacks_outcome =
+            is_list(family, i) ? stored[i].rank != 0 : stored[i].number != 0;
     /* The padding after the ids is shorter than a fingerprint, so this much room means that there is
      * one. */
     if ((size_t)(end - id) >= sizeof row.fingerprint)

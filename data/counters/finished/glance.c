@@ -12,7 +12,10 @@ struct glancing {
     struct data_cfg data; /* without counters, which the raw reader would compute */
     struct source_cfg source;
     struct raw_columns columns;
+    struct glance_spec spec;
     size_t *which, n; /* one counter of each family */
+    size_t
+        n_all; /* with the counters whose outcomes are looked for, which follow those */
     struct counter_reader *reader;
     struct counter_reading *reading;
     struct bad_rows ignored;
@@ -30,6 +33,10 @@ static void choose_counters(struct glancing *g, const struct data_cfg *data)
             k++;
         if (k == g->n) g->which[g->n++] = i;
     }
+    g->n_all = g->n;
+    for (size_t i = 0; g->spec.finds_outcomes && i < data->n_counters; i++)
+        if (glance_bit(i) && !counter_is_untimed(&data->counters[i]))
+            g->which[g->n_all++] = i;
 }
 
 static enum status open_rows(struct glancing *g, const struct data_cfg *data,
@@ -37,13 +44,13 @@ static enum status open_rows(struct glancing *g, const struct data_cfg *data,
 {
     const struct text no_columns = {0};
     size_t n_columns;
-    g->which = mem_array(data->n_counters + 1, sizeof *g->which);
+    g->which = mem_array(2 * data->n_counters + 1, sizeof *g->which);
     if (!g->which) return mem_error(err, "counters", data->n_counters);
     choose_counters(g, data);
     TRY(raw_columns_read(data, &g->source, &g->columns, err));
     const struct counter_reader_spec spec = {.data = data,
                                              .which = g->which,
-                                             .n = g->n,
+                                             .n = g->n_all,
                                              .known = &g->columns,
                                              .events_optional = true,
                                              .fingerprinted = &no_columns};
@@ -54,7 +61,20 @@ static enum status open_rows(struct glancing *g, const struct data_cfg *data,
                     err);
 }
 
-static void add_row(struct glancing *g, double early, struct glance *out)
+static void find_outcomes(struct glancing *g, uint32_t *found)
+{
+    for (size_t i = g->n; i < g->n_all; i++) {
+        struct counter_row row;
+        struct error ignored;
+        if (*found & glance_bit(g->which[i])) continue;
+        if (counter_read_query(g->reading, i, &row, &ignored) == ST_OK && row.key &&
+            counter_read_event(g->reading, i, &row, &ignored) == ST_OK &&
+            !row.lacks_outcome)
+            *found |= glance_bit(g->which[i]);
+    }
+}
+
+static void add_row(struct glancing *g, struct glance *out)
 {
     uint64_t hash = out->heads[out->n_head];
     double time = NAN;
@@ -69,9 +89,12 @@ static void add_row(struct glancing *g, double early, struct glance *out)
                           g->data.counters[g->which[i]].of.n * sizeof *row.parts, hash);
     }
     if (isnan(time)) return;
-    out->n_rows++;
-    out->n_early += time < early;
-    out->first = fmin(out->first, time);
+    out->rows.n++;
+    out->rows.n_earlier += time < g->spec.from;
+    out->rows.n_later += time >= g->spec.until;
+    out->rows.first = fmin(out->rows.first, time);
+    out->rows.last = fmax(out->rows.last, time);
+    find_outcomes(g, &out->rows.outcomes);
     if (out->n_head == GLANCE_HEAD_ROWS) return;
     g->times[out->n_head++] = time;
     out->heads[out->n_head] = hash;
@@ -83,32 +106,33 @@ static int compare_times(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
-static enum status read_rows(struct glancing *g, double early, struct glance *out,
-                             struct error *err)
+static enum status read_rows(struct glancing *g, struct glance *out, struct error *err)
 {
-    while (!isnan(early) || out->n_head < GLANCE_HEAD_ROWS) {
+    while (g->spec.reads_all || out->n_head < GLANCE_HEAD_ROWS) {
         const struct raw_row *row;
         TRY(raw_next(g->raw, &row, err));
         if (!row) break;
         counter_reading_begin(g->reading, row->fields, NULL);
-        add_row(g, early, out);
+        add_row(g, out);
     }
     if (!out->n_head) return ST_OK;
     qsort(g->times, out->n_head, sizeof *g->times, compare_times);
-    out->head_middle = g->times[out->n_head / 2];
+    out->rows.head_middle = g->times[out->n_head / 2];
     out->head_last = g->times[out->n_head - 1];
     return ST_OK;
 }
 
-enum status glance_at(const struct data_cfg *data, const char *path, double early,
+enum status glance_at(const struct data_cfg *data, struct glance_spec spec,
                       struct glance *out, struct error *err)
 {
-    struct glancing g = {.data = *data, .source = data->train, .ignored.max = INFINITY};
-    *out = (struct glance){.head_middle = NAN, .head_last = NAN, .first = NAN};
+    struct glancing g = {
+        .data = *data, .source = data->train, .spec = spec, .ignored.max = INFINITY};
+    *out = (struct glance){.head_last = NAN,
+                           .rows = {.head_middle = NAN, .first = NAN, .last = NAN}};
     g.data.n_counters = 0;
-    g.source.files = (struct list_cfg){&path, 1, data->train.files.at};
+    g.source.files = (struct list_cfg){&spec.path, 1, data->train.files.at};
     enum status st = open_rows(&g, data, err);
-    if (st == ST_OK) st = read_rows(&g, early, out, err);
+    if (st == ST_OK) st = read_rows(&g, out, err);
     raw_close(g.raw);
     counter_reading_destroy(g.reading);
     counter_reader_destroy(g.reader);

@@ -1,4 +1,4 @@
-/* Reads just the groups and times of one file's rows, in one thread, to decide how the file should be counted. */
+/* Reads the groups and times of one file's rows, in one thread, to decide how the file should be counted. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_GLANCE_H
 #define MTPS_DATA_COUNTERS_FINISHED_GLANCE_H
 
@@ -6,20 +6,37 @@
 
 enum { GLANCE_HEAD_ROWS = 256 };
 
-/* Of the counters with times. The *head* is the first rows. A time is NaN without rows. */
-struct glance {
-    uint64_t
-        heads[GLANCE_HEAD_ROWS +
-              1]; /* [n_head + 1] hashes of so many first rows, without their labels */
-    size_t n_head;
-    double head_middle, head_last; /* the median and the latest of their times */
-    double first;                  /* the earliest time of all rows that were read */
-    uint64_t n_rows, n_early;
+/* The *head* is a file's first rows. A time is NaN without rows. */
+struct glance_rows {
+    double head_middle; /* the median time of the head */
+    double first, last;
+    uint64_t n, n_earlier, n_later; /* all, and those outside the times of the spec */
+    uint32_t
+        outcomes; /* glance_bit() of each counter whose `where` and value some row has */
 };
 
-/* `path` is the pattern of one file of data.train. With a NaN for `early`, this reads only the head. Otherwise it reads all rows,
- * and counts those before that time. Bad rows are passed over. */
-enum status glance_at(const struct data_cfg *data, const char *path, double early,
+static inline uint32_t glance_bit(size_t counter)
+{
+    return counter < 32 ? UINT32_C(1) << counter : 0;
+}
+
+struct glance {
+    /* [n_head + 1] hashes of so many first rows, without their labels */
+    uint64_t heads[GLANCE_HEAD_ROWS + 1];
+    size_t n_head;
+    double head_last; /* the latest time of the head */
+    struct glance_rows rows;
+};
+
+struct glance_spec {
+    const char *path; /* the pattern of one file of data.train */
+    bool reads_all;   /* and not only the head */
+    bool finds_outcomes;
+    double from, until;
+};
+
+/* Only the counters with times take part. Bad rows are passed over. */
+enum status glance_at(const struct data_cfg *data, struct glance_spec spec,
                       struct glance *out, struct error *err) MUST_USE;
 
 #endif

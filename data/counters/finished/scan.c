@@ -228,6 +228,11 @@ static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated
             continue;
         if (n_events && s->records->timeline)
             counter_timeline_add(&t->timeline, time, n_events);
+        size_t n_unknown = 0;
+        for (size_t i = 0; time <= f->end && i < f->family.n; i++)
+            n_unknown += rows[i].lacks_outcome;
+        if (n_unknown && !is_repeated && s->records->timeline)
+            counter_timeline_add_unknown(&t->timeline, time, n_unknown);
         TRY(add_record(t, k, tag, n_events > 0, err));
     }
     return ST_OK;

@@ -19,7 +19,7 @@ enum {
 /* The rows may repeat the events of the snapshots, so a period counts as the larger number. */
 struct timeline_period {
     double begin;
-    uint64_t n_read, n_earlier;
+    uint64_t n_read, n_earlier, n_unknown;
 };
 
 void counter_timeline_close(struct counter_timeline *t)
@@ -42,11 +42,17 @@ static void add_period(struct counter_timeline *t, struct timeline_period p)
     if (i == n) t->periods[i] = (struct timeline_period){.begin = p.begin};
     t->periods[i].n_read += p.n_read;
     t->periods[i].n_earlier += p.n_earlier;
+    t->periods[i].n_unknown += p.n_unknown;
 }
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events)
 {
     add_period(t, (struct timeline_period){.begin = time, .n_read = n_events});
+}
+
+void counter_timeline_add_unknown(struct counter_timeline *t, double time, uint64_t n)
+{
+    add_period(t, (struct timeline_period){.begin = time, .n_unknown = n});
 }
 
 void counter_timeline_merge(struct counter_timeline *to,
@@ -190,7 +196,10 @@ static struct redelivery find_redelivery(struct counter_timeline *t)
     for (size_t i = 0; i < t->keys.n; i++)
         if (t->periods[i].n_earlier) first = fmin(first, t->periods[i].begin);
     for (size_t i = 0; i < t->keys.n; i++) {
-        const struct timeline_period *p = &t->periods[i];
+        struct timeline_period *p = &t->periods[i];
+        /* Rows that come again without their labels stand for the events that they gave before. */
+        if (p->n_read < p->n_earlier)
+            p->n_read = smaller(p->n_read + p->n_unknown, p->n_earlier);
         if (p->begin >= first) n_read += p->n_read;
         if (3 * p->n_read >= 2 * p->n_earlier)
             n_again += smaller(p->n_read, p->n_earlier);

@@ -19,6 +19,8 @@ struct counter_timeline {
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
+/* Notes an old row that lacks the outcomes of so many counters. */
+void counter_timeline_add_unknown(struct counter_timeline *t, double time, uint64_t n);
 void counter_timeline_merge(struct counter_timeline *to,
                             const struct counter_timeline *from);
 /* Collective. Gives every member the events of all. */

@@ -11,20 +11,28 @@ struct row_hashes {
     uint64_t labelled; /* its part of the checksum */
 };
 
-unsigned census_origins(const struct schema *s, const size_t *columns, size_t n)
+unsigned census_column_origin(const struct data_cfg *data, const struct raw_columns *all,
+                              const char *name)
 {
     unsigned found = 0;
+    for (size_t k = 0; k < all->n; k++) {
+        const int owner = all->owner[k];
+        if (strcmp(all->names[k], name) != 0) continue;
+        if (owner == COLUMN_OF_PATH) found |= OF_PATH;
+        if (owner == COLUMN_OF_COUNTER) found |= OF_COUNTER;
+        if (owner >= 0)
+            found |= data->joins[owner].events.given ? OF_EVENTS : OF_SIDE_TABLE;
+    }
+    return found;
+}
+
+unsigned census_origins(const struct schema *s, const size_t *columns, size_t n)
+{
+    const struct raw_columns all = schema_columns(s);
+    unsigned found = 0;
     for (size_t i = 0; i < n; i++)
-        for (size_t k = 0; k < s->plan->n_known; k++) {
-            int owner = s->plan->known_owner[k];
-            if (strcmp(s->plan->known[k], s->plan->columns[columns[i]].name) != 0)
-                continue;
-            if (owner == COLUMN_OF_PATH) found |= OF_PATH;
-            if (owner == COLUMN_OF_COUNTER) found |= OF_COUNTER;
-            if (owner >= 0)
-                found |= s->settings->data.joins[owner].events.given ? OF_EVENTS
-                                                                     : OF_SIDE_TABLE;
-        }
+        found |= census_column_origin(&s->settings->data, &all,
+                                      s->plan->columns[columns[i]].name);
     return found;
 }
 
@@ -57,7 +65,7 @@ static enum status read_time(struct census_taker *t, const struct page *page, si
 /* Chooses the features that identify a row: the first that come from the row itself, since joined
  * ones may differ when it comes again. The first id columns among them are a second identity,
  * which is left out if it would equal the first. */
-static void choose_features(struct census_taker *t, const struct schema *s)
+void census_choose_features(struct census_taker *t, const struct schema *s)
 {
     for (size_t f = 0; f < s->n_features && t->n_features < FINGERPRINT_FEATURES; f++) {
         const struct feature_plan *plan = &s->plan->features[f];
@@ -72,7 +80,7 @@ static void choose_features(struct census_taker *t, const struct schema *s)
 void census_kinds(const struct schema *s, struct fingerprint_kind out[N_IDENTITIES])
 {
     struct census_taker t = {0};
-    choose_features(&t, s);
+    census_choose_features(&t, s);
     out[BY_FEATURES] = out[BY_MAIN_IDS] = (struct fingerprint_kind){
         .way = s->settings->data.time.text ? FINGERPRINT_TIMED : FINGERPRINT_ALONE};
     for (size_t i = 0; i < t.n_features; i++)
@@ -86,7 +94,7 @@ enum status census_open(const struct schema *s, bool with_time, struct census_ta
 {
     const struct raw_columns columns = schema_columns(s);
     *t = (struct census_taker){0};
-    choose_features(t, s);
+    census_choose_features(t, s);
     if (!with_time || !s->settings->data.time.text) return ST_OK;
     TRY(moments_add_time(&t->time, &s->settings->data, &columns, err));
     ARENA_ARRAY(&t->time.arena, t->fields, t->time.columns.n);

@@ -19,7 +19,9 @@ struct group {
     bool is_fresh;                  /* its rows begin a new period */
     bool is_spared;  /* it is not repeated for the few rows in which it differs */
     bool is_remnant; /* it has only lost rows, and the rest would be a biased sample */
-    uint8_t skipped; /* the kind of rows that are learnt, or 0 */
+    uint64_t corrected_tasks; /* whose few changed labels are no reason to repeat it */
+    uint64_t n_corrected;     /* labels of those */
+    uint8_t skipped;          /* the kind of rows that are learnt, or 0 */
 };
 
 struct judge {
@@ -70,8 +72,8 @@ uint8_t judge_proven_by(const struct judge *j, const struct group *g, size_t k);
 
 /* Sets `skipped` for the slots of time, or for chunks. Those of one period are neighbours. */
 void judge_periods(const struct judge *j, struct group *groups, size_t n);
-/* Sets it for a file that has a slot. */
-void judge_known_file(const struct judge *j, struct group *g);
+/* Sets it for a file that has a slot. `has_new_rows` is said of the whole run. */
+void judge_known_file(const struct judge *j, struct group *g, bool has_new_rows);
 
 /* ---- chunks.c ---- */
 

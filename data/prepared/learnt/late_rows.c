@@ -10,6 +10,8 @@ static const double LEAST_EVIDENCE = 14;
 /* A slot that differs in less than this share of its rows may be spared. Repeating such slots may add
  * the same share to a run's new rows. */
 static const double FEW = 0.25;
+/* Up to this share of a period's labels may change without a second pass. */
+static const double FEW_LABELS = 0.02;
 
 /* ---- shares of positive labels ---- */
 
@@ -96,10 +98,35 @@ static bool differs_little(const struct judge *j, const struct group *g)
     return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;
 }
 
+static bool uses_rules_of_0_8(const struct judge *j)
+{
+    return j->record->rules == SLOT_RULES_0_8;
+}
+
+/* Today's lists of just the rows that the slot has recorded, or NULL if they cannot be told from others. */
+static const uint64_t *lists_of_old_rows(const struct judge *j, const struct group *g)
+{
+    if (!g->slot || j->record->rules != SLOT_RULES_0_10) return NULL;
+    if (!judge_has_other_rows(j, g)) return g->sums[OFFERED];
+    return g->sums[LISTED][0] == recorded_lists(j, g)[0] ? g->sums[LISTED] : NULL;
+}
+
+/* Whether task k lacks only a few labels of the old rows: corrected ones, or those that were held out for validation
+ * when it was added. Nothing tells these from the others, so the task skips the rows that the model has learnt. */
+static bool lacks_few_labels(const struct judge *j, const struct group *g, size_t k)
+{
+    const uint64_t *old = lists_of_old_rows(j, g);
+    if (!k || !old || !was_learnt(j, g, k)) return false;
+    return judge_is_of_tasks(k, g->corrected_tasks) ||
+           (old[k] == recorded_lists(j, g)[k] && g->slot->fraction > 0 &&
+            g->slot->fraction < FEW);
+}
+
 static uint8_t learnt_by(const struct judge *j, const struct group *g, size_t k)
 {
+    if (!judge_proven_by(j, g, k) && lacks_few_labels(j, g, k)) k = 0;
     const uint8_t proven = judge_proven_by(j, g, k);
-    if (proven || j->record->joins_void_periods || !was_learnt(j, g, k)) return proven;
+    if (proven || uses_rules_of_0_8(j) || !was_learnt(j, g, k)) return proven;
     if (!judge_has_other_rows(j, g))
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k]
                    ? TALLY_OFFERED
@@ -126,7 +153,7 @@ static bool has_other_labels(const struct judge *j, const struct group *g)
 {
     if (g->skipped == TALLY_OFFERED || judge_offers_the_same(j, g)) return false;
     if (!judge_has_other_rows(j, g)) return true;
-    if (j->record->joins_void_periods) return !g->is_fresh && !judge_is_shortened(g);
+    if (uses_rules_of_0_8(j)) return !g->is_fresh && !judge_is_shortened(g);
     return !g->skipped && g->slot && g->sums[LISTED][0] &&
            g->sums[LISTED][0] == g->slot->sums[0];
 }
@@ -140,12 +167,48 @@ static struct group *end_of_period(struct group *first, const struct group *all_
     return end;
 }
 
+/* Estimates how many of the old rows have another label. Each is in the sketch's distance twice. */
+static double count_corrected(const struct judge *j, const struct group *g, size_t k)
+{
+    const uint64_t *old = lists_of_old_rows(j, g);
+    if (!old || !old[k] || old[k] == recorded_lists(j, g)[k]) return 0;
+    const size_t at = SLOT_SKETCH * j->width + k;
+    const struct labels then = labels_in(j, recorded_lists(j, g), k),
+                        now = labels_in(j, old, k);
+    return fmax(fmax(1, floor(sketch_distance(old[at], recorded_lists(j, g)[at]) / 2)),
+                fmax(fabs(now.n - then.n), fabs(now.positive - then.positive)));
+}
+
+/* Corrections are few if they are a small share of the period's labels, and also of its positive ones. For a rare
+ * label, they may be as many as the standard deviation of that count. */
+static void find_few_corrections(const struct judge *j, struct group *first,
+                                 const struct group *end)
+{
+    for (size_t k = 1; k < j->width && k < 64; k++) {
+        struct labels then = {0};
+        double n = 0;
+        for (const struct group *g = first; g < end; g++) {
+            if (!lists_of_old_rows(j, g)) continue;
+            then = sum_of(then, labels_in(j, recorded_lists(j, g), k));
+            n += count_corrected(j, g, k);
+        }
+        if (n > fmin(FEW_LABELS * then.n,
+                     fmax(FEW_LABELS * then.positive, sqrt(then.positive))))
+            continue;
+        for (struct group *g = first; n > 0 && g < end; g++) {
+            const uint64_t own = (uint64_t)count_corrected(j, g, k);
+            if (own) g->corrected_tasks |= learnt_task_bit(k - 1);
+            g->n_corrected += own;
+        }
+    }
+}
+
 /* No sum can prove the labels of spared slots. They count as changed if far more labels than rows differ,
  * or if the rows that came and went do not explain the number of positive ones. */
 static bool hides_labels(const struct judge *j, const struct group *first,
                          const struct group *end, size_t k)
 {
-    static const double LEAST_FACTOR = 3, LEAST_SHARE = 0.02;
+    static const double LEAST_FACTOR = 3;
     struct labels then = {0}, now = {0};
     double n_rows = 0, n_labels = 0; /* that differ */
     for (const struct group *g = first; g < end; g++) {
@@ -160,7 +223,7 @@ static bool hides_labels(const struct judge *j, const struct group *first,
     const double excess = fabs(now.positive - share * now.n);
     const double variance = n_rows * share_of(then) * (1 - share_of(then));
     return n_labels > LEAST_FACTOR * n_rows ||
-           (excess > LEAST_SHARE * then.positive &&
+           (excess > FEW_LABELS * then.positive &&
             excess * excess > LEAST_EVIDENCE * variance);
 }
 
@@ -254,20 +317,23 @@ static bool is_biased(const struct judge *j, struct group *groups, size_t n, siz
 
 void judge_periods(const struct judge *j, struct group *groups, size_t n)
 {
-    const bool is_released = j->record->joins_void_periods;
-    bool needs_periods = false;
+    bool needs_periods = false, has_new_rows = false;
+    for (const struct group *g = groups; g < groups + n; g++)
+        has_new_rows |= g->is_fresh && !g->slot;
     spare_slots(j, groups, n);
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);
         find_remnants(j, first, end);
+        /* A run without new rows was started for the sake of the corrections. */
+        if (has_new_rows) find_few_corrections(j, first, end);
     }
     for (struct group *g = groups; g < groups + n; g++) {
         g->skipped = find_learnt(j, g);
-        if (is_released && g->skipped == TALLY_LISTED && !g->is_fresh &&
+        if (uses_rules_of_0_8(j) && g->skipped == TALLY_LISTED && !g->is_fresh &&
             !judge_offers_the_same(j, g))
             g->skipped = 0;
     }
-    for (size_t k = 1; !is_released && k < j->width; k++)
+    for (size_t k = 1; !uses_rules_of_0_8(j) && k < j->width; k++)
         needs_periods |= judge_counts(j, k) && is_biased(j, groups, n, k);
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);
@@ -278,9 +344,10 @@ void judge_periods(const struct judge *j, struct group *groups, size_t n)
 
 /* Without times, late conversions look like new traffic. They show in the odds of a positive label, which
  * then differ from those of the file's learnt rows by a large factor, and by more than chance. */
-void judge_known_file(const struct judge *j, struct group *g)
+void judge_known_file(const struct judge *j, struct group *g, bool has_new_rows)
 {
     static const double LEAST_FACTOR = 2;
+    if (has_new_rows) find_few_corrections(j, g, g + 1);
     g->skipped = find_learnt(j, g);
     for (size_t k = 1; g->skipped == TALLY_LISTED && k < j->width; k++) {
         const struct labels old = labels_in(j, g->sums[LISTED], k);

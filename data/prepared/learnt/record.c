@@ -278,7 +278,7 @@ void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model
     }
     slots_close(&l->after);
     if (!keeps_model) slots_close(&l->before);
-    l->before.joins_void_periods = false;
+    l->before.rules = SLOT_RULES_0_10;
 }
 
 static void forget_oldest(struct learnt *l)

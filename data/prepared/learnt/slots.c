@@ -75,8 +75,7 @@ enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s,
                             struct error *err)
 {
     struct learnt_slots old = *p;
-    *p = (struct learnt_slots){.chunk_level = old.chunk_level,
-                               .joins_void_periods = old.joins_void_periods};
+    p->tasks = p->timed = p->files = p->chunks = (struct buffer){0};
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
         pack_u64(&p->tasks, hash_pair(hash_of(t->name), hash_of(t->label.text)));
     copy_slots(&old, &old.timed, p, &p->timed);
@@ -147,7 +146,8 @@ void slots_pack(const struct learnt_slots *p, struct buffer *out)
     pack_text(out, p->files.text, p->files.n);
     pack_text(out, p->chunks.text, p->chunks.n);
     pack_u64(out, p->chunk_level);
-    pack_u64(out, p->joins_void_periods);
+    pack_u64(out, p->rules);
+    if (p->rules == SLOT_RULES_0_10) pack(out, p->features, sizeof p->features);
 }
 
 /* Each item is filled up with so many words of 0. */
@@ -183,8 +183,10 @@ enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct er
     unpack_slots(u, SLOT_LISTS, out);
     unpack_list(u, slots_stride(out), 0, &out->chunks);
     out->chunk_level = unpack_u64(u);
-    out->joins_void_periods = unpack_u64(u);
-    u->bad |= out->chunk_level >= 64;
+    out->rules = unpack_u64(u);
+    for (size_t i = 0; out->rules == SLOT_RULES_0_10 && i < SLOTS_FEATURES; i++)
+        out->features[i] = unpack_u64(u);
+    u->bad |= out->chunk_level >= 64 || out->rules > SLOT_RULES_0_10;
     for (size_t i = 0; i < slots_count(out, &out->chunks); i++) {
         const struct learnt_slot *s = slots_at(out, &out->chunks, i);
         u->bad |= !(s->first >= 0 && s->first < 0x1p53 && isfinite(s->period));
@@ -196,6 +198,6 @@ enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out,
                                   struct error *err)
 {
     unpack_slots(u, 1, out);
-    out->joins_void_periods = true;
+    out->rules = SLOT_RULES_0_8;
     return slots_status(out, err);
 }

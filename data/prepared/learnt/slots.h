@@ -17,6 +17,9 @@
 /* Beyond this number, neighbouring slots are joined. */
 enum { SLOTS_MOST = 1 << 13 };
 
+/* Consecutive files may overlap by so many seconds. The days of KuaiRand overlap by up to two hours. */
+enum { SLOTS_OVERLAP_S = 3 * 3600 };
+
 /* A set of rows is described by these lists of slots_width() numbers, which all add up. Index 0 is for
  * the rows, and 1 + k for the labelled rows of task k. */
 enum slot_list {
@@ -40,12 +43,17 @@ struct learnt_slot {
     /* The times of its rows. A file has 0, and a chunk the hash at which it begins, or 0. */
     double first, last;
     double period;   /* the first time of its period; for a chunk, a serial number */
-    double fraction; /* of its rows that went to validation by their numbers */
+    double fraction; /* of its rows that data.valid.fraction has held out */
     uint64_t n_offered;
     /* The sums of the learnt rows, and then the lists of the *offered* rows: all that `where` has
      * selected, with the validation rows. Release 0.8.0 has only the first list. */
     uint64_t sums[];
 };
+
+/* The release whose rules have chosen a run's rows, and which its resume must follow. Checkpoints store the numbers. */
+enum slot_rules { SLOT_RULES_0_9, SLOT_RULES_0_8, SLOT_RULES_0_10 };
+
+enum { SLOTS_FEATURES = 16 };
 
 /* A zeroed struct is an empty record. */
 struct learnt_slots {
@@ -54,8 +62,9 @@ struct learnt_slots {
     struct buffer files;  /* slots, the oldest first */
     struct buffer chunks; /* slots: those of the last run, in its order */
     uint64_t chunk_level;
-    /* Release 0.8.0 has chosen the rows of this record's run, so a resume must follow its rule. */
-    uint64_t joins_void_periods;
+    uint64_t rules; /* enum slot_rules */
+    /* The hashes of the names of the features that the sums cover, and then zeros (tally_choose_features()). */
+    uint64_t features[SLOTS_FEATURES];
 };
 void slots_close(struct learnt_slots *p);
 

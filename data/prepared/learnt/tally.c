@@ -31,6 +31,20 @@ void tally_release(struct tally *t)
     t->places = NULL;
 }
 
+static uint64_t name_of_feature(const struct schema *s, size_t feature)
+{
+    const char *name = s->features[feature].name;
+    return hash_bytes(name, strlen(name), 0) | 1;
+}
+
+void tally_choose_features(const struct schema *s, struct learnt_slots *record)
+{
+    struct census_taker chosen = {0};
+    if (!record->features[0]) census_choose_features(&chosen, s);
+    for (size_t i = 0; i < chosen.n_features && i < SLOTS_FEATURES; i++)
+        record->features[i] = name_of_feature(s, chosen.features[i]);
+}
+
 /* One pass can skip only whole ranges. The level never falls, since recorded chunks cannot be divided. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record)
 {
@@ -194,7 +208,7 @@ struct reader {
     size_t file;
     uint64_t first_row;
     struct table table;
-    struct census_taker identity;
+    size_t features[SLOTS_FEATURES], n_features;
     struct filter filter, dropper;
     struct row_expr time;
     uint64_t context;             /* the hash of the last rows */
@@ -212,7 +226,12 @@ static enum status reader_open(struct reader *r, const struct dataset *d,
 {
     *r = (struct reader){
         .data = d, .file = d->inputs.ranges[range].file, .table = table_like(t, 0)};
-    TRY(census_open(d->spec.schema, false, &r->identity, err));
+    const struct schema *s = d->spec.schema;
+    for (size_t i = 0; i < SLOTS_FEATURES && t->record->features[i]; i++) {
+        size_t f = 0;
+        while (f < s->n_features && name_of_feature(s, f) != t->record->features[i]) f++;
+        if (f < s->n_features) r->features[r->n_features++] = f;
+    }
     TRY(filter_open(&d->inputs.layout, d->spec.source, USE_TRAIN, &r->filter, err));
     filter_override(&r->filter, d->overrides);
     r->filter.negatives = NULL;
@@ -224,7 +243,6 @@ static void reader_finish(struct reader *r, struct buffer *out)
 {
     table_pack(&r->table, out);
     table_close(&r->table);
-    census_close(&r->identity);
     filter_close(&r->filter);
     row_expr_close(&r->time);
 }
@@ -303,7 +321,7 @@ static void add_row(struct reader *r, const struct page_slice *all, size_t i)
                                   !filter_drops(&r->dropper, all->page, i, number)};
     if (e.kind == TALLY_LISTED && is_gap(t, e.place)) return;
     /* If all features are joined, only its position tells such a row from others. */
-    if (!r->identity.n_features && !isfinite(time)) r->hashes[i] = number - r->first_row;
+    if (!r->n_features && !isfinite(time)) r->hashes[i] = number - r->first_row;
     r->hashes[i] = fingerprint_finish(r->hashes[i] + 1, time);
     r->entries[i] = table_add(&r->table, &e);
     if (r->entries[i] == SET_NONE) return;
@@ -320,8 +338,7 @@ static enum status add_page(void *reader, const struct page_slice *all, struct e
     TRY(dataset_check_stop(&r->data->spec, err));
     TRY(find_kinds(r, all, err));
     memset(r->hashes, 0, sizeof r->hashes);
-    fingerprint_add_features(all, r->identity.features, r->identity.n_features,
-                             r->hashes);
+    fingerprint_add_features(all, r->features, r->n_features, r->hashes);
     row_expr_begin(&r->time, all->page);
     for (size_t i = 0; i < all->n; i++) {
         r->entries[i] = SET_NONE;
@@ -354,7 +371,7 @@ static enum status read_rows(const struct tally *t, struct cursor *c, size_t seg
     struct reader r;
     enum status st = reader_open(&r, c->d, t, segment, err);
     r.first_row = s->first_row;
-    if (r.table.t.chunk_level && r.identity.n_features)
+    if (r.table.t.chunk_level && r.n_features)
         r.n_anchors_left = 8 + 4 * (s->n_rows >> r.table.t.chunk_level);
     if (st == ST_OK)
         st =
@@ -397,8 +414,9 @@ static bool place_listed(const struct tally *t, const struct buffer *plain,
 static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment,
                                struct buffer *plain, struct error *err)
 {
-    const struct learnt_slots only_tasks = {.tasks = r->spec->record->tasks};
-    const struct tally t = {.record = &only_tasks,
+    struct learnt_slots without_times = *r->spec->record;
+    without_times.timed = (struct buffer){0};
+    const struct tally t = {.record = &without_times,
                             .ignored_tasks = r->spec->ignored_tasks,
                             .chunk_level = r->spec->chunk_level};
     char path[PATH_MAX];
@@ -470,9 +488,7 @@ static enum status read_prepared(struct reading *r, struct error *err)
     const struct tally *t = r->spec;
     const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
     struct source_hash key = {3, t->ignored_tasks}; /* the version of the results */
-    struct fingerprint_kind kinds[N_IDENTITIES];
-    census_kinds(r->data->spec.schema, kinds);
-    source_hash_add(&key, kinds, sizeof kinds);
+    source_hash_add(&key, t->record->features, sizeof t->record->features);
     source_hash_add(&key, &t->chunk_level, sizeof t->chunk_level);
     source_hash_text(&key, time ? time->text : "");
     r->key = key;

@@ -38,6 +38,7 @@ struct tally {
     uint64_t ignored_tasks; /* count as unlabelled; see learnt_task_bit() */
     /* For the verdict: the tasks that are frozen at the first step, and for the whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
+    bool lacks_learnt_files; /* they are unchanged, and stay unread */
 
     uint64_t chunk_level; /* from tally_chunk_level() */
 
@@ -49,6 +50,10 @@ struct tally {
     struct buffer chunks; /* the numbers of their first rows, ascending */
 };
 void tally_release(struct tally *t);
+
+/* Gives a record that has none the features that identify a row. Later runs keep them, because the choice depends on
+ * the columns of the first file, which may be deleted or stay unread. */
+void tally_choose_features(const struct schema *s, struct learnt_slots *record);
 
 /* The level at which the data set's rows are cut into chunks, or 0 if they are not. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record);

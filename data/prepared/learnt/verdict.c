@@ -10,9 +10,6 @@
 
 #define WHAT "the comparison of learnt periods"
 
-/* Of a day, or of a shorter record. The days of KuaiRand overlap by up to two hours. */
-static const double SEAM_SHARE = 1.0 / 8;
-
 /* The sums of a frozen task are stored times this odd number, so they still add up. They hold only for
  * runs that freeze the task too, which would otherwise repeat all its rows every night. */
 static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
@@ -98,7 +95,7 @@ static bool covers(const struct judge *j, size_t k, uint64_t then, uint64_t now)
 bool judge_offers_the_same(const struct judge *j, const struct group *g)
 {
     for (size_t k = 0; g->slot && k < j->width; k++)
-        if (judge_counts(j, k) &&
+        if (judge_counts(j, k) && !judge_is_of_tasks(k, g->corrected_tasks) &&
             !covers(j, k, g->slot->sums[j->width + k], g->sums[OFFERED][k]))
             return false;
     return g->slot != NULL;
@@ -136,6 +133,7 @@ static void count_group(const struct judge *j, const struct group *g, bool is_at
     if (!g->skipped && g->slot && g->slot->sums[0]) v->n_again += n;
     if (g->skipped && g->is_spared && !judge_is_shortened(g))
         v->n_spared += g->n_offered - g->slot->n_offered;
+    if (g->skipped) v->n_corrected += g->n_corrected;
     if (!g->skipped && is_at_end && judge_is_shortened(g))
         v->n_cut += n;
     else if (!g->skipped || !judge_is_shortened(g))
@@ -165,17 +163,34 @@ static size_t find_seam(const struct judge *j)
     if (j->n_slots < 2 || !j->n_timed || j->groups[j->n_timed - 1].place != end)
         return end;
     const double last = timed_slot(j, j->n_slots - 1)->last;
-    const double from = last - fmin(last - timed_slot(j, 0)->first, 86400) * SEAM_SHARE;
+    /* A record of less than a day gets a shorter overlap. */
+    const double from =
+        last - fmin(last - timed_slot(j, 0)->first, 86400) * (SLOTS_OVERLAP_S / 86400.0);
     if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* the times are dates */
     const struct group *g = j->groups;
     while (g->first < from || !judge_has_other_rows(j, g)) g++;
     return g->place;
 }
 
+/* The unread files have just the slot's recorded rows. Without them, the rows that join it would seem to replace it.
+ * The sums of a frozen task are not stored as they are, so it learns the slot again when it catches up. */
+static void add_unread_rows(const struct judge *j, struct group *g)
+{
+    g->n_offered += g->slot->n_offered;
+    for (size_t set = 0; set < N_SETS; set++)
+        for (size_t i = 0; i < SLOT_LISTS * j->width; i++)
+            g->sums[set][i] += g->slot->sums[j->width + i];
+}
+
 static void judge_times(struct judge *j)
 {
-    for (struct group *g = j->groups; g < j->groups + j->n_timed; g++)
+    const bool adds_unread =
+        j->tally->lacks_learnt_files && j->record->rules == SLOT_RULES_0_10;
+    for (struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
         if (g->place % 2) g->slot = timed_slot(j, g->place / 2);
+        if (g->slot && adds_unread && !g->sums[LISTED][0] && judge_has_other_rows(j, g))
+            add_unread_rows(j, g);
+    }
     j->seam = find_seam(j);
     for (struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
         g->period = period_of(j, g->place);
@@ -202,7 +217,7 @@ static void judge_file(struct judge *j, const struct file_index *index, struct g
             j->is_replaced[(link - 1) / 2] = true;
             if (g->skipped) continue;
             g->slot = slots_at(j->record, &j->record->files, (link - 1) / 2);
-            judge_known_file(j, g);
+            judge_known_file(j, g, false);
         }
     }
 }
@@ -224,8 +239,13 @@ static enum status judge_files(struct judge *j, struct error *err)
         index.next[i + 1] = index.first[key];
         index.first[key] = i + 1;
     }
-    for (size_t i = j->n_timed; i < j->n_groups; i++)
-        judge_file(j, &index, &j->groups[i]);
+    bool has_new_rows = false;
+    for (struct group *g = j->groups + j->n_timed; g < j->groups + j->n_groups; g++) {
+        judge_file(j, &index, g);
+        has_new_rows |= judge_has_other_rows(j, g);
+    }
+    for (struct group *g = j->groups + j->n_timed; g < j->groups + j->n_groups; g++)
+        if (has_new_rows && g->slot && !g->skipped) judge_known_file(j, g, true);
     key_set_close(&index.sums);
     return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : ST_OK;
 }
@@ -349,6 +369,8 @@ static enum status judge_all(struct judge *j, size_t n_files, struct error *err)
         count_group(j, &j->groups[i], j->n_timed && (!i || i + 1 == j->n_timed));
     if (j->tasks != UINT64_MAX) return ST_OK;
     pack(&after->tasks, j->record->tasks.text, j->record->tasks.n);
+    after->rules = SLOT_RULES_0_10;
+    memcpy(after->features, j->record->features, sizeof after->features);
     write_times(j, after);
     write_files(j, after);
     write_chunks(j, after);
@@ -366,13 +388,14 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t,
     const size_t n_files = d->inputs.n_files;
     const size_t n_places =
         tally_place_of_file(t, n_files) + t->chunks.n / sizeof(uint64_t);
+    const bool has_fraction =
+        !is_unsplit && (!*split.valid_by || t->record->rules == SLOT_RULES_0_10);
     struct judge j = {.tally = t,
                       .record = t->record,
                       .width = slots_width(t->record),
                       .n_slots = slots_count(t->record, &t->record->timed),
                       .training = is_unsplit ? TALLY_OFFERED : TALLY_SELECTED,
-                      .fraction =
-                          is_unsplit || *split.valid_by ? 0 : split.valid_fraction,
+                      .fraction = has_fraction ? split.valid_fraction : 0,
                       .tasks = tasks,
                       .frozen_tasks = t->frozen_at_first,
                       .out = out};

@@ -10,12 +10,13 @@ struct learnt_verdict {
     struct learnt_slots
         after;       /* the record once the other rows are learnt; only for all tasks */
     uint64_t n_rows; /* training rows */
-    uint64_t n_skipped; /* of those */
-    uint64_t n_again;   /* further ones, in slots that the record has */
-    uint64_t n_cut;     /* of those, in a first or last slot that has lost rows */
-    uint64_t n_spared;  /* about so many late rows are among the skipped ones */
-    bool has_news;      /* some offered row or label is new, if only for validation */
-    uint64_t hash;      /* of `skipped` */
+    uint64_t n_skipped;   /* of those */
+    uint64_t n_again;     /* further ones, in slots that the record has */
+    uint64_t n_cut;       /* of those, in a first or last slot that has lost rows */
+    uint64_t n_spared;    /* about so many late rows are among the skipped ones */
+    uint64_t n_corrected; /* and about so many changed labels */
+    bool has_news;        /* some offered row or label is new, if only for validation */
+    uint64_t hash;        /* of `skipped` */
 };
 
 /* With is_unsplit, the validation rows are training rows too. Only the labels of `tasks` count

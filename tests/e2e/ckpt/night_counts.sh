@@ -107,6 +107,13 @@ serves "and from the counts" < <(cat log/*.csv | grep -v time)
 cp -a runs erased
 expect_exit 0 "a user can be erased from that chain" "$MTPS" forget erased/retrain/served --id user=u8
 
+cp -a log log.before && cp -a runs runs.before && cp -a served served.before
+awk 'NR > 1 && NR % 2' log/4.csv | sort -t, -k2 | put log/4-overwritten.csv
+rm log/4.csv
+night "a day is repaired under another name"
+serves "which leaves nothing of the old file" < <(cat log/*.csv | grep -v time)
+rm -r log runs served && mv log.before log && mv runs.before runs && mv served.before served
+
 # ---- a window that has lost its first day
 rm log/3.csv
 day 7 | put log/7.csv
@@ -129,6 +136,41 @@ for d in 1 2 3; do
     night "a side table of one day" --test views.csv --set 'data.joins=[{files: likes.csv, key: [time, user]}]'
 done
 serves "the old days keep their likes" < <(for d in 1 2 3; do day $d; done)
+
+# ---- rows that come again without a label
+begin
+lists=(--set 'features=[{names: [user, video, liked]}, {names: [views, likes, skips], kind: dense}]'
+    --set 'data.counters=[{name: views, of: video}, {name: likes, of: video, sum: like}, {name: skips, of: video, where: like == 0},
+        {name: liked, of: video, value: user, where: like == 1, last: 3}]')
+liked() { "$MTPS" predict served ask.csv --keep liked -q | sed 1d | cut -d] -f1; }
+for d in 1 2; do day $d | put log/$d.csv; done
+night "two days with likes" "${lists[@]}"
+before=$(liked)
+sed -i s/,like$/,share/ log/*.csv
+awk -F, '{ print $0 "," (NR > 1 ? $4 : "share") }' test.csv >both.csv
+night "a task is added on these rows" "${lists[@]}" --test both.csv --set 'tasks.share={label: share}' --set 'data.optional_columns=[like]'
+serves "an absent label replaces no known one" < <(day 1 && day 2)
+same "nor in a list" "$before" "$(liked)"
+
+# ---- files that stay unread change nothing that is learnt
+trained() { same "$1" "$2" "$(json rows <runs/retrain/served/result.json)"; }
+begin
+weighted=(--set 'data.joins=[{files: videos.csv, key: video}]' --set 'tasks.like.row_weight=coalesce(worth, 1)')
+for d in 1 2; do
+    printf 'video,worth\nv0,%d\n' $d >videos.csv
+    day $d | put log/$d.csv
+    night "weights from a side table" "${weighted[@]}"
+done
+trained "a day with repaired weights is learnt again" 1200
+begin
+day 1 | put log/1.csv
+night "a first day"
+{ day 1 | tail -n 20 | sed s/,u/,other/ && day 2; } | put log/2.csv
+night "a day that overlaps it"
+check "is read alone" grep -q 'not read again' "$err"
+day 3 | put log/3.csv
+night "another setting reads all files" --set train.batch_size=64
+trained "and finds the overlap learnt" 600
 
 # ---- users who never return are forgotten after their gap
 begin

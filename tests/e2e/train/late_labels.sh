@@ -87,6 +87,28 @@ decided rows.masked.like $old
 mv next rebalanced
 trains 0 "  and has then learnt them" rebalanced $untimed
 
+log 0 $old 'if (n % 1000 == 0) click = !click' >log/a.csv
+log $old $all >log/b.csv
+trains $day "  or gets a few corrected clicks beside a new file" untimed $untimed
+
+# ---- a task that is added while old rows are held out
+
+log 0 $old >log/a.csv
+added=(--set 'tasks.both={label: click * like}' --set train.continued_epochs=1)
+for valid in '{fraction: 0.1}' '{fraction: 0.1, by: user}'; do
+    train "a task is added with data.valid: $valid" wider "$(from first)" "${added[@]}" --set "data.valid=$valid" --set data.train=log/a.csv
+    trains $day "  and does not repeat the old days" wider "${added[@]}" --set "data.valid=$valid"
+done
+
+# ---- a column that the oldest file lacks
+
+paged='--set=features=[{names: [user, page]}]'
+log 0 $old | cut -d, -f1-4 >log/a.csv
+train "a feature that came later" paged "$paged"
+rm log/a.csv
+trains 0 "  whose last file without it is deleted" paged "$paged"
+rm log/b.csv
+
 # ---- exports
 
 log 1000 $old >log/a.csv
@@ -104,8 +126,13 @@ train "  with other negative rows" next "$(from thin)" $thin
 check "  trains on a part of the new day" test "$(json rows <next/result.json)" -lt $day
 log 0 $all 'if (n == 9001) continue' >log/a.csv
 trains $((day + 29)) "a deleted row" first
-log 0 $all 'if (n == 9000 || n == 9001) click = !click' >log/a.csv
-trains $((2 * day)) "two rows of one slot swap their clicks" first
+log 0 $all 'if (n % 1000 == 0) click = !click' >log/a.csv
+trains $day "a few corrected clicks in every day" first
+check "  and says that it skips them" grep -q 'about [23]. corrected labels' "$err"
+mv next corrected
+trains 0 "  also on the next night" corrected
+log 0 $all 'if (n >= 9000 && n < 9300 && n % 3 < 2) click = !click' >log/a.csv
+trains $((2 * day)) "a hundred pairs of rows swap their clicks" first
 decided rows.skipped $((2 * day))
 decided rows.masked.like $day
 for way in --set=data.shuffle=true $pass; do

@@ -1,0 +1,114 @@
+#include "worker/counters/file_changes.h"
+
+/* So few rows of a file may lie outside its period. */
+enum { STRAY_ONE_IN = 100 };
+/* Repairing a time zone moves a file by at most this, and a daily export moves further. */
+enum { ZONE_S = 15 * 3600 };
+/* Removing duplicates may shrink a period by this factor. Its late rows alone are fewer still. */
+enum { MOST_SHRINKING = 4 };
+
+static bool has_only_old_rows(const struct present_file *f)
+{
+    return f->is_read_whole && f->rows.n_later <= f->rows.n / STRAY_ONE_IN;
+}
+
+/* A rolling export, or today's file under yesterday's name, begins later and has the new day's rows. A repaired day
+ * may begin with other rows too, but it keeps its period among other files. */
+static bool keeps_period(const struct file_facts *c, const struct present_file *f)
+{
+    const double latest_start = f->then->head_last + ZONE_S;
+    if (f->keeps_head || c->n_then < 2) return f->keeps_head;
+    if (c->n_unchanged && f->now.head_last <= c->latest &&
+        f->rows.head_middle <= (c->n_new ? latest_start : f->then->head_last))
+        return true;
+    /* The head says little if the rows have another order. */
+    return has_only_old_rows(f) && f->rows.first <= latest_start;
+}
+
+enum file_change file_changes_classify(const struct file_facts *c,
+                                       const struct present_file *f)
+{
+    if (!f->then) return FILE_IS_NEW;
+    if (f->is_unchanged) return FILE_IS_UNCHANGED;
+    if (!f->now.bytes || f->then->outcomes & ~f->rows.outcomes) return FILE_HAS_LOST_DATA;
+    return keeps_period(c, f) ? FILE_IS_REWRITTEN : FILE_HAS_LOST_DATA;
+}
+
+/* ---- periods that have moved to files with other names ---- */
+
+static bool may_replace(const struct present_file *f)
+{
+    return !f->then && has_only_old_rows(f);
+}
+
+/* The times prove nothing if all rows have one date, and little if the log was a single file. */
+static bool begins_log(const struct file_facts *c, const struct present_file *f,
+                       const struct counted_entry *gone)
+{
+    if (c->n_then < 2 || c->origin == c->latest) return f->now.head == gone->head;
+    return f->rows.first == c->origin && f->rows.head_middle <= gone->head_last + ZONE_S;
+}
+
+/* The list knows the time of one row of the file, which a replacement must span. */
+static bool is_replaced(const struct file_facts *c, const struct counted_entry *gone)
+{
+    bool is_spanned = false, has_start = false;
+    uint32_t outcomes = 0;
+    for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
+        /* Retention deletes the oldest days, whose late rows may remain in the files of later ones. */
+        has_start |= f->then && f->then->head_last < gone->head_last;
+        if (!may_replace(f)) continue;
+        has_start |= begins_log(c, f, gone);
+        if (f->rows.first <= gone->head_last && gone->head_last <= f->rows.last) {
+            is_spanned = true;
+            outcomes |= f->rows.outcomes;
+        }
+    }
+    return is_spanned && has_start && !(gone->outcomes & ~outcomes);
+}
+
+static bool holds_all_rows(const struct file_facts *c)
+{
+    uint64_t gone_bytes = 0, replacing_bytes = 0;
+    for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->then && !c->is_kept[f->then - c->then] &&
+            file_changes_classify(c, f) == FILE_HAS_LOST_DATA)
+            return false;
+        if (may_replace(f)) replacing_bytes += f->now.bytes;
+    }
+    for (size_t i = 0; i < c->n_then; i++) {
+        if (c->is_named[i] || c->is_kept[i]) continue;
+        if (!is_replaced(c, &c->then[i])) return false;
+        gone_bytes += c->then[i].bytes;
+    }
+    return gone_bytes <= MOST_SHRINKING * replacing_bytes;
+}
+
+/* ---- the decision ---- */
+
+bool file_changes_only_add(const struct file_facts *c)
+{
+    return c->can_skip && c->was_complete && c->n_then && c->n_unchanged == c->n_then;
+}
+
+/* If more than a few new rows are late, training needs the rest of their days. */
+static bool new_rows_come_last(const struct file_facts *c)
+{
+    uint64_t n_rows = 0, n_late = 0;
+    for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->rows.n && !(f->rows.first > c->folded)) return false;
+        n_rows += f->rows.n;
+        n_late += f->rows.n_earlier;
+    }
+    return n_rows && n_late <= n_rows / STRAY_ONE_IN;
+}
+
+struct file_decision file_changes_decide(const struct file_facts *c)
+{
+    if (file_changes_only_add(c) && new_rows_come_last(c))
+        return (struct file_decision){READ_NEW_FILES, true};
+    const bool is_complete = c->was_complete && holds_all_rows(c);
+    return (struct file_decision){is_complete && c->can_recount ? READ_ALL_FROM_ZERO
+                                                                : READ_ALL_AND_MERGE,
+                                  is_complete};
+}

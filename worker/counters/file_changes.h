@@ -1,0 +1,73 @@
+/* Classifies the files of data.train against those that the last run of `mtps retrain` had, and decides how they are
+ * read. These are pure functions: counted_files.h gathers the facts, and applies the decision.
+ *
+ * The decision keeps these invariants:
+ *
+ *   1. A file stays unread only if no old file has changed, and no task has a use for it.
+ *   2. Files stay unread only if all new rows come after the summed-up ones, since lists and gaps depend on the order.
+ *   3. Counting starts from zero only if the files still hold every period and every outcome column that was counted.
+ *      So deleting a file or a label's column never lowers a count.
+ *   4. A list that has lost a file stays incomplete.
+ *   5. A repair need not keep a file's name. */
+#ifndef MTPS_WORKER_COUNTERS_FILE_CHANGES_H
+#define MTPS_WORKER_COUNTERS_FILE_CHANGES_H
+
+#include "data/counters/finished/glance.h"
+
+struct counted_entry {
+    uint64_t name, bytes, stamp; /* the first is a hash of the path */
+    uint64_t hash;               /* as in struct learnt_file */
+    uint64_t head, n_head;       /* as in struct glance */
+    double head_last;
+    uint32_t is_left_out;
+    uint32_t outcomes; /* as in struct glance_rows; release 0.9.0 has stored 0 */
+};
+_Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
+
+struct present_file {
+    const char *path;
+    struct counted_entry now;
+    const struct counted_entry *then; /* of the same name, or NULL */
+    bool is_unchanged;
+    /* The rest is set only for new and changed files. */
+    bool keeps_head; /* it begins with the rows with which `then` began */
+    bool is_read_whole;
+    struct glance_rows rows;
+};
+
+struct file_facts {
+    struct counted_entry *then;
+    bool *is_named; /* [n_then] some file has its name */
+    bool *is_kept;  /* [n_then] some file has its bytes, or it was empty */
+    size_t n_then;
+    struct present_file *files;
+    size_t n, n_unchanged, n_new;
+    bool was_complete;
+    double origin, latest, folded; /* as in struct snapshot_times, over all counters */
+    bool can_skip, can_recount;    /* from worker/learnt/old_files.h */
+};
+
+enum file_change {
+    FILE_IS_NEW,
+    FILE_IS_UNCHANGED,
+    FILE_IS_REWRITTEN, /* it still stands for the same period */
+    FILE_HAS_LOST_DATA /* rows or outcomes that still count */
+};
+enum file_change file_changes_classify(const struct file_facts *c,
+                                       const struct present_file *f);
+
+/* Whether the old files may stay unread if the new ones, which must then be read whole, allow it. */
+bool file_changes_only_add(const struct file_facts *c);
+
+enum file_reading {
+    READ_NEW_FILES,     /* and go on from the stored states */
+    READ_ALL_FROM_ZERO, /* which is exact whatever has changed */
+    READ_ALL_AND_MERGE  /* with the stored states (data/counters/overlap.h) */
+};
+struct file_decision {
+    enum file_reading reading;
+    bool is_complete;
+};
+struct file_decision file_changes_decide(const struct file_facts *c);
+
+#endif
