@@ -14,6 +14,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/base/os/address.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "data/raw/io/source_input.h"
@@ -58,6 +59,7 @@ void watch_close(struct log_watch *w)
     for (size_t i = 0; i < w->paths.n; i++) close_entry(&w->entries[i]);
     text_set_close(&w->paths);
     text_set_close(&w->resumed);
+    text_set_close(&w->planned);
     known_files_close(&w->known);
     mem_free(w->entries);
     mem_free(w->queue);
@@ -73,7 +75,9 @@ enum status watch_resume(struct log_watch *w, struct delivery_files files,
                          struct error *err)
 {
     for (size_t i = 0; i < files.n; i++)
-        if (text_set_add(&w->resumed, raw_text_of(files.v[i].path)) == SET_NONE)
+        if (text_set_add(&w->resumed, raw_text_of(files.v[i].path)) == SET_NONE ||
+            (!files.v[i].from &&
+             text_set_add(&w->planned, raw_text_of(files.v[i].path)) == SET_NONE))
             return mem_error(err, "followed files", strlen(files.v[i].path));
     return ST_OK;
 }
@@ -494,6 +498,26 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     return ST_OK;
 }
 
+/* At-least-once delivery repeats the end of the last file. This is for the first file of a delivery, because
+ * counters have already taken the rows of the others. An object would have to be fetched a second time. */
+static void skip_redelivered(const struct log_watch *w, struct log_file *f)
+{
+    if (!w->data || !w->data->time.text || !w->known.n || f->next.row || f->complete)
+        return;
+    const struct source_cfg *source = &w->data->train;
+    const struct log_file last = log_file_of_entry(&w->known.v[w->known.n - 1]);
+    const bool is_table = source->format == SOURCE_CSV || source->format == SOURCE_TSV;
+    if (source->command.n || source->items.given || source->skip_lines) return;
+    if (!last.complete || address_is(last.path) ||
+        text_set_find(&w->planned, raw_text_of(f->path)) != SET_NONE)
+        return;
+    f->next.row = log_file_repeated_rows(f, &last, is_table && source->header);
+    if (f->next.row)
+        log_line(LOG_WARN, "follow",
+                 "%s begins with the last %llu rows of %s, which are not read again",
+                 f->path, (unsigned long long)f->next.row, last.path);
+}
+
 /* With counters, the files of the delivery at the head of the queue are settled before the first
  * is given. */
 static enum status begin_delivery(struct log_watch *w, struct error *err)
@@ -529,6 +553,8 @@ enum status watch_next(struct log_watch *w, struct arrival *out, struct error *e
         struct entry *e = w->queue[w->head++].e;
         watch_expect_head(w, w->head + FILES_READ_AHEAD);
         if (refresh(w, e)) TRY(fill_arrival(w, e, out, err));
+        if (!continued && out->file.path && out->status == ST_OK)
+            skip_redelivered(w, &out->file);
         /* The caller must hear that a delivery has ended, even if its last file gives nothing. */
         bool ends_empty = continued && !out->file.path && !watch_delivery_continues(w);
         w->settling |= e->pending || ends_empty;

@@ -41,6 +41,8 @@ struct log_watch {
     struct known_files known;
     struct log_file given;   /* the last one */
     struct text_set resumed; /* the paths of watch_resume(), until they are queued */
+    struct text_set
+        planned; /* of those, the ones that its delivery reads from their first row */
     struct text_set paths;
     struct entry *entries; /* [paths.n], which only a scan moves */
     struct queued *queue;  /* [head, n_queued) are still to be given */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/mem.h"
 #include "common/base/smaller.h"
 #include "common/store/journal.h"
 #include "data/raw/io/source_archive.h"
@@ -18,7 +19,9 @@ enum {
     SAMPLE_BYTES = LOG_FILE_HASHED_BYTES / N_SAMPLES,
     HEAD_BYTES = 64 << 10,
     FETCHED_WHOLE = 1 << 20,
-    MOST_FOR_LINES = 16 << 20
+    MOST_FOR_LINES = 16 << 20,
+    MOST_FOR_REPEATS = 64 << 20,
+    LEAST_REPEATS = 8 /* fewer lines may be equal by chance, if the times are coarse */
 };
 
 /* Reads forwards. After a failure it gives nothing, and close_reader() reports it. */
@@ -197,6 +200,77 @@ enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], siz
         heads[*n] = hash_bytes(r.block + at, step, heads[*n - 1]);
     }
     return close_reader(&r);
+}
+
+/* The first n bytes of the text (mem_free), or NULL. */
+static char *read_text(const char *path, size_t n)
+{
+    struct reader r;
+    char *text = mem_alloc(n + 1);
+    if (!text) return NULL;
+    open_reader(&r, path, true, NULL);
+    for (size_t got; (got = read_block(&r, smaller(n - r.at, sizeof r.block)));)
+        memcpy(text + r.at - got, r.block, got);
+    if (close_reader(&r) == ST_OK && r.at == n) return text;
+    mem_free(text);
+    return NULL;
+}
+
+static uint64_t count_lines(const char *from, const char *end)
+{
+    uint64_t n = 0;
+    for (; (from = memchr(from, '\n', (size_t)(end - from))); from++) n++;
+    return n;
+}
+
+/* The length of the first n lines, or 0 if the text has fewer. */
+static size_t length_of_lines(struct text t, size_t n)
+{
+    const char *at = t.s;
+    for (; n && (at = memchr(at, '\n', (size_t)(t.s + t.n - at))); n--) at++;
+    return at ? (size_t)(at - t.s) : 0;
+}
+
+/* Where the earlier text has the first lines that follow f's header, or NULL. */
+static const char *find_first_lines(const struct log_file *f, struct text earlier,
+                                    size_t header)
+{
+    const size_t n = smaller(log_file_text_bytes(f), header + HEAD_BYTES);
+    char *head = n > header ? read_text(f->path, n) : NULL;
+    size_t length = 0;
+    if (head && !memcmp(head, earlier.s, header))
+        length = length_of_lines((struct text){head + header, n - header}, LEAST_REPEATS);
+    const char *at = length ? memmem(earlier.s, earlier.n, head + header, length) : NULL;
+    mem_free(head);
+    return at && at > earlier.s && at[-1] == '\n' ? at : NULL;
+}
+
+static uint64_t count_repeated_lines(const struct log_file *f, struct text earlier,
+                                     bool has_header)
+{
+    const size_t header = length_of_lines(earlier, has_header);
+    const char *at = find_first_lines(f, earlier, header), *end = earlier.s + earlier.n;
+    if (!at || header + (size_t)(end - at) >= log_file_text_bytes(f)) return 0;
+    char *text = read_text(f->path, header + (size_t)(end - at));
+    const bool is_same = text && !memcmp(text + header, at, (size_t)(end - at));
+    mem_free(text);
+    return is_same ? count_lines(at, end) : 0;
+}
+
+/* Positions count accepted rows. Any line that gave none may be among the repeats, and no new row must be lost for it. */
+uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known,
+                                bool has_header)
+{
+    const uint64_t n = log_file_text_bytes(known);
+    char *text = n && n <= MOST_FOR_REPEATS ? read_text(known->path, n) : NULL;
+    const uint64_t repeated =
+        text ? count_repeated_lines(f, (struct text){text, n}, has_header) : 0;
+    const uint64_t lines =
+        repeated ? count_lines(text, text + n - 1) + 1 - has_header : 0;
+    mem_free(text);
+    if (!repeated || lines < known->next.row || log_file_check(known, NULL) != ST_OK)
+        return 0;
+    return repeated - smaller(repeated, lines - known->next.row);
 }
 
 void log_file_pattern(const char *path, char out[2 * PATH_MAX])

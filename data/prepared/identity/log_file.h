@@ -59,6 +59,12 @@ enum { LOG_FILE_HEADS = 160 };
 enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], size_t *n,
                            struct error *err) MUST_USE;
 
+/* A writer that restarts may begin its next file with the last lines of the one before. Gives the number of f's
+ * first rows that are certainly such repeats, for formats with a row on each line. `known` was read to its end.
+ * It is 0 if f has nothing else, if either file cannot be read, or above 64 MiB of known text. */
+uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known,
+                                bool has_header);
+
 /* A source takes patterns, in which a name's own glob signs must be escaped. */
 void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
 

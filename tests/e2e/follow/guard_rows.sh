@@ -89,4 +89,20 @@ small_passes() {
 }
 small_passes "a backfill with old times" added --set 'data.time=time * 2'
 small_passes "a backfill that overwrites a partition" overwritten --set data.time=null
+
+# ---- a writer restarts, and delivers the end of its last file again
+rm -rf timed && mkdir timed
+redelivered() { "$MTPS" train -c timed.yaml --follow --set data.negatives.keep=1 --set publish.with_counters=true "$@"; }
+part 0 1 0 && part 1 1 1 && gzip timed/1.csv
+run redelivered --run-dir again
+(head -n 1 timed/0.csv && tail -n 500 hours/hour-00001.csv && sed 1d hours/hour-00002.csv) >timed/2.csv
+expect_exit 0 "a file repeats 500 rows" redelivered --run-dir again --publish served
+tail -n 1 hours/hour-00003.csv | cat <(head -n 1 timed/0.csv) - >request.csv
+item=$(tail -qn 500 hours/hour-00001.csv | cut -d, -f3 | sort | uniq -c | sort -n | awk 'END { print $2 }')
+same "  and each row is counted once" "$(cut -d, -f3 hours/hour-0000[012].csv | grep -cx "$item")" \
+    "$(awk -F, -v OFS=, -v item="$item" 'NR > 1 { $3 = item } 1' request.csv |
+        "$MTPS" predict -q served -i - --keep shown -o - 2>/dev/null | awk -F, 'NR == 2 { print $1 + 0 }')"
+rm again/passes/*
+expect_exit 0 "  a replay from the files" redelivered --run-dir replayed --replay again
+same "  gives the same model" "$("$MTPS" ckpt digest again)" "$("$MTPS" ckpt digest replayed)"
 finish
