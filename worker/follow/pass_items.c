@@ -6,6 +6,7 @@
 
 #include "common/base/notice.h"
 #include "common/config/config.h"
+#include "data/feature/values/side_table.h"
 #include "data/prepared/items/collect.h"
 #include "worker/retrieval/session_retrieval.h"
 #include "worker/retrieval/session_trends.h"
@@ -50,6 +51,13 @@ static double latest_believed(const struct follow_run *f, const struct follow_pa
     return isnan(now) ? (double)INFINITY : now + log_clock_reach(clock);
 }
 
+/* A log lags, so views go on arriving after an item was taken down. */
+static bool is_erased(void *catalogue, const struct catalogue *c, size_t place)
+{
+    const uint64_t mark = side_table_erased_mark(side_table_hash(catalogue_id(c, place)));
+    return key_set_find(catalogue_erased(catalogue), mark) != SET_NONE;
+}
+
 static enum status add_items(struct follow_run *f, const struct follow_pass *p,
                              struct error *err)
 {
@@ -63,7 +71,9 @@ static enum status add_items(struct follow_run *f, const struct follow_pass *p,
     catalogue_limit_time(c, latest);
     TRY(collect_pass(p->data, &into, err));
     catalogue_limit_time(c, latest);
-    return ST_OK;
+    if (!catalogue_erased(c)->n) return ST_OK;
+    return team_agree(f->spec->session->team, catalogue_remove(c, is_erased, c, err),
+                      err);
 }
 
 enum status pass_items_before(struct follow_run *f, const struct follow_pass *p,
