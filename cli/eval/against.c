@@ -28,6 +28,7 @@ struct comparison {
     struct test_slices slices;
     struct side candidate, served;
     struct settings *served_settings;
+    struct source_cfg served_source;
     struct task_finding *findings; /* [n_tasks of the candidate] */
     struct arena arena;
 };
@@ -339,6 +340,34 @@ static enum status find_if_empty(const char *place, bool *out, struct error *err
     return st;
 }
 
+static bool has_input(const struct mtps_model *m, const char *name)
+{
+    for (size_t i = 0; i < m->inputs.n; i++)
+        if (!strcmp(m->inputs.v[i].name, name)) return true;
+    return false;
+}
+
+/* The log may no longer have a column that only the served model reads. Its requests then lack the value too. */
+static enum status allow_retired_columns(struct comparison *c, struct error *err)
+{
+    const struct mtps_model *served = c->served.spec.model;
+    const struct list_cfg *written = &c->candidate.spec.settings->data.optional_columns;
+    struct list_cfg optional = {0};
+    ARENA_ARRAY(&c->arena, optional.v, served->inputs.n + written->n + 1);
+    TRY(arena_status(&c->arena, "the comparison", err));
+    for (size_t i = 0; i < served->inputs.n; i++)
+        if (!has_input(c->candidate.spec.model, served->inputs.v[i].name))
+            optional.v[optional.n++] = served->inputs.v[i].name;
+    if (!optional.n) return ST_OK;
+    for (size_t i = 0; i < written->n; i++) optional.v[optional.n++] = written->v[i];
+    c->served_settings->data.optional_columns = optional;
+    c->served_settings->follow.enabled = false; /* a followed log must have all columns */
+    c->served_source = *c->served.spec.source;
+    c->served_source.settings = c->served_settings;
+    c->served.spec.source = &c->served_source;
+    return ST_OK;
+}
+
 static enum status open_served(struct comparison *c, const struct against_spec *against,
                                const char *path, struct error *err)
 {
@@ -351,7 +380,7 @@ static enum status open_served(struct comparison *c, const struct against_spec *
     spec->source = against->candidate.source;
     spec->what = against->candidate.what;
     spec->labels_optional = true;
-    return ST_OK;
+    return allow_retired_columns(c, err);
 }
 
 /* Leader. `path` stays empty if nothing is served. Several workers must all open the same version. */
