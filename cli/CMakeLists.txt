@@ -24,6 +24,21 @@ mtps_library(job
   PRIVATE mtps::cli mtps::launch mtps::math)
 add_dependencies(mtps_job mtps_build_id)
 
+# Scoring rows with a stored model, and comparing two models.
+mtps_library(eval
+  SOURCES eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
+    job/input_format.c job/scoring.c predict/from_bundle.c predict/score_file.c
+  PUBLIC mtps::job mtps::cli mtps::export mtps::worker mtps::prepared mtps::model mtps::store)
+
+# All of `mtps retrain` but its training.
+mtps_library(retrain
+  SOURCES retrain/candidate.c retrain/counted.c retrain/from_scratch.c retrain/lost_labels.c retrain/older_run.c
+    retrain/promotion.c retrain/reissue.c retrain/retrain_options.c retrain/runs.c retrain/served_tables.c
+    retrain/survey.c
+  PUBLIC mtps::eval
+  PRIVATE mtps::publish)
+add_dependencies(mtps_retrain mtps_build_id)
+
 # "./" tells data/ and launch/ here from the folders at the top of the tree.
 add_executable(mtps
   main.c
@@ -32,19 +47,17 @@ add_executable(mtps
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
-  eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
-  job/fresh.c job/input_format.c job/job_mirror.c job/place.c job/scoring.c job/start_check.c
+  job/fresh.c job/job_mirror.c job/place.c job/start_check.c
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
   job/training/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c plan/whole_job.c
-  predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
+  predict/cmd_predict.c predict/from_checkpoint.c
   recommend/cmd_recommend.c recommend/list_file.c
-  retrain/candidate.c retrain/cmd_retrain.c retrain/counted.c retrain/promotion.c retrain/reissue.c
-  retrain/older_run.c retrain/retrain_options.c retrain/runs.c retrain/served_tables.c retrain/survey.c
+  retrain/cmd_retrain.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/feed.c weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE
-  mtps::compare mtps::job mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
+  mtps::retrain mtps::eval mtps::compare mtps::job mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
 add_dependencies(mtps mtps_build_id)

@@ -44,6 +44,7 @@ static void find_source(const struct run_series *runs, char out[PATH_MAX])
     char path[PATH_MAX];
     struct settings *then;
     struct error why;
+    if (runs_is_from_scratch(runs)) return;
     memcpy(out, runs->source, PATH_MAX);
     if (!file_is_same(runs->current, runs->served) &&
         !file_is_same(runs->current, runs->source))
@@ -65,6 +66,14 @@ static enum status load_settings(struct retraining *r, const char *source,
     return ST_OK;
 }
 
+/* Leader. Keys under hot_start ask for a hot start. If a training from scratch was refused too, the input is
+ * probably broken, so the next night does not pay for another. */
+static bool may_retry(const struct retraining *r)
+{
+    return r->settings->hot_start.from && !r->config.written->hot_start.from &&
+           !runs_has_tried_from_scratch(&r->runs);
+}
+
 static enum status train_current(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
@@ -84,7 +93,8 @@ static enum status train_current(struct retraining *r, struct error *err)
     TRY(share_path(j, source, err));
     TRY(job_agree(j, load_settings(r, *source ? source : NULL, err), "configuration",
                   err));
-    r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs};
+    r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs,
+                                      .may_retry = j->leader && may_retry(r)};
     const struct training_options options = {.until = o->until,
                                              .is_restart = o->is_restart,
                                              .json = o->common.json,
@@ -116,6 +126,23 @@ static enum status train(struct retraining *r, struct error *err)
     TRY(job_reset(j, ST_OK, err));
     TRY(job_agree(j, j->leader ? runs_begin(&r->runs, err) : ST_OK, "--runs", err));
     return train_current(r, err);
+}
+
+/* The servers have left. */
+static enum status retry_if_due(struct retraining *r, struct error *err)
+{
+    struct job *j = &r->job;
+    struct promotion *p = &r->promotion;
+    TRY(job_tell_flag(j, &p->retries_from_scratch, err));
+    if (!p->retries_from_scratch) return ST_OK;
+    json_decref(p->test);
+    json_decref(p->comparison);
+    p->test = p->comparison = NULL;
+    log_file(NULL); /* that run may be removed */
+    TRY(job_agree(j, ST_OK, "--runs", err));
+    TRY(job_agree(j, j->leader ? runs_begin_from_scratch(&r->runs, err) : ST_OK, "--runs",
+                  err));
+    return job_reset(j, train_current(r, err), err);
 }
 
 /* ---- removals ---- */
@@ -196,6 +223,7 @@ static enum status retrain(struct retraining *r, bool *is_worse, struct error *e
             "follow.enabled: this command learns the files that are there now in an ordinary training, "
             "and not pass by pass; add --set follow.enabled=false to confirm that");
     enum status st = job_reset(j, train(r, err), err);
+    if (st == ST_OK) st = retry_if_due(r, err);
     if (st != ST_OK) return j->leader ? reissue(r, st, err) : st;
     if (r->promotion.test) runs_trim_cache(&r->runs);
     *err = r->promotion.err;

@@ -20,6 +20,7 @@ struct promotion {
     const struct common_args *run_args; /* that gave the job its settings */
     struct job *job;
     const struct run_series *runs; /* open at the leader */
+    bool may_retry;                /* at the leader */
 
     /* A failure that all workers know of. It does not make the training a failed one. */
     enum status status;
@@ -27,7 +28,9 @@ struct promotion {
 
     /* The results, at the leader. The caller releases the JSON, which may be NULL. */
     enum promotion_outcome outcome;
-    uint64_t version; /* that is served in the end */
+    bool
+        retries_from_scratch; /* the model is worse, and that may help (from_scratch.h) */
+    uint64_t version;         /* that is served in the end */
     json_t *test, *comparison;
 };
 

@@ -546,8 +546,33 @@ static enum status remove_old(const struct run_series *r, struct error *err)
     return ST_OK;
 }
 
+static const char *name_source(char out[NOTE_SIZE], const struct run_series *r)
+{
+    const char *slash = strrchr(r->source, '/');
+    snprintf(out, NOTE_SIZE, "%.70s\n", slash ? slash + 1 : "");
+    return out;
+}
+
+static bool is_from_scratch(const struct run_series *r, uint64_t number)
+{
+    char run[PATH_MAX], note[NOTE_SIZE];
+    return note_begins_with(path_of_run(run, r, number), "from_scratch",
+                            name_source(note, r));
+}
+
+bool runs_is_from_scratch(const struct run_series *r)
+{
+    return is_from_scratch(r, r->number);
+}
+
+bool runs_has_tried_from_scratch(const struct run_series *r)
+{
+    return r->follows_scratch || is_from_scratch(r, r->number - 1);
+}
+
 enum status runs_begin(struct run_series *r, struct error *err)
 {
+    r->follows_scratch = runs_is_from_scratch(r);
     TRY(remove_old(r, err));
     TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
     if (r->options->hot) warn_of_source(r);
@@ -555,6 +580,13 @@ enum status runs_begin(struct run_series *r, struct error *err)
     TRY(write_note(r->current, "test_name", r->test_name, err));
     TRY(write_note(r->current, "settings", r->settings, err));
     return link_to_current(r, RUNS_CURRENT, err);
+}
+
+enum status runs_begin_from_scratch(struct run_series *r, struct error *err)
+{
+    char note[NOTE_SIZE];
+    TRY(runs_begin(r, err));
+    return write_note(r->current, "from_scratch", name_source(note, r), err);
 }
 
 /* Such a run has failed before its first checkpoint. It must not push a trained one out. */
@@ -572,6 +604,7 @@ static bool has_other_source(const struct run_series *r)
     struct settings *then;
     struct error why;
     const bool is_hot = r->options->hot;
+    if (runs_is_from_scratch(r)) return false;
     if (is_hot &&
         (file_is_same(r->current, r->served) || file_is_same(r->current, r->source)))
         return false;

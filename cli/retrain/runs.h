@@ -8,6 +8,7 @@
  *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
  *     reissues           the numbers of its later versions (reissue.h)
+ *     from_scratch       exists if it was trained without a hot start in spite of --hot, and names the source
  *     counted/           the test files that its version has counted (counted.h)
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
@@ -51,6 +52,8 @@ struct run_series {
     bool is_rolled_back;    /* the version of the run `served` has been removed */
     const char
         *own_source; /* the model that the configuration names for the first day, or "" */
+    bool
+        follows_scratch; /* see runs_has_tried_from_scratch(); --keep may have removed that run */
     double began;
     struct lock *lock; /* or NULL */
 };
@@ -65,6 +68,12 @@ void runs_close(struct run_series *r);
 enum status runs_choose(struct run_series *r, bool *is_new, struct error *err) MUST_USE;
 /* Removes old runs, and begins the next one. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
+
+/* The same for a run that --hot trains from scratch (from_scratch.h). */
+enum status runs_begin_from_scratch(struct run_series *r, struct error *err) MUST_USE;
+/* Whether the current run is such a one; and whether the run before it was, and has not been published. */
+bool runs_is_from_scratch(const struct run_series *r);
+bool runs_has_tried_from_scratch(const struct run_series *r);
 
 /* Whether the served run is whole, and has today's settings. */
 bool runs_served_is_unchanged(const struct run_series *r);

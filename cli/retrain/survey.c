@@ -4,8 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/retrain/lost_labels.h"
+#include "common/base/log.h"
 #include "common/base/log_clock.h"
 #include "common/base/os/file.h"
+#include "common/kinds/loss.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/cursor.h"
 #include "worker/judge/arrival.h"
@@ -99,20 +102,33 @@ static double rows_within(const struct sample *s, struct time_span period)
 
 static const struct time_span ALL_TIMES = {NAN, NAN};
 
-/* Of those rows that lie in the period; NaN if they are too few. */
-static double mean_label(const struct sample *s, size_t task, struct range rows,
-                         struct time_span period)
+struct label_sums {
+    double n, weight, labels, nonzero;
+};
+
+/* Of those rows that lie in the period. */
+static struct label_sums sum_labels(const struct sample *s, size_t task,
+                                    struct range rows, struct time_span period)
 {
-    double sum = 0, weight = 0, n = 0;
+    struct label_sums sums = {0};
     for (size_t i = rows.first; i < rows.end; i++) {
         const double label = (double)s->labels[i * s->n_tasks + task];
         if (isnan(label) || s->times[i] < period.first || s->times[i] > period.last)
             continue;
-        sum += s->weights[i] * label;
-        weight += s->weights[i];
-        n++;
+        sums.labels += s->weights[i] * label;
+        sums.nonzero += s->weights[i] * (label != 0);
+        sums.weight += s->weights[i];
+        sums.n++;
     }
-    return n >= EVIDENCE_LEAST_ROWS ? sum / weight : (double)NAN;
+    return sums;
+}
+
+/* NaN if the rows are too few. */
+static double mean_label(const struct sample *s, size_t task, struct range rows,
+                         struct time_span period)
+{
+    const struct label_sums sums = sum_labels(s, task, rows, period);
+    return sums.n >= EVIDENCE_LEAST_ROWS ? sums.labels / sums.weight : (double)NAN;
 }
 
 /* ---- the end of the log ---- */
@@ -255,6 +271,89 @@ static enum status survey_labels(struct survey *v, json_t *tonight,
     return json_array_append_new(v->tests, tonight) ? mem_error(err, WHAT, 0) : ST_OK;
 }
 
+/* ---- lost labels ---- */
+
+static struct point rate_of(struct label_sums sums, bool is_binary)
+{
+    if (sums.n < EVIDENCE_LEAST_ROWS) return (struct point){0};
+    return (struct point){(float)((is_binary ? sums.labels : sums.nonzero) / sums.weight),
+                          .n = (float)sums.n, .rows = (float)sums.n};
+}
+
+/* Tonight's test is the last of v->tests. Their means are no rates for a regression task, which has only the log. */
+static struct label_rates rates_of(const struct survey *v, size_t task)
+{
+    const struct sample *log = &v->log;
+    const struct task_cfg *t = &v->settings->tasks[task];
+    const double old_share = fmax(1 - (double)v->test.n * v->test.stride /
+                                          fmax((double)log->n * log->stride, 1),
+                                  0);
+    const double begin = quantile(log, old_share);
+    const size_t first = isnan(begin) ? (size_t)(old_share * (double)log->n) : 0;
+    const struct range newest = {first, log->n},
+                       older = {0, isnan(begin) ? first : log->n};
+    struct label_rates r = {.is_binary = loss_is_binary(t->loss)};
+    r.tonight = rate_of(
+        sum_labels(&v->test, task, (struct range){0, v->test.n}, v->period), r.is_binary);
+    r.newest = rate_of(sum_labels(log, task, newest, (struct time_span){begin, NAN}),
+                       r.is_binary);
+    r.older = rate_of(sum_labels(log, task, older, (struct time_span){NAN, begin}),
+                      r.is_binary);
+    for (size_t i = 0; r.is_binary && i + 1 < json_array_size(v->tests); i++) {
+        struct point p = r.tonight;
+        p.value = (float)number_of(json_object_get(json_array_get(v->tests, i), "labels"),
+                                   t->name);
+        if (p.value >= 0 && p.value <= 1) series_add(&r.tests, p);
+    }
+    return r;
+}
+
+/* Describes the loss in *why. */
+static enum label_loss find_lost_labels(const struct survey *v, const char *test,
+                                        struct error *why)
+{
+    const struct settings *s = v->settings;
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
+        const char *name = s->tasks[k].name;
+        if (s->tasks[k].weight == 0 || settings_names_fit(&s->guard.ignore, name))
+            continue;
+        const struct label_rates r = rates_of(v, k);
+        double usual;
+        const enum label_loss loss = lost_labels_find(&r, &usual);
+        if (loss == LABELS_SOUND) continue;
+        error_set(
+            why, ST_DATA,
+            "%s: task %s has %.3g%% positive labels here and %.3g%% in the newest training rows, "
+            "but %.3g%% is usual, so this test cannot judge the new model",
+            test, name, 100 * (double)r.tonight.value, 100 * (double)r.newest.value,
+            100 * usual);
+        error_hint(
+            why, ST_DATA,
+            "repair these rows; if they are right, use --force, or add the task to guard.ignore");
+        return loss;
+    }
+    return LABELS_SOUND;
+}
+
+/* A test whose labels are all equal is not remembered, so that a long outage does not become the norm. */
+static enum status check_and_remember(const struct survey *v,
+                                      const struct run_series *runs, struct error *err)
+{
+    const enum guard_mode mode = v->settings->guard.passes;
+    struct error why = {0};
+    const bool checks = runs->version && !runs->options->force && mode != GUARD_MODE_OFF;
+    const enum label_loss loss =
+        checks ? find_lost_labels(v, runs->options->test, &why) : LABELS_SOUND;
+    if (loss != LABELS_ALL_EQUAL) TRY(write_tests(v, runs, err));
+    if (loss == LABELS_SOUND) return ST_OK;
+    if (mode == GUARD_MODE_WARN) {
+        log_line(LOG_WARN, "retrain", "%s", why.text);
+        return ST_OK;
+    }
+    *err = why;
+    return ST_DATA;
+}
+
 /* ---- the whole ---- */
 
 enum status survey_test(const struct session *s, const struct run_series *runs,
@@ -271,7 +370,7 @@ enum status survey_test(const struct session *s, const struct run_series *runs,
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
         st = survey_labels(&v, describe_test(&v), out, err);
     }
-    if (st == ST_OK) st = write_tests(&v, runs, err);
+    if (st == ST_OK) st = check_and_remember(&v, runs, err);
     json_decref(v.tests);
     arena_close(&arena);
     return st;

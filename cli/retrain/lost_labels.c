@@ -1,0 +1,59 @@
+#include "cli/retrain/lost_labels.h"
+
+#include <math.h>
+
+#include "worker/guard/rules.h"
+
+static const float COLLAPSE = 4; /* the factor by which a rate must have fallen */
+
+static bool are_all_equal(const struct label_rates *r, struct point p)
+{
+    return p.value == 0 || (r->is_binary && p.value == 1);
+}
+
+static bool is_like_tonight(const struct label_rates *r, struct point p)
+{
+    return are_all_equal(r, r->tonight) ? are_all_equal(r, p)
+                                        : p.value < COLLAPSE * r->tonight.value;
+}
+
+static bool has_learnt_most(const struct label_rates *r)
+{
+    return COLLAPSE * fabsf(r->newest.value - r->tonight.value) <
+           fabsf(r->older.value - r->tonight.value);
+}
+
+/* The rates before the change, or none if tonight's is the norm. Tests are preferred to the log, whose labels
+ * have had more time to arrive. The last test may have the beginning of the fault. */
+static struct series usual_rates(const struct label_rates *r)
+{
+    const bool all_equal = are_all_equal(r, r->tonight);
+    struct series usual = {0};
+    for (size_t i = 0; i + 1 < r->tests.n; i++) {
+        if (!is_like_tonight(r, r->tests.points[i]))
+            series_add(&usual, r->tests.points[i]);
+        else if (!all_equal)
+            return (struct series){0};
+    }
+    if (!usual.n && all_equal && r->older.n > 0 && has_learnt_most(r))
+        series_add(&usual, r->older);
+    for (uint32_t i = 0; i < usual.n; i++) usual.points[i].turn = i;
+    return usual;
+}
+
+enum label_loss lost_labels_find(const struct label_rates *r, double *usual)
+{
+    if (r->tonight.n == 0 || r->newest.n == 0) return LABELS_SOUND;
+    const struct series history = usual_rates(r);
+    struct reading test = {RULE_RATE, .point = r->tonight,
+                           .all_equal = are_all_equal(r, r->tonight)};
+    test.point.turn = history.n;
+    const struct finding f = rule_check(&test, &history, 1);
+    if (!f.direction) return LABELS_SOUND;
+    /* A fault that only the test has cannot have harmed the model. */
+    const double learnt_share =
+        ((double)r->newest.value - f.usual) / ((double)r->tonight.value - f.usual);
+    if (learnt_share * (double)COLLAPSE < 1) return LABELS_SOUND;
+    *usual = f.usual;
+    return test.all_equal ? LABELS_ALL_EQUAL : LABELS_COLLAPSED;
+}

@@ -1,0 +1,25 @@
+/* If both the test and the newest training rows have lost a task's labels, the model that has learnt the fault wins
+ * the comparison. Only the earlier rates can show that, by the guard's rule `label_rate` (worker/guard/rules.h).
+ *
+ * A refused night costs more than a pass that is set aside, and a holiday must not cost one. So the rate must also
+ * have collapsed, and a new rate is believed in its third test. Labels that are all equal are never believed. */
+#ifndef MTPS_CLI_RETRAIN_LOST_LABELS_H
+#define MTPS_CLI_RETRAIN_LOST_LABELS_H
+
+#include "worker/guard/series.h"
+
+/* The shares of one task's labels that are not 0. A point without rows has n = 0. */
+struct label_rates {
+    bool is_binary;
+    struct point tonight;
+    struct series tests; /* the earlier ones */
+    struct point newest,
+        older; /* the end of the log, as large as the test, and its rest */
+};
+
+enum label_loss { LABELS_SOUND, LABELS_COLLAPSED, LABELS_ALL_EQUAL };
+
+/* Unless the labels are sound, *usual gets their earlier rate. */
+enum label_loss lost_labels_find(const struct label_rates *r, double *usual);
+
+#endif

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# A hot night that overfits on repeated rows is trained from scratch, unless that would lose something.
+# Lost labels stop a night, and a retired column does not.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+unset MTPS_VERBOSE
+
+day() { # NUMBER: only the video decides, and a second epoch memorises the other ids
+    awk -v d="$1" 'BEGIN { srand(d); print "time,request,video,click,tab"
+        for (n = 0; n < 3000; n++) { v = int(rand() * 20)
+            printf "%d,r%d,v%d,%d,t%d\n", 1700006400 + 86400 * (d + n / 3000), 3000 * d + n, v, rand() < 0.1 + v / 25, n % 3 } }'
+}
+cat >job.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: log, time: time}
+features:
+  - {names: [request, video]}
+  - {name: a, expr: "time % 3001", kind: id}
+  - {name: b, expr: "time % 4001", kind: id}
+  - {name: c, expr: "time % 5003", kind: id}
+tables: {default: {optimizer: {adam: {lr: 0.05}}}}
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [8]}}
+train: {batch_size: 64, lanes: 2, optimizer: {adam: {lr: 0.02}}, schedule: {decay: {cosine: {}}}}
+YAML
+night=("$MTPS" retrain -q job.yaml --hot --test test.csv --publish served --runs runs)
+restore() { rm -rf runs served log && cp -a saved/* .; }
+runs_are() { same "$1" "run-$2 run-$3" "$(readlink runs/served runs/current | xargs)"; } # WHAT SERVED CURRENT
+set_clicks() { day "$1" | awk -F, -v OFS=, "NR > 1 { \$4 = $2 } 1"; }
+
+mkdir log saved
+day 1 | sed -n 1,200p >log/1.csv && day 2 >log/2.csv && day 3 >log/3.csv && day 4 >test.csv
+expect_exit 0 "the first night" "${night[@]}"
+run "$MTPS" forget runs/served --id request=r6001
+mv test.csv log/4.csv && day 5 >test.csv
+cp -a runs served log test.csv saved
+
+set_clicks 4 0 >log/4.csv
+expect_exit 1 "a broken day" "${night[@]}"
+runs_are "  costs no second training" 1 2
+set_clicks 5 0 >test.csv
+expect_error 65 'task click has 0% positive labels' "  and does not pass if the test is broken too" "${night[@]}"
+
+# A changed model learns all rows again.
+sed -i 's/video]/video, tab]/' job.yaml
+restore && rm log/1.csv
+expect_exit 1 "a night overfits after a small old file was deleted" "${night[@]}"
+runs_are "  and keeps what only the model knows" 1 2
+restore
+expect_exit 1 "a key under hot_start" "${night[@]}" --set hot_start.relearn=true
+runs_are "  is obeyed" 1 2
+restore && set_clicks 4 0 >log/4.csv
+expect_exit 1 "a night with repeats and a broken day" "${night[@]}"
+expect_exit 1 "  and the same command again" "${night[@]}"
+runs_are "  train from scratch once" 1 3
+mv test.csv log/5.csv && day 6 >test.csv
+expect_exit 1 "  and the next night" "${night[@]}"
+runs_are "  does not" 1 4
+
+restore
+expect_exit 0 "a night with repeats and sound files" ranks 3 "${night[@]}" --servers 1
+runs_are "  publishes a second run" 3 3
+printf 'id\nr6001\nr6002\n' >ids.csv
+same "  without the erased id" r6002 "$("$MTPS" ckpt dump runs/served --table request --ids ids.csv 2>/dev/null | grep -o '^r6...')"
+expect_exit 0 "  and the same command again" "${night[@]}" --json
+same "  finds nothing new" unchanged "$(json outcome <"$out")"
+mv test.csv log/5.csv && day 6 >test.csv
+expect_exit 0 "  and the next night" "${night[@]}"
+same "  starts from that run" runs/run-3 "$("$MTPS" config get runs/served/config.yaml hot_start.from | xargs)"
+
+sed -i 's/, tab]/]/' job.yaml
+mv test.csv log/6.csv && day 7 | cut -d, -f1-4 >test.csv
+expect_exit 0 "a column leaves the log and the model" "${night[@]}"
+finish

@@ -1,0 +1,52 @@
+/* cli/retrain: which nights have lost their labels. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cli/retrain/lost_labels.h"
+#include "common/base/compiler.h"
+
+static struct point rate(float percent)
+{
+    return (struct point){.value = percent / 100, .n = 8000, .rows = 8000};
+}
+
+/* The log has begun with 8 % positive labels. */
+static void only_a_learnt_collapse_is_a_loss(UNUSED void **state)
+{
+    static const struct {
+        const char *story;
+        float tests[4], newest, tonight;
+        enum label_loss expected;
+    } nights[] = {{"an ordinary night", {8, 8, 8, 8}, 8, 7, LABELS_SOUND},
+                  {"only the test is broken", {8, 8, 8, 8}, 8, 0, LABELS_SOUND},
+                  {"two days without labels", {8, 8, 8, 0}, 0, 0, LABELS_ALL_EQUAL},
+                  {"the fault began at noon", {8, 8, 8, 4}, 4, 0, LABELS_ALL_EQUAL},
+                  {"no test was ever sound", {0, 0, 0, 0}, 0, 0, LABELS_ALL_EQUAL},
+                  {"all labels are 1", {8, 8, 8, 100}, 100, 100, LABELS_ALL_EQUAL},
+                  {"most labels are lost", {8, 8, 8, 1}, 1, 1, LABELS_COLLAPSED},
+                  {"that has lasted", {8, 8, 1, 1}, 1, 1, LABELS_SOUND},
+                  {"a holiday", {8, 8, 8, 4}, 4, 4, LABELS_SOUND},
+                  {"the days after a sale", {8, 8, 40, 8}, 8, 8, LABELS_SOUND},
+                  {"the labels are back", {8, 8, 0, 0}, 0, 8, LABELS_SOUND},
+                  {"labels always arrive late", {1, 1, 1, 1}, 4, 1, LABELS_SOUND},
+                  {"a rare label", {0.02F, 0.01F, 0.02F, 0}, 0, 0, LABELS_SOUND}};
+    for (size_t i = 0; i < sizeof nights / sizeof *nights; i++) {
+        struct label_rates r = {true, rate(nights[i].tonight),
+                                .newest = rate(nights[i].newest), .older = rate(8)};
+        double usual;
+        for (size_t k = 0; k < 4; k++) series_add(&r.tests, rate(nights[i].tests[k]));
+        if (lost_labels_find(&r, &usual) != nights[i].expected)
+            fail_msg("%s", nights[i].story);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_learnt_collapse_is_a_loss)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
