@@ -9,25 +9,44 @@
 #include "common/base/os/file.h"
 #include "common/store/ckpt/ckpt.h"
 
+/* The newest checkpoint in this folder, or NULL. */
+static struct ckpt *open_newest(const char *checkpoints)
+{
+    struct ckpt *ckpt = NULL;
+    char *path = NULL;
+    struct error why;
+    const bool is_open =
+        file_is_dir(checkpoints) &&
+        ckpt_newest_to_load(checkpoints, NULL, NULL, &path, &why) == ST_OK && path &&
+        ckpt_open(path, false, &ckpt, &why) == ST_OK;
+    mem_free(path);
+    return is_open ? ckpt : NULL;
+}
+
+bool compare_older_lacks_auto_weight(const char *run_dir)
+{
+    char folder[PATH_MAX];
+    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
+    struct ckpt *ckpt = open_newest(folder);
+    const bool lacks = ckpt && strverscmp(ckpt_meta(ckpt)->build, "0.10.0") < 0;
+    ckpt_close(ckpt);
+    return lacks;
+}
+
 /* False unless another build has written a checkpoint into this folder. */
 static bool read_older_shape(const char *checkpoints, struct older_cell *out)
 {
     struct settings *then = NULL;
-    struct ckpt *ckpt = NULL;
-    char *path = NULL;
+    struct ckpt *ckpt = open_newest(checkpoints);
     struct error why;
-    const bool is_older =
-        file_is_dir(checkpoints) &&
-        ckpt_newest_to_load(checkpoints, NULL, NULL, &path, &why) == ST_OK && path &&
-        ckpt_open(path, false, &ckpt, &why) == ST_OK &&
-        strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
-        settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, &why) == ST_OK;
+    const bool is_older = ckpt && strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
+                          settings_parse(ckpt_meta(ckpt)->config, checkpoints, NULL, 0,
+                                         &then, &why) == ST_OK;
     if (is_older)
         *out = (struct older_cell){out->id, shape_of(then),
                                    then->train.has_network_staleness};
     settings_destroy(then);
     ckpt_close(ckpt);
-    mem_free(path);
     return is_older;
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/compare/compare.h"
+#include "cli/compare/compare_older.h"
 #include "cli/compare/compare_planner.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
@@ -11,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/config/auto_epochs.h"
+#include "common/config/auto_weight.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
@@ -449,8 +451,11 @@ enum status planner_check_run(struct planner *p, const struct compare_cell *cell
     struct settings *wanted = NULL, *stored = NULL;
     char wanted_hex[SHA256_HEX], stored_hex[SHA256_HEX] = "";
     enum status st = planner_load_cell(p, &seeded, &wanted);
+    const bool is_older = compare_older_lacks_auto_weight(dir);
+    if (st == ST_OK && is_older) st = auto_weight_end(wanted, p->err);
     if (st == ST_OK) st = fingerprint(wanted, SHAPES_RESULT, wanted_hex, p->err);
     if (st == ST_OK && settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) st = ST_NOMEM;
+    if (st == ST_OK && stored && is_older) st = auto_weight_end(stored, p->err);
     if (st == ST_OK && stored) st = fingerprint(stored, SHAPES_RESULT, stored_hex, p->err);
     *other = st == ST_OK && strcmp(wanted_hex, stored_hex) != 0;
     settings_destroy(stored);

@@ -10,6 +10,7 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/write/guess_text.h"
+#include "data/feature/task_boost.h"
 
 const char *const guess_encodings[] = {[ENCODING_UTF8] = "utf-8",
                                        [ENCODING_LATIN1] = "latin1",
@@ -182,18 +183,16 @@ bool guess_has_wide_part(const struct guess_plan *p)
     return guess_contains(types, sizeof types / sizeof *types, p->type);
 }
 
-/* The typical gradient of a binary task is the standard deviation of its label. */
 static double binary_spread(const struct guess_task *t)
 {
     double rate = t->loss == LOSS_BCE && t->labelled ? t->sum / (double)t->labelled : 0;
-    return sqrt(rate * (1 - rate));
+    return task_boost_slope(rate);
 }
 
 double guess_task_weight(const struct guess *g, const struct guess_task *t)
 {
-    enum { MOST_WEIGHT = 10 };
     double own = binary_spread(t), most = own;
     for (size_t k = 0; k < g->n_tasks; k++)
         most = fmax(most, binary_spread(&g->tasks[k]));
-    return own > 0 ? fmin(MOST_WEIGHT, floor(most / own)) : 1;
+    return task_boost_beside(own, most);
 }

@@ -278,7 +278,7 @@ static char *plan_text(const struct job *j)
     struct model_direct direct = model_direct_params(s->model);
     json_t *doc = json_pack("{s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}", "later_rate",
                             s->later_rate, "later_step",
-                            (json_int_t)shape_history_second_epoch(s), "step_shift",
+                            (json_int_t)shape_history_epoch_end(s, 0), "step_shift",
                             (json_int_t)shape_history_shift(s), "first_epoch",
                             (json_int_t)shape_history_first_epoch(s), "n_dense",
                             (json_int_t)model_n_params(s->model), "total_steps",

@@ -120,6 +120,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->label_scales = arena_take(f->arena, tasks, sizeof *f->label_scales);
     f->weight_caps = arena_take(f->arena, tasks, sizeof *f->weight_caps);
     f->stored_weights = arena_take(f->arena, tasks, sizeof *f->stored_weights);
+    f->boosts = arena_take(f->arena, tasks, sizeof *f->boosts);
     f->label_facts = arena_take(f->arena, tasks, sizeof *f->label_facts);
     f->labels = arena_take(f->arena, tasks, sizeof *f->labels);
     f->limits = arena_take(f->arena, tasks, sizeof *f->limits);
@@ -129,7 +130,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
         !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
         !f->mean_per_row || !f->limits || !f->weight_caps || !f->label_scales ||
-        !f->stored_weights || !f->label_facts) {
+        !f->stored_weights || !f->boosts || !f->label_facts) {
         fit_destroy(f);
         return no_memory(err);
     }
@@ -137,6 +138,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
         f->limits[k].label = f->limits[k].weight = INFINITY;
         f->weight_caps[k] = FIT_NO_CAP;
         f->stored_weights[k] = NAN;
+        f->boosts[k] = 1;
     }
     for (size_t i = 0; i < s->n_features; i++) {
         const struct schema_feature *g = &s->features[i];

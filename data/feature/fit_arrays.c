@@ -95,6 +95,7 @@ static bool list_number(struct fit *f, const char *prefix, size_t task, double v
 static bool list_weights(struct fit *f, size_t k)
 {
     return list_number(f, "weight_cap", k, f->weight_caps[k], FIT_NO_CAP) &&
+           list_number(f, "task_boost", k, f->boosts[k], 1) &&
            list_number(f, "task_weight", k, fit_task_weight(f, k), label_rules_implied_weight(f, k));
 }
 
@@ -104,7 +105,7 @@ enum { SCALED_LABELS = LABELS + 2 };
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 3 * s->n_features + 4 * s->settings->n_tasks + 1;
+    size_t most = 3 * s->n_features + 5 * s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
@@ -265,6 +266,7 @@ static enum status restore_weights(struct fit *f, const struct fit_source *from,
                                    struct error *err)
 {
     TRY(restore_number(f, from, task_array(f, "weight_cap", k), &f->weight_caps[k], err));
+    TRY(restore_number(f, from, task_array(f, "task_boost", k), &f->boosts[k], err));
     f->stored_weights[k] = label_rules_implied_weight(f, k);
     return restore_number(f, from, task_array(f, "task_weight", k), &f->stored_weights[k], err);
 }

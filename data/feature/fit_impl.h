@@ -33,6 +33,7 @@ struct fit {
     double *presence, *base;               /* [n_tasks] */
     double *weight_caps;                   /* [n_tasks] label_rules.h, or FIT_NO_CAP */
     double *stored_weights;                /* [n_tasks] of loaded statistics; else NaN */
+    double *boosts;                        /* [n_tasks] task_boost.h */
     struct label_facts *label_facts;       /* [n_tasks] label_rules.h; 0 if loaded */
     struct label_scale *label_scales;      /* [n_tasks] */
     enum fit_labels *labels;               /* [n_tasks] */

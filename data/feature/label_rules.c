@@ -5,6 +5,7 @@
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
 #include "data/feature/fit_impl.h"
+#include "data/feature/task_boost.h"
 
 const struct label_facts *label_rules_facts(const struct fit *f, size_t task)
 {
@@ -63,7 +64,7 @@ static double slope_of_rarest_task(const struct fit *f)
     double slope = 0.5;
     for (size_t k = 0; k < s->n_tasks; k++)
         if (loss_is_binary(s->tasks[k].loss) && s->tasks[k].weight > 0)
-            slope = fmin(slope, sqrt(f->base[k] * (1 - f->base[k])));
+            slope = fmin(slope, task_boost_slope(f->base[k]));
     return fmax(slope, LEAST);
 }
 
@@ -78,20 +79,24 @@ static bool is_rating(const struct task_cfg *t, const struct label_facts *l)
            has_stars && l->high - l->low <= 10 && !has_tail;
 }
 
-double label_rules_balanced_factor(const struct fit *f, size_t task)
+static double factor_for_slope(const struct fit *f, size_t task, double slope)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
     const struct label_facts *facts = &f->label_facts[task];
     const bool is_known = facts->slope > 0 && isfinite(facts->slope + facts->far_slope);
     if (!is_known || is_rating(t, facts)) return 0;
     /* The second limit keeps a few huge labels from filling the optimisers' sums of squares. */
-    const double factor =
-        fmin(slope_of_rarest_task(f) / facts->slope, 1 / facts->far_slope);
+    const double factor = fmin(slope / facts->slope, 1 / facts->far_slope);
     /* An output in the label's unit magnifies the gradients by the spread, through its scale or
      * through the weights that it learns. */
     const double gain = loss_outputs_label(t->loss) ? facts->measured.spread : 1;
     /* A loss is a mean over the labelled rows, so each of few such rows counts more. */
     return factor / gain * sqrt(fmin(facts->labelled, 1));
+}
+
+double label_rules_balanced_factor(const struct fit *f, size_t task)
+{
+    return factor_for_slope(f, task, slope_of_rarest_task(f));
 }
 
 void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula,
@@ -115,14 +120,27 @@ void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula,
         f->weight_caps[task] = balanced * loss_unit(t, f->base[task]);
 }
 
-double label_rules_unit_factor(const struct fit *f, size_t task)
+static double factor_with_cap(const struct fit *f, size_t task, double cap)
 {
-    const double cap = f->weight_caps[task];
     if (!label_scale_is_set(f->label_scales[task]))
         return fmin(cap, 1) / fit_loss_unit(f, task);
     const double even =
         even_factor(&f->schema->settings->tasks[task], f->label_scales[task]);
     return cap == FIT_NO_CAP ? even : fmin(cap, even);
+}
+
+double label_rules_unit_factor(const struct fit *f, size_t task)
+{
+    return factor_with_cap(f, task, f->weight_caps[task]);
+}
+
+double label_rules_rise(const struct fit *f, size_t task, double slope)
+{
+    const double wider =
+        factor_for_slope(f, task, slope) / label_rules_balanced_factor(f, task);
+    if (!(wider > 1)) return 1;
+    return factor_with_cap(f, task, wider * f->weight_caps[task]) /
+           label_rules_unit_factor(f, task);
 }
 
 /* A Tweedie loss is always divided by its unit, so without its cap it counts as unscaled. */

@@ -55,6 +55,9 @@ void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula,
 /* It is 1 for a binary task, and with `standardize: false`. */
 double label_rules_unit_factor(const struct fit *f, size_t task);
 
+/* How many times larger that factor would be if the weakest binary task had this derivative; at least 1. */
+double label_rules_rise(const struct fit *f, size_t task, double slope);
+
 /* The task's weight in training, as a multiple of the one that `weight: 1` would give. */
 double label_rules_relative_weight(const struct fit *f, size_t task);
 

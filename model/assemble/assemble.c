@@ -8,6 +8,7 @@
 #include "data/feature/fit_carry.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
+#include "data/feature/task_boost.h"
 #include "model/assemble/describe.h"
 #include "model/assemble/loss_expression.h"
 
@@ -212,11 +213,20 @@ static enum status scale_formulas(const struct settings *s, struct fit *fit, str
     return st;
 }
 
+/* A linear model has separate weights for each task, so no task can drown another. */
+static bool has_network(const struct graph *g)
+{
+    for (size_t i = 0; i < g->n_features; i++)
+        if (g->uses[i] & USE_VALUE) return true;
+    return false;
+}
+
 enum status assemble_settle_units(const struct settings *s, const struct graph *g, struct fit *fit,
                                   struct error *err)
 {
     TRY(scale_formulas(s, fit, err));
     for (size_t k = 0; k < g->n_tasks; k++)
         if (graph_fixes_unit(g, k)) fit_set_label_scale(fit, k, (struct label_scale){0});
+    if (has_network(g)) task_boost_decide(fit);
     return fit_relist(fit, err);
 }

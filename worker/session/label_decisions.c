@@ -6,6 +6,7 @@
 #include "common/config/decisions.h"
 #include "common/kinds/loss.h"
 #include "data/feature/label_rules.h"
+#include "data/feature/task_boost.h"
 
 /* Ratios between the weighted losses of two tasks. */
 enum { DROWNS = 20, STARVES = 2000 };
@@ -76,6 +77,23 @@ static void record_weight(const struct settings *s, const struct fit *fit, size_
                  t->name, weight);
 }
 
+static void record_boost(const struct settings *s, const struct fit *fit, size_t k)
+{
+    const struct task_cfg *t = &s->tasks[k];
+    const double boost = task_boost(fit, k);
+    const char *when =
+        s->train.epochs > 1 && !task_boost_lasts(s) ? " in the first epoch" : "";
+    const char *why =
+        loss_is_binary(t->loss) ? "is rare" : "was scaled down to a rare task";
+    const struct decision d = {"tasks.*.boost", DECIDED_NUMBER(boost), .of = t->name,
+                               .key = "tasks.*.weight"};
+    if (boost == 1) return;
+    decisions_put(s, d, "the task %s, so its loss counts this many times%s", why, when);
+    log_line(LOG_INFO, "data",
+             "task %s %s, so `weight: auto` multiplies its loss by %.2g%s", t->name, why,
+             boost, when);
+}
+
 static void record_placeholders(const struct settings *s, const struct fit *fit, size_t k)
 {
     const uint64_t n = label_rules_facts(fit, k)->n_placeholders;
@@ -117,10 +135,32 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
         drowns ? "it may drown the other tasks" : "it may learn little");
 }
 
+/* A boost does not suffice, because a lane without a positive still has a tiny gradient. */
+static void warn_of_mgda(const struct settings *s, const struct fit *fit)
+{
+    const char *rarest = NULL;
+    double least = HUGE_VAL, largest = 0;
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (!loss_is_binary(s->tasks[k].loss) || s->tasks[k].weight == 0) continue;
+        const double slope = task_boost_slope(fit_base(fit, k));
+        if (slope < least) rarest = s->tasks[k].name;
+        least = fmin(least, slope);
+        largest = fmax(largest, slope);
+    }
+    if (task_boost_beside(least, largest) > 1)
+        log_line(
+            LOG_WARN, "data",
+            "model.balance: mgda favours the smallest gradient, so the rare task %s may hold back the others; "
+            "compare it with model.balance=fixed",
+            rarest);
+}
+
 void label_decisions_record(const struct settings *s, const struct fit *fit)
 {
+    if (s->model.balance.kind == BALANCE_MGDA) warn_of_mgda(s, fit);
     for (size_t k = 0; k < s->n_tasks; k++) {
         record_placeholders(s, fit, k);
+        record_boost(s, fit, k);
         if (!label_rules_apply_to(&s->tasks[k])) continue;
         if (loss_outputs_label(s->tasks[k].loss)) record_scale(s, fit, k);
         record_weight(s, fit, k);

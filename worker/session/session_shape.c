@@ -51,8 +51,8 @@ static struct shape_facts facts_of_rows(const struct session *s)
                                 .continues_model = s->continues_model};
 }
 
-/* A hot start of an unchanged model keeps its checkpoint's base batch, unless it has rows for a larger one.
- * So each day of incremental training is learnt as thoroughly as the first. */
+/* A trained network needs fewer steps than a new one, and the noise of small batches raises its log loss.
+ * So a hot start of an unchanged model halves the batch at most once, and only if its checkpoint had a small one. */
 enum status session_small_batch(const struct session *s, const struct settings *settings,
                                 size_t workers, struct run_shape shape,
                                 struct small_batch *out, struct error *err)
@@ -61,7 +61,8 @@ enum status session_small_batch(const struct session *s, const struct settings *
     if (s->continues_model && s->hot && small_batch_is_allowed(settings))
         TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then,
                            err));
-    const size_t least = then ? then->train.base_batch_size : 0;
+    size_t least = s->continues_model ? SHAPE_BASE_BATCH / 2 : 0;
+    if (then && then->train.base_batch_size > least) least = then->train.base_batch_size;
     settings_destroy(then);
     *out = small_batch_choose(settings, facts_of_rows(s).rows, least, workers, shape);
     return ST_OK;

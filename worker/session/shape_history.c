@@ -61,11 +61,12 @@ uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
     return end;
 }
 
-uint64_t shape_history_second_epoch(const struct session *s)
+uint64_t shape_history_epoch_end(const struct session *s, size_t epoch)
 {
     if (!s->train || session_follows(s) || s->spec.settings->data.one_pass)
         return UINT64_MAX;
-    return shape_history_end(shape_history(s), dataset_expected_rows(s->train), 1);
+    return shape_history_end(shape_history(s), dataset_expected_rows(s->train),
+                             (double)epoch + 1);
 }
 
 bool shape_history_is_stored(const struct session *s)

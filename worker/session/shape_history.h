@@ -15,8 +15,8 @@ bool shape_history_is_stored(const struct session *s);
 int64_t shape_history_shift(const struct session *s);
 /* The first step of the present shape that begins an epoch. */
 uint64_t shape_history_first_epoch(const struct session *s);
-/* The step with which the rows begin to repeat, or UINT64_MAX if they never do. */
-uint64_t shape_history_second_epoch(const struct session *s);
+/* The first step after this epoch, which counts from 0; or UINT64_MAX if the rows never repeat. */
+uint64_t shape_history_epoch_end(const struct session *s, size_t epoch);
 
 /* The step with which a run has done so many epochs of n rows. */
 uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs);

@@ -10,9 +10,11 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/net/step_profile.h"
+#include "data/feature/task_boost.h"
 #include "model/train/waves.h"
 #include "model/train/work.h"
 #include "worker/client/client_halves.h"
+#include "worker/session/shape_history.h"
 #include "worker/step/batches.h"
 #include "worker/step/dense_sums.h"
 #include "worker/step/id_dropout.h"
@@ -47,6 +49,8 @@ struct trainer {
     uint64_t built;                      /* next step whose batches are to be built */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
+    double *weight;                      /* [n_tasks] this step's boosts, times the weights of dwa */
+    uint64_t epoch_ends[TASK_BOOST_EPOCHS]; /* the steps after the first epochs */
     uint64_t step;                       /* next one to compute */
     struct reply_queue *replies;
     struct in_flight_step *in_flight; /* [n_in_flight] by step */
@@ -72,6 +76,7 @@ static enum status make_lane(struct trainer *t, size_t i, struct error *err)
     lane->row_grad = ARENA_ARRAY(a, t->row_grads[i], t->n_tables);
     ARENA_ARRAY(a, lane->loss, t->n_tasks);
     ARENA_ARRAY(a, lane->logits, t->caps.caps.max_rows * t->n_tasks);
+    ARENA_ARRAY(a, t->weight, t->n_tasks);
     return arena_status(a, "trainer", err);
 }
 
@@ -201,6 +206,7 @@ static enum status fill(struct trainer *t, struct error *err)
     t->n_tasks = settings->n_tasks;
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
     t->step = t->built = t->spec.start_step;
+    for (size_t i = 0; i < TASK_BOOST_EPOCHS; i++) t->epoch_ends[i] = shape_history_epoch_end(s, i);
     TRY(make_replies(t, err));
     TRY(make_arrays(t, err));
     TRY(id_dropout_create(s, &t->id_dropout, err));
@@ -277,7 +283,7 @@ static bool compute_wave(struct trainer *t, size_t first)
 {
     const struct model_step step = {.params = reply_queue_dense(t->replies, t->step),
                                     .scale = t->scale_now,
-                                    .weight = t->spec.dwa ? dwa_weight(t->spec.dwa) : NULL,
+                                    .weight = t->weight,
                                     .lanes = t->lane + first};
     const bool is_rest = first + t->waves.full > t->n_local;
     for (size_t i = first; i < first + (is_rest ? t->waves.rest : t->waves.full); i++) {
@@ -513,6 +519,18 @@ static uint64_t note_losses(struct trainer *t)
     return rows;
 }
 
+static void weigh_tasks(struct trainer *t)
+{
+    const struct session *s = t->spec.session;
+    const double *dwa = dwa_weight(t->spec.dwa);
+    size_t epoch = 0;
+    while (epoch < TASK_BOOST_EPOCHS && t->step >= t->epoch_ends[epoch]) epoch++;
+    for (size_t k = 0; k < t->n_tasks; k++) {
+        t->scale_now[k] = t->scale[k] * rates_loss(s->rates, k, t->step);
+        t->weight[k] = (dwa ? dwa[k] : 1) * task_boost_in_epoch(s->fit, k, epoch);
+    }
+}
+
 static void sleep_instead(struct trainer *t)
 {
     struct timespec time = {.tv_sec = (time_t)t->spec.sleep_s};
@@ -528,8 +546,7 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     t->flags = (t->flags & WIRE_REQUESTS) | WIRE_SAVING;
     t->rows_lag = reply_queue_lag(t->replies, t->step, &t->network_lag);
     double start = clock_seconds();
-    for (size_t k = 0; k < t->n_tasks; k++)
-        t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
+    weigh_tasks(t);
     TRY(reserve_negatives(t, err));
     if (t->n_local)
         TRY(id_dropout_begin(t->id_dropout, t->step, keys_of(t, t->step),

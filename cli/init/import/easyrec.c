@@ -161,7 +161,7 @@ static void import_weights(struct easyrec *e, size_t k)
     const char *space = task_space_weight(e, e->towers[k]);
     if (space) rows = guess_append(e->g, rows ? rows : e->g->weight, " * ", space);
     if (rows) easyrec_task_option(e, k, "row_weight", guess_print(e->g, "\"%s\"", rows));
-    if (weight && number_real(weight, &x) && x >= 0 && x != 1)
+    if (weight && number_real(weight, &x) && x >= 0)
         easyrec_task_option(e, k, "weight", weight);
 }
 

@@ -273,7 +273,9 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
     double weight = g->plan.weighs_tasks ? guess_task_weight(g, t) : 1;
     if (g->plan.interactions.n) weight /= 1 + g->plan.list_weight;
-    if (weight != 1) buffer_printf(b, ", weight: %.2g", weight);
+    /* Without the key, training would give a rare task the weight that a trial has refused. */
+    const bool is_refused = guess_task_weight(g, t) > 1 && !t->options;
+    if (weight != 1 || is_refused) buffer_printf(b, ", weight: %.2g", weight);
     if (g->plan.own_dim) buffer_puts(b, ", own_dim: 1");
     double list_weight = list_weights_of_task(g, t);
     if (list_weight > 0) buffer_printf(b, ", list_weight: %g", list_weight);

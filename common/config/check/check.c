@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "common/config/auto_epochs.h"
+#include "common/config/auto_weight.h"
 #include "common/config/check/check_vectors.h"
 #include "common/config/check/command.h"
 #include "common/config/config.h"
@@ -382,6 +383,7 @@ enum status check_settings(struct settings *s, struct error *err)
 {
     struct problems *p = s->tree->problems;
     shape_fill(s);
+    if (are_sound(p, "tasks")) auto_weight_fill(s);
     CHECK(check_retrieve_task, "tasks");
     if (are_sound(p, "train") && auto_epochs_is_set(s)) s->train.epochs = auto_epochs_most(s);
     CHECK(check_sources, "data.train data.joins data.columns data.header data.format data.command");

@@ -12,7 +12,7 @@
 enum status own_dim_keep(struct settings *s, const char *config,
                          struct error *err) MUST_USE;
 
-/* The same for a hot start, which follows hot_start.rename, and gives new tasks 1. */
+/* The same for a hot start, which follows hot_start.rename, and gives new tasks embeddings. */
 enum status own_dim_for_hot_start(struct settings *s, const char *config,
                                   struct error *err) MUST_USE;
 

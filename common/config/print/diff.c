@@ -143,11 +143,13 @@ struct diff_side {
     bool has_base_batch; /* without the key, its line repeats that of the batch */
 };
 
-/* Release 0.7.0 stored true for a file without this key. The run keeps its weights, which are a part
- * of its statistics. */
-static bool leaves_standardize_open(const struct flat_line *old, const char *now)
+/* Earlier releases stored `standardize: true` and `weight: 1` for a file without these keys. The run keeps
+ * its weights, which are a part of its statistics. */
+static bool leaves_weight_open(const struct flat_line *old, const char *now)
 {
-    return !strcmp(old->value, "true") && !strcmp(now, "auto") && !strcmp(old->option->key, "standardize");
+    if (strcmp(now, "auto") != 0) return false;
+    if (!strcmp(old->option->key, "weight")) return old->option->word && !strcmp(old->value, "1");
+    return !strcmp(old->value, "true") && !strcmp(old->option->key, "standardize");
 }
 
 /* Lines of `one` that `two` says differently. new_only: only those that `two`
@@ -164,7 +166,7 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two, 
         if (new_only && look_up(other, line->key)) continue;
         const char *value = value_of(other, line->key);
         if (value && !strcmp(value, line->value)) continue;
-        if (value && !new_only && leaves_standardize_open(line, value)) continue;
+        if (value && !new_only && leaves_weight_open(line, value)) continue;
         if (!value && follows(from, other, line->key)) continue;
         put_difference(out, line->key, new_only ? value : line->value,
                        new_only ? line->value : value);

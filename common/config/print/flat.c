@@ -1,4 +1,5 @@
 #include "common/config/auto_epochs.h"
+#include "common/config/auto_weight.h"
 #include "common/config/check/splits.h"
 #include "common/config/print/flat.h"
 
@@ -336,6 +337,12 @@ static bool is_weighted_regression(const struct task_cfg *t)
     return loss_outputs_label(t->loss) && t->weight != 1;
 }
 
+/* The names of comparisons date from a default of 1. */
+static bool shows_auto_weight(const struct flattening *f, const struct task_cfg *t)
+{
+    return f->style != FLAT_HASHED && auto_weight_applies(f->s, (size_t)(t - f->s->tasks));
+}
+
 static enum status flat_option(struct flattening *f, const struct option_row *row,
                                const char *struct_base, const char *key)
 {
@@ -360,6 +367,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
         if (!strcmp(key, "train.epochs")) flag = auto_epochs_is_set(f->s);
         if (!strcmp(o->key, "own_dim")) flag = true; /* auto stands for its number by now */
         if (!strcmp(o->key, "standardize")) flag &= is_weighted_regression((const void *)base);
+        if (o->word && !strcmp(o->key, "weight")) flag = shows_auto_weight(f, (const void *)base);
         put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
         return add(f, key);
     }

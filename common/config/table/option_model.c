@@ -341,9 +341,11 @@ static const struct option task_rows[] = {
      AT(task_cfg, present), .shapes = SHAPES_DATA,
      .help =
          "Condition under which the label is valid. Other rows are skipped for this task."},
-    {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
-     .shapes = SHAPES_TRAINING,
-     .help = "Weight of the task's loss. For an amount, see `standardize`."},
+    {"weight", OPTION_REAL, .def = "auto", .word = "auto", .min = 0, .max = 1e6,
+     AT(task_cfg, weight), .shapes = SHAPES_TRAINING,
+     .help =
+         "Weight of the task's loss. auto: 1, but up to 20 for a rare task in the first epoch "
+         "(docs/reference/values.md#the-weight-of-a-rare-task). For a regression task, see `standardize`."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce",
@@ -410,7 +412,7 @@ static const struct option task_rows[] = {
      .help =
          "Dimension of the task's own embeddings, which add a term to its logit alone; 0 "
          "gives it none. With 1, each id has a bias for the task. Wider ones go through "
-         "a hidden layer, so ids can interact. auto: 1 for a task that a hot start adds, "
+         "a hidden layer, so ids can interact. auto: 4 for a task that a hot start adds, "
          "the checkpoint's value for an old task, and 0 in a cold start."},
     {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve),
      FLAG(task_cfg, retrieve.given), .def_text = "none: a ranking task",

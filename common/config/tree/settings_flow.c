@@ -4,6 +4,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/config/auto_epochs.h"
+#include "common/config/auto_weight.h"
 #include "common/config/presets/presets.h"
 #include "common/config/tree/flow.h"
 
@@ -111,9 +112,13 @@ enum status settings_print_flow(const struct settings *s, char **out, struct err
     struct buffer b = {0};
     struct node *root = node_copy(&a, s->tree->root);
     if (root) drop_unread_blocks(s, root);
-    for (size_t k = 0; root && k < s->n_tasks; k++)
-        if (!s->tasks[k].own_dim) /* which is what auto means to a reader */
-            node_take(node_get(node_get(root, "tasks"), s->tasks[k].name), "own_dim");
+    for (size_t k = 0; root && k < s->n_tasks; k++) {
+        struct node *task = node_get(node_get(root, "tasks"), s->tasks[k].name);
+        if (!s->tasks[k].own_dim)
+            node_take(task, "own_dim"); /* 0 is what auto means to a reader */
+        if (auto_weight_is_set(s, k))
+            node_take(task, "weight"); /* older readers expect a number */
+    }
     /* Older readers do not know this word, and scoring has no epochs. */
     if (root && auto_epochs_is_set(s)) node_take(node_get(root, "train"), "epochs");
     enum status st =

@@ -22,7 +22,7 @@ static const struct {
                               .others = {"calibration_files"}},
     [STATE_OF_STATISTICS] = {.served = {"fit/feature/*", "fit/task/*"},
                              .others = {"observed/*", "limits/*", "weight_cap/*",
-                                        "task_weight/*"}},
+                                        "task_weight/*", "task_boost/*"}},
     [STATE_OF_FORMS] = {.others = {"layer1_project"}},
     [STATE_OF_ITEMS] = {.others = {"catalogue", "histories"}},
     [STATE_OF_RATES] = {.others = {"rates/*"}},

@@ -8,6 +8,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/kinds/loss.h"
 #include "data/feature/schema_compare.h"
+#include "data/feature/task_boost.h"
 #include "worker/hot/plan/hot_names.h"
 
 enum { LARGE_INPUT = 100 }; /* a number that dominates the layers that read it */
@@ -148,9 +149,9 @@ static bool has_raw_units(const struct task_cfg *cfg, const struct fit *fit, siz
 /* The task's weight, without what makes up for the scale of its label. */
 static double weight_of(const struct task_cfg *cfg, const struct fit *fit, size_t task)
 {
-    return fit_task_weight(fit, task) * (is_scaled(fit, task)
-                                             ? fit_loss_unit(fit, task) / FIT_EVEN_LOSS
-                                             : loss_unit(cfg, fit_base(fit, task)));
+    return fit_task_weight(fit, task) * task_boost(fit, task) *
+           (is_scaled(fit, task) ? fit_loss_unit(fit, task) / FIT_EVEN_LOSS
+                                 : loss_unit(cfg, fit_base(fit, task)));
 }
 
 /* The typical derivative of a task's loss. Of labels with a unit only the mean is known, so

@@ -144,12 +144,22 @@ static const char *excluded_by(const struct planning *pl, const char *name)
     return NULL;
 }
 
+/* The embeddings have been trained for these few weights, so their products are mostly noise with any others.
+ * Tables are planned before tensors. */
+static bool weighs_loaded_products(const struct planning *pl, const struct hot_target *t)
+{
+    if (!t->source || !t->block || !graph_starts_as_sum(t->block) || hot_is_pretrained(pl->p)) return false;
+    for (const struct hot_target *u = pl->p->targets; u < pl->p->targets + pl->p->n_tables; u++)
+        if (u->source && u->action != HOT_LOADED) return false;
+    return hot_has_interactions(pl->p->settings) && hot_has_interactions(pl->p->then);
+}
+
 /* The mode, then include, then exclude; *reason when it is not loaded. */
-static bool is_wanted(struct planning *pl, const char *name, bool table, const char **reason)
+static bool is_wanted(struct planning *pl, const char *name, bool is_sparse, const char **reason)
 {
     static const char *const by_mode[] = {"mode cold", "mode sparse", NULL, NULL};
     const struct hot_start_cfg *h = pl->h;
-    bool wanted = h->mode >= (table ? HOT_SPARSE : HOT_SPARSE_SHARED);
+    bool wanted = h->mode >= (is_sparse ? HOT_SPARSE : HOT_SPARSE_SHARED);
     *reason = wanted ? NULL : by_mode[h->mode];
     for (size_t i = 0; i < h->include.n; i++)
         wanted |= hot_fits(h->include.v[i], name, pl->now.settings, pl->now.features);
@@ -338,7 +348,7 @@ static enum status plan_tensor(struct planning *pl, struct hot_target *t)
 {
     const char *reason;
     bool is_new = t->task != SIZE_MAX && pl->p->new_task[t->task];
-    bool wanted = is_wanted(pl, t->name, false, &reason);
+    bool wanted = is_wanted(pl, t->name, weighs_loaded_products(pl, t), &reason);
     t->reason = !wanted ? reason : is_new ? "new task" : "not in the checkpoint";
     if (!wanted) return ST_OK;
     if (!t->source && hot_member_of(t->name) >= members_of(&pl->then)) {

@@ -74,7 +74,7 @@ static double padding_of(const struct planning *pl, const struct hot_target *t,
     return gives_factor ? SMALL_SHARE : 1;
 }
 
-static bool has_interactions(const struct settings *s)
+bool hot_has_interactions(const struct settings *s)
 {
     return s->model.interactions.n && !preset_lacks_interactions(&s->model);
 }
@@ -84,7 +84,7 @@ enum hot_resize hot_resize_of(const struct planning *pl)
 {
     const struct hot_plan *p = pl->p;
     bool adds_products =
-        p->then && has_interactions(p->settings) && !has_interactions(p->then);
+        p->then && hot_has_interactions(p->settings) && !hot_has_interactions(p->then);
     if (adds_products && !config_given(p->settings, "hot_start.resize"))
         return HOT_RESIZE_PAD;
     return (enum hot_resize)pl->h->resize;

@@ -1,0 +1,40 @@
+#include "common/config/auto_weight.h"
+
+#include <string.h>
+
+#include "common/config/config.h"
+#include "common/config/shape.h"
+
+bool auto_weight_is_set(const struct settings *s, size_t task)
+{
+    const struct node *keys = node_get(config_node(s, "tasks"), s->tasks[task].name);
+    const struct node *weight = keys ? node_get(keys, "weight") : NULL;
+    return weight && weight->kind == NODE_SCALAR && !strcmp(weight->text, "auto");
+}
+
+/* Retrieval has weights of its own, `uncertainty` learns them, and a written formula may have them built in.
+ * With SGD, a weight would multiply the learning rate. */
+bool auto_weight_applies(const struct settings *s, size_t task)
+{
+    return s->n_tasks > 1 && !s->retrieve && auto_weight_is_set(s, task) &&
+           s->model.balance.kind != BALANCE_UNCERTAINTY &&
+           !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
+}
+
+enum status auto_weight_end(struct settings *s, struct error *err)
+{
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (!auto_weight_is_set(s, k)) continue;
+        struct node *keys = node_get(config_node(s, "tasks"), s->tasks[k].name);
+        struct node *one = node_scalar(s->arena, "1", 1, true, keys->at);
+        if (!one || !node_put(s->arena, keys, "weight", keys->at, one))
+            return config_no_memory(err);
+    }
+    return ST_OK;
+}
+
+void auto_weight_fill(struct settings *s)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (auto_weight_is_set(s, k)) s->tasks[k].weight = 1;
+}

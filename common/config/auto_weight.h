@@ -1,0 +1,19 @@
+/* tasks.TASK.weight: auto. The settings have 1 in its place, and training may then boost the task
+ * (data/feature/task_boost.h). */
+#ifndef MTPS_CONFIG_AUTO_WEIGHT_H
+#define MTPS_CONFIG_AUTO_WEIGHT_H
+
+#include "common/config/settings.h"
+
+bool auto_weight_is_set(const struct settings *s, size_t task);
+
+/* Whether it is set, and can differ from a written 1 in this configuration. */
+bool auto_weight_applies(const struct settings *s, size_t task);
+
+/* Writes 1 in place of each auto. */
+enum status auto_weight_end(struct settings *s, struct error *err) MUST_USE;
+
+/* For check_settings(). */
+void auto_weight_fill(struct settings *s);
+
+#endif

@@ -1,0 +1,86 @@
+#include "data/feature/task_boost.h"
+
+#include <math.h>
+
+#include "common/config/auto_weight.h"
+#include "common/kinds/loss.h"
+#include "data/feature/fit_impl.h"
+#include "data/feature/label_rules.h"
+
+/* Tasks within the first factor learn well together. Beyond the second, a few positives add mostly noise. */
+enum { LEAST_BOOST = 2, MOST_BOOST = 20 };
+
+double task_boost_slope(double rate)
+{
+    return sqrt(rate * (1 - rate));
+}
+
+/* A whole number stays the same when the rates drift from day to day. */
+double task_boost_beside(double own, double largest)
+{
+    if (!(own > 0) || largest < LEAST_BOOST * own) return 1;
+    return fmin(MOST_BOOST, round(largest / own));
+}
+
+static bool is_learnt_binary(const struct fit *f, size_t task)
+{
+    const struct task_cfg *t = &f->schema->settings->tasks[task];
+    return loss_is_binary(t->loss) && t->weight > 0;
+}
+
+/* A written weight above 1 is meant to favour its task, so the others do not catch up with it. */
+static double largest_slope(const struct fit *f)
+{
+    const struct settings *s = f->schema->settings;
+    double largest = 0;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (is_learnt_binary(f, k))
+            largest =
+                fmax(largest, fmin(s->tasks[k].weight, 1) * task_boost_slope(f->base[k]));
+    return largest;
+}
+
+/* A loss is a mean over the labelled rows, so each of few such rows counts more. */
+static double own_slope(const struct fit *f, size_t task)
+{
+    const double labelled = fmin(f->label_facts[task].labelled, 1);
+    return task_boost_slope(f->base[task]) / (labelled > 0 ? sqrt(labelled) : 1);
+}
+
+void task_boost_decide(struct fit *f)
+{
+    const struct settings *s = f->schema->settings;
+    const double largest = largest_slope(f);
+    double weakest = largest;
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (!is_learnt_binary(f, k)) continue;
+        if (auto_weight_applies(s, k))
+            f->boosts[k] = task_boost_beside(own_slope(f, k), largest);
+        weakest = fmin(weakest,
+                       s->tasks[k].weight * f->boosts[k] * task_boost_slope(f->base[k]));
+    }
+    /* A regression task was scaled down to the rarest task, so it rises with that one. */
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (f->weight_caps[k] != FIT_NO_CAP && auto_weight_applies(s, k))
+            f->boosts[k] = label_rules_rise(f, k, weakest);
+}
+
+double task_boost(const struct fit *f, size_t task)
+{
+    return f->boosts[task];
+}
+
+double task_boost_in_epoch(const struct fit *f, size_t task, size_t epoch)
+{
+    const struct settings *s = f->schema->settings;
+    const double boost = f->boosts[task];
+    if (epoch == 0 || boost == 1 || task_boost_lasts(s)) return boost;
+    return epoch == 1 && loss_is_binary(s->tasks[task].loss) ? 1 / boost : 1;
+}
+
+bool task_boost_lasts(const struct settings *s)
+{
+    for (size_t i = 0; i < s->n_tables; i++)
+        if (s->tables[i].evict.each_epoch) return true;
+    return s->model.balance.kind == BALANCE_MGDA;
+}
