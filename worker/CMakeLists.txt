@@ -9,7 +9,7 @@ mtps_library(worker
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c ckpt/spares.c
     ckpt/imported_tables.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
-    counters/counted_files.c counters/fates.c counters/file_changes.c counters/inherit.c counters/stored.c
+    counters/counted_files.c counters/fates.c counters/file_changes.c counters/inherit.c counters/old_files.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c
     erase/erasure.c erase/old_rows.c
     eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
@@ -30,7 +30,7 @@ mtps_library(worker
     hot/plan/rates.c
     judge/arrival.c judge/evidence.c judge/judge.c
     report/decisions_file.c report/old_tasks.c
-    learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/new_rows.c learnt/old_files.c
+    learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/new_rows.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/report_repeats.c report/result_table.c report/tensorboard.c report/wait_times.c

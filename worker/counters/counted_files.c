@@ -15,7 +15,7 @@
 #include "data/raw/listing/left_out.h"
 #include "worker/counters/fates.h"
 #include "worker/counters/file_changes.h"
-#include "worker/learnt/old_files.h"
+#include "worker/counters/old_files.h"
 
 #define WHAT "the list of counted files"
 

@@ -17,7 +17,7 @@
 #include "data/prepared/learnt/verdict.h"
 #include "worker/counters/counted_files.h"
 #include "worker/learnt/frozen_tasks.h"
-#include "worker/learnt/old_files.h"
+#include "worker/counters/old_files.h"
 #include "worker/state/train_state.h"
 
 /* ---- what the checkpoint has learnt ---- */

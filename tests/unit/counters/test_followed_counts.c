@@ -55,7 +55,7 @@ static void add_row(struct row row, struct buffer *set)
 {
     const uint64_t parts[] = {row.user, (uint64_t)row.number};
     struct counter_row read = {
-        key_of(row), parts, {row.time, row.time + counter.delay, 1, {0}}, 0};
+        key_of(row), parts, {row.time, row.time + counter.delay, 1, {0}}, 0, false};
     if (counter.kind == COUNTER_LIST)
         read.event.id = (struct text){&"0123456789"[(int)row.number], 1};
     else if (counter.kind != COUNTER_COUNT)

@@ -1,6 +1,6 @@
 /* Tells, before any row is read, what an unchanged file can still give to a hot start. */
-#ifndef MTPS_WORKER_LEARNT_OLD_FILES_H
-#define MTPS_WORKER_LEARNT_OLD_FILES_H
+#ifndef MTPS_WORKER_COUNTERS_OLD_FILES_H
+#define MTPS_WORKER_COUNTERS_OLD_FILES_H
 
 #include "data/prepared/learnt/record.h"
 

@@ -1,4 +1,4 @@
-#include "worker/learnt/old_files.h"
+#include "worker/counters/old_files.h"
 
 #include <string.h>
 
