@@ -17,7 +17,7 @@ data:
 
 # A hot start gives an added task embeddings of its own, and a cold start does not. With
 # this line, all modes train the same model.
-tasks: {like: {own_dim: 1}}
+tasks: {like: {own_dim: 4}}
 
 train: {eval_every: 5 steps}
 

@@ -80,7 +80,8 @@ static const struct option hot_start_rows[] = {
      .help = "The checkpoint to start from. A run gives its best with early stopping, "
              "and otherwise its newest."},
     {"mode", OPTION_ENUM, .def = "sparse", .names = modes, AT(hot_start_cfg, mode),
-     .help = "Which parameters are loaded. cold: none. sparse: the embedding tables. "
+     .help = "Which parameters are loaded. cold: none. sparse: the embedding tables, and the "
+             "weights of model.interactions. "
              "sparse+shared: also every dense tensor that both models have, so existing tasks "
              "start with unchanged logits. all: also the optimiser state of these tensors."},
     {"include", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, include),

@@ -72,7 +72,7 @@ expect_exit 75 "a pause on two threads" "$MTPS" train -c m.yaml --run-dir parts 
     --set cluster.threads=2
 expect_exit 0 "  resumes on two servers" ranks 4 "$MTPS" train -c m.yaml --run-dir parts --servers 2
 same "  to the same bits" "$(digest hot)" "$(digest parts)"
-expect_error 78 'like.own_dim: 1 .* 0' "a resume cannot remove them" train parts tasks.like.own_dim=0
+expect_error 78 'like.own_dim: 4 .* 0' "a resume cannot remove them" train parts tasks.like.own_dim=0
 expect_exit 0 "the file still scores the run" "$MTPS" eval hot -c m.yaml
 later=('hot_start={from: hot, mode: all}' data.train=next.csv)
 keeps_scores() { # SENTENCE KEY=VALUE...

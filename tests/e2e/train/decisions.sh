@@ -84,7 +84,7 @@ same "  with what it knows" 200 "$(decided next train.steps)"
 
 expect_exit 0 "a followed job that adds a task" train job -q --follow --set follow.stop_when_idle=0 --set follow.settle=0 \
     --set data.train=next.csv --set hot_start.from=whole --set tasks.like.label=like
-same "  stores its decisions too" "2 1" "$(decided job train.batch_size tasks.like.own_dim)"
+same "  stores its decisions too" "2 4" "$(decided job train.batch_size tasks.like.own_dim)"
 
 # ---- a refused command changes nothing
 
