@@ -20,6 +20,8 @@
 #   a task with its own embeddings and a standardised regression; a short file; a draft with newest().
 # released/8.tar.zst, by 0.8.0: two nights of `mtps retrain`; drafts with tables of vectors, one of them also as a
 #   followed job whose version has layers; and a bundle with packed counters.
+# released/9.tar.zst, by 0.9.0: two nights with counted tests and an erasure; a hot start on a rolling export without
+#   times; a run that was paused within a sweep of the shuffle; and two pickles of the Python packages.
 # released/stateless.tar.zst, by 0.7.0: a checkpoint without the states of its counters, for hot_counter_changes.sh.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
@@ -100,8 +102,9 @@ same "  to before pass 9" "7 learnt 1 set aside 4 rolled back" "$(outcomes)"
 # Bundles leave out a newer key only if its row, or that of a mapping around it, says `since`.
 newer_keys_marked() { # RELEASE
     "$MTPS" config keys | awk -F '\t' -v release="$1" '
+        function minor(version, parts) { split(version, parts, "."); return 1000 * parts[1] + parts[2] }
         mapping && index($1, mapping) == 1 { next }
-        $4 > release { mapping = $1 "."; next }
+        minor($4) > minor(release) { mapping = $1 "."; next }
         { print "key " $1 }' | sort -u >keys.txt
     grep '^key ' surface.txt | sort -u >released_keys.txt
     expect_exit 0 "$1: every newer key is marked as such" diff released_keys.txt keys.txt
@@ -264,8 +267,29 @@ same "  to pass 2" "2 learnt" "$(outcomes)"
 expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream -i users.csv --top-k 65 \
     --filter "author_id == 'a2'"
 check "  the new upload too" grep -q ',v65,' "$out"
+newer_keys_marked 0.8.0
 
-# ---- flags, keys and C functions. The lists of 0.8.0 include those of all earlier releases.
+unpack 9
+ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
+for name in swept untimed; do
+    checkpoint "0.9.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done
+same "0.9.0, retrain: the digest is the same to the bit" "$(digest runs/retrain/run-2)" "$(cat scores/retrain.digest)"
+scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
+scores "  as does its version" scores/bundle-night.csv --bundle bundles/night --input test.csv
+expect_exit 0 "0.9.0, swept: the paused run resumes" "$MTPS" train swept.yaml
+check "  from its checkpoint" grep -qE 'resum.*step-0*20\b' "$err"
+scores "  and ends with the scores that the release reached" scores/swept-finished.csv --ckpt runs/swept --input test.csv
+mv later/export.csv .
+expect_exit 0 "0.9.0, untimed: a hot start on the next export" "$MTPS" train plain.yaml --run-dir next \
+    --set 'hot_start={from: runs/untimed, mode: all}'
+check "  trains its 600 new rows, and few others" grep -qE '"rows.trained": \{"value": 6[0-9]{2},' next/decisions.json
+mv later/day-4.csv log
+expect_exit 0 "0.9.0: a third night" "${night[@]}" --count-test --test later/day-5.csv
+same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
+check "  and trains the new day alone" grep -q '"rows.trained": {"value": 600,' runs/retrain/run-3/decisions.json
+
+# ---- flags, keys and C functions. The lists of 0.9.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -281,20 +305,28 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-offered 0.8.0
-newer_keys_marked 0.8.0
+offered 0.9.0
+newer_keys_marked 0.9.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.8.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.9.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 if ! nm -D "$library" | grep -qE '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
+    packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1)
+    # NumPy 2 has written the estimator's array of column names, and NumPy 1 has that module under another name.
+    expect_exit 0 "0.9.0: its pickles open, and the estimator gets another task" "${packages[@]}" "$python" -c '
+import numpy, pandas, runpy, sys
+if numpy.__version__.startswith("1."):
+    sys.modules.update({"numpy._core": numpy.core, "numpy._core.multiarray": numpy.core.multiarray})
+runpy.run_path("use.py")'
+    cp "$out" got.csv
+    check "  and both give the scores that they gave" close got.csv scores/use.csv
     for release in 2 3 4 5; do
         cd "$work/$release"
-        expect_exit 0 "0.$release.0: a program that uses the Python packages runs" env MTPS_PROGRAM="$MTPS" \
-            MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 "$python" use.py
+        expect_exit 0 "0.$release.0: a program that uses the Python packages runs" "${packages[@]}" "$python" use.py
         same "  and prints what it printed" "$(cat scores/use.txt)" "$(cat "$out")"
     done
 fi
