@@ -123,7 +123,9 @@ void guess_hold_out_newest(struct guess *g, const struct guess_column *time, dou
     bool is_text = time->formula && (time->time == TIME_TEXT || time->time == TIME_DATE);
     const char *value = is_text ? times_text(g, time) : times_expression(g, time);
     const char *call = guess_print(g, "newest(%s%s, %.2g", value, is_large ? " + 0.5" : time->time == TIME_OTHER ? " + 0" : "", share);
-    if (has_lists(g) && g->impressions->spans_times)
+    /* If each user's rows stayed together, only new users would be tested. */
+    if (has_lists(g) && g->impressions->spans_times &&
+        !(g->impressions->user && g->impressions->list == g->impressions->user))
         call = guess_append(g, call, ", ", g->impressions->list_text);
     g->newest = guess_print(g, "%s)", call);
     g->split_note = guess_print(g, "the newest %.2g%% of the rows, by %s", 100 * share, time->name);

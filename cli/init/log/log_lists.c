@@ -162,7 +162,8 @@ enum status log_find_lists(struct log_reading *l, struct error *err)
     if (!l->list.c) return ST_OK;
     if (l->position.c && as_position(l, l->position.c) > POSITION_LIKELY)
         l->position.why = "it numbers the rows of a list";
-    if (!l->q->item) l->item.c = NULL;
+    /* An item occurs once in a list, but a user may see it again. */
+    if (!l->q->item && l->list.c != l->user.c) l->item.c = NULL;
     log_choose(l, &l->item, as_item, "it differs within a list");
     if (l->list.c != &l->moments) log_find_other_ids(l);
     return ST_OK;

@@ -66,6 +66,9 @@ static enum status take_options(struct log_reading *l, struct error *err)
             q->time);
     /* guess_kinds() has set g->group if the format has lists. */
     if (!q->group) return take_asked(l, "the file format", l->g->group, &l->list, err);
+    /* As a mere list, the user would be no feature. */
+    if (!l->user.c && name_says(q->group, ROLE_USER) == NAME_PLAIN)
+        TRY(take_asked(l, "--group", q->group, &l->user, err));
     if (!l->user.c || guess_find(l->g, q->group) != l->user.c->column)
         return take_asked(l, "--group", q->group, &l->list, err);
     l->list = (struct log_role){l->user.c, "--group names it"};

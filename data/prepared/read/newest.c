@@ -182,21 +182,25 @@ static enum status keep_lists_whole(struct resolver *r, struct text list,
                                     struct error *err)
 {
     struct sorted sides;
-    size_t n = 0;
+    size_t n = 0, n_newer = 0;
     TRY(collect(r, arena_printf(&r->arena, "2 * " LIST_KEY " + %s", TEXT(list), is_newer),
                 0, &sides, err));
+    for (size_t i = 0; i < sides.n; i++)
+        n_newer += fmod(sides.v[i].value, 2) == 1 &&
+                   (!i || sides.v[i].value != sides.v[i - 1].value);
     for (size_t i = 1; i < sides.n; i++)
         if (sides.v[i].value == sides.v[i - 1].value + 1 &&
             fmod(sides.v[i].value, 2) == 1)
             sides.v[n++].value = sides.v[i - 1].value / 2;
-    if (n > MOST_NAMED_LISTS && !team_self(r->spec.team) &&
-        r->where == &r->settings->data.eval.where)
+    /* If no list lies wholly after the limit, whole lists would leave no newer row. */
+    const bool are_torn = n > MOST_NAMED_LISTS || (n && n == n_newer);
+    if (are_torn && !team_self(r->spec.team) && r->where == &r->settings->data.eval.where)
         log_line(
             LOG_WARN, "data",
             "%zu lists of '%.*s' have both training and test rows, because the split "
             "goes by time; give the test rows as data.eval to keep them whole",
             n, TEXT(list));
-    if (n == 0 || n > MOST_NAMED_LISTS) return ST_OK;
+    if (n == 0 || are_torn) return ST_OK;
     buffer_printf(out, " and coalesce(" LIST_KEY " not in [", TEXT(list));
     for (size_t i = 0; i < n; i++)
         buffer_printf(out, "%s%.0f", i ? ", " : "", sides.v[i].value);

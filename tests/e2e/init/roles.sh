@@ -54,6 +54,9 @@ check "  the split knows the list" grep -q 'newest(time, 0.1, .*request_id' draf
 whole_lists
 log rows user_id item_id seen_at=time click
 drafts "single impressions have no list" "$usual" user_id
+drafts "--group may name the user" "$usual" user_id --group user_id
+check "  who stays a feature" grep -q 'names: .*user_id' draft.yaml
+check "  and whose newest rows are tested" grep -q 'newest(time, 0.1)' draft.yaml
 
 timed() { # STATEMENT: an awk statement that changes the time t of a row with the label `click`
     log rows request_id user_id item_id click

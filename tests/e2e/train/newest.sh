@@ -52,6 +52,8 @@ expect_exit 0 "one pass" train pass --set data.one_pass=true
 same "  has them too" 200 "$(tested)"
 run train lists "${held[@]}" --set 'data.holdout=newest(ts, 0.1, list)'
 same "a list on the limit stays whole" 195 "$(tested)"
+run train long "${held[@]}" --set 'data.holdout=newest(ts, 0.1, item)'
+same "but lists that all span the log are divided" 200 "$(tested)"
 run train part "${held[@]}" --set 'data.holdout=newest(ts, 0.1)' --set 'data.train.where=date == "2023-11-11"'
 same "the share is of the rows that the filter leaves" 100 "$(tested)"
 run train one "${held[@]}" --set 'data.holdout=newest(date, 0.1)' --set 'data.valid.where=newest(date, 0.1)' --set data.train.files=log/1.csv
