@@ -8,6 +8,7 @@
 #include "cli/eval/measure.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
+#include "cli/predict/one_rank.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
@@ -255,6 +256,7 @@ int cmd_eval(int argc, char **argv)
     struct error err = {0};
     struct job job;
     char *path = NULL;
+    const enum copies copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && !a.is_bundle)
         st = scoring_settings(&a.scoring, &path, &settings, &err);
@@ -266,7 +268,7 @@ int cmd_eval(int argc, char **argv)
     }
     if (st == ST_OK && a.is_bundle) {
         bool is_worse = false;
-        st = run_bundle(&a, &is_worse, &err);
+        if (one_rank_works(copies, "-")) st = run_bundle(&a, &is_worse, &err);
         free(a.scoring.common.sets);
         int code = cli_finish(st, &err);
         return code == 0 && is_worse ? EXIT_WORSE : code;

@@ -5,6 +5,7 @@
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/from_checkpoint.h"
+#include "cli/predict/one_rank.h"
 #include "common/base/mem.h"
 #include "common/config/config.h"
 #include "common/config/unquoted_date.h"
@@ -220,6 +221,7 @@ int cmd_predict(int argc, char **argv)
     struct error err = {0};
     struct job job;
     char *path = NULL;
+    const enum copies copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && !a.bundle) st = scoring_settings(&a.scoring, &path, &settings, &err);
     /* A path without a checkpoint may be a bundle. */
@@ -229,7 +231,7 @@ int cmd_predict(int argc, char **argv)
         st = ST_OK;
     }
     if (st == ST_OK && a.bundle) {
-        st = run_bundle(&a, &err);
+        if (one_rank_works(copies, a.output)) st = run_bundle(&a, &err);
         arena_close(&a.arena);
         free(a.scoring.common.sets);
         return cli_finish(st, &err);

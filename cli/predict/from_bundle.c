@@ -10,9 +10,11 @@
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/scratch.h"
+#include "common/config/config.h"
 #include "common/math/funnel.h"
 #include "common/store/output.h"
 #include "data/feature/ranking/ranking.h"
+#include "serve/score/bundle_past.h"
 #include "serve/score/score_rows.h"
 #include "serve/versions/bucket_cache.h"
 #include "worker/eval/evaluator.h"
@@ -336,13 +338,31 @@ enum status from_bundle_check_commands(const struct mtps_model *model,
     return ST_OK;
 }
 
+/* Requests take their counters from the states. Other rows are counted, and go on from them. */
+static enum status continue_counters(const struct from_bundle_spec *spec,
+                                     struct settings *settings, struct error *err)
+{
+    const struct data_cfg *data = &settings->data;
+    if (spec->as_requests && spec->model->counters.n) return ST_OK;
+    if (counters_read_earlier_rows(data) &&
+        data->eval_counters == EVAL_COUNTERS_CONTINUED) {
+        TRY(check_command(&data->train, spec->model->bundle->path, err));
+        TRY(check_command(&data->valid.source, spec->model->bundle->path, err));
+    }
+    return bundle_past_attach(spec->model, settings, spec->source, err);
+}
+
 enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *rows,
                               struct metric_result **metrics, struct error *err)
 {
-    struct predicting p = {.spec = spec};
+    struct settings settings = *spec->settings;
+    struct from_bundle_spec continued = *spec;
+    continued.settings = &settings;
+    struct predicting p = {.spec = &continued};
     const struct score_source source = {spec->model->model, NULL, give_rows, &p};
     *metrics = NULL;
     TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
+    TRY(continue_counters(spec, &settings, err));
     enum status st = open_predicting(&p, err);
     if (st == ST_OK)
         st = spec->file ? score_file_make(spec->file, &source, err) : score_all(&p, err);

@@ -8,6 +8,7 @@
 #include "build_id.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
+#include "cli/predict/one_rank.h"
 #include "cli/recommend/list_file.h"
 #include "common/base/log.h"
 #include "common/config/seen.h"
@@ -303,13 +304,16 @@ int cmd_recommend(int argc, char **argv)
     struct error err = {0};
     char *ckpt = NULL;
     a.exploration = mtps_default_exploration();
+    const enum copies copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && a.keeps_seen && a.drops_seen)
         st =
             error_set(&err, ST_USAGE,
                       "--keep-seen and --drop-seen are opposites; give only one of them");
-    if (st == ST_OK) st = open_model(&a, &ckpt, &settings, &err);
-    if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);
+    if (st == ST_OK && one_rank_works(copies, a.file.path)) {
+        st = open_model(&a, &ckpt, &settings, &err);
+        if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);
+    }
     mtps_close(a.file.model);
     settings_destroy(settings);
     mem_free(ckpt);

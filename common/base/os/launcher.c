@@ -70,18 +70,38 @@ static size_t read_of_process(long pid, const char *name, char *out, size_t size
     return n;
 }
 
+/* `stat` is the line of /proc/PID/stat. */
+static bool is_of_mpirun(const char *stat)
+{
+    static const char *const names[] = {"(mpirun", "(mpiexec", "(orte", "(prte",
+                                        "(hydra_pmi_proxy) "};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strstr(stat, names[i])) return true;
+    return false;
+}
+
+bool launcher_is_parent(void)
+{
+    char line[256];
+    read_of_process(getppid(), "stat", line, sizeof line);
+    return is_of_mpirun(line) || strstr(line, "(slurmstepd");
+}
+
+const char *launcher_arguments(void)
+{
+    if (!getenv("OMPI_COMMAND")) return NULL;
+    const char *words = getenv("OMPI_ARGV");
+    return words && number_of("OMPI_NUM_APP_CTX") <= 1 ? words : "";
+}
+
 long launcher_forwarder(void)
 {
-    static const char *const names[] = {"(mpirun", "(mpiexec", "(orte", "(prte"};
     char line[4096];
     long pid = getppid();
     read_of_process(pid, "stat", line, sizeof line); /* PID (NAME) STATE PARENT */
     const char *proxy = strstr(line, "(hydra_pmi_proxy) ");
-    bool is_launcher = proxy != NULL;
     if (proxy) pid = strtol(proxy + strlen("(hydra_pmi_proxy) S"), NULL, 10);
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        is_launcher |= strstr(line, names[i]) != NULL;
-    if (!is_launcher) return 0;
+    if (!is_of_mpirun(line)) return 0;
     size_t n = read_of_process(pid, "cmdline", line, sizeof line);
     for (const char *word = line; word < line + n; word += strlen(word) + 1)
         if (*word == '-' && (strstr(word, "-output") || strstr(word, "-pattern")))

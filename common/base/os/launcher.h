@@ -31,6 +31,12 @@ long launcher_strangers(void);
  * user did not ask for it. */
 bool launcher_bound_unasked(void);
 
+/* Whether no script waits between the launcher and this process. */
+bool launcher_is_parent(void);
+/* The arguments that the launcher has given to all ranks, with spaces between them. They are empty if
+ * the ranks have different commands. NULL if the launcher does not tell; only Open MPI does. */
+const char *launcher_arguments(void);
+
 /* The last process on this host that passes this rank's output on unchanged: mpirun or its daemon.
  * It is 0 if a script stands between them, or if mpirun tags or stores the output. */
 long launcher_forwarder(void);

@@ -20,6 +20,7 @@ struct counter_stand_in {
     const struct source_cfg
         *newer;          /* the files that data.train has gained since, or NULL */
     bool are_files_gone; /* data.train names files that no longer exist */
+    bool has_valid; /* they include the files of data.valid, as those of a bundle do */
 };
 
 /* data_cfg.counter_past */
@@ -32,6 +33,8 @@ struct counter_past {
     struct text columns; /* of the fingerprints of rows (reader.h) in the last snapshot */
     const struct state_files *files; /* that have the blocks of all these snapshots */
     struct counter_stand_in stand_in;
+    /* A bundle does not keep the `snapshots` that its hot start began with. */
+    bool lacks_earlier_runs;
     struct counter_keeper
         *keeper; /* wants the states of the files that are counted next; or NULL */
 };

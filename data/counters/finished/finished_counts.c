@@ -67,6 +67,7 @@ static enum status use_stand_in(const struct data_cfg *data, const size_t *which
     e->snapshots = s->snapshots;
     e->has_stand_in = true;
     e->must_be_later = !is.are_files_gone;
+    if (s->has_valid) e->n = 1;
     if (s->newer) e->sources[0] = s->newer;
     if (is.has_newer) return ST_OK;
     e->n--;
@@ -116,7 +117,7 @@ static enum status scan_earlier(struct file_counting *g, struct counter_history 
         error_hint(
             err, st,
             "the counters are computed from the training files too, so restore those files; "
-            "a bundle that is exported with --with-counters does not need them");
+            "a bundle that is exported with --with-counters needs them only for rows that are no later than its counters");
     return st == ST_OK ? st : error_wrap(err, st, "data.eval_counters: continued");
 }
 
@@ -258,7 +259,15 @@ enum status finished_counts_create(const struct finished_counts_spec *spec,
     *out = NULL;
     TRY(use_stand_in(spec->data, spec->which, spec->n, assignment->team, &stored, err));
     TRY(create_after(&stored, spec, assignment, cut, out, err));
-    return *out ? ST_OK : create_after(&files, spec, assignment, cut, out, err);
+    if (*out && stored.has_stand_in) return ST_OK;
+    if (!*out) TRY(create_after(&files, spec, assignment, cut, out, err));
+    if (spec->data->counter_past && spec->data->counter_past->lacks_earlier_runs)
+        log_line(
+            LOG_WARN, "data",
+            "the bundle is from a hot start, but these rows' counters are computed from the files alone, "
+            "so they lack any earlier days that data.train does not have; "
+            "use the run instead, or export with --with-counters and name rows that are later than its counters");
+    return ST_OK;
 }
 
 enum status finished_counts_of_files(const struct finished_counts_spec *spec,

@@ -21,7 +21,7 @@ static enum status names_own_files(const struct data_cfg *data, struct ckpt *ckp
     return ST_OK;
 }
 
-static bool are_gone(const struct source_cfg *source)
+bool stand_in_are_gone(const struct source_cfg *source)
 {
     const char **files;
     size_t n;
@@ -50,6 +50,7 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
     /* Counting the remaining files again would lose the rows of the deleted ones. */
-    const bool lacks_files = own.has_deleted || (own.n_lost && are_gone(&data->train));
+    const bool lacks_files =
+        own.has_deleted || (own.n_lost && stand_in_are_gone(&data->train));
     return carried_stand_in(c, own.newer, lacks_files, err);
 }

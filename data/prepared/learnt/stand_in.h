@@ -10,5 +10,7 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt,
                             struct error *err) MUST_USE;
 /* Whether counting the same files again can give more, because an event log may have grown. */
 bool stand_in_may_lack_events(const struct data_cfg *data);
+/* Whether the source names files that no longer exist. */
+bool stand_in_are_gone(const struct source_cfg *source);
 
 #endif

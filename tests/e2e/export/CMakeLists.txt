@@ -16,4 +16,5 @@ mtps_e2e(named_scores_runtime named_scores ARGS runtime EXTENDED "needs ONNX Run
 mtps_e2e(named_scores_browser named_scores ARGS browser EXTENDED "needs Chromium")
 mtps_e2e(score_bundle score_bundle ROOMS cli serve)
 mtps_e2e(counter_states counter_states COST 5)
+mtps_e2e(like_its_run like_its_run COST 3 ROOMS cli serve)
 mtps_e2e(packed_states packed_states COST 5)

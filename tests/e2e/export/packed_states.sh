@@ -72,6 +72,8 @@ expect_exit 0 "a delta" export_as out 2 --delta-from out/1
 check "has only their groups" test "$(stat -c %s out/2/model.mtps)" -lt 1000000
 check "and gives the new scores" agrees out/2
 different "(which are other ones)" "$(scores out/1)" "$(scores out/2)"
+same "eval counts on from both layers" "$("$MTPS" eval runs/m asked.csv 2>/dev/null)" \
+    "$(mv log away && "$MTPS" eval out/2 asked.csv 2>/dev/null; mv away log)"
 rm log/b.csv
 expect_exit 0 "a delta without those rows" export_as out 3 --delta-from out/2
 same "removes their groups" "$(scores out/1)" "$(scores out/3)"

@@ -1,0 +1,15 @@
+/* Lets the counters of scored files go on from the states of a bundle, as data/prepared/learnt/stand_in.h does
+ * for a checkpoint. A bundle and its run then give the same metrics. */
+#ifndef MTPS_SERVE_SCORE_BUNDLE_PAST_H
+#define MTPS_SERVE_SCORE_BUNDLE_PAST_H
+
+#include "common/config/settings.h"
+#include "serve/infer/include/mtps.h"
+
+/* Sets data.counter_past for scoring `source`. The settings' arena owns it. The states are copied to a
+ * temporary file, one counter at a time. */
+enum status bundle_past_attach(const struct mtps_model *model, struct settings *settings,
+                               const struct source_cfg *source,
+                               struct error *err) MUST_USE;
+
+#endif
