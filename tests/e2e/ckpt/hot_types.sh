@@ -19,6 +19,13 @@ for type in share_bottom omoe mmoe cgc ple lr fm dnn wide_deep deepfm two_tower;
     differ "keeps no function" "$type" "$type-sparse" click
 done
 
+# ---- a retrieval task has no column among the linear weights
+retrieves=($(shape wide_deep) --set 'tasks.next={retrieve: {item: item, user_side: {of: [user]}, item_side: {of: [item]}}}')
+expect_exit 0 "wide_deep learns to retrieve too" train retrieves "${retrieves[@]}" "${old_tasks[@]}" --set train.max_steps=5
+expect_exit 0 "and gets another task" train retrieves-all "${retrieves[@]}" --set train.max_steps=0 \
+    --set hot_start.from=runs/retrieves --set hot_start.mode=all
+same_scores "the old tasks' scores stay" retrieves retrieves-all click finish next
+
 # ---- a task beside a funnel
 for type in esmm aitm; do
     funnel=($(shape "$type") --set 'model.funnel=[click, like]')

@@ -138,7 +138,7 @@ bool hot_is_by_task(const struct hot_side *side, const char *name)
 
 static bool has_all_tasks(const struct hot_side *side, const char *name, size_t cols)
 {
-    return hot_is_by_task(side, name) && cols == side->settings->n_tasks;
+    return hot_is_by_task(side, name) && cols == side->settings->n_ranking_tasks;
 }
 
 /* The column of the checkpoint's tables that is the task's, in *out. Patterns meet it under
@@ -154,7 +154,7 @@ static enum status old_column(struct planning *pl, const char *task, int *out)
     if (name) name = hot_renamed(a, &pl->h->rename, name, pl->now.features, &by, &by2);
     if (!name) return hot_no_memory(pl);
     size_t k = hot_task_of(pl->then.settings, name);
-    *out = k == SIZE_MAX ? HOT_CLOSED : (int)k;
+    *out = k < pl->then.settings->n_ranking_tasks ? (int)k : HOT_CLOSED;
     return ST_OK;
 }
 
