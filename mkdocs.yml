@@ -52,7 +52,7 @@ nav:
       - Scores and feeds: [serve/deployment.md, serve/ranking.md, serve/retrieval.md, serve/recommend.md, serve/new-videos.md, serve/impressions.md]
       - Production: [serve/every-day.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]
   - Reference:
-      - The program: [reference/commands.md, reference/init.md, reference/configuration.md, reference/block-kinds.md, reference/training-kinds.md, reference/combinations.md, reference/configs.md, reference/packages.md, reference/limits.md, reference/glossary.md]
+      - The program: [reference/commands.md, reference/init.md, reference/configuration.md, reference/block-kinds.md, reference/training-kinds.md, reference/combinations.md, reference/configs.md, reference/packages.md, reference/guarantees.md, reference/limits.md, reference/glossary.md]
       - Data: [reference/values.md, reference/vectors.md, reference/split-rules.md, reference/expressions.md, reference/counter-rules.md, reference/storage-rules.md, reference/synth.md]
       - Training: [reference/metrics.md, reference/decision-rules.md, reference/hot-start-rules.md, reference/retrain-rules.md, reference/follow-rules.md, reference/cluster-rules.md]
       - Interfaces: [reference/serving.md, reference/python-api.md]

@@ -2,7 +2,10 @@
 # Property tests on configurations that draw.py draws from the option table.
 #
 #   combinations.sh forms SEEDS             every way to write a configuration means the same
-#   combinations.sh routes SEEDS [--onnx]   it is refused, or trains and scores alike by every route
+#   combinations.sh guarantees SEEDS        it is refused, or keeps docs/reference/guarantees.md
+#       --onnx                              also compare the scores of ONNX Runtime
+#       --all, --only CHECK...              give every seed all checks, or just these
+#       --old /PATH/mtps                    let that release train, and check what it has stored
 #   combinations.sh refusals SEEDS          with a mistake in it, config check and train agree
 #   combinations.sh pairs rules|SEED...     the table of rules says which pairs of features work
 #
@@ -11,7 +14,7 @@
 : "${BUILD:?the build folder}"
 need python3
 export MTPS_INFER_LIBRARY=$BUILD/serve/libmtps_infer.so PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
-if [ "$1" = routes ]; then
+if [ "$1" = guarantees ]; then
     need_server
     if nm -D "$MTPS_INFER_LIBRARY" 2>/dev/null | grep -E '__(asan|tsan)_init' >/dev/null; then
         skip_cases "the cases of the library, which needs a sanitizer's runtime"

@@ -39,13 +39,13 @@ def verdict(holds, sentence):
     return bool(holds)
 
 
-def run(args, name, check, to_train):
+def run(args, name, check, to_train, other_draw=lambda seed: None):
     """Calls check(seed, configuration, folder). Returns whether all went well, and the accepted configurations."""
     missing = list(draw.undrawn(to_train))
     well = verdict(not missing, f"every key of the option table has values in draw.py {' '.join(missing)}")
     accepted = []
     for seed in args.seeds:
-        config, folder = draw.draw(seed, to_train), pathlib.Path(f"seed-{seed}").resolve()
+        config, folder = other_draw(seed) or draw.draw(seed, to_train), pathlib.Path(f"seed-{seed}").resolve()
         folder.mkdir()
         try:
             check(seed, config, folder)
@@ -55,7 +55,7 @@ def run(args, name, check, to_train):
         except Broken as fault:
             well = verdict(False, f"seed {seed}: {fault}")
             places = " ".join(f"{key}={os.environ[key]}" for key in ("MTPS", "TOP", "BUILD"))
-            options = " --onnx" * ("--onnx" in sys.argv)
+            options = "".join(f" {word}" for word in sys.argv[2:])
             print(f"      configuration: {json.dumps(config)}")
             print(f"      repeat: {places} {os.path.dirname(__file__)}/combinations.sh {name} {seed}{options} --keep $PWD")
             if args.keep:

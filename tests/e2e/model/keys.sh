@@ -225,7 +225,7 @@ done
 elsewhere "$retrieve.popularity.weight" # e2e.retrieval_new_videos compares it with a ridge regression
 elsewhere "$retrieve.draw_new" # it shapes explored lists: e2e.retrieval_new_videos
 for name in catalogue columns seen; do
-    elsewhere "$retrieve.$name" # they need other data: e2e.routes
+    elsewhere "$retrieve.$name" # they need other data: e2e.guarantees
 done
 
 # ---- training
