@@ -138,6 +138,7 @@ VALUES = {
     "tables.vectors": [],  # add_vectors
     "tables.center": [],
     "tasks.own_dim": [0, 1, 1, 3],
+    "tasks.weight": [0.5, 1, 2],
     "tasks.list_weight": [0.5, 5],
     "data.time": ["ts"],
     "data.negatives.keep": [0.5],
