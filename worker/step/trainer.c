@@ -76,7 +76,6 @@ static enum status make_lane(struct trainer *t, size_t i, struct error *err)
     lane->row_grad = ARENA_ARRAY(a, t->row_grads[i], t->n_tables);
     ARENA_ARRAY(a, lane->loss, t->n_tasks);
     ARENA_ARRAY(a, lane->logits, t->caps.caps.max_rows * t->n_tasks);
-    ARENA_ARRAY(a, t->weight, t->n_tasks);
     return arena_status(a, "trainer", err);
 }
 
@@ -191,6 +190,7 @@ static enum status make_arrays(struct trainer *t, struct error *err)
     ARENA_ARRAY(a, t->row_grads, t->n_local);
     ARENA_ARRAY(a, t->scale, t->n_tasks);
     ARENA_ARRAY(a, t->scale_now, t->n_tasks);
+    ARENA_ARRAY(a, t->weight, t->n_tasks);
     return arena_status(a, "trainer", err);
 }
 

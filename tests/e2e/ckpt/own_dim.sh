@@ -45,7 +45,7 @@ expect_exit 0 "a cold start" train cold
 check "  has no such tables" test -z "$(own_tables cold)"
 hot='hot_start={from: old, mode: all}'
 expect_exit 0 "the plan" "$MTPS" hotstart plan -c m.yaml --set "$hot" --json
-same "  has their memory" $((207 * 37)) "$(jq .own_embeddings.like.bytes "$out")"
+same "  has their memory" $((207 * 61)) "$(jq .own_embeddings.like.bytes "$out")"
 expect_exit 0 "a hot start of no steps" train zero "$hot" train.max_steps=0
 same "  leaves the old task's scores" "$(scores old 1)" "$(scores zero 1)"
 expect_exit 0 "a hot start" train hot "$hot"

@@ -45,7 +45,7 @@ day=('data.train.where=date == 20220425' train.batch_size=512 train.lanes=2)
 train thrice "${day[@]}" train.epochs=3
 train parts "${day[@]}"
 train parts "${day[@]}" train.epochs=1.5
-expect_exit 0 "  and ends on two workers" ranks 3 "$MTPS" train parts/config.yaml --run-dir parts --servers 1 --set train.epochs=3
+expect_exit 0 "  and ends on three workers, of which one has no lane" ranks 4 "$MTPS" train parts/config.yaml --run-dir parts --servers 1 --set train.epochs=3
 same "  with the same bits, although each epoch has other weights" "$(digest thrice)" "$(digest parts)"
 
 # Here the products of embeddings are of no use, so the first model learns to ignore them.
