@@ -23,13 +23,24 @@ static struct ckpt *open_newest(const char *checkpoints)
     return is_open ? ckpt : NULL;
 }
 
-bool compare_older_lacks_auto_weight(const char *run_dir)
+bool compare_older_lacks_auto_weight(const struct compare *c)
 {
     char folder[PATH_MAX];
-    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
-    struct ckpt *ckpt = open_newest(folder);
-    const bool lacks = ckpt && strverscmp(ckpt_meta(ckpt)->build, "0.10.0") < 0;
-    ckpt_close(ckpt);
+    const char **names;
+    size_t n;
+    struct error why;
+    bool lacks = false;
+    snprintf(folder, sizeof folder, "%s/cells", c->out);
+    if (!file_is_dir(folder) || file_list(folder, &names, &n, &why) != ST_OK)
+        return false;
+    for (size_t i = 0; i < n && !lacks; i++) {
+        snprintf(folder, sizeof folder, "%s/cells/%s/seed-%" PRIu64 "/checkpoints",
+                 c->out, names[i], (uint64_t)c->first_seed);
+        struct ckpt *ckpt = open_newest(folder);
+        lacks = ckpt && strverscmp(ckpt_meta(ckpt)->build, "0.10.0") < 0;
+        ckpt_close(ckpt);
+    }
+    mem_free((void *)names);
     return lacks;
 }
 

@@ -17,7 +17,7 @@ enum status compare_older_cells(const struct compare *c, const char *id,
                                 struct older_cell **out, size_t *n,
                                 struct error *err) MUST_USE;
 
-/* Whether the run is of a release that gave a task without a written weight the weight 1. */
-bool compare_older_lacks_auto_weight(const char *run_dir);
+/* Whether the folder has runs of a release that gave a task without a written weight the weight 1. */
+bool compare_older_lacks_auto_weight(const struct compare *c);
 
 #endif

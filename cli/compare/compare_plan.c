@@ -111,10 +111,15 @@ static enum status fingerprint(const struct settings *s, unsigned shapes, char h
 
 /* ---- a cell's settings ---- */
 
+/* The cell gets a new array, so its copies stay as they are. */
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text)
 {
     if (!text) return no_memory(p->err);
-    cell->sets[cell->n_sets++] = text;
+    const char **sets = arena_take(p->c->arena, cell->n_sets + 1, sizeof *sets);
+    if (!sets) return no_memory(p->err);
+    memcpy(sets, cell->sets, cell->n_sets * sizeof *sets);
+    sets[cell->n_sets++] = text;
+    cell->sets = sets;
     return ST_OK;
 }
 
@@ -175,11 +180,10 @@ static enum status start_cell(struct planner *p, const char *const *values,
 {
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
-    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 11; /* the shape, its lanes, the periods */
     *cell = (struct compare_cell){.file = args->files[0],
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
-                                  .sets = arena_take(c->arena, n, sizeof(char *)),
+                                  .sets = arena_take(c->arena, args->n_sets + 1, sizeof(char *)),
                                   .label = make_label(c, values)};
     if (!cell->values || !cell->sets || !cell->label) return no_memory(p->err);
     memcpy(cell->values, values, c->n_keys * sizeof *values);
@@ -191,6 +195,27 @@ static enum status start_cell(struct planner *p, const char *const *values,
             TRY(planner_add_set(p, cell, arena_printf(c->arena, "%s=%s", c->keys[k], values[k])));
     }
     return ST_OK;
+}
+
+/* Runs with and without boosts cannot be compared, so an older release's comparison goes on without them. */
+static enum status keep_older_weights(struct planner *p, struct compare_cell *cell)
+{
+    struct arena *a = p->c->arena;
+    struct settings *s;
+    if (!compare_older_lacks_auto_weight(p->c)) return ST_OK;
+    TRY(planner_load_cell(p, cell, &s));
+    enum status st = ST_OK;
+    for (size_t k = 0; k < s->n_tasks && st == ST_OK; k++) {
+        const char *key = arena_printf(a, "tasks.%s.weight", s->tasks[k].name);
+        if (!auto_weight_applies(s, k) || (key && config_given(s, key))) continue;
+        st = planner_add_set(p, cell, key ? arena_printf(a, "%s=1", key) : NULL);
+        if (!p->told_of_weights)
+            log_line(LOG_WARN, "compare", "%s has runs of an earlier release, so rare tasks keep the weight 1; "
+                     "for automatic weights, name another folder with -o", p->c->out);
+        p->told_of_weights = true;
+    }
+    settings_destroy(s);
+    return st;
 }
 
 /* PLE with one level is CGC, which is not what a comparison of types asks for. */
@@ -298,10 +323,6 @@ static enum status cell_with(struct planner *p, const struct compare_cell *cell,
                              const struct widths *w, struct compare_cell *out)
 {
     *out = *cell;
-    out->sets =
-        arena_take(p->c->arena, cell->n_sets + WIDTHS_MAX_PARTS + 1, sizeof(char *));
-    if (!out->sets) return no_memory(p->err);
-    memcpy(out->sets, cell->sets, cell->n_sets * sizeof *cell->sets);
     return add_widths(p, out, w);
 }
 
@@ -451,11 +472,8 @@ enum status planner_check_run(struct planner *p, const struct compare_cell *cell
     struct settings *wanted = NULL, *stored = NULL;
     char wanted_hex[SHA256_HEX], stored_hex[SHA256_HEX] = "";
     enum status st = planner_load_cell(p, &seeded, &wanted);
-    const bool is_older = compare_older_lacks_auto_weight(dir);
-    if (st == ST_OK && is_older) st = auto_weight_end(wanted, p->err);
     if (st == ST_OK) st = fingerprint(wanted, SHAPES_RESULT, wanted_hex, p->err);
     if (st == ST_OK && settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) st = ST_NOMEM;
-    if (st == ST_OK && stored && is_older) st = auto_weight_end(stored, p->err);
     if (st == ST_OK && stored) st = fingerprint(stored, SHAPES_RESULT, stored_hex, p->err);
     *other = st == ST_OK && strcmp(wanted_hex, stored_hex) != 0;
     settings_destroy(stored);
@@ -571,6 +589,7 @@ static enum status add_cell(struct planner *p, const char *const *values)
     struct compare *c = p->c;
     struct compare_cell *cell = &c->cells[c->n_cells];
     TRY(start_cell(p, values, cell));
+    TRY(keep_older_weights(p, cell));
     TRY(warn_of_levels(p, cell));
     TRY(describe_cell(p, cell));
     for (size_t i = 0; i < c->n_cells; i++) {

@@ -18,7 +18,7 @@ struct planner {
     char signature[SHA256_HEX];
     size_t
         target; /* parameters of the first cell; with --equal-params: that has widths */
-    bool told_of_levels;
+    bool told_of_levels, told_of_weights;
     struct error *err;
 };
 

@@ -21,18 +21,6 @@ bool auto_weight_applies(const struct settings *s, size_t task)
            !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
 }
 
-enum status auto_weight_end(struct settings *s, struct error *err)
-{
-    for (size_t k = 0; k < s->n_tasks; k++) {
-        if (!auto_weight_is_set(s, k)) continue;
-        struct node *keys = node_get(config_node(s, "tasks"), s->tasks[k].name);
-        struct node *one = node_scalar(s->arena, "1", 1, true, keys->at);
-        if (!one || !node_put(s->arena, keys, "weight", keys->at, one))
-            return config_no_memory(err);
-    }
-    return ST_OK;
-}
-
 void auto_weight_fill(struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++)

@@ -10,9 +10,6 @@ bool auto_weight_is_set(const struct settings *s, size_t task);
 /* Whether it is set, and can differ from a written 1 in this configuration. */
 bool auto_weight_applies(const struct settings *s, size_t task);
 
-/* Writes 1 in place of each auto. */
-enum status auto_weight_end(struct settings *s, struct error *err) MUST_USE;
-
 /* For check_settings(). */
 void auto_weight_fill(struct settings *s);
 

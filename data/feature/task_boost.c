@@ -40,10 +40,11 @@ static double largest_slope(const struct fit *f)
     return largest;
 }
 
-/* A loss is a mean over the labelled rows, so each of few such rows counts more. */
+/* A loss is a mean over the labelled rows, so each of few such rows counts more. That adds noise rather than
+ * signal, so it lowers the boost only where the gradients would be over twice the largest. */
 static double own_slope(const struct fit *f, size_t task)
 {
-    const double labelled = fmin(f->label_facts[task].labelled, 1);
+    const double labelled = fmin(4 * f->label_facts[task].labelled, 1);
     return task_boost_slope(f->base[task]) / (labelled > 0 ? sqrt(labelled) : 1);
 }
 
@@ -70,12 +71,18 @@ double task_boost(const struct fit *f, size_t task)
     return f->boosts[task];
 }
 
-double task_boost_in_epoch(const struct fit *f, size_t task, size_t epoch)
+size_t task_boost_phase_epochs(uint64_t epoch_steps)
+{
+    enum { LEAST_STEPS = 100 };
+    return epoch_steps ? (LEAST_STEPS - 1) / epoch_steps + 1 : 1;
+}
+
+double task_boost_in_phase(const struct fit *f, size_t task, enum boost_phase phase)
 {
     const struct settings *s = f->schema->settings;
     const double boost = f->boosts[task];
-    if (epoch == 0 || boost == 1 || task_boost_lasts(s)) return boost;
-    return epoch == 1 && loss_is_binary(s->tasks[task].loss) ? 1 / boost : 1;
+    if (phase == BOOST_MULTIPLIES || boost == 1 || task_boost_lasts(s)) return boost;
+    return phase == BOOST_DIVIDES && loss_is_binary(s->tasks[task].loss) ? 1 / boost : 1;
 }
 
 bool task_boost_lasts(const struct settings *s)

@@ -17,12 +17,13 @@ double task_boost_beside(double own, double largest);
 void task_boost_decide(struct fit *f);
 double task_boost(const struct fit *f, size_t task);
 
-/* A boosted task memorises its rows sooner, and would overfit when they repeat. So the second epoch divides
- * by the boost, and later ones have none. Epochs count from 0, and all from TASK_BOOST_EPOCHS on are alike. */
-enum { TASK_BOOST_EPOCHS = 2 };
-double task_boost_in_epoch(const struct fit *f, size_t task, size_t epoch);
+/* A boosted task memorises its rows sooner, and would overfit when they repeat. So a run has three phases. */
+enum boost_phase { BOOST_MULTIPLIES, BOOST_DIVIDES, BOOST_ENDED };
+double task_boost_in_phase(const struct fit *f, size_t task, enum boost_phase phase);
+/* The length of each of the first two: one epoch, unless that has too few steps to learn the task. */
+size_t task_boost_phase_epochs(uint64_t epoch_steps);
 
-/* Whether all epochs are like the first: embeddings restart in each, or mgda needs even gradients. */
+/* Whether all phases are like the first: embeddings restart in each epoch, or mgda needs even gradients. */
 bool task_boost_lasts(const struct settings *s);
 
 #endif

@@ -81,8 +81,7 @@ static void record_boost(const struct settings *s, const struct fit *fit, size_t
 {
     const struct task_cfg *t = &s->tasks[k];
     const double boost = task_boost(fit, k);
-    const char *when =
-        s->train.epochs > 1 && !task_boost_lasts(s) ? " in the first epoch" : "";
+    const char *when = s->train.epochs > 1 && !task_boost_lasts(s) ? " at first" : "";
     const char *why =
         loss_is_binary(t->loss) ? "is rare" : "was scaled down to a rare task";
     const struct decision d = {"tasks.*.boost", DECIDED_NUMBER(boost), .of = t->name,

@@ -94,6 +94,15 @@ static enum status stored_shapes(const struct ckpt *from, struct step_shapes *ou
     return ST_OK;
 }
 
+/* Numbers and their buckets cannot memorise examples. */
+static bool has_ids(const struct schema *schema)
+{
+    for (size_t i = 0; i < schema->n_features; i++)
+        if (schema->features[i].kind == FEATURE_ID && !schema->features[i].cfg->bucketize)
+            return true;
+    return false;
+}
+
 /* The resume that adds epochs decides, and its checkpoints carry the rate to later resumes. */
 static enum status load_later_rate(struct session *s, struct ckpt *from,
                                    struct error *err)
@@ -121,7 +130,7 @@ enum status load_layout(struct run_parts *state, struct ckpt *from, struct error
     const struct step_shape wanted = shape_from(s->spec.settings, ckpt_meta(from)->step);
     struct step_shapes stored;
     if (!s->train || session_follows(s)) return ST_OK;
-    TRY(load_later_rate(s, from, err));
+    if (has_ids(s->schema)) TRY(load_later_rate(s, from, err));
     TRY(stored_shapes(from, &stored, err));
     size_t n = stored.n_earlier;
     struct step_shape *v = mem_array(n + 1, sizeof *v);

@@ -50,7 +50,7 @@ struct trainer {
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
     double *weight;                      /* [n_tasks] this step's boosts, times the weights of dwa */
-    uint64_t epoch_ends[TASK_BOOST_EPOCHS]; /* the steps after the first epochs */
+    uint64_t phase_ends[BOOST_ENDED];    /* the first step after each phase of the boosts */
     uint64_t step;                       /* next one to compute */
     struct reply_queue *replies;
     struct in_flight_step *in_flight; /* [n_in_flight] by step */
@@ -206,7 +206,8 @@ static enum status fill(struct trainer *t, struct error *err)
     t->n_tasks = settings->n_tasks;
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
     t->step = t->built = t->spec.start_step;
-    for (size_t i = 0; i < TASK_BOOST_EPOCHS; i++) t->epoch_ends[i] = shape_history_epoch_end(s, i);
+    const size_t epochs = task_boost_phase_epochs(shape_history_epoch_end(s, 0));
+    for (size_t i = 0; i < BOOST_ENDED; i++) t->phase_ends[i] = shape_history_epoch_end(s, (i + 1) * epochs - 1);
     TRY(make_replies(t, err));
     TRY(make_arrays(t, err));
     TRY(id_dropout_create(s, &t->id_dropout, err));
@@ -523,11 +524,11 @@ static void weigh_tasks(struct trainer *t)
 {
     const struct session *s = t->spec.session;
     const double *dwa = dwa_weight(t->spec.dwa);
-    size_t epoch = 0;
-    while (epoch < TASK_BOOST_EPOCHS && t->step >= t->epoch_ends[epoch]) epoch++;
+    enum boost_phase phase = BOOST_MULTIPLIES;
+    while (phase < BOOST_ENDED && t->step >= t->phase_ends[phase]) phase++;
     for (size_t k = 0; k < t->n_tasks; k++) {
         t->scale_now[k] = t->scale[k] * rates_loss(s->rates, k, t->step);
-        t->weight[k] = (dwa ? dwa[k] : 1) * task_boost_in_epoch(s->fit, k, epoch);
+        t->weight[k] = (dwa ? dwa[k] : 1) * task_boost_in_phase(s->fit, k, phase);
     }
 }
 

@@ -344,7 +344,7 @@ static const struct option task_rows[] = {
     {"weight", OPTION_REAL, .def = "auto", .word = "auto", .min = 0, .max = 1e6,
      AT(task_cfg, weight), .shapes = SHAPES_TRAINING,
      .help =
-         "Weight of the task's loss. auto: 1, but up to 20 for a rare task in the first epoch "
+         "Weight of the task's loss. auto: 1, but up to 20 for a rare task "
          "(docs/reference/values.md#the-weight-of-a-rare-task). For a regression task, see `standardize`."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
      .shapes = SHAPES_DATA, .help = "Sample weight in this task's loss, at least 0."},

@@ -41,7 +41,14 @@ for mode in sparse all; do
     near click "$mode" old 0.002
 done
 
-day=('data.train.where=date == 20220425' train.batch_size=512 train.lanes=2)
+for key in train.epochs=2 'tasks.like.present=is_click == 1'; do
+    rm -rf beside alone
+    train beside "$later" "$key"
+    train alone "$later" "$key" "${only_like[@]}"
+    near like beside alone 0.02 # on so few positives, two seeds differ by about 0.01
+done
+
+day=('data.train.where=date == 20220425' train.batch_size=128 train.lanes=2)
 train thrice "${day[@]}" train.epochs=3
 train parts "${day[@]}"
 train parts "${day[@]}" train.epochs=1.5
