@@ -179,8 +179,9 @@ enum status carried_stand_in(struct carried *c, struct list_cfg newer_files,
     newer->files = newer_files;
     /* A command may give other rows each time. */
     if (c->after.snapshots.n && !source_is_command(train))
-        c->past.stand_in = (struct counter_stand_in){
-            c->after.snapshots, true, newer_files.n ? newer : NULL, are_files_gone, false};
+        c->past.stand_in = (struct counter_stand_in){c->after.snapshots, true,
+                                                     newer_files.n ? newer : NULL,
+                                                     are_files_gone, false};
     return ST_OK;
 }
 

@@ -99,6 +99,9 @@ def added_task(t):
     want = t.predict(t.export_all("whole"))[0]
     keys = {"hot_start": None, "hot_start.from": "whole", "hot_start.mode": "all", "hot_start.new_task.only_new": WHOLE_RUN,
             "tasks.added": {"label": "share" if t.log else "play > 5"}}
+    if not t.log and "present" in t.config["tasks"]["click"]:
+        # Its positives are then all among those of click, so data.negatives keeps the same rows.
+        keys["tasks.added"]["present"] = t.config["tasks"]["click"]["present"]
     if t.log and (absent := t.dice.choice([None, "columns", "cells"])):
         labels = ["click", *t.config["tasks"].keys() & {"like", "play"}]  # a draft may read the others as features
         t.log.hide_labels(t.folder, labels, absent)

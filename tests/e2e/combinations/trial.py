@@ -90,7 +90,9 @@ class Trial:
         with open(self.folder / "transcript.txt", "a") as transcript:
             print(f"{command} ends with {self.code}\n{err}{out[:2000]}", file=transcript)
         errors = [line for line in err.splitlines() if line.startswith("error: ")]
-        if may_refuse and process.returncode in REFUSALS and (len(errors) == 1 or errors and words[0] == "config"):
+        # Each mistake in a configuration gets a line of its own.
+        is_clear = len(errors) == 1 or errors and all(".yaml:" in line for line in errors)
+        if may_refuse and process.returncode in REFUSALS and is_clear:
             raise Refused(errors[0], process.returncode)
         if process.returncode not in codes:
             raise Broken(f"{command} ends with {process.returncode}: {errors or (out + err)[-500:]}")
