@@ -22,9 +22,11 @@ enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
 /* The work of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays
  * for LEAST_TRIALS, and for those of counters. A small sample misleads, so a log's budget grows before
  * the sample falls below ENOUGH_ROWS. Smaller logs and plain tables have the largest one, because
- * they gain from the late trials, such as the ensemble. */
+ * they gain from the late trials, such as those of the regularisation. */
 static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
+/* No change is worth a smaller gain, however exactly a trial measures it. */
+static const double smallest_gain = 0.0005;
 
 /* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
 enum { MOST_EPOCHS = 25, MOST_EPOCHS_WITH_COUNTERS = 5 };
@@ -211,13 +213,17 @@ static double epochs_of(struct search *t, const struct recipe *r)
 /* Two trials have the same rows, which about halves the standard error of their difference. */
 static double error_of(struct trial_result r)
 {
-    return fmax(0.0005, sqrt(r.variance) / 2);
+    return fmax(smallest_gain, sqrt(r.variance) / 2);
 }
 
 /* A sample has too few steps, and too few rows for each item's embedding. Counters, more epochs and wider
  * layers make up for that: they gain up to 0.01 with 200 steps, where all rows gain nothing. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
+    /* Averaging does not lose on the whole, so chance cannot select a worse model here.
+     * Four members gain 1.5 times as much as the two of the trial. Small data are too
+     * noisy for so low a bar, and would often pay for members that gain nothing. */
+    if (r->members && is_large_log(t->g)) return smallest_gain / 1.5;
     if (t->sampled == t->g->rows) return error_of(t->result);
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
     const double epochs = epochs_of(t, &t->best);
@@ -235,11 +241,11 @@ struct outcome {
     double share; /* of its steps that the trial has trained */
 };
 
-/* Another schedule or weight decay may be behind at first, and win in the end. */
+/* An ensemble, or another schedule or weight decay, may be behind at first, and win in the end. */
 static bool has_same_pace(struct search *t, const struct recipe *r)
 {
     return r->is_steady == t->best.is_steady && r->memory == t->best.memory &&
-           epochs_of(t, r) == epochs_of(t, &t->best);
+           r->members == t->best.members && epochs_of(t, r) == epochs_of(t, &t->best);
 }
 
 /* Ends a trial that is behind the best one after the same stage. */
@@ -454,13 +460,18 @@ static enum status try_regularisation(struct search *t, struct error *err)
                        : attempt(t, &r, "less weight decay and less dropout", err);
 }
 
-/* An ensemble gains less on all rows than on a sample, so only small data get one. */
+/* An ensemble gains less on all rows than on a sample, so only small data get one. Two
+ * members show whether it gains. It has its own budget, because it is tried last. */
 static enum status try_ensemble(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
-    t->improved = t->sampled == t->g->rows;
-    for (r.members = 2; t->improved && r.members <= 4; r.members *= 2)
-        TRY(attempt(t, &r, guess_print(t->g, "an ensemble of %zu", r.members), err));
+    plan_trial(t, &r);
+    const size_t members = (size_t)fmin(4, budget_of_log / work_of(t->g, t->rows));
+    if (t->sampled < t->g->rows || members < 2) return ST_OK;
+    t->budget = HUGE_VAL;
+    r.members = 2;
+    TRY(attempt(t, &r, "an ensemble", err));
+    if (t->improved) t->best.members = members;
     return ST_OK;
 }
 

@@ -10,6 +10,7 @@ mkdir trials
 expect_exit 0 "trials on an easy log" env TMPDIR="$PWD/trials" "$MTPS" init --data plain.csv --label click -o plain.yaml
 check "  reach that AUC" grep -qE '^trial 1, .*AUC 0\.(7[89]|8[01])' "$err"
 check "  end a hopeless one early" grep -q 'without pieces of the numbers: stopped early' "$err"
+check "  but not the ensemble, which may catch up" grep -q 'an ensemble: AUC' "$err"
 check "  keep the small network" grep -q 'bottom: {layers: .32, 16.' plain.yaml
 check "  leave no temporary files" rmdir trials
 same "  and draft no ensemble" 0 "$(grep -c '^  members:' plain.yaml)"
