@@ -17,6 +17,8 @@ These logs have no impressions, so their labels are made from the events. Each i
   taobao, tmall   DATA/taobao-events, DATA/tmall-brands: the event is a purchase, or a favourite
   retail          DATA/online-retail: the line of an invoice has at least a dozen pieces
   globo           DATA/globo-week1, the first 48 hours: the reader clicks again in the same session
+  grocery         DATA/amazon-grocery: the row is a review, and not one of two items drawn at random for it
+  movielens100k   DATA/movielens-100k: the same for its ratings
 
 The road `short` trains a short file with `model: deepfm`. The others train an unedited draft, made with --quick or with
 trials. The figure is the AUC, within the lists if the log has lists. Its standard error counts the test rows and the
@@ -45,8 +47,8 @@ ROADS = ["short", "quick", "trials"]
 Split = tuple[pd.DataFrame, pd.DataFrame]  # training rows, test rows
 
 
-def read(path: Path) -> pd.DataFrame:
-    return pd.read_csv(path, dtype=str, keep_default_na=False)
+def read(path: Path, delimiter: str = ",") -> pd.DataFrame:
+    return pd.read_csv(path, sep=delimiter, dtype=str, keep_default_na=False)
 
 
 def newest_tenth(rows: pd.DataFrame, time: str) -> Split:
@@ -90,6 +92,22 @@ def globo(data: Path) -> Split:
     rows = pd.concat(map(read, hours), ignore_index=True).sort_values("click_timestamp", kind="stable")
     rows["again"] = rows.duplicated("session_id", keep="last").astype(int)
     return newest_tenth(rows.drop(columns=["session_id", "session_start", "session_size"]), "click_timestamp")
+
+
+def with_negatives(events: pd.DataFrame) -> Split:
+    """Gives each event two rows with random items, and shuffles the rows of the same time."""
+    rng = np.random.default_rng(0)
+    drawn = [events.assign(item_id=rng.choice(events.item_id.unique(), len(events)), chosen=0) for _ in range(2)]
+    return newest_tenth(pd.concat([events.assign(chosen=1), *drawn]).sample(frac=1, random_state=0), "time")
+
+
+def grocery(data: Path) -> Split:
+    return with_negatives(read(data / "amazon-grocery/events.csv.zst"))
+
+
+def movielens100k(data: Path) -> Split:
+    rows = read(data / "movielens-100k/ml-100k.inter.tsv.zst", "\t")
+    return with_negatives(rows.set_axis(["user_id", "item_id", "rating", "time"], axis=1).drop(columns="rating"))
 
 
 def movielens(data: Path) -> Split:
@@ -138,6 +156,8 @@ LOGS = {
     "tmall": Log(shop_events("tmall-brands", "type", "visit_datetime"), "buy fav", "user_id brand_id"),
     "retail": Log(retail, "dozen", "CustomerID StockCode"),
     "globo": Log(globo, "again", "user_id click_article_id"),
+    "grocery": Log(grocery, "chosen", "user_id item_id"),
+    "movielens100k": Log(movielens100k, "chosen", "user_id item_id"),
 }
 
 
