@@ -48,6 +48,11 @@ else
     mapfile -t files < <(added HEAD --not "${oldest[@]}")
 fi
 
+is_shell_script() { # FILE
+    local first
+    read -r -n 80 first <"$1" && [[ $first =~ ^#!.*[/\ ](ba)?sh($|\ ) ]]
+}
+
 c=() scripts=() python=() typed=()
 for file in "${files[@]}"; do
     [ -f "$file" ] || continue
@@ -58,6 +63,7 @@ for file in "${files[@]}"; do
         python+=("$file")
         [[ $file == tests/* ]] || typed+=("$file")
         ;;
+    *) if is_shell_script "$file"; then scripts+=("$file"); fi ;;
     esac
 done
 

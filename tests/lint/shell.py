@@ -5,9 +5,9 @@
 
 Exit code 1: findings.
 
-shellcheck reads a library anew for each script that sources it, which takes minutes in all. So a pass is remembered in
-~/.cache/mtps/shellcheck, for every checkout. It counts as long as the script, the files that it sources and the
-program's version stay the same.
+shellcheck analyses a library again for each script that sources it, which takes minutes in all. So it gets only the
+functions that the script can reach. A pass is remembered in ~/.cache/mtps/shellcheck, for every checkout. It counts as
+long as the script, the files that it sources and the program's version stay the same.
 """
 import contextlib
 import hashlib
@@ -16,11 +16,14 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 COMMAND = ["shellcheck", "--norc", "-x", "-s", "bash", "-S", "warning", "-P", "."]
 PASSES = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "mtps/shellcheck")
 SOURCING = re.compile(r"(?:^|[\s;&|({])(?:\.\s|source[\s=])(.*)", re.MULTILINE)
+FUNCTION = re.compile(r"^(\w+)\(\) \{(?: #.*)?\n(?:.*\n)*?\}\n", re.MULTILINE)
+COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
 
 
 def sourced(text):
@@ -30,28 +33,57 @@ def sourced(text):
     return [os.path.normpath(path) for path in endings if os.path.isfile(path)]
 
 
-def record(file, version):
-    """Returns the path whose existence says that the script has passed as it is now."""
+def read_with_libraries(file):
+    """Returns the texts of a script and of all that it may source, by their paths."""
     texts, waiting = {}, [file]
     while waiting:
         path = waiting.pop()
         if path not in texts:
             texts[path] = Path(path).read_text("latin-1")
             waiting += sourced(texts[path])
-    facts = [version, COMMAND, os.environ.get("SHELLCHECK_OPTS"), file, sorted(texts.items())]
-    return PASSES / hashlib.sha256(json.dumps(facts).encode()).hexdigest()
+    return texts
+
+
+def without_unused_functions(file, texts):
+    """Returns the texts without those functions of the libraries that the script cannot reach."""
+    def words(text):
+        return set(re.findall(r"\w+", COMMENT.sub("", text)))
+
+    def shorten(text):
+        return FUNCTION.sub(lambda function: function[0] if function[1] in named else "true\n", text)
+
+    named = set()
+    while True:
+        short = {path: text if path == file else shorten(text) for path, text in texts.items()}
+        found = words("\n".join(short.values()))
+        if found <= named:
+            return short
+        named |= found
+
+
+def passes_with_short_libraries(file, texts):
+    if len(texts) == 1 or any(os.path.isabs(path) or ".." in path for path in texts):
+        return False
+    with tempfile.TemporaryDirectory() as top:
+        for path, text in without_unused_functions(file, texts).items():
+            Path(top, path).parent.mkdir(parents=True, exist_ok=True)
+            Path(top, path).write_text(text, "latin-1")
+        return not subprocess.run([*COMMAND, file], cwd=top, capture_output=True, check=False).returncode
 
 
 def passes(file, version):
-    before = record(file, version)
-    if os.path.exists(before):
+    texts = read_with_libraries(file)
+    facts = [version, COMMAND, os.environ.get("SHELLCHECK_OPTS"), file, sorted(texts.items())]
+    record = PASSES / hashlib.sha256(json.dumps(facts).encode()).hexdigest()
+    if os.path.exists(record):
         return True
-    if subprocess.run([*COMMAND, file], check=False).returncode:
+    # A function that was left out may read or set a variable, so a finding counts only with the whole libraries.
+    if not passes_with_short_libraries(file, texts) and subprocess.run([*COMMAND, file], check=False).returncode:
         return False
-    if before == record(file, version):  # nobody has edited it meanwhile
+    if texts == read_with_libraries(file):  # nobody has edited it meanwhile
         with contextlib.suppress(OSError):  # without a writable cache, the script is checked each time
             PASSES.mkdir(parents=True, exist_ok=True)
-            before.touch()
+            record.touch()
     return True
 
 

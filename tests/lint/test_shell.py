@@ -47,6 +47,9 @@ class Passes(unittest.TestCase):
         for file in "b/inner.sh", "b/inner.sh", "a/outer.sh":
             self.assertEqual(self.lint({file: "other=1\n"}), "failed")
 
+    def test_a_function_that_the_script_does_not_name_causes_no_finding(self):
+        self.assertEqual(self.lint({"b/inner.sh": "choose() {\n    name=world\n}\n"}), "passed")
+
 
 if __name__ == "__main__":
     if not shutil.which("shellcheck"):

@@ -102,6 +102,9 @@ def has_code(file):
 
 
 def main(build, nodes, *files):
+    # The analyzer allocates many small blocks, so huge pages and longer free lists make it faster.
+    tunables = ["hugetlb=1", f"top_pad={4 << 20}", "tcache_count=1000"]
+    os.environ.setdefault("GLIBC_TUNABLES", ":".join(f"glibc.malloc.{name}" for name in tunables))
     tidy = Tidy(Path(build).resolve(), nodes)
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return int(not all(list(pool.map(tidy.passes, filter(has_code, files)))))
