@@ -16,6 +16,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON) # for clang-tidy
 option(MTPS_WERROR "Warnings are errors" OFF)
 option(MTPS_FUZZ "Build the fuzz targets as libFuzzer programs (clang)" OFF)
 set(MTPS_SANITIZE "" CACHE STRING "address,undefined or thread: build with these sanitizers")
+option(MTPS_SANITIZE_KERNELS "The sanitizers also check common/math, which then takes many minutes to compile" ON)
 
 include(GNUInstallDirs)
 include(Dependencies) # with the options MTPS_TESTS, MTPS_MPI, MTPS_BLAS and MTPS_SERVER

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds mtps with other compilers and libraries than Debian's, with warnings as errors, and tests it.
 #
-#   tests/stacks.sh [--all] [--hosts] NAME...
+#   tests/stacks.sh [--all | --sanitize] [--hosts] NAME...
 #
 #   mpich      conda-forge: the newest gcc, MPICH, the newest HDF5
 #   openmpi5   conda-forge: the newest clang, Open MPI 5, HDF5 1.14, glibc 2.28
@@ -12,11 +12,21 @@
 # build/stacks/NAME, and its results in build/stacks/NAME.xml (JUnit). For root, a user without
 # rights builds the stacks from conda-forge, in a copy of the tree that is removed afterwards.
 # With --hosts, root then launches jobs of that build on emulated hosts and under Slurm.
+#
+# --sanitize builds with AddressSanitizer and UndefinedBehaviorSanitizer, optimises only the vector code, and adds
+# the fuzz corpora and further tests to the short set.
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
 
 # What depends most on a stack: the bits of a model, MPI's launcher, and each library.
 short_unit=(base_rng config_yaml h5 h5_hostile raw_compressed)
 short_e2e=(golden_digests mpirun serve_values)
+# What --sanitize adds: code that parses input or manages memory by hand, and the main uses.
+sanitized_unit=(
+    base_mem base_utf8 containers encoders threads config_errors wire table table_snapshot server expr values
+    counter_state raw_csv raw_bad raw_slot raw_sparse raw_join raw_parquet pages learnt ckpt ckpt_damage hot_plan
+    model_step bundle serve_json serve_rows serve_kserve
+)
+sanitized_e2e=(train)
 
 fail() { # what, hint, exit code
     printf 'error: stacks: %s\nhint: %s\n' "$1" "$2" >&2
@@ -26,17 +36,24 @@ fail() { # what, hint, exit code
 # build_and_test NAME [cmake option...]: without symbols, to save time.
 build_and_test() {
     local name=$1 dir=build/stacks/$1/build targets=() tests=(-LE '^(extended|thorough)$') names='' test
+    local units=("${short_unit[@]}") e2e=("${short_e2e[@]}") fuzz=''
+    local flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -DMTPS_SANITIZE=)
     shift
-    if ((${#all[@]} == 0)); then
-        targets=(-- mtps mtps_infer mtps_faults "${short_unit[@]/#/test_unit_}")
-        names="${short_unit[*]/#/unit.} ${short_e2e[*]/#/e2e.}"
-        tests=(-R "^(${names// /|})\$")
+    if [ "${mode[*]}" = --sanitize ]; then
+        units+=("${sanitized_unit[@]}") e2e+=("${sanitized_e2e[@]}") fuzz=fuzz
+        flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 "-DMTPS_SANITIZE=address,undefined" -DMTPS_SANITIZE_KERNELS=OFF)
+        set_sanitizer_options
     fi
-    launch/build.sh "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 \
-        -DMTPS_WERROR=ON "$@" "${targets[@]}"
+    if [ "${mode[*]}" != --all ]; then
+        targets=(-- mtps mtps_infer mtps_faults "${units[@]/#/test_unit_}" ${fuzz:+"$fuzz"})
+        names="${units[*]/#/unit.} ${e2e[*]/#/e2e.}"
+        tests=(-R "^(${names// /|}${fuzz:+|fuzz[.].*})\$")
+    fi
+    launch/build.sh "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo "${flags[@]}" -DMTPS_WERROR=ON "$@" "${targets[@]}"
     "$dir/bin/mtps" version
+    ctest --test-dir "$dir" -N "${tests[@]}" >"$dir/selected.txt"
     for test in $names; do
-        ctest --test-dir "$dir" -N -R "^$test\$" | grep -qx 'Total Tests: 1' ||
+        grep -q ": $test\$" "$dir/selected.txt" ||
             fail "there is no test $test" "correct the short set in tests/stacks.sh" 70
     done
     run_tests "$dir" "build/stacks/$name.xml" "${tests[@]}"
@@ -66,7 +83,7 @@ without_root() { # NAME
     (cd "$home" && setpriv --reuid "$user" --regid "$user" --clear-groups \
         env -u TMPDIR -u MAMBA_ROOT_PREFIX -u CONDA_PKGS_DIRS -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u XDG_DATA_HOME \
         -u XDG_RUNTIME_DIR CCACHE_DIR="$home/ccache" CCACHE_MAXSIZE=500M CCACHE_COMPILERCHECK='%compiler% --version' \
-        HOME="$home" PATH="$home/bin:$PATH" mtps/tests/stacks.sh "${all[@]}" "$1") || code=$?
+        HOME="$home" PATH="$home/bin:$PATH" mtps/tests/stacks.sh "${mode[@]}" "$1") || code=$?
     if [ -d "$home/ccache" ]; then
         rm -rf "$kept"
         mkdir -p "${kept%/*}" && mv "$home/ccache" "$kept"
@@ -105,13 +122,14 @@ run_stack() { # NAME
     esac
 }
 
-all=() hosts=0
-if [ "${1:-}" = --all ]; then all=(--all) && shift; fi
+mode=() hosts=0
+if [[ ${1:-} =~ ^--(all|sanitize)$ ]]; then mode=("$1") && shift; fi
 if [ "${1:-}" = --hosts ]; then hosts=1 && shift; fi
 ((!hosts)) || [ "$(id -u)" = 0 ] || fail "--hosts makes network namespaces, which needs root" "leave it out" 64
 for name in "${@:-}"; do
     [[ $name =~ ^(mpich|openmpi5|clang|aarch64)$ ]] ||
-        fail "'$name' is no stack" "tests/stacks.sh [--all] [--hosts] mpich openmpi5 clang aarch64" 64
+        fail "'$name' is no stack" "tests/stacks.sh [--all | --sanitize] [--hosts] mpich openmpi5 clang aarch64" 64
+    [ "${mode[*]} $name" != "--sanitize aarch64" ] || fail "the sanitizers do not run under qemu" "leave out aarch64" 64
 done
 mkdir -p build/stacks
 failed=()

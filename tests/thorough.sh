@@ -1,65 +1,91 @@
 #!/usr/bin/env bash
-# The checks before a release, which take hours: the quick set, the tests with the label thorough, an hour of the
-# simulation, the unit tests and a million mutated requests under sanitizers, a step's threads under
-# ThreadSanitizer, every other stack (tests/stacks.sh), the server with slow clients and with too many
-# (needs wrk), and each fuzz target (needs clang).
+# The checks before a release, which take hours.
 #
-#   tests/thorough.sh [SECONDS]     the time for each fuzz target (default: 3600)
+#   tests/thorough.sh [SECONDS] [STAGE...]
+#
+# SECONDS is the time for the simulation and for each fuzz target (default: 3600). By default all stages run:
+#
+#   quick        the quick set with its unit tests, which continuous integration runs only with assertions
+#   tests        the tests with the label thorough
+#   simulation   a followed job in a simulated world
+#   lint         the linters, with the whole depth of the static analyzer
+#   sanitizers   the unit tests, the fuzz corpora and a million mutated requests under sanitizers
+#   threads      the threads of a step under ThreadSanitizer
+#   stacks       the full set on every other stack (tests/stacks.sh)
+#   overload     the server with slow clients, and with too many (needs wrk)
+#   fuzz         each fuzz target (needs clang)
 #
 # An input that breaks a fuzz target is left in build/fuzz; add it to the target's corpus.
+# shellcheck source=tests/lib/sets.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
-seconds=${1:-3600}
-[[ $seconds =~ ^[0-9]+$ ]] || { printf 'error: thorough: %s: not a number of seconds\nhint: tests/thorough.sh 600\n' "$seconds" >&2; exit 64; }
-provide extended
+# shellcheck source=tests/lib/stages.sh
+. tests/lib/stages.sh
+seconds=3600
+if [[ ${1:-} =~ ^[0-9]+$ ]]; then seconds=$1 && shift; fi
+choose_stages "quick tests simulation lint sanitizers threads stacks overload fuzz" "$@"
 
-echo "== the quick set with its unit tests, which continuous integration runs only with assertions"
-tests/run.sh
+stage_quick() { tests/run.sh; }
 
-echo "== thorough tests"
-build_tests
-# One at a time: some of them measure speed.
-run_set thorough -L '^thorough$' -j 1
+stage_tests() {
+    build_tests
+    # One at a time: some of them measure speed.
+    run_set thorough -L '^thorough$' -j 1
+}
 
-echo "== a followed job in a simulated world, for an hour"
-tests/sim/run.py --seconds 3600 --brief 1-1000000
+stage_simulation() {
+    build_tests mtps mtps_infer mtps_faults mtps_sim_clock
+    tests/sim/run.py --seconds "$seconds" --brief 1-1000000
+}
 
-echo "== the linters, with the whole depth of the static analyzer"
-tests/lint.sh --deep
+stage_lint() {
+    build_tests
+    tests/lint.sh --deep
+}
 
-echo "== unit tests and corpora under address and undefined-behaviour sanitizers"
-launch/build.sh build/asan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=address,undefined
-ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
+stage_sanitizers() {
+    launch/build.sh build/asan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=address,undefined
+    set_sanitizer_options
     ctest --test-dir build/asan -j2 -L '^(unit|fuzz)$' --output-on-failure --no-tests=error </dev/null
-
-ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
     ctest --test-dir build/asan -R '^unit.serve_load_full$' --output-on-failure --no-tests=error </dev/null
+}
 
-echo "== the threads of a step under ThreadSanitizer"
-launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
-    -DMTPS_SANITIZE=thread -- test_unit_step_threads
-# ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.
-TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
-    ctest --test-dir build/tsan -R '^unit.step_threads$' --output-on-failure --no-tests=error </dev/null
+stage_threads() {
+    launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
+        -DMTPS_SANITIZE=thread -- test_unit_step_threads
+    # ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.
+    TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
+        ctest --test-dir build/tsan -R '^unit.step_threads$' --output-on-failure --no-tests=error </dev/null
+}
 
-hosts=()
-if [ "$(id -u)" = 0 ]; then hosts=(--hosts); fi
-tests/stacks.sh --all "${hosts[@]}" mpich openmpi5 clang aarch64
+stage_stacks() {
+    local hosts=()
+    if [ "$(id -u)" = 0 ]; then hosts=(--hosts); fi
+    tests/stacks.sh --all "${hosts[@]}" mpich openmpi5 clang aarch64
+}
 
-echo "== the server with slow clients, and with too many"
-launch/build.sh build/release -DCMAKE_BUILD_TYPE=Release
-tests/bench/serve_hard.sh
+stage_overload() {
+    launch/build.sh build/release -DCMAKE_BUILD_TYPE=Release
+    tests/bench/serve_hard.sh
+}
 
-echo "== fuzz targets, $seconds s each"
-command -v clang >/dev/null || { printf 'error: thorough: no clang\nhint: apt-get install clang\n' >&2; exit 66; }
-{ cmake --preset fuzz && cmake --build --preset fuzz --target fuzz; } >build/fuzz.log 2>&1 ||
-    { tail -n 40 build/fuzz.log >&2; printf 'error: thorough: build/fuzz: failed\nhint: the whole log is build/fuzz.log\n' >&2; exit 70; }
-failed=0
-for target in build/fuzz/bin/fuzz_*; do
-    name=${target##*/fuzz_}
-    mkdir -p "build/fuzz/found/$name"
-    echo "-- $name"
-    UBSAN_OPTIONS=halt_on_error=1 "$target" -max_total_time="$seconds" -timeout=1 -rss_limit_mb=512 -max_len=80000 -print_final_stats=1 \
-        -artifact_prefix="build/fuzz/$name-" "build/fuzz/found/$name" "tests/fuzz/corpus/$name" >"build/fuzz/$name.log" 2>&1 || failed=1
-    grep -E '^stat::number_of_executed_units|^stat::average_exec_per_sec|ERROR|SUMMARY' "build/fuzz/$name.log" || true
+stage_fuzz() {
+    command -v clang >/dev/null || { printf 'error: thorough: no clang\nhint: apt-get install clang\n' >&2; exit 66; }
+    { cmake --preset fuzz && cmake --build --preset fuzz --target fuzz; } >build/fuzz.log 2>&1 ||
+        { tail -n 40 build/fuzz.log >&2; printf 'error: thorough: build/fuzz: failed\nhint: the whole log is build/fuzz.log\n' >&2; exit 70; }
+    failed=0
+    for target in build/fuzz/bin/fuzz_*; do
+        name=${target##*/fuzz_}
+        mkdir -p "build/fuzz/found/$name"
+        echo "-- $name"
+        UBSAN_OPTIONS=halt_on_error=1 "$target" -max_total_time="$seconds" -timeout=1 -rss_limit_mb=512 -max_len=80000 -print_final_stats=1 \
+            -artifact_prefix="build/fuzz/$name-" "build/fuzz/found/$name" "tests/fuzz/corpus/$name" >"build/fuzz/$name.log" 2>&1 || failed=1
+        grep -E '^stat::number_of_executed_units|^stat::average_exec_per_sec|ERROR|SUMMARY' "build/fuzz/$name.log" || true
+    done
+    [ "$failed" = 0 ] || { printf 'error: thorough: a fuzz target found something\nhint: build/fuzz/*.log and the files beside them\n' >&2; exit 70; }
+}
+
+provide extended
+for stage in "${stages[@]}"; do
+    run_stage "$stage"
+    ((stage_code == 0)) || exit "$stage_code"
 done
-[ "$failed" = 0 ] || { printf 'error: thorough: a fuzz target found something\nhint: build/fuzz/*.log and the files beside them\n' >&2; exit 70; }

@@ -15,11 +15,19 @@ provide() {
 
 # Builds in build/tests. Assertions are part of the tests: no NDEBUG. Warnings are errors with
 # gcc 12 only, so that a new compiler cannot keep a user from testing; tests/stacks.sh checks others.
-build_tests() {
+# shellcheck disable=SC2120 # most callers build all targets
+build_tests() { # [TARGET...]
     local strict=OFF
     if [[ $("${CC:-cc}" -dumpversion 2>/dev/null) =~ ^12(\.|$) ]]; then strict=ON; fi
     launch/build.sh build/tests -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g1" \
-        -DMTPS_TESTS=ON -DMTPS_WERROR=$strict
+        -DMTPS_TESTS=ON -DMTPS_WERROR=$strict -- "${@:-all}"
+}
+
+# Every finding ends the process with SIGABRT, which no test takes for an expected error. Leaks are not reported, because
+# MPI has its own. Tests may preload a library before the sanitizer's.
+set_sanitizer_options() {
+    export ASAN_OPTIONS=abort_on_error=1:detect_leaks=0:verify_asan_link_order=0
+    export UBSAN_OPTIONS=abort_on_error=1:halt_on_error=1:print_stacktrace=1
 }
 
 # A version manager such as pyenv starts Python through a script, which takes longer than Python itself.

@@ -95,7 +95,7 @@ ALWAYS_INLINE lanes pick_starts(const uint32_t *starts, lanes cells)
 ALWAYS_INLINE struct cells read_cells(const struct plain_row *r, const uint32_t *columns,
                                       size_t n)
 {
-    struct cells c = {.wanted = n < LANES ? (__mmask8)((1u << n) - 1) : 0xff};
+    struct cells c = {.wanted = (__mmask8)(n < LANES ? (1u << n) - 1 : 0xff)};
     const uint32_t *cell = r->cell + columns[0], *starts = r->starts + cell[0];
     const __m256i in_turn = _mm256_add_epi32(_mm256_set1_epi32((int)columns[0]),
                                              _mm256_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7));

@@ -61,9 +61,11 @@ kill "$job"
 wait "$job" || true
 
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then finish; fi # it needs a sanitizer's runtime
+# Of the sanitizers' runtimes, only that of gcc's AddressSanitizer can be preloaded into Python.
+runtime=$(ldd "$lib" | awk '/libasan/ { print $3 }')
+if [ -z "$runtime" ] && nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then finish; fi
 need python3
-expect_exit 0 "and so does the library" env MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" python3 -B -c '
+expect_exit 0 "and so does the library" env LD_PRELOAD="$runtime" MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" python3 -B -c '
 import json, math, mtps_infer
 got = mtps_infer.Model("bundle").score(map(json.loads, open("rows.jsonl")))
 for scores, line in zip(got, open("want.jsonl")):
