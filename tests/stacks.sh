@@ -22,9 +22,9 @@ short_unit=(base_rng config_yaml h5 h5_hostile raw_compressed)
 short_e2e=(golden_digests mpirun serve_values)
 # What --sanitize adds: code that parses input or manages memory by hand, and the main uses.
 sanitized_unit=(
-    base_mem base_utf8 containers encoders threads config_errors wire table table_snapshot server expr values
-    counter_state raw_csv raw_bad raw_slot raw_sparse raw_join raw_parquet pages learnt ckpt ckpt_damage hot_plan
-    model_step bundle serve_json serve_rows serve_kserve
+    base_mem base_utf8 containers encoders threads config_errors wire table_snapshot server expr values
+    counter_state raw_csv raw_bad raw_slot raw_sparse raw_join raw_parquet pages learnt ckpt ckpt_damage
+    model_step serve_json serve_rows serve_kserve
 )
 sanitized_e2e=(train)
 

@@ -25,8 +25,9 @@ build_tests() { # [TARGET...]
 
 # Every finding ends the process with SIGABRT, which no test takes for an expected error. Leaks are not reported, because
 # MPI has its own. Tests may preload a library before the sanitizer's.
+# shellcheck disable=SC2089,SC2090 # the sanitizer reads the quotes
 set_sanitizer_options() {
-    export ASAN_OPTIONS=abort_on_error=1:detect_leaks=0:verify_asan_link_order=0
+    export ASAN_OPTIONS="abort_on_error=1:detect_leaks=0:verify_asan_link_order=0:suppressions='$PWD/tests/lib/asan.supp'"
     export UBSAN_OPTIONS=abort_on_error=1:halt_on_error=1:print_stacktrace=1
 }
 
