@@ -1,7 +1,5 @@
 #include "cli/retrain/lost_labels.h"
 
-#include <math.h>
-
 #include "worker/guard/rules.h"
 
 static const float COLLAPSE = 4; /* the factor by which a rate must have fallen */
@@ -17,26 +15,17 @@ static bool is_like_tonight(const struct label_rates *r, struct point p)
                                         : p.value < COLLAPSE * r->tonight.value;
 }
 
-static bool has_learnt_most(const struct label_rates *r)
-{
-    return COLLAPSE * fabsf(r->newest.value - r->tonight.value) <
-           fabsf(r->older.value - r->tonight.value);
-}
-
-/* The rates before the change, or none if tonight's is the norm. Tests are preferred to the log, whose labels
+/* The rates before the change, or none if tonight's is the norm. Only tests can tell, because the log's labels
  * have had more time to arrive. The last test may have the beginning of the fault. */
 static struct series usual_rates(const struct label_rates *r)
 {
     const bool all_equal = are_all_equal(r, r->tonight);
+    const size_t n = r->tests.n > 1 ? r->tests.n - 1 : all_equal ? r->tests.n : 0;
     struct series usual = {0};
-    for (size_t i = 0; i + 1 < r->tests.n; i++) {
+    for (size_t i = 0; i < n; i++)
         if (!is_like_tonight(r, r->tests.points[i]))
             series_add(&usual, r->tests.points[i]);
-        else if (!all_equal)
-            return (struct series){0};
-    }
-    if (!usual.n && all_equal && r->older.n > 0 && has_learnt_most(r))
-        series_add(&usual, r->older);
+    if (usual.n < (all_equal ? (n + 1) / 2 : n)) return (struct series){0};
     for (uint32_t i = 0; i < usual.n; i++) usual.points[i].turn = i;
     return usual;
 }
@@ -44,6 +33,7 @@ static struct series usual_rates(const struct label_rates *r)
 enum label_loss lost_labels_find(const struct label_rates *r, double *usual)
 {
     if (r->tonight.n == 0 || r->newest.n == 0) return LABELS_SOUND;
+    if (!r->is_binary && !are_all_equal(r, r->tonight)) return LABELS_SOUND;
     const struct series history = usual_rates(r);
     struct reading test = {RULE_RATE, .point = r->tonight,
                            .all_equal = are_all_equal(r, r->tonight)};

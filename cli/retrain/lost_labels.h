@@ -2,7 +2,8 @@
  * the comparison. Only the earlier rates can show that, by the guard's rule `label_rate` (worker/guard/rules.h).
  *
  * A refused night costs more than a pass that is set aside, and a holiday must not cost one. So the rate must also
- * have collapsed, and a new rate is believed in its third test. Labels that are all equal are never believed. */
+ * have collapsed, and a new rate is believed in its third test. Labels that are all equal are believed only if
+ * most earlier tests had such labels too, as when they always arrive days later. */
 #ifndef MTPS_CLI_RETRAIN_LOST_LABELS_H
 #define MTPS_CLI_RETRAIN_LOST_LABELS_H
 
@@ -13,8 +14,7 @@ struct label_rates {
     bool is_binary;
     struct point tonight;
     struct series tests; /* the earlier ones */
-    struct point newest,
-        older; /* the end of the log, as large as the test, and its rest */
+    struct point newest; /* the end of the log, as large as the test */
 };
 
 enum label_loss { LABELS_SOUND, LABELS_COLLAPSED, LABELS_ALL_EQUAL };

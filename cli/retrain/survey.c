@@ -280,7 +280,8 @@ static struct point rate_of(struct label_sums sums, bool is_binary)
                           .n = (float)sums.n, .rows = (float)sums.n};
 }
 
-/* Tonight's test is the last of v->tests. Their means are no rates for a regression task, which has only the log. */
+/* Tonight's test is the last of v->tests. They store means, so a regression task's rates are estimated from
+ * the size of the log's labels. */
 static struct label_rates rates_of(const struct survey *v, size_t task)
 {
     const struct sample *log = &v->log;
@@ -290,19 +291,23 @@ static struct label_rates rates_of(const struct survey *v, size_t task)
                                   0);
     const double begin = quantile(log, old_share);
     const size_t first = isnan(begin) ? (size_t)(old_share * (double)log->n) : 0;
-    const struct range newest = {first, log->n},
-                       older = {0, isnan(begin) ? first : log->n};
+    const struct range newest = {first, log->n};
+    const struct label_sums all =
+        sum_labels(log, task, (struct range){0, log->n}, ALL_TIMES);
     struct label_rates r = {.is_binary = loss_is_binary(t->loss)};
     r.tonight = rate_of(
         sum_labels(&v->test, task, (struct range){0, v->test.n}, v->period), r.is_binary);
     r.newest = rate_of(sum_labels(log, task, newest, (struct time_span){begin, NAN}),
                        r.is_binary);
-    r.older = rate_of(sum_labels(log, task, older, (struct time_span){NAN, begin}),
-                      r.is_binary);
-    for (size_t i = 0; r.is_binary && i + 1 < json_array_size(v->tests); i++) {
+    for (size_t i = 0; i + 1 < json_array_size(v->tests); i++) {
+        const double mean =
+            number_of(json_object_get(json_array_get(v->tests, i), "labels"), t->name);
+        if (isnan(mean)) continue;
         struct point p = r.tonight;
-        p.value = (float)number_of(json_object_get(json_array_get(v->tests, i), "labels"),
-                                   t->name);
+        p.value = (float)mean;
+        if (!r.is_binary && mean != 0)
+            p.value =
+                (float)(all.nonzero * fmin(fabs(mean / all.labels), 1 / all.weight));
         if (p.value >= 0 && p.value <= 1) series_add(&r.tests, p);
     }
     return r;

@@ -14,7 +14,6 @@ static struct point rate(float percent)
     return (struct point){.value = percent / 100, .n = 8000, .rows = 8000};
 }
 
-/* The log has begun with 8 % positive labels. */
 static void only_a_learnt_collapse_is_a_loss(UNUSED void **state)
 {
     static const struct {
@@ -25,7 +24,10 @@ static void only_a_learnt_collapse_is_a_loss(UNUSED void **state)
                   {"only the test is broken", {8, 8, 8, 8}, 8, 0, LABELS_SOUND},
                   {"two days without labels", {8, 8, 8, 0}, 0, 0, LABELS_ALL_EQUAL},
                   {"the fault began at noon", {8, 8, 8, 4}, 4, 0, LABELS_ALL_EQUAL},
-                  {"no test was ever sound", {0, 0, 0, 0}, 0, 0, LABELS_ALL_EQUAL},
+                  {"labels take two days", {0, 0, 0, 0}, 0, 0, LABELS_SOUND},
+                  {"and one came early", {0, 0, 0, 0.01F}, 0, 0, LABELS_SOUND},
+                  {"and one test was old", {8, 0, 0, 0}, 0, 0, LABELS_SOUND},
+                  {"a second outage", {8, 0, 8, 0}, 0, 0, LABELS_ALL_EQUAL},
                   {"all labels are 1", {8, 8, 8, 100}, 100, 100, LABELS_ALL_EQUAL},
                   {"most labels are lost", {8, 8, 8, 1}, 1, 1, LABELS_COLLAPSED},
                   {"that has lasted", {8, 8, 1, 1}, 1, 1, LABELS_SOUND},
@@ -36,7 +38,7 @@ static void only_a_learnt_collapse_is_a_loss(UNUSED void **state)
                   {"a rare label", {0.02F, 0.01F, 0.02F, 0}, 0, 0, LABELS_SOUND}};
     for (size_t i = 0; i < sizeof nights / sizeof *nights; i++) {
         struct label_rates r = {true, rate(nights[i].tonight),
-                                .newest = rate(nights[i].newest), .older = rate(8)};
+                                .newest = rate(nights[i].newest)};
         double usual;
         for (size_t k = 0; k < 4; k++) series_add(&r.tests, rate(nights[i].tests[k]));
         if (lost_labels_find(&r, &usual) != nights[i].expected)
