@@ -1,5 +1,6 @@
 #include "data/raw/join/replace_rule.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "common/base/containers/sets.h"
@@ -156,10 +157,28 @@ static enum status measure_tail(const struct join_cfg *join, struct tail *out,
     return st;
 }
 
-/* A bound such as `day <= 2` suggests dates. A flag such as `hidden == 0` may really take down many items. */
+/* Whether the comparison at `sign` has its constant first, as in `0 < stock`. */
+static bool is_reversed(const char *text, const char *sign)
+{
+    const char *left = sign, *right = sign + strspn(sign, "<>= ");
+    if (strchr("0123456789.-'\"", *right)) return false;
+    while (left > text && left[-1] == ' ') left--;
+    if (left > text && strchr("'\"", left[-1])) return true;
+    while (left > text && (isalnum((unsigned char)left[-1]) || left[-1] == '_')) left--;
+    return isdigit((unsigned char)*left);
+}
+
+static bool has_upper_bound(const char *text)
+{
+    for (const char *sign = strpbrk(text, "<>"); sign; sign = strpbrk(sign + 1, "<>"))
+        if ((*sign == '<') != is_reversed(text, sign)) return true;
+    return false;
+}
+
+/* An upper bound such as `day <= 2` suggests dates. `hidden == 0` or `stock > 0` may really take down many items. */
 static bool are_snapshots(const struct join_cfg *join, const struct tail *t)
 {
-    const double most_hidden = strpbrk(join->source.where.text, "<>") ? 0.5 : 0.9;
+    const double most_hidden = has_upper_bound(join->source.where.text) ? 0.5 : 0.9;
     return (double)t->n_hidden > most_hidden * (double)t->n_kept;
 }
 
