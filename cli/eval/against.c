@@ -143,7 +143,8 @@ static enum status check_times(const struct side *s, const char *whose, struct e
         s->spec.what, rows->covered, rows->all, whose);
     return error_hint(
         err, ST_DATA,
-        "test on rows that are later than all training rows of both models");
+        "test on rows that are later than all rows in the files of data.train, for both models; "
+        "counters also count the rows that its `where` drops");
 }
 
 /* The pages of a mapped file come back when they are needed, so only one model at a time takes memory. */
