@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/log.h"
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/raw/join/raw_join.h"
 #include "serve/publish/side_layers.h"
@@ -10,11 +11,14 @@ struct table_work {
     const struct served_tables_spec *spec;
     const struct join_cfg *cfg;
     const struct side_table *served;
+    const char *const *names; /* of its columns */
     bool lists_items;
     struct raw_join *listed; /* today's keys; NULL if the files cannot be read */
     bool is_whole;
-    struct raw_join *unfiltered; /* the same without `where`, if the table is not whole */
-    struct key_set viewed;       /* items that stay in the catalogue without a row */
+    struct raw_join *unfiltered; /* the same without `where`, or NULL */
+    size_t n_hidden;             /* served keys that only `where` drops */
+    struct raw_join *cells; /* today's rows, if an id is erased and they can be read */
+    struct key_set viewed;  /* items that stay in the catalogue without a row */
 };
 
 /* ---- today's files ---- */
@@ -40,6 +44,29 @@ static bool is_hidden(const struct table_work *t, uint64_t key)
     return has_key(t->unfiltered, key) && !has_key(t->listed, key);
 }
 
+/* If `where` hides most keys, its column is probably broken. */
+static void find_hidden(struct table_work *t)
+{
+    const struct lookup_keys *keys = &t->served->keys;
+    struct join_cfg all = *t->cfg;
+    struct error why;
+    all.source.where.text = NULL;
+    const bool is_read = read_keys(t->spec->data, &all, &t->unfiltered, &why) == ST_OK;
+    for (size_t i = 0; i < keys->n; i++) t->n_hidden += is_hidden(t, keys->keys[i]);
+    if (is_read && 2 * t->n_hidden <= keys->n) return;
+    raw_join_destroy(t->unfiltered);
+    t->unfiltered = NULL;
+    t->n_hidden = 0;
+}
+
+static size_t count_unlisted(const struct table_work *t)
+{
+    const struct lookup_keys *keys = &t->served->keys;
+    size_t n = 0;
+    for (size_t i = 0; i < keys->n; i++) n += !has_key(t->listed, keys->keys[i]);
+    return n;
+}
+
 /* A tiny table may always lose one key. */
 static bool has_shrunk(size_t before, size_t now)
 {
@@ -50,31 +77,35 @@ static bool has_shrunk(size_t before, size_t now)
 static enum status check_whole(const struct table_work *t, struct error *err)
 {
     const struct lookup_keys *keys = &t->served->keys;
-    size_t n_gone = 0;
-    for (size_t i = 0; i < keys->n; i++) n_gone += !has_key(t->listed, keys->keys[i]);
-    if (2 * n_gone <= keys->n && !has_shrunk(keys->n, raw_join_table(t->listed)->keys.n))
+    const size_t n_gone = count_unlisted(t);
+    if (2 * n_gone <= keys->n &&
+        !has_shrunk(keys->n, raw_join_table(t->listed)->keys.n + t->n_hidden))
         return ST_OK;
     error_set(err, ST_DATA,
               "%s: %zu of the %zu served items would leave the catalogue, "
-              "so the table may be cut off, and they stay",
-              t->cfg->source.files.v[0], n_gone, keys->n);
+              "so the table may be broken or cut off, and they stay",
+              t->cfg->source.files.v[0], n_gone - t->n_hidden, keys->n);
     return error_hint(err, ST_DATA,
                       "repair the items' side table, or use --force if that is intended");
 }
 
-/* Even a table that is cut off can hide a few items by rows of their own. */
-static void find_hidden(struct table_work *t)
+/* The cells are read as an export reads them. A table that has lost a column still has its keys in t->listed. */
+static enum status read_cells(struct table_work *t, struct arena *arena,
+                              struct error *err)
 {
-    const struct lookup_keys *keys = &t->served->keys;
-    struct join_cfg all = *t->cfg;
+    static const struct list_cfg nothing = {0};
+    const struct list_cfg **missing;
+    const size_t n = t->served->n_cells;
+    struct bad_rows bad = {.max = INFINITY};
     struct error why;
-    size_t n_shown = 0;
-    all.source.where.text = NULL;
-    const bool is_read = read_keys(t->spec->data, &all, &t->unfiltered, &why) == ST_OK;
-    for (size_t i = 0; i < keys->n; i++) n_shown += !is_hidden(t, keys->keys[i]);
-    if (is_read && !has_shrunk(keys->n, n_shown)) return;
-    raw_join_destroy(t->unfiltered);
-    t->unfiltered = NULL;
+    uint64_t used = 0;
+    ARENA_ARRAY(arena, missing, n);
+    TRY(arena_status(arena, "side table", err));
+    for (size_t i = 0; i < n; i++) missing[i] = &nothing;
+    const struct raw_join_spec spec = {
+        t->cfg, t->names, missing, n, t->spec->data->join_memory, &used};
+    if (raw_join_create(&spec, &bad, &t->cells, &why) != ST_OK) t->cells = NULL;
+    return ST_OK;
 }
 
 static enum status find_viewed(struct table_work *t, struct error *err)
@@ -96,12 +127,41 @@ static enum status find_viewed(struct table_work *t, struct error *err)
 
 /* ---- one table ---- */
 
+/* For a key that today's files list. */
+static bool has_erased_id(const struct table_work *t, uint64_t key)
+{
+    const struct side_table *files = raw_join_table(t->listed);
+    const size_t row = side_table_find_hash(files, key, INFINITY).row;
+    for (size_t k = 0; k < t->cfg->keys.n; k++) {
+        char room[VALUES_ID];
+        const struct text id =
+            side_key(&t->spec->data->values,
+                     side_table_cell(files, row, files->n_cells + k), room);
+        if (erased_lists_id(&t->spec->erased, t->cfg->keys.v[k], side_table_hash(id)))
+            return true;
+    }
+    return false;
+}
+
 /* A version has only the hash of a key of several columns, which cannot tell whether it has an erased id. */
+static void warn_of_kept_rows(const struct table_work *t)
+{
+    const size_t n = count_unlisted(t) - t->n_hidden;
+    if (!t->spec->erased.n || t->cfg->keys.n == 1 || t->is_whole || !n) return;
+    log_line(
+        LOG_WARN, "retrain",
+        "%s: the erasure may be incomplete: this table looks broken or cut off, so the served version keeps "
+        "%zu keys that it lacks, even those with an erased id; repair the table, or publish a night with --force",
+        t->cfg->source.files.v[0], n);
+}
+
 static bool leaves(const void *table_work, uint64_t key)
 {
     const struct table_work *t = table_work;
-    if (has_key(t->listed, key)) return false;
-    if (t->cfg->keys.n > 1) return t->is_whole;
+    if (has_key(t->listed, key))
+        return t->spec->erased.n && has_erased_id(t, key) &&
+               !(t->cells && side_layers_agree(t->served, raw_join_table(t->cells), key));
+    if (t->cfg->keys.n > 1) return t->is_whole || is_hidden(t, key);
     if (erased_lists_id(&t->spec->erased, t->cfg->keys.v[0], key)) return true;
     if (!t->lists_items || key_set_find(&t->viewed, key) != SET_NONE) return false;
     return t->is_whole || is_hidden(t, key);
@@ -112,14 +172,16 @@ static enum status remove_keys(struct table_work *t, struct served_tables *out,
 {
     struct error why = {0};
     enum status doubt = read_keys(t->spec->data, t->cfg, &t->listed, &why);
+    if (t->listed && t->cfg->source.where.text && count_unlisted(t)) find_hidden(t);
+    if (t->listed && t->spec->erased.n) TRY(read_cells(t, &out->arena, err));
     if (doubt == ST_OK) doubt = check_whole(t, &why);
     t->is_whole = doubt == ST_OK;
     if (t->lists_items) {
         out->doubt = doubt;
         out->why = why;
-        if (!t->is_whole && t->listed && t->cfg->source.where.text) find_hidden(t);
         TRY(find_viewed(t, err));
     }
+    warn_of_kept_rows(t);
     TRY(side_layers_remove(t->served, leaves, t, &out->arena, rest, err));
     out->n_removed += t->served->keys.n - rest->keys.n;
     return ST_OK;
@@ -153,7 +215,7 @@ static enum status take_table(const struct served_tables_spec *spec, size_t join
     TRY(flatten(&stored->table, &out->arena, flat, err));
     out->v[join] = (struct export_table){flat, stored->names};
     const struct side_table whole = *flat;
-    struct table_work t = {spec, &spec->data->joins[join], &whole,
+    struct table_work t = {spec, &spec->data->joins[join], &whole, stored->names,
                            .lists_items = c->listing_table &&
                                           c->tables[c->listing_table].join == join};
     if (!spec->removes ||
@@ -162,6 +224,7 @@ static enum status take_table(const struct served_tables_spec *spec, size_t join
     const enum status st = remove_keys(&t, out, flat, err);
     raw_join_destroy(t.listed);
     raw_join_destroy(t.unfiltered);
+    raw_join_destroy(t.cells);
     key_set_close(&t.viewed);
     return st;
 }

@@ -146,6 +146,13 @@ static bool have_same_rows(struct table_key a, struct table_key b)
     return true;
 }
 
+bool side_layers_agree(const struct side_table *a, const struct side_table *b,
+                       uint64_t hash)
+{
+    const struct table_key key = find_newest(a, 1, hash);
+    return key.table && have_same_rows(key, find_newest(b, 1, hash));
+}
+
 enum status side_layers_subtract(const struct side_table *whole,
                                  const struct side_table *layers, size_t n,
                                  struct arena *arena, struct side_table *out,

@@ -16,6 +16,9 @@ enum status side_layers_subtract(const struct side_table *whole,
                                  const struct side_table *layers, size_t n,
                                  struct arena *arena, struct side_table *out,
                                  struct error *err) MUST_USE;
+/* Whether two single layers with the same columns both have this key, with the same rows. */
+bool side_layers_agree(const struct side_table *a, const struct side_table *b,
+                       uint64_t hash);
 /* A single layer without the keys for which `leaves` is true. */
 typedef bool side_key_leaves(const void *arg, uint64_t hash);
 enum status side_layers_remove(const struct side_table *layer, side_key_leaves *leaves,

@@ -196,6 +196,9 @@ serves "  which still arrives" "u1 u7 v20" log/* test.csv
 restore && sed -i 's/^v3\(.\),/w3\1,/' videos/all.csv
 expect_exit 66 "a quarter of the videos make way for new ones in a failed night" night --hot --test none.csv
 serves "  and leave" "$(seq -s ' ' -f v%g 30 39)" log/* test.csv
+restore && sed -i 's/^\(v3.\),0/\1,1/; /^v20,/d' videos/all.csv
+expect_exit 66 "a complete table hides a quarter of the videos, and deletes one" night --hot --test none.csv
+serves "  which all leave" "v20 $(seq -s ' ' -f v%g 30 39)" log/* test.csv
 
 restore && rm -r runs served
 (echo video,topic,e && seq 0 39 | awk '{ print "v" $1 ",t" $1 % 3 "," $1 " 9" }') >topics.csv
@@ -213,6 +216,22 @@ expect_exit 66 "  which are broken in a failed night" clicks "${tables[@]}" --te
 cp sound/* . && run "$MTPS" predict served probe.csv --keep views -o after.csv
 same_bytes "  but the other users keep their scores" before.csv after.csv
 same "  and only the erased user's row is gone" "town-of-199." "$(grep -aoE 'town-of-(7|199)\.' served/2/model.mtps)"
+
+towns() { grep -aoE 'town-of-[6-9]\.' "served/$(newest)/model.mtps" | tr -dc '0-9\n' | sort | xargs; }
+for key in user '[video, user]'; do
+    rm -r runs served
+    sed '1s/$/,video/; 2,$s/$/,v1/' sound/towns.csv >towns.csv
+    [[ $key == user ]] && cp sound/towns.csv .
+    tables=(--set "data.joins=[{files: towns.csv, key: $key}]" --set 'features=[{names: [user, town]}, {name: views, kind: dense}]')
+    run clicks "${tables[@]}"
+    run "$MTPS" forget runs/served --id user=u7 --id user=u8
+    sed -i 's/town-of-[67]\.//' towns.csv
+    expect_exit 66 "a failed night has blanked rows with the key $key" clicks "${tables[@]}" --test none.csv
+    same "  and removes the one of an erased user" "6 8 9" "$(towns)"
+done
+sed -i '/^u8,/d; 150,$d' towns.csv
+run clicks "${tables[@]}" --test none.csv
+check "  but warns if such a table is cut off" grep -q 'towns.csv: the erasure may be incomplete' "$err"
 
 restore && rm -r runs served
 run night --set tasks.next.retrieve.catalogue=log
