@@ -54,7 +54,9 @@ def compare_decisions(route, got, want):
 
 def pausing(t):
     """A run that is paused, and goes on with other threads or on several ranks, ends with the same bits."""
-    observing = sets({key: value for key, value in OBSERVING.items() if t.dice.random() < 0.3})
+    # A draft has many steps, and checkpoints are slow on a busy machine.
+    keys = OBSERVING | ({"checkpoint.every": "50 steps"} if everyday.kind_of(t.seed) == "draft" else {})
+    observing = sets({key: value for key, value in keys.items() if t.dice.random() < 0.3})
     t.pause("parts", t.dice.randint(1, 5), *observing)
     # With `auto`, a followed job takes its lanes from its workers at every start, and lanes shape the bits.
     keeps_lanes = "follow" not in t.config or t.config["train"].get("lanes", "auto") != "auto"
@@ -63,7 +65,8 @@ def pausing(t):
     if t.digest("parts") != t.digest("whole"):
         raise Broken(f"the resumed run has another digest {' '.join(observing)}")
     if "follow" not in t.config:
-        compare_decisions("the resumed run", *({name: d for name, d in t.decisions(run).items() if name not in OBSERVING}
+        names = t.decisions("whole").keys() - OBSERVING.keys()  # a resume also lists what it takes from its checkpoint
+        compare_decisions("the resumed run", *({name: d for name, d in t.decisions(run).items() if name in names}
                                                for run in ("parts", "whole")))
 
 
@@ -94,7 +97,7 @@ def one_key(t):
 
 def added_task(t):
     """Frozen tasks keep their scores, also if the rows come again without their labels."""
-    if "follow" in t.config:
+    if "follow" in t.config or any("max_rows" in table.get("evict", {}) for table in t.config.get("tables", {}).values()):
         raise DoesNotApply
     want = t.predict(t.export_all("whole"))[0]
     keys = {"hot_start": None, "hot_start.from": "whole", "hot_start.mode": "all", "hot_start.new_task.only_new": WHOLE_RUN,

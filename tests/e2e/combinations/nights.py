@@ -1,6 +1,6 @@
 """Checks of guarantees.py that run two nights of `mtps retrain` on an everyday.Log."""
 
-from everyday import rewrite, write_rows
+from everyday import kind_of, rewrite, write_rows
 from seeds import Broken
 from trial import REFUSALS, DoesNotApply, compare, sets
 
@@ -77,4 +77,5 @@ def unread_files(t):
     got, want = (t.predict(run, "--set=data.eval_counters=continued") for run in ("nights/run-2", "reading"))
     if got[1] != want[1]:
         raise Broken(f"after a change of {change}, the night has other counters than a run that reads all files")
-    compare(f"the night after a change of {change}", got[0], want[0])
+    if kind_of(t.seed) == "short":  # a draft has dropout, which draws by the rows' places among the files that are read
+        compare(f"the night after a change of {change}", got[0], want[0])
