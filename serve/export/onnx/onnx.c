@@ -276,7 +276,7 @@ static const char *direct_sum(struct onnx_graph *g)
         if (!m->inputs[i].direct) continue;
         const float *w = g->params + m->net.direct.w + m->direct_row[i] * m->net.direct.ld;
         const char *share = m->inputs[i].kind == INPUT_ID ? g->x[i]
-                                                          : onnx_product_of(g, i, w, m->n_tasks, m->net.direct.ld);
+                                                          : onnx_product_of(g, i, w, m->n_ranking, m->net.direct.ld);
         sum = sum ? add(g, sum, share) : share;
     }
     return sum;

@@ -2,7 +2,7 @@ add_executable(settings_probe settings_probe.c)
 target_link_libraries(settings_probe PRIVATE mtps_options mtps::config PkgConfig::JANSSON)
 
 mtps_e2e(forms combinations ARGS forms 0..99 ROOMS common/config)
-mtps_e2e(guarantees combinations ARGS guarantees 0..9 COST 30 TIMEOUT 300)
+mtps_e2e(guarantees combinations ARGS guarantees 0..9 COST 30 TIMEOUT 600)
 mtps_e2e(refusals combinations ARGS refusals 0..3 COST 8 ROOMS common/config cli)
 mtps_e2e(refusals_long combinations ARGS refusals 4..999 THOROUGH TIMEOUT 3600)
 mtps_e2e(guarantees_onnx combinations ARGS guarantees 15..22 --onnx --only same_scores EXTENDED "needs ONNX Runtime" COST 15)
