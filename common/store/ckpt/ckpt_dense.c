@@ -51,6 +51,11 @@ size_t ckpt_tensor_name_length(const char *dataset)
     return n > ending && !strcmp(dataset + n - ending, CKPT_IN_GROUP) ? n - ending : n;
 }
 
+bool ckpt_state_names_tensor(const char *array)
+{
+    return !strncmp(array, "rates/dense/", strlen("rates/dense/"));
+}
+
 /* Everything that stands in front of a '/' in the name of a tensor. */
 static enum status find_groups(const struct named_array *tensors, size_t n,
                                struct text_set *groups, struct error *err)
@@ -64,12 +69,17 @@ static enum status find_groups(const struct named_array *tensors, size_t n,
     return ST_OK;
 }
 
+static bool names_group(const struct text_set *groups, const struct named_array *a)
+{
+    return text_set_find(groups, (struct text){a->name, strlen(a->name)}) != SET_NONE;
+}
+
 static enum status write_tensor(struct h5 *f, const char *group, const struct text_set *groups,
                                 const struct named_array *a, struct digest *digest,
                                 struct error *err)
 {
     char name[CKPT_NAME];
-    bool is_group = text_set_find(groups, (struct text){a->name, strlen(a->name)}) != SET_NONE;
+    bool is_group = names_group(groups, a);
     size_t n = (size_t)snprintf(name, sizeof name, "%s/%s", group, a->name);
     if (n + (is_group ? strlen(CKPT_IN_GROUP) : 0) >= sizeof name)
         return error_set(err, ST_CANTCREATE, "tensor %s: the name is too long", a->name);
@@ -126,16 +136,16 @@ enum status ckpt_dense_write(const char *temp, const struct named_array *tensors
 }
 
 static enum status write_state(struct h5 *f, const struct named_array *arrays, size_t n,
-                               struct error *err)
+                               struct text_set *groups, struct error *err)
 {
     char name[CKPT_NAME];
+    TRY(find_groups(arrays, n, groups, err));
     TRY(ckpt_mark_file(f, "mtps-state", err));
-    for (size_t i = 0; i < n; i++) {
-        if ((size_t)snprintf(name, sizeof name, "state/%s", arrays[i].name) >=
-            sizeof name)
-            return error_set(err, ST_CANTCREATE, "state %s: the name is too long",
-                             arrays[i].name);
-        TRY(write_array(f, name, &arrays[i], err));
+    for (const struct named_array *a = arrays; a < arrays + n; a++) {
+        const char *ending = ckpt_state_names_tensor(a->name) && names_group(groups, a) ? CKPT_IN_GROUP : "";
+        if ((size_t)snprintf(name, sizeof name, "state/%s%s", a->name, ending) >= sizeof name)
+            return error_set(err, ST_CANTCREATE, "state %s: the name is too long", a->name);
+        TRY(write_array(f, name, a, err));
     }
     return ST_OK;
 }
@@ -148,6 +158,8 @@ enum status ckpt_state_write(const char *temp, const struct named_array *arrays,
     *info = (struct ckpt_file_info){0};
     TRY(manifest_path(temp, "train_state.h5", path, sizeof path, err));
     TRY(h5_create(path, &f, err));
-    return close_and_seal(f, write_state(f, arrays, n, err), path, "train_state.h5", info,
-                          err);
+    struct text_set groups = {0};
+    enum status st = write_state(f, arrays, n, &groups, err);
+    text_set_close(&groups);
+    return close_and_seal(f, st, path, "train_state.h5", info, err);
 }

@@ -71,6 +71,8 @@ void ckpt_digest_removed(struct digest *d, const struct ckpt_table *t, const uin
 #define CKPT_IN_GROUP "/.."
 /* The length of a dataset's name without that ending. */
 size_t ckpt_tensor_name_length(const char *dataset);
+/* Whether this array of the state is named after a tensor, and so may need that ending too. */
+bool ckpt_state_names_tensor(const char *array);
 
 /* Index of the first value that is infinite or not a number, or n. */
 size_t ckpt_find_nonfinite(const float *v, size_t n);

@@ -311,7 +311,8 @@ static enum status add_array(void *arg, const char *name, struct error *err)
     TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, name, err));
     struct named_array *a = &l->v[l->n];
     const char *own = name + strlen(r->prefix);
-    size_t n = l == &r->c->state ? strlen(own) : ckpt_tensor_name_length(own);
+    const bool names_tensor = l != &r->c->state || ckpt_state_names_tensor(own);
+    size_t n = names_tensor ? ckpt_tensor_name_length(own) : strlen(own);
     *a = (struct named_array){.name = arena_strndup(r->c->m.arena, own, n)};
     if (!a->name) return mem_error(err, name, strlen(name));
     TRY(h5_read_any(r->file, name, &a->type, &a->rows, &a->cols, &a->data, err));

@@ -36,7 +36,7 @@ ONE_KEY = {
     "train.schedule.warmup_steps": (2, ()),
     "log.every": ("100 steps", ()),
     "checkpoint.every": ("1000 steps", ()),
-    "train.clip_norm": (5, ()),
+    "train.clip_norm": (5, ("hot_start.reset.optimiser", "hot_start.converted.optimiser")),
     "train.precision": ("bf16", ()),
     "cluster.threads": (2, ()),
     "publish.keep": (3, ()),

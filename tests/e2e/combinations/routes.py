@@ -29,7 +29,8 @@ def check_published(t, want):
     if keys.get("with_counters") and not t.states:
         options.append("--with-counters")
     if set(options) - {"--rows=f32"}:
-        want = t.predict("--bundle", t.export("as-published", "--with-joins", *options))[0]
+        options += ["--with-joins"] * keys.get("with_joins", True)  # only the vectors in a bundle are rounded
+        want = t.predict("--bundle", t.export("as-published", *options))[0]
     compare("the published version", t.predict("--bundle", "published")[0], want)
 
 

@@ -51,7 +51,7 @@ cell=$(find runs/small-compare/cells -maxdepth 1 -name 'type=mmoe_layers=_4__4_-
 expect_exit 0 "the same configuration trained alone" "$MTPS" train -c small.yaml --seed 8 --run-dir runs/alone \
     --set model.type=mmoe --set 'model.towers.layers=[4, 4]' --json
 same "has the same model" "$(digest runs/alone)" "$(digest "$cell/seed-8")"
-alone=$(json auc <"$out")
+alone=$(json auc <"$out" | cut -c1-10) # the JSON rounds its last digit
 check "and the same metrics" grep -qF "\"type=mmoe layers=[4, 4]\",mmoe,\"[4, 4]\",8," \
     <(grep -F ",auc,$alone" runs/small-compare/compare.csv)
 expect_exit 0 "cell.yaml alone trains it again" "$MTPS" train -c "$cell/seed-8/cell.yaml" --run-dir runs/from-cell
