@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "common/config/shape.h"
 
 bool auto_weight_is_set(const struct settings *s, size_t task)
 {
@@ -12,13 +11,10 @@ bool auto_weight_is_set(const struct settings *s, size_t task)
     return weight && weight->kind == NODE_SCALAR && !strcmp(weight->text, "auto");
 }
 
-/* Retrieval has weights of its own, `uncertainty` learns them, and a written formula may have them built in.
- * With SGD, a weight would multiply the learning rate. */
+/* Retrieval has weights of its own. */
 bool auto_weight_applies(const struct settings *s, size_t task)
 {
-    return s->n_tasks > 1 && !s->retrieve && auto_weight_is_set(s, task) &&
-           s->model.balance.kind != BALANCE_UNCERTAINTY &&
-           !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
+    return s->n_tasks > 1 && !s->retrieve && auto_weight_is_set(s, task);
 }
 
 void auto_weight_fill(struct settings *s)

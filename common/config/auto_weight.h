@@ -7,7 +7,7 @@
 
 bool auto_weight_is_set(const struct settings *s, size_t task);
 
-/* Whether it is set, and can differ from a written 1 in this configuration. */
+/* Whether it is set, in a model of several ranking tasks. Elsewhere it is the same as a written 1. */
 bool auto_weight_applies(const struct settings *s, size_t task);
 
 /* For check_settings(). */

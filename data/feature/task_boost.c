@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "common/config/auto_weight.h"
+#include "common/config/shape.h"
 #include "common/kinds/loss.h"
 #include "data/feature/fit_impl.h"
 #include "data/feature/label_rules.h"
@@ -20,6 +21,14 @@ double task_boost_beside(double own, double largest)
 {
     if (!(own > 0) || largest < LEAST_BOOST * own) return 1;
     return fmin(MOST_BOOST, round(largest / own));
+}
+
+/* `uncertainty` learns its weights, and a written formula may have one built in. With SGD, a weight would
+ * multiply the learning rate. */
+static bool may_boost(const struct settings *s, size_t task)
+{
+    return auto_weight_applies(s, task) && s->model.balance.kind != BALANCE_UNCERTAINTY &&
+           !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
 }
 
 static bool is_learnt_binary(const struct fit *f, size_t task)
@@ -55,14 +64,13 @@ void task_boost_decide(struct fit *f)
     double weakest = largest;
     for (size_t k = 0; k < s->n_tasks; k++) {
         if (!is_learnt_binary(f, k)) continue;
-        if (auto_weight_applies(s, k))
-            f->boosts[k] = task_boost_beside(own_slope(f, k), largest);
+        if (may_boost(s, k)) f->boosts[k] = task_boost_beside(own_slope(f, k), largest);
         weakest = fmin(weakest,
                        s->tasks[k].weight * f->boosts[k] * task_boost_slope(f->base[k]));
     }
     /* A regression task was scaled down to the rarest task, so it rises with that one. */
     for (size_t k = 0; k < s->n_tasks; k++)
-        if (f->weight_caps[k] != FIT_NO_CAP && auto_weight_applies(s, k))
+        if (f->weight_caps[k] != FIT_NO_CAP && may_boost(s, k))
             f->boosts[k] = label_rules_rise(f, k, weakest);
 }
 
