@@ -16,6 +16,7 @@ same "with the bits of the whole one" "$(digest runs/whole)" "$(digest runs/paus
 
 # ---- a search
 search=(-c small.yaml "${valid[@]}" --on valid --vary 'train.optimizer.adam.lr=1e-5..1e-1:log' --vary 'model.type=mmoe,share_bottom')
+search+=(--set tasks.like.weight=1) # halving cannot find a winner that starts slowly, as the one with a boost does
 expect_error 64 'data.valid is not given' "rows to choose by are needed" "$MTPS" compare -c small.yaml --halving
 expect_exit 0 "a search" "$MTPS" compare "${search[@]}" --random 9 --halving --json
 cp "$out" some.json
