@@ -94,6 +94,6 @@ def _is_decided(path: Path, then: Any, now: Any, setup: Setup, were_set: set[str
     if path[0] == "train" and path[1] in _DECIDED:
         return path[1] not in were_set and (now == "auto" or setup.has_default("train", path[1]))
     if path[0] == "tasks" and now == "auto":
-        # A hot start gives an added task one dimension, and release 0.7.0 stored an open standardize as true.
-        return (path[-1], then) in (("own_dim", 1), ("standardize", True))
+        # Earlier releases gave an added task one dimension, and stored an open standardize or weight as its value.
+        return (path[-1], then) in (("own_dim", 1), ("standardize", True), ("weight", 1))
     return False
