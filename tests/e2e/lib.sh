@@ -52,6 +52,12 @@ verdict() { # ok?, sentence, detail...
     sed 's/^/      err: /' "$err" 2>/dev/null | tail -n 15 || true
 }
 
+# contains GREP-ARGUMENT...: `grep -q` for a pipe. It reads all of its input, because a writer whose reader has
+# ended dies of SIGPIPE, which fails the pipeline.
+contains() {
+    grep "$@" >/dev/null
+}
+
 # Run a command with its output in $out and $err; gives the exit code in $code.
 run() {
     code=0
@@ -76,7 +82,7 @@ expect_error() {
     shift 3
     run "$@"
     lines=$(grep -c '^error: ' "$err" || true)
-    if [[ "|$want|" == *"|$code|"* ]] && [ "$lines" = 1 ] && grep '^error: ' "$err" | grep -qE -e "$pattern"; then
+    if [[ "|$want|" == *"|$code|"* ]] && [ "$lines" = 1 ] && grep '^error: ' "$err" | contains -E -e "$pattern"; then
         verdict 0 "$sentence"
     else
         verdict 1 "$sentence" "exit $code instead of $want, or not one error line with /$pattern/: $*"
@@ -115,7 +121,7 @@ same_bytes() {
     if cat "$2" >"$a" && cat "$3" >"$b" && [ -s "$a" ] && cmp -s "$a" "$b"; then
         verdict 0 "$1"
     else
-        verdict 1 "$1" "empty or different:" "$(diff "$a" "$b" 2>&1 | head -n 6)"
+        verdict 1 "$1" "empty or different:" "$(diff "$a" "$b" 2>&1 | sed -n 1,6p)"
     fi
     rm -f "$a" "$b"
 }
@@ -132,7 +138,7 @@ checksum() {
 
 # First value of a key in JSON on stdin: a number or a string without its quotes.
 json() {
-    grep -oE "\"$1\": ?(\"[^\"]*\"|[^][{},\"]+)" | head -n 1 | sed -E 's/^"[^"]*": ?//; s/^"(.*)"$/\1/'
+    grep -oE "\"$1\": ?(\"[^\"]*\"|[^][{},\"]+)" | sed -n 1p | sed -E 's/^"[^"]*": ?//; s/^"(.*)"$/\1/'
 }
 
 digest() { # RUN-DIR-OR-CHECKPOINT

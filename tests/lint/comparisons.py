@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Finds comparisons in test scripts that pass when both sides fail.
+"""Finds comparisons in test scripts that pass when both sides fail, and pipes that fail by chance.
 
     tests/lint/comparisons.py FILE-OR-FOLDER...
 
@@ -24,6 +24,9 @@ RULES = [
     (rf'\bsame\s{WORDS}"\${COUNT}"\s+"\${COUNT}"', "two failed commands both count 0; use same_count"),
     (r"(?<!\|)\|\s*(cksum|md5sum|sha\d+sum)\b", "empty output has a sum too; use checksum"),
 ]
+# End-to-end scripts run with pipefail, unlike the shells that they start with `bash -c`.
+EARLY_END = re.compile(r"(?<!\|)\|\s*(grep -\w*[qm]|head (?!-[nc] -))")
+EARLY_END_ADVICE = "if the reader ends first, SIGPIPE fails the pipeline; use contains, sed -n 1p or head <(...)"
 
 
 def commands(script):
@@ -43,9 +46,11 @@ def mark_of(parentheses):
     return COUNT if ENDS_WITH_COUNT.search(parentheses[1]) else ANY
 
 
-def complaints(command):
+def complaints(command, has_pipefail):
     """Applies the rules at each depth of parentheses, from the inside out."""
     found, replaced = set(), 1
+    if has_pipefail and EARLY_END.search(command.split("bash -c")[0]):
+        found.add(EARLY_END_ADVICE)
     while replaced:
         found |= {advice for pattern, advice in RULES if re.search(pattern, command)}
         command, replaced = INNERMOST.subn(mark_of, command)
@@ -57,7 +62,7 @@ def main(paths):
     for path in map(Path, paths):
         for script in sorted(path.rglob("*.sh")) if path.is_dir() else [path]:
             for number, command in commands(script.read_text(encoding="utf-8", errors="replace")):
-                for advice in complaints(command):
+                for advice in complaints(command, "e2e" in script.parts):
                     print(f"{script}:{number}: {advice}")
                     verdict = 1
     return verdict

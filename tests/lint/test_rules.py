@@ -35,6 +35,7 @@ def findings(rule, name, text):
     """Returns the lines of a file that the rule refuses."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, name)
+        path.parent.mkdir(exist_ok=True)
         path.write_text(text)
         done = subprocess.run([HERE / rule, path], capture_output=True, text=True, check=False)
     lines = [int(line.split(":")[1]) for line in done.stdout.splitlines()]
@@ -62,6 +63,14 @@ class Comparisons(unittest.TestCase):
                 self.assertTrue(passes(case, "seq 3", "seq 3"))
                 self.assertFalse(passes(case, "seq 3", "seq 4"))
                 self.assertFalse(passes(case, "false", "false"))
+
+    def test_a_reader_that_ends_before_its_writer_is_refused(self):
+        for early, whole in ("grep -q 1", "contains 1"), ("head -n 1", "sed -n 1p"):
+            with self.subTest(early):
+                self.assertFalse(passes(f"a | {early}", "seq 1000000", "false"))
+                self.assertTrue(passes(f"a | {whole}", "seq 1000000", "false"))
+                self.assertEqual(findings("comparisons.py", "e2e/t.sh", f"a | {whole}\na | {early}\n"), [2])
+        self.assertFalse(passes("a | contains x", "seq 3", "false"))
 
     def test_helpers_comments_and_files_are_allowed(self):
         others = ["# cmp <(a) <(b)", "cmp a.csv b.csv", "paste <(a) <(b)", '[ "$(a)" = 3 ]', "a || sha256sum -c sums"]

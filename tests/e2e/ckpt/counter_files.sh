@@ -131,7 +131,7 @@ same "there are two copies of each file" 4 "$(stat -c %i pair/checkpoints/*/coun
 check "and no spare is left" test -z "$(find pair/checkpoints -name '.tmp*')"
 rm -r pair-cache
 cp -a pair other
-spoil "$(files_of pair | head -n 1)"
+spoil "$(files_of pair | sed -n 1p)"
 spoil "$(files_of other | tail -n 1)"
 hot=("$MTPS" train m.yaml "${wide[@]}" --set data.train=few.csv --set cluster.servers=1)
 expect_exit 0 "a hot start from a damaged file" ranks 3 "${hot[@]}" --run-dir heir --set 'hot_start={from: pair, mode: all}'
@@ -151,7 +151,7 @@ if command -v rclone >/dev/null; then
     large_objects() { find store/b/large -size +16M; }
     expect_exit 75 "a mirrored run saves three checkpoints" "${mirrored[@]}" --until 3
     same "with two copies of the states" 2 "$(large_objects | wc -l)"
-    spoil "$(large_objects | sort | head -n 1)"
+    spoil "$(large_objects | sort | sed -n 1p)"
     rm -r copied
     expect_exit 75 "it goes on from the mirror, although one is damaged" "${mirrored[@]}" --until 3
     check "from the second checkpoint" grep -q 'resumed from .* at step 2' "$err"

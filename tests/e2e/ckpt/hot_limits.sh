@@ -51,10 +51,10 @@ mkdir empty
 bad 66 'empty' "a folder without checkpoints" --set hot_start.from=empty
 bad 66 'small.yaml' "a file" --set hot_start.from=small.yaml
 cp -r runs/mmoe damaged
-file=$(find damaged -name 'sparse-*' | head -n 1)
+file=$(find damaged -name 'sparse-*' | sed -n 1p)
 printf '\377\377' | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc 2>/dev/null
 bad 66 'damaged' "a damaged one" --set hot_start.from=damaged
-one=$(find runs/mmoe/checkpoints -maxdepth 1 -name 'step-*' | head -n 1)
+one=$(find runs/mmoe/checkpoints -maxdepth 1 -name 'step-*' | sed -n 1p)
 mkdir foreign
 cp -r "$one" foreign/
 foreign=foreign/$(basename "$one")

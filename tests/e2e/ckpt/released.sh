@@ -314,7 +314,7 @@ same "0.9.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep 
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
-if ! nm -D "$library" | grep -qE '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
+if ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
     packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1)
     # NumPy 2 has written the estimator's array of column names, and NumPy 1 has that module under another name.
     expect_exit 0 "0.9.0: its pickles open, and the estimator gets another task" "${packages[@]}" "$python" -c '

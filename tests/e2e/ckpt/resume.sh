@@ -153,7 +153,7 @@ expect_exit 0 "other rows of data.eval may come" "$MTPS" train -c small.yaml --r
 expect_exit 0 "a run with two checkpoints" "$MTPS" train "${common[@]}" --run-dir runs/damaged \
     --set 'checkpoint.every=[50 steps]' --set train.max_steps=100
 newest=$(find runs/damaged/checkpoints -maxdepth 1 -name 'step-*' | sort | tail -n 1)
-file=$(find "$newest" -name 'sparse-*' | head -n 1)
+file=$(find "$newest" -name 'sparse-*' | sed -n 1p)
 size=$(stat -c %s "$file")
 printf '\377\377' | dd of="$file" bs=1 seek=$((size / 2)) conv=notrunc 2>/dev/null
 expect_exit 0 "resumes from the older valid one" "$MTPS" train "${common[@]}" --run-dir runs/damaged

@@ -58,7 +58,7 @@ finished runs/dead "after a host lost its power"
 host_mend 2
 
 launch runs/frozen --hosts 10.77.0.1,10.77.0.2,10.77.0.3
-pid=$(for p in $(host_pids 3); do tr '\0' ' ' <"/proc/$p/cmdline" | grep -q 'mtps train' && echo "$p"; done | head -n 1)
+pid=$(for p in $(host_pids 3); do tr '\0' ' ' <"/proc/$p/cmdline" | contains 'mtps train' && echo "$p"; done | sed -n 1p)
 kill -STOP "$pid"
 finished runs/frozen "after a frozen rank"
 

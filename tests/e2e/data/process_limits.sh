@@ -7,7 +7,7 @@ unset OPENBLAS_NUM_THREADS # users do not set it
 limited() { # MIB ARGUMENT...
     (ulimit -v $(($1 * 1024)) && exec timeout -s KILL "$patience" "$MTPS" "${@:2}")
 }
-if ldd "$MTPS" | grep -q 'lib[at]san'; then skip "sanitizers reserve terabytes of virtual memory"; fi
+if ldd "$MTPS" | contains 'lib[at]san'; then skip "sanitizers reserve terabytes of virtual memory"; fi
 
 # The command blocks while it reads its rows from standard input.
 rows 1 200 >train.csv
@@ -18,7 +18,7 @@ OPENBLAS_NUM_THREADS=8 "$MTPS" data head small.yaml --set 'data.train.files=["-"
 reader=$!
 children+=("$reader")
 exec 3>rows.fifo
-has_scratch_file() { [ "/proc/$reader/exe" -ef "$MTPS" ] && readlink "/proc/$reader"/fd/* | grep -q deleted; }
+has_scratch_file() { [ "/proc/$reader/exe" -ef "$MTPS" ] && readlink "/proc/$reader"/fd/* | contains deleted; }
 until_true has_scratch_file
 same "OpenBLAS has started no thread" "$(awk '/^Threads:/ { print $2 }' "/proc/$reader/status")" 1
 same "the process may use all CPUs of its parent" "$(grep Cpus_allowed_list "/proc/$reader/status")" \

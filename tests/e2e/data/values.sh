@@ -53,7 +53,7 @@ same "a checkpoint scores as its bundle" "$(tail -n +2 ckpt.csv)" "$("$MTPS" pre
 need_server
 in_background "$MTPS" serve --bundle m=bundle --port 0
 until_true grep -q 'http://' "$out" "$err"
-url=$(grep -ohE 'http://[0-9.:]+' "$out" "$err" | head -n 1)/v1/models/m:predict
+url=$(grep -ohE 'http://[0-9.:]+' "$out" "$err" | sed -n 1p)/v1/models/m:predict
 rest='"city":"Köln","at":"2026-01-05T21:10:00+00:00","order":"20240301120000000001"'
 requests=(
     "{\"user\":1005,\"item\":2,\"new\":true,\"tags\":[\"a\",\"b5\"],\"price\":5.5,$rest}"

@@ -46,7 +46,7 @@ expect_error 65 'short.csv:3.*emb: found 2 numbers, expected 3' "a short vector 
 need_server
 in_background "$MTPS" serve --bundle m=json.bundle --port 0
 until_true grep -q 'http://' "$out" "$err"
-url=$(grep -ohE 'http://[0-9.:]+' "$out" "$err" | head -n 1)/v1/models/m:predict
+url=$(grep -ohE 'http://[0-9.:]+' "$out" "$err" | sed -n 1p)/v1/models/m:predict
 post() { curl -sS -H 'Content-Type: application/json' -d "$1" "$url"; }
 same "a request with a missing element" "$(sed -n 1p <<<"$want")" \
     "$(post '{"instances": [{"emb": [-1, 0, null]}]}' | json click)"

@@ -106,7 +106,7 @@ with mtps_infer.Model(sys.argv[1]) as model:
         assert model.score([{"user": "u1", "tags": tags}]) == want, tags
     assert model.score([{"user": "u1", "tags": ["t1", "t2"]}]) != want
 PY
-if have "$python" && ! nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then
+if have "$python" && ! nm -D "$lib" | contains -E '__(asan|tsan)_init'; then
     export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
     expect_exit 0 "dicts and pairs are weighted lists" "$python" use.py bundles "t1:1.234 t2"
     "$MTPS" train -c small.yaml -q --run-dir runs/comma --set data.values=normalized --set data.decimal=comma >/dev/null 2>&1

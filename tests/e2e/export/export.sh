@@ -93,7 +93,7 @@ same "one for each row" 1000 "$(grep -c '"click":' got.jsonl)"
 # Every type that there is; those that need parts of their own get them.
 cp small.yaml types.yaml
 sed -i 's/^model:/model:\n  user: {features: [user, day], layers: [8, 4]}\n  item: {features: [item, "tags*", price], layers: [4]}/' types.yaml
-for type in $("$MTPS" config schema | tr -d ' \n' | grep -oE '"enum":\["lr","[^]]*' | head -n 1 | grep -oE '"[a-z_]+"' | grep -v enum | tr -d '"'); do
+for type in $("$MTPS" config schema | tr -d ' \n' | grep -oE '"enum":\["lr","[^]]*' | sed -n 1p | grep -oE '"[a-z_]+"' | grep -v enum | tr -d '"'); do
     "$MTPS" train -c types.yaml --set "model.type=$type" --run-dir "runs/$type" >/dev/null 2>"$err" || {
         grep -q 'model\.' "$err" && continue # needs more than this file says
     }

@@ -32,8 +32,8 @@ run bash -c "nm -D --undefined-only '$lib' | awk '{ print \$2 }' | sed -E 's/@.*
 same "it prints nothing, starts no thread, ends no process, changes nothing of its process" "1:" "$code:$(xargs <"$out")"
 
 sanitize=()
-if nm -D "$lib" | grep -q __asan_init; then sanitize=(-fsanitize=address); fi
-if nm -D "$lib" | grep -q __tsan_init; then sanitize=(-fsanitize=thread); fi
+if nm -D "$lib" | contains __asan_init; then sanitize=(-fsanitize=address); fi
+if nm -D "$lib" | contains __tsan_init; then sanitize=(-fsanitize=thread); fi
 mv usr moved
 lib=moved/${lib#usr/}
 export PKG_CONFIG_PATH=$(dirname "$(find "$work/moved" -name mtps-infer.pc)")

@@ -26,7 +26,7 @@ tasks: {click: click, next: {label: click, retrieve: {item: item, user_side: {of
 model: {type: dnn, bottom: {layers: [8]}}
 cluster: {threads: 1}
 YAML
-loss() { "$MTPS" eval "$@" --json 2>"$err" | grep -oE '"logloss": ?[0-9.]{9}' | head -n 1; }
+loss() { "$MTPS" eval "$@" --json 2>"$err" | grep -oE '"logloss": ?[0-9.]{9}' | sed -n 1p; }
 agrees() { same "$1" "$(loss "$2" "$3")" "$(loss "$2.bundle" "$3")"; }
 
 expect_exit 0 "a first run" "$MTPS" train m.yaml --run-dir cold --set data.train=1.csv

@@ -75,7 +75,7 @@ status_for() { # LAST-USER
 }
 same "a server fails only the requests that need the damaged rows" "500 200 500" "$(status_for 5999) $(status_for 99) $(status_for 5999)"
 same "and logs that once" 1 "$(grep -c 'status 500: .*section table/user/rows: .* offset' "$err")"
-alerts() { curl -s "$url/metrics" | grep -q "^mtps_newest_version_refused.* $1\$"; }
+alerts() { curl -s "$url/metrics" | contains "^mtps_newest_version_refused.* $1\$"; }
 eventually "and raises its alert" alerts 1
 
 scores() { # of every 20th user; it prints nothing unless the status is 200

@@ -23,7 +23,7 @@ compare() {
     MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python "$python" -B "$TOP/tests/e2e/export/named_scores.py" "$@"
 }
 need_library() {
-    if nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+    if nm -D "$lib" | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 }
 scores() { "$MTPS" predict -q -i eval.csv "$@" | checksum; }
 expect_exit 0 "a model with named scores is trained" "$MTPS" train -c small.yaml

@@ -70,7 +70,7 @@ expect_exit 0 "names like those of values inside" "$MTPS" export --ckpt runs/nam
 [ "${1:-}" = runtime ] || finish
 python=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 cat >scores.py <<'PY'
 """scores.py MODEL.onnx WANT.csv ROWS.csv: largest difference for each task."""
 import csv, ctypes, math, os, sys

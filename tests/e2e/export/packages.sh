@@ -3,7 +3,7 @@
 # source tree and without LD_LIBRARY_PATH.
 . "${TOP:?}/tests/e2e/lib.sh"
 : "${BUILD:?the build folder}"
-if nm -D "$MTPS" | grep -qE '__(asan|tsan)_init'; then skip "packages are made of builds without sanitizers"; fi
+if nm -D "$MTPS" | contains -E '__(asan|tsan)_init'; then skip "packages are made of builds without sanitizers"; fi
 for tool in cpack dpkg-deb dpkg-shlibdeps; do
     command -v "$tool" >/dev/null || skip "$tool is not installed"
 done
@@ -33,7 +33,7 @@ for command in $(mtps --help | sed -n 's/^  \([a-z-]*\) .*/\1/p'); do
     mtps "$command" --help | grep -oE -- '^ +(-., )?--[a-z-]+' | grep -oE -- '--[a-z-]+' |
         grep -vxE -- '--(help|usage)' >options || true
     missing=$(while read -r option; do grep -qF -- "$option" <<<"$page" || echo "$option"; done <options)
-    same "mtps(1) has mtps $command and its options" "mtps $command:" "$(grep -oxF "mtps $command" <<<"${page//.SS /}" | head -n 1):$missing"
+    same "mtps(1) has mtps $command and its options" "mtps $command:" "$(grep -oxF "mtps $command" <<<"${page//.SS /}" | sed -n 1p):$missing"
 done
 # shellcheck disable=SC2016 # the inner shell expands it
 check "bash completes commands, options and keys" bash -c '

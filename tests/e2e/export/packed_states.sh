@@ -41,7 +41,7 @@ YAML
 export_as() { "$MTPS" export runs/m -o "$1" --version "$2" "${@:3}"; }
 verify() { "$MTPS" verify-export runs/m --bundle "$@" --set 'data.eval={files: [asked.csv]}'; }
 scores() { "$MTPS" predict -q "$1" asked.csv -o - 2>/dev/null; }
-is_packed() { head -c 50000 "$1/model.mtps" | grep -aq '"needs": .*"packed_counters"'; }
+is_packed() { head -c 50000 "$1/model.mtps" | contains -a '"needs": .*"packed_counters"'; }
 agrees() { # BUNDLE
     scores runs/m >expected.csv && scores "$1" | paste -d, - expected.csv |
         awk -F, 'NR > 1 { bad += ($(NF / 2) - $NF) ^ 2 > 1e-11 } END { exit bad || NR != 302 }'
@@ -90,7 +90,7 @@ scores out/1 | paste -d' ' <(cut -d, -f2 asked.csv) - >before
 same "changes the scores of just that user" u7 "$(scores erased/1 | paste -d' ' before - | awk '$2 != $3 { print $1 }' | sort -u)"
 
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 # A request's event must count as if the log had it. Events change no counters of items, so those are sent.
 expect_exit 0 "version 4 ranks as version 1 scores with that row as an event" env MTPS_INFER_LIBRARY="$lib" \
     PYTHONPATH="$TOP/serve/python" python3 -B -c '

@@ -43,7 +43,7 @@ upload b '201,even,1 0'
 is_passed "with a known id" 'appears twice.*videos/b.csv:2.*replace: true'
 printf 'video,kind,vector\n401,odd,0 1' | put videos/cut.csv
 is_passed "that ends within a line" 'videos/cut.csv: .*within a line'
-gzip <videos/all.csv | head -c 40 | put videos/damaged.csv.gz
+head -c 40 <(gzip <videos/all.csv) | put videos/damaged.csv.gz
 is_passed "that is damaged" videos/damaged.csv.gz
 
 deliver 2

@@ -76,7 +76,7 @@ expect_exit 0 "a replay from the raw files" "$MTPS" train -c started/config.yaml
 same "  has the same bits" "$(digest started)" "$(digest again)"
 
 passes_of() { records started pass | grep "/$1.csv\"" | sed -E 's/.*"pass":([0-9]+),.*/\1/'; }
-request started "{\"kind\": \"rollback\", \"pass\": $(passes_of 4 | head -n 1), \"last\": $(passes_of 4 | tail -n 1)}"
+request started "{\"kind\": \"rollback\", \"pass\": $(passes_of 4 | sed -n 1p), \"last\": $(passes_of 4 | tail -n 1)}"
 expect_exit 0 "a rollback of one delivery" go_on witness started --set data.train.files=started.log
 expect_exit 0 "a job that never saw it" cron witness spared files 01 2 3 5 67
 same "  has the same bits" "$(digest spared)" "$(digest started)"

@@ -152,7 +152,7 @@ same "  selects files" "$(passes pattern)" 20260102/0005/part-0
 rm -r logs
 deliver a.csv 1 100
 exec 7>logs/b.csv
-log_rows 101 200 | head -c 1000 >&7
+head -c 1000 <(log_rows 101 200) >&7
 deliver c.csv 201 300
 unchanged=("${catch_up[@]}" --run-dir slow --set follow.complete=unchanged --set 'follow.settle=20 ms')
 if [[ $(stat -f -c %T .) =~ ext|xfs|btrfs|tmpfs|overlay ]]; then

@@ -45,7 +45,7 @@ passes() {
 }
 
 has_pass() { # RUN N
-    records "$1" pass | grep -q "\"pass\":$2,"
+    records "$1" pass | contains "\"pass\":$2,"
 }
 
 is_idle() { # RUN

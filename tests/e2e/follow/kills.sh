@@ -77,7 +77,7 @@ expect_exit 0 "the job publishes a first version" \
 children+=($!)
 disown
 until_true test -s serve.json
-client "$(grep -oE ':[0-9]+"' serve.json | head -n 1 | tr -d ':"')" 2>/dev/null &
+client "$(grep -oE ':[0-9]+"' serve.json | sed -n 1p | tr -d ':"')" 2>/dev/null &
 children+=($!)
 disown
 

@@ -71,7 +71,7 @@ deliver 4 100 10
 expect_exit 0 "the restart after that" "${job[@]}"
 same "publishes changes again" "$(differences out/5 out/6)" "$(written)"
 
-largest=$(parts out/6 | xargs ls -S | head -1)
+largest=$(parts out/6 | xargs ls -S | sed -n 1p)
 printf 'damage' | dd of="$largest" bs=1 seek=3000000 conv=notrunc status=none
 deliver 5 200 10
 expect_exit 0 "a restart finds a damaged part" ranks 3 "${job[@]}" --servers 2

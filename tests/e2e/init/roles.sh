@@ -68,7 +68,7 @@ timed() { # STATEMENT: an awk statement that changes the time t of a row with th
 timed 't += 9 * click'
 drafts "clicked rows have the time of the click" "user_id item_id timestamp" request_id
 expect_exit 0 "  it trains" train
-check "  no counter reveals the label" grep -qE '"list_auc": *0\.[0-8]' <(grep -oE '"list_auc": *[0-9.]+' "$out" | head -n 1)
+check "  no counter reveals the label" grep -qE '"list_auc": *0\.[0-8]' <(grep -oE '"list_auc": *[0-9.]+' "$out" | sed -n 1p)
 same "  the user's activity is not counted" 0 "$(grep -cE 'user_(pause|shown|rate)' draft.yaml)"
 timed 'if (list % 20 == 0) t += 9 * click'
 sed -i 's/^[^,]*,//' log.txt
@@ -87,7 +87,7 @@ check "  --time is advised" grep -q 'missing in 20%.*--time' said.txt
 log rows item_id click=clicked request_id user_id time
 expect_exit 0 "one row for each item" init
 expect_exit 0 "  it trains" train
-logloss() { grep -rh --include=metrics.jsonl '"eval"' run | grep -o '"logloss": *[0-9.]*' | head -n 1; }
+logloss() { grep -rh --include=metrics.jsonl '"eval"' run | grep -o '"logloss": *[0-9.]*' | sed -n 1p; }
 wanted=$(logloss)
 for form in json brackets '|' ' '; do
     log "$form" request_id user_id time item_id=shown clicked bought read_time

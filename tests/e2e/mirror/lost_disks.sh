@@ -37,7 +37,7 @@ serve() { # NAME FOLDER: gives its port in $port
     children+=($!)
     disown
     until_true test -s "$1.json"
-    port=$(grep -oE ':[0-9]+"' "$1.json" | head -n 1 | tr -d ':"')
+    port=$(grep -oE ':[0-9]+"' "$1.json" | sed -n 1p | tr -d ':"')
 }
 
 ask() { curl -sS -H 'Content-Type: application/json' -d "$body" "${@:2}" "http://127.0.0.1:$1/v1/models/m:predict"; } # PORT

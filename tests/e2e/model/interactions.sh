@@ -106,7 +106,7 @@ check "an added task has the learnt tastes at once" auc_is like '> 0.85'
 # ---- a weight decay that keeps a model without products from learning is named
 file=small.yaml
 train decayed 'train.optimizer={adam: {lr: 0.01, weight_decay: 90}}' train.batch_size=32
-advised=$(sed -n 's/.*has learnt almost nothing.* try \([0-9.]*\),.*/\1/p' "$err" | head -n 1)
+advised=$(sed -n 's/.*has learnt almost nothing.* try \([0-9.]*\),.*/\1/p' "$err" | sed -n 1p)
 train advised "train.optimizer={adam: {lr: 0.01, weight_decay: ${advised:-none}}}" train.batch_size=32
 check "the advised weight decay lets it learn" auc_is click '> 0.9'
 same "  without that warning" 0 "$(grep -c 'almost nothing' "$err")"

@@ -9,7 +9,7 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 . "$TOP/tests/e2e/packages/common.sh"
 mode=${1:?packed, bare or git}
-if nm -D "$MTPS" | grep -qE '__(asan|tsan)_init'; then skip "wheels are made of builds without sanitizers"; fi
+if nm -D "$MTPS" | contains -E '__(asan|tsan)_init'; then skip "wheels are made of builds without sanitizers"; fi
 python=$(python_with venv ensurepip) || skip "no Python can make a virtual environment"
 
 make_wheel() {

@@ -42,7 +42,7 @@ python_example() {
     local python library=${BUILD:?}/serve/libmtps_infer.so
     if ! python=$(python_with pandas zstandard); then
         skip_cases "no Python has pandas and zstandard (launch/install.sh test)"
-    elif nm -D "$library" | grep -qE '__(asan|tsan)_init'; then
+    elif nm -D "$library" | contains -E '__(asan|tsan)_init'; then
         skip_cases "the library needs a sanitizer's runtime"
     else
         expect_exit 0 "the lines of Python run" \

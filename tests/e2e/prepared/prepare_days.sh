@@ -15,7 +15,7 @@ train() { # SENTENCE RUN option...
     shift 2
     expect_exit 0 "$sentence" "$MTPS" train -c days.yaml --set train.max_steps=20 --run-dir "runs/$run" "$@"
 }
-taken() { grep -oE 'reusing [0-9]+ of [0-9]+ files from the cache' "$err" "$out" | head -n 1 | cut -d: -f2; }
+taken() { grep -oE 'reusing [0-9]+ of [0-9]+ files from the cache' "$err" "$out" | sed -n 1p | cut -d: -f2; }
 
 day 1 1 16000
 day 2 16001 17000

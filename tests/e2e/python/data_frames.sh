@@ -4,7 +4,7 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then lib=; fi # needs a sanitizer's runtime
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then lib=; fi # needs a sanitizer's runtime
 export MTPS_PROGRAM=$MTPS MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
 small_data
 "$MTPS" train -c small.yaml --set data.values=normalized --run-dir runs/file >/dev/null 2>&1

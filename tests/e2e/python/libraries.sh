@@ -5,7 +5,7 @@
 python=$(MTPS_PYTHON=${MTPS_PYTHON:-$TOP/build/python-ml/bin/python} python_with pandas sklearn joblib mlflow shap polars) ||
     skip "no Python has scikit-learn, joblib, MLflow, SHAP and polars (launch/install.sh extended)"
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so
-if nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 export MTPS_PROGRAM=$MTPS MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
 export MLFLOW_DISABLE_TELEMETRY=true DO_NOT_TRACK=true MLFLOW_TRACKING_URI=file://$work/mlruns
 

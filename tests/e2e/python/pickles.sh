@@ -4,7 +4,7 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so
-if nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 export MTPS_PROGRAM=$MTPS MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
 mkdir scratch && export TMPDIR=$work/scratch
 small_data

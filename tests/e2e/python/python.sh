@@ -5,7 +5,7 @@
 : "${BUILD:?the build folder}"
 python=$(python_with numpy pandas || python_with) || skip "Python is not installed"
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 small_data
 "$MTPS" train -c small.yaml >/dev/null 2>&1
 "$MTPS" export --ckpt runs/small -o bundles >/dev/null 2>&1

@@ -3,7 +3,7 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
 
 printf 'id,tags,emb,liked,click\na,x|y,1 2,x:2,1\nb,y,3 4,y:3,0\n' >rows.csv

@@ -56,7 +56,7 @@ expect_exit 0 "erased items" "$MTPS" forget published --ids item=items.txt
 same "  are served no more" "$(items_of files/*.csv | grep -vxFf items.txt | checksum)" "$(listed served | checksum)"
 oracle log 8 1500 60 8 | awk -F, -v OFS=, 'NR % 100 == 0 { $2 = 1 } 1' >published.log/8.csv
 expect_exit 0 "  nor after a pass with their views" go_on published
-same "  which is learnt" "1 0" "$(items_of published.log/8.csv | grep -cxm 1 -Ff items.txt) $(grep -c 'set aside' "$err")"
+same "  which is learnt" "1 0" "$(grep -cxm 1 -Ff items.txt <(items_of published.log/8.csv)) $(grep -c 'set aside' "$err")"
 same "  without them" 0 "$(listed served | grep -cxFf items.txt)"
 expect_exit 0 "an erased user" "$MTPS" forget published --id user=7
 check "  loses the history and the seen items" grep -qE 'states of counters: 2\b' "$out" "$err"

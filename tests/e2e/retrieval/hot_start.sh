@@ -44,7 +44,7 @@ for i, n in enumerate(counts):
     print(n, *cells[i * width : (i + 1) * width])' "$1.bundle/1/model.mtps" | sort
 }
 counts=$(awk -F, 'NR > 1 { n[$2] += $5 } END { for (i in n) print n[i], i }' log.csv | sort)
-has_warning() { grep -E '^warning:| W w[0-9]+ ' "$err" | grep -qE "$1"; }
+has_warning() { grep -E '^warning:| W w[0-9]+ ' "$err" | contains -E "$1"; }
 
 # ---- rows count once
 expect_exit 0 "the first day" train d1 day1.csv

@@ -4,7 +4,7 @@
 : "${BUILD:?the build folder}"
 python=$(python_with numpy pandas || python_with) || skip "Python is not installed"
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 # shellcheck source=tests/e2e/serve/rank_data.sh
 . "$TOP/tests/e2e/serve/rank_data.sh"
 sed '/name: seen/s/pool: mean/pool: {attention: {target: item, layers: [4]}}/' rank.yaml >attention.yaml

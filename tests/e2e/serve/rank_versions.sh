@@ -5,7 +5,7 @@
 need_server
 need python3
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+if nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 
 rows 1 600 >train.csv
 # The cells repeat, differ only late, need trimming, or mean the same or nothing.

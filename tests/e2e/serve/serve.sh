@@ -48,7 +48,7 @@ raw() { # BYTES (printf) [SECONDS]: the status of the answer, and whether the se
     echo "$line" >raw.out
     timeout "${2:-3}" cat <&5 >>raw.out 2>/dev/null || { [ $? != 124 ] || end=open; }
     exec 5<&- 5>&-
-    echo "$(grep -a -oE '^HTTP/1.1 [0-9]+' raw.out | head -n 1 | cut -d' ' -f2) $end"
+    echo "$(grep -a -oE '^HTTP/1.1 [0-9]+' raw.out | sed -n 1p | cut -d' ' -f2) $end"
 }
 
 # ---- the same scores
@@ -87,7 +87,7 @@ same "scores as bytes stand behind the JSON" $((json_bytes + 3 * 2 * 4)) "$(stat
 echo '{"inputs":{"user":["u159","u"],"day":[11,11]}}' >plain.json
 post /v1/models/small:predict plain.json >plain.out
 same "and are those of the text" "$(grep -oE '"click":\[[^]]*' plain.out | sed 's/.*\[//' | awk -F, '{ printf "%.6f %.6f", $1, $2 }')" \
-    "$(tail -c 24 binary.out | od -An -tf4 | head -n 1 | awk '{ printf "%.6f %.6f", $1, $2 }')"
+    "$(tail -c 24 binary.out | od -An -tf4 | sed -n 1p | awk '{ printf "%.6f %.6f", $1, $2 }')"
 
 # ---- what it says of itself
 same "live" '{"live":true}' "$(get /v2/health/live)"

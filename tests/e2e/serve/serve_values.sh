@@ -63,7 +63,7 @@ wait "$job" || true
 lib=$BUILD/serve/libmtps_infer.so
 # Of the sanitizers' runtimes, only that of gcc's AddressSanitizer can be preloaded into Python.
 runtime=$(ldd "$lib" | awk '/libasan/ { print $3 }')
-if [ -z "$runtime" ] && nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then finish; fi
+if [ -z "$runtime" ] && nm -D "$lib" 2>/dev/null | contains -E '__(asan|tsan)_init'; then finish; fi
 need python3
 expect_exit 0 "and so does the library" env LD_PRELOAD="$runtime" MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" python3 -B -c '
 import json, math, mtps_infer

@@ -45,7 +45,7 @@ agree() { # SENTENCE RUN "var=value ...": the run's scores are those of the form
         END { exit !(NR == 48 && !bad) }'; then
         verdict 0 "$1"
     else
-        verdict 1 "$1" "$(tail -n +2 got.csv | paste -d' ' - want.txt | head -n 4 | xargs)"
+        verdict 1 "$1" "$(tail -n +2 got.csv | paste -d' ' - want.txt | sed -n 1,4p | xargs)"
     fi
 }
 case_of() { # SENTENCE "var=value ..." ARGS...: a run of its own

@@ -61,7 +61,7 @@ same "has the number it has among others" "$(sed 's/.*\("feature":"noise"[^}]*}\
     "$(sed 's/.*\("feature":"noise"[^}]*}\).*/\1/' "$out")"
 repeated() { # N: drop and deviation of b over N permutations
     run "$MTPS" importance --ckpt runs/small --feature b --repeats "$1" --json
-    grep -o '"importance".*' "$out" | grep -oE '"(drop|deviation)":[-0-9.e]*' | cut -d: -f2 | head -n 2 | xargs
+    grep -o '"importance".*' "$out" | grep -oE '"(drop|deviation)":[-0-9.e]*' | cut -d: -f2 | sed -n 1,2p | xargs
 }
 # The first of two permutations is the one that stands alone: mean and deviation give the second.
 check "the deviation is that of two different permutations" awk -v one="$(repeated 1)" -v two="$(repeated 2)" 'BEGIN {
