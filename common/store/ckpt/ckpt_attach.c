@@ -11,6 +11,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/os/file.h"
+#include "common/base/os/file_sum.h"
 #include "common/base/os/full_io.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/parallel.h"
@@ -20,7 +21,6 @@
 #include "common/store/ckpt/ckpt_team.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/ckpt/verified_files.h"
-#include "common/store/sha256_stream.h"
 
 #define PREFIX "counters-"
 #define SUFFIX ".bin"
@@ -81,10 +81,11 @@ struct copying {
     const atomic_bool *stop; /* or NULL */
 };
 
-/* The bytes are hashed on their way, so the copy is not read back. */
+/* The bytes are verified on their way, so a sound copy is not read back. */
 static enum status copy_pieces(const struct copying *c, int from, int to, char *piece,
-                               struct sha256_stream *stream, struct error *err)
+                               struct error *err)
 {
+    struct file_sum sum = {0};
     char hash[SHA256_HEX];
     for (uint64_t at = 0; at < c->file->bytes; at += HASHED_BYTES) {
         const size_t n = smaller(HASHED_BYTES, c->file->bytes - at);
@@ -94,10 +95,11 @@ static enum status copy_pieces(const struct copying *c, int from, int to, char *
         if (full_read(from, piece, n, at) != (ssize_t)n)
             return file_error(ST_IO, err, "cannot read the file of which it is a copy",
                               c->path);
-        TRY(sha256_stream_add(stream, piece, n, err));
+        file_sum_add(&sum, piece, n);
         TRY(file_write_all(to, c->path, piece, n, err));
     }
-    TRY(sha256_stream_finish(stream, hash, err));
+    if (file_sum_value(&sum) == c->file->id) return ST_OK;
+    TRY(file_sha256(c->path, hash, NULL, NULL, err));
     if (!strcmp(hash, c->file->sha256)) return ST_OK;
     error_set(err, ST_IO, "%s: the states of counters were damaged while the job ran",
               c->path);
@@ -106,14 +108,11 @@ static enum status copy_pieces(const struct copying *c, int from, int to, char *
 
 static enum status copy_from(const struct copying *c, int from, struct error *err)
 {
-    struct sha256_stream *stream = NULL;
     const int to = shared_file_create(c->path, O_WRONLY | O_TRUNC | O_CLOEXEC, 0666);
     if (to < 0) return file_error(ST_IO, err, "cannot create it", c->path);
     char *piece = mem_alloc(HASHED_BYTES);
-    enum status st = piece ? sha256_stream_create(c->path, &stream, err)
+    enum status st = piece ? copy_pieces(c, from, to, piece, err)
                            : mem_error(err, c->path, HASHED_BYTES);
-    if (st == ST_OK) st = copy_pieces(c, from, to, piece, stream, err);
-    sha256_stream_destroy(stream);
     mem_free(piece);
     if (close(to) && st == ST_OK)
         return file_error(ST_IO, err, "cannot close it", c->path);
@@ -302,14 +301,16 @@ enum status ckpt_check_attached(struct ckpt *c, struct error *err)
     return n ? parallel_for(0, n, check_attached, c, err) : ST_OK;
 }
 
-enum status ckpt_hash_attached(int fd, const char *name, const char *expected,
+enum status ckpt_hash_attached(const struct ckpt_attachment *a, const char *name,
                                char out[SHA256_HEX], struct error *err)
 {
     struct stat before;
-    if (fstat(fd, &before)) return file_error(ST_IO, err, "cannot read it", name);
-    snprintf(out, SHA256_HEX, "%s", expected);
+    uint64_t sum = 0;
+    if (fstat(a->fd, &before)) return file_error(ST_IO, err, "cannot read it", name);
+    memcpy(out, a->sha256, SHA256_HEX);
     if (verified_files_has(&before, out)) return ST_OK;
-    TRY(open_file_sha256(fd, name, out, err));
+    if (*out) TRY(file_sum_read(a->fd, name, &sum, err));
+    if (!*out || sum != a->id) TRY(open_file_sha256(a->fd, name, out, err));
     verified_files_add(&before, out);
     return ST_OK;
 }

@@ -2,7 +2,10 @@
  * a run have the same ones.
  *
  * Large files are therefore linked if they can be. But a checkpoint never shares a file with the one before it, so
- * one of the newest two survives any damage to a single file. ckpt_spares.h makes the copies that this needs in advance. */
+ * one of the newest two survives any damage to a single file. ckpt_spares.h makes the copies that this needs in advance.
+ *
+ * A file's id is its checksum (file_sum.h), which is verified many times faster than its SHA-256. Releases up to 0.9.0
+ * made ids otherwise, so the SHA-256 decides about a file that does not match its id. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 
@@ -29,8 +32,9 @@ enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
 /* ckpt_newest_to_load() with that check. A resume may read no state, so it would not find damage in time. */
 enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *),
                                   void *arg, char **path, struct error *err) MUST_USE;
-/* Gives the hash of an open file. It is not read if this process has found the expected hash in it before. */
-enum status ckpt_hash_attached(int fd, const char *name, const char *expected,
+/* Gives the SHA-256 of an open file, of which a->sha256 is the expected one, or is empty. The file is not read if this
+ * process has found that hash in it before. */
+enum status ckpt_hash_attached(const struct ckpt_attachment *a, const char *name,
                                char out[SHA256_HEX], struct error *err) MUST_USE;
 /* Copies the bytes of an open file to a new one. */
 enum status ckpt_copy_file(int from, uint64_t bytes, int to, const char *to_path,

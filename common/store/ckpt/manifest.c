@@ -1,13 +1,17 @@
 #include "common/store/ckpt/manifest.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
+#include "common/base/os/file_sum.h"
+#include "common/base/os/shared_file.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/ckpt_shapes.h"
@@ -579,10 +583,23 @@ void manifest_close(struct manifest *m)
     m->arena = NULL;
 }
 
+/* Whether it is a file of counters that matches its id (ckpt_attach.h). */
+static bool has_its_checksum(const char *path, const struct manifest_file *f)
+{
+    uint64_t id, sum;
+    if (!ckpt_attachment_id(f->info.name, &id)) return false;
+    const int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) return false;
+    const bool has = file_sum_read(fd, path, &sum, NULL) == ST_OK && sum == id;
+    close(fd);
+    return has;
+}
+
 enum status manifest_check_contents(const char *path, const struct manifest_file *f, struct error *err)
 {
     char hex[SHA256_HEX];
     if (f->indexed) return indexed_file_check(path, f->info.sha256, err);
+    if (has_its_checksum(path, f)) return ST_OK;
     TRY(file_sha256(path, hex, NULL, NULL, err));
     if (!strcmp(hex, f->info.sha256)) return ST_OK;
     return error_set(err, ST_NOINPUT,

@@ -101,7 +101,8 @@ enum status state_writer_open(const char *folder, bool is_named, struct state_wr
                               struct error *err)
 {
     struct state_file unfinished = {0};
-    *out = (struct state_writer){.folder = folder, .is_named = is_named};
+    *out = (struct state_writer){
+        .folder = folder, .is_named = is_named, .lock = PTHREAD_MUTEX_INITIALIZER};
     if (!is_named) return open_unnamed(folder, &out->file.fd, err);
     state_file_name_in(&unfinished, folder);
     shared_file_refresh(unfinished.path);
@@ -111,12 +112,14 @@ enum status state_writer_open(const char *folder, bool is_named, struct state_wr
 static uint64_t take_place(struct state_writer *w, struct text bytes)
 {
     struct state_watcher *watcher = w->watcher;
-    if (!watcher) return atomic_fetch_add(&w->bytes, bytes.n);
-    pthread_mutex_lock(&watcher->lock);
-    const uint64_t offset = atomic_fetch_add(&w->bytes, bytes.n);
-    watcher->id = 0;
-    watcher->see(watcher->arg, offset, bytes);
-    pthread_mutex_unlock(&watcher->lock);
+    pthread_mutex_lock(&w->lock);
+    const uint64_t offset = w->sum.bytes;
+    file_sum_add(&w->sum, bytes.s, bytes.n);
+    if (watcher) {
+        watcher->id = 0;
+        watcher->see(watcher->arg, offset, bytes);
+    }
+    pthread_mutex_unlock(&w->lock);
     return offset;
 }
 
@@ -126,7 +129,6 @@ enum status state_writer_add(struct state_writer *w, struct text bytes,
     block->bytes = bytes.n;
     block->checksum = hash_bytes(bytes.s, bytes.n, 0);
     block->offset = take_place(w, bytes);
-    atomic_fetch_add(&w->id, hash_pair(block->offset, block->checksum));
     if (full_write(w->file.fd, bytes.s, bytes.n, block->offset) == bytes.n) return ST_OK;
     return file_error(ST_IO, err, "cannot write " WHAT, w->folder);
 }
@@ -154,7 +156,8 @@ enum status state_writer_close(struct state_writer *w, enum status written,
                                struct buffer *snapshots, struct state_files *files,
                                struct error *err)
 {
-    struct state_file file = {.id = w->id, .bytes = w->bytes, .fd = w->file.fd};
+    struct state_file file = {
+        .id = file_sum_value(&w->sum), .bytes = w->sum.bytes, .fd = w->file.fd};
     enum status st = written == ST_OK && snapshots->failed
                          ? mem_error(err, WHAT, snapshots->n)
                          : written;

@@ -1,13 +1,13 @@
 /* The files that hold the blocks of snapshots. A file is written once, by the threads of one process, and
- * is named by an id that follows from its contents. It stays open while it is needed, so the checkpoint
+ * is named by an id, which is its checksum (file_sum.h). It stays open while it is needed, so the checkpoint
  * or the cache that it came from may be deleted. */
 #ifndef MTPS_DATA_COUNTERS_STORED_STATE_FILES_H
 #define MTPS_DATA_COUNTERS_STORED_STATE_FILES_H
 
 #include <pthread.h>
-#include <stdatomic.h>
 
 #include "common/base/os/atomic_file.h"
+#include "common/base/os/file_sum.h"
 #include "data/counters/snapshots.h"
 
 #define STATE_FILE_SUFFIX ".states"
@@ -46,7 +46,6 @@ void state_file_name_in(struct state_file *file, const char *folder);
 
 /* Sees the blocks of a file in their order while it is written, so that it need not be read for its hash. */
 struct state_watcher {
-    pthread_mutex_t lock;
     void (*see)(void *arg, uint64_t offset, struct text bytes);
     void *arg;
     uint64_t id; /* of the file, once it is complete; else 0 */
@@ -57,7 +56,8 @@ struct state_writer {
     const char *folder;
     bool is_named;
     struct atomic_file file;
-    _Atomic uint64_t bytes, id;
+    pthread_mutex_t lock; /* of the sum and the watcher */
+    struct file_sum sum;
 };
 /* A file without a name ends with its last descriptor. The folder is borrowed. */
 enum status state_writer_open(const char *folder, bool is_named, struct state_writer *out,

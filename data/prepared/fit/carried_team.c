@@ -198,8 +198,10 @@ static void hash_written(void *carried, uint64_t offset, struct text bytes)
 static enum status find_hash(struct carried *c, const struct state_file *f,
                              char hash[SHA256_HEX], struct error *err)
 {
+    struct ckpt_attachment file = {.id = f->id, .fd = f->fd};
+    memcpy(file.sha256, f->sha256, sizeof file.sha256);
     if (*f->sha256 || !c->written || c->watcher.id != f->id)
-        return ckpt_hash_attached(f->fd, f->path, f->sha256, hash, err);
+        return ckpt_hash_attached(&file, f->path, hash, err);
     const enum status st = sha256_stream_finish(c->written, hash, err);
     drop_written(c);
     return st;
@@ -321,7 +323,7 @@ enum status carried_expect(struct carried *c, const struct settings *s,
         return team_agree(spec->team,
                           carried_set_states(c, &c->after, (struct text){0}, err), err);
     TRY(set_keeper_up(c, s, spec, err));
-    c->watcher = (struct state_watcher){PTHREAD_MUTEX_INITIALIZER, hash_written, c, 0};
+    c->watcher = (struct state_watcher){hash_written, c, 0};
     c->keeper.watcher = &c->watcher;
     bool has_cache = leads && can_use_cache(c);
     TRY(tell_answer(spec->team, &has_cache, err));

@@ -127,6 +127,10 @@ if [ -s io.0 ]; then
     check "each reads its own share" shares_evenly rchar
     check "and writes it" shares_evenly wchar
 fi
+(cd "$(newest pair/checkpoints/step-*)" && python3 -c 'import json
+for f in json.load(open("MANIFEST.json"))["files"]:
+    if f["role"] == "counters": print(f["sha256"], f["name"], sep="  ")' >"$OLDPWD/sums")
+check "sha256sum agrees with the manifest" env -C "$(newest pair/checkpoints/step-*)" sha256sum -c "$PWD/sums"
 same "there are two copies of each file" 4 "$(stat -c %i pair/checkpoints/*/counters-*.bin | sort -u | wc -l)"
 check "and no spare is left" test -z "$(find pair/checkpoints -name '.tmp*')"
 rm -r pair-cache
