@@ -14,6 +14,9 @@
 #define WHAT "the states of counters"
 
 enum { WRITTEN_BYTES = 512 << 10, MOST_LAYERS = 64 };
+enum {
+    LARGE_BYTES = 1 << 20
+}; /* of groups; a mapped family of this size is checked as it is used */
 
 struct packed_source {
     struct arena arena;
@@ -198,6 +201,7 @@ enum status packed_source_subtract(struct packed_source *list,
     for (struct packed_source *f = list; f; f = f->next) {
         f->base = packed_states_like(base, (struct counter_family){f->counters, f->n});
         if (!f->base) continue;
+        TRY(packed_family_check(f->base, err));
         f->n_groups = f->n_states = f->bytes = 0;
         TRY(visit_groups(f, count_group, f, err));
     }
@@ -243,6 +247,7 @@ static enum status compare_family(struct comparison *c, const struct mtps_model 
         const struct counter_states *s = c->theirs[k] =
             counter_states_named(m, c->family->counters[k]->name);
         if (!s) continue;
+        if (st == ST_OK) st = packed_family_check(s->packed, err);
         for (walk_begin(&w, s->packed); st == ST_OK && w.group.bytes.n; walk_on(&w)) {
             struct text state = {0};
             st = state_finder_find(&c->finder, s, &w.group.hash, 1, &state, err);
@@ -293,8 +298,10 @@ enum status packed_write_plan(const struct packed_source *list, struct bundle_pl
                             f->definitions, err));
         TRY(bundle_plan_add(plan, section_name(f, "directory", name), SECTION_U64,
                             ((size_t)1 << directory_bits(f)) + 1, 0, err));
+        if (f->bytes >= LARGE_BYTES) TRY(bundle_plan_checks(plan, err));
         TRY(bundle_plan_add(plan, section_name(f, "groups", name), SECTION_U8, f->bytes,
                             0, err));
+        if (f->bytes >= LARGE_BYTES) TRY(bundle_plan_checks(plan, err));
     }
     return ST_OK;
 }

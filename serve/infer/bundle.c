@@ -394,11 +394,16 @@ static bool is_under(const struct bundle_section *s, const char *prefix)
     return !strncmp(s->name, prefix, strlen(prefix));
 }
 
+static bool is_of_packed_groups(const struct bundle_section *s)
+{
+    return is_under(s, "family/") && strcmp(strrchr(s->name, '/'), "/counters") != 0;
+}
+
 /* Only the readers of these sections know how to check a piece. */
 static enum status leave_rows_unchecked(struct bundle *b, struct error *err)
 {
     for (struct bundle_section *s = b->sections; s < b->sections + b->n_sections; s++)
-        if (is_under(s, "table/") || is_under(s, "projected/") || is_under(s, BUNDLE_FREQUENT))
+        if (is_under(s, "table/") || is_under(s, "projected/") || is_under(s, BUNDLE_FREQUENT) || is_of_packed_groups(s))
             TRY(pieces_open(b, s, err));
     return ST_OK;
 }

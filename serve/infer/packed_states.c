@@ -9,6 +9,7 @@
 #include "common/base/smaller.h"
 #include "data/counters/arithmetic/prior.h"
 #include "serve/infer/loaded_impl.h"
+#include "serve/infer/pieces.h"
 
 #define WHAT "the states of counters"
 
@@ -75,7 +76,8 @@ static enum status open_family(struct mtps_model *m, const char *counter, size_t
     TRY(lookup_section(b, prefix, "groups", SECTION_U8, SIZE_MAX, 0, &groups, err));
     TRY(lookup_section(b, prefix, "directory", SECTION_U64, SIZE_MAX, 0, &directory,
                        err));
-    if (!directory->rows || __builtin_popcountll(directory->rows - 1) != 1)
+    if (!directory->rows || __builtin_popcountll(directory->rows - 1) != 1 ||
+        !directory->pieces != !groups->pieces)
         return error_set(err, ST_DATA, "%s: section %s has an unexpected type or shape",
                          b->path, directory->name);
     struct packed_family *f = arena_take(m->arena, 1, sizeof *f);
@@ -84,6 +86,8 @@ static enum status open_family(struct mtps_model *m, const char *counter, size_t
                                 .groups = {groups->data, groups->rows},
                                 .directory = directory->data,
                                 .bits = (unsigned)__builtin_ctzll(directory->rows - 1),
+                                .unchecked_groups = groups->pieces,
+                                .unchecked_directory = directory->pieces,
                                 .path = b->path};
     TRY(join_counters(m, list, f, err));
     f->base = packed_states_like(m->base, f->family);
@@ -112,9 +116,66 @@ static struct text groups_near(const struct packed_family *f, uint64_t key)
     return (struct text){f->groups.s + begin, end - begin};
 }
 
+/* All keys ask the disk for their entries before the first waits for it, and then for their groups. A wrong entry only
+ * asks for the wrong page. */
+static void start_reading(const struct packed_family *f, const uint64_t *keys, size_t n)
+{
+    const bool may_be_evicted = pieces_may_be_evicted();
+    for (size_t i = 0; i < n; i++) {
+        const size_t entry = lookup_entry(keys[i], f->bits);
+        pieces_ask_rows(f->unchecked_directory, entry, 2, may_be_evicted);
+        PREFETCH(f->directory + entry);
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct text near = groups_near(f, keys[i]);
+        if (near.n)
+            pieces_ask_rows(f->unchecked_groups, (size_t)(near.s - f->groups.s), near.n,
+                            may_be_evicted);
+    }
+}
+
+/* Whether these bytes of the layer's groups may be used. */
+static bool are_sound(const struct packed_family *f, struct text groups,
+                      struct piece_damage *damage)
+{
+    return !f->unchecked_groups || !groups.n ||
+           pieces_check_rows(f->unchecked_groups, (size_t)(groups.s - f->groups.s),
+                             groups.n, damage);
+}
+
+/* groups_near(), but they are empty if a piece is damaged. */
+static struct text sound_groups_near(const struct packed_family *f, uint64_t key,
+                                     struct piece_damage *damage)
+{
+    if (f->unchecked_directory &&
+        !pieces_check_rows(f->unchecked_directory, lookup_entry(key, f->bits), 2, damage))
+        return (struct text){0};
+    const struct text near = groups_near(f, key);
+    return are_sound(f, near, damage) ? near : (struct text){0};
+}
+
+/* Read-ahead is off for the section, so the next part is asked for while one is checked. */
+enum status packed_family_check(const struct packed_family *f, struct error *err)
+{
+    enum { PART = 128 << 10 };
+    struct piece_damage damage = {0};
+    for (; f; f = f->base)
+        for (size_t at = 0; f->unchecked_groups && at < f->groups.n; at += PART) {
+            const size_t left = f->groups.n - at;
+            if (left > PART)
+                pieces_ask_rows(f->unchecked_groups, at + PART,
+                                smaller(left - PART, PART), false);
+            if (!are_sound(f, (struct text){f->groups.s + at, smaller(left, PART)},
+                           &damage))
+                return pieces_report(damage, err);
+        }
+    return ST_OK;
+}
+
 void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys, size_t n)
 {
     enum { LINE = 64, MOST_AHEAD = 4 * LINE };
+    if (f->unchecked_groups) start_reading(f, keys, n);
     for (size_t i = 0; i < n; i++)
         PREFETCH(f->directory + lookup_entry(keys[i], f->bits));
     for (size_t i = 0; i < n; i++) {
@@ -162,23 +223,27 @@ static void search_layer(const struct packed_family *f, const uint64_t *keys,
 }
 
 /* Gives each key its group in the newest layer that has it, or empty bytes. */
-static void find_groups(const struct packed_family *f, const uint64_t *keys, size_t n,
-                        struct coded_group *out)
+static struct piece_damage find_groups(const struct packed_family *f,
+                                       const uint64_t *keys, size_t n,
+                                       struct coded_group *out)
 {
     struct open_searches open;
+    struct piece_damage damage = {0};
     memset(out, 0, n * sizeof *out);
     for (; f; f = f->base) {
+        if (f->unchecked_groups && n > 1) start_reading(f, keys, n);
         for (size_t i = 0; i < n; i++)
             PREFETCH(f->directory + lookup_entry(keys[i], f->bits));
         open.n = 0;
         for (size_t i = 0; i < n; i++) {
             if (out[i].bytes.n) continue;
             open.index[open.n] = i;
-            open.rest[open.n] = groups_near(f, keys[i]);
+            open.rest[open.n] = sound_groups_near(f, keys[i], &damage);
             open.n += open.rest[open.n].n > 0;
         }
         search_layer(f, keys, &open, out);
     }
+    return damage;
 }
 
 /* ---- states ---- */
@@ -225,7 +290,7 @@ static enum status decode_groups(struct decoded_groups *d, const struct packed_f
     struct coded_group groups[FINDER_MOST_KEYS];
     size_t bytes = 0;
     d->n = 0;
-    find_groups(f, keys, n, groups);
+    TRY(pieces_report(find_groups(f, keys, n, groups), err));
     for (size_t i = 0; i < n; i++) bytes += groups[i].states.n;
     TRY(ARRAY_NEED(d->words, d->max_words, bytes + 1, WHAT, err));
     TRY(ARRAY_NEED(d->states, d->max_states, n * f->family.n, WHAT, err));
@@ -293,7 +358,9 @@ size_t counter_states_sample(const struct counter_states *s, uint64_t *keys, siz
     size_t n = 0;
     for (const struct packed_family *f = s->packed; f; f = f->base) {
         struct text rest = f->groups;
-        for (struct coded_group g; n < most && group_code_next(&rest, s->cfg->of.n, &g);)
+        struct piece_damage damage;
+        for (struct coded_group g; n < most && group_code_next(&rest, s->cfg->of.n, &g) &&
+                                   are_sound(f, g.bytes, &damage);)
             if (g.states.n) keys[n++] = g.hash;
     }
     for (; s; s = s->base)

@@ -2,7 +2,10 @@
  * and the codes of a checkpoint, so an export sorts nothing, and the counters of a family share one lookup.
  *
  * The key of a group of such a counter is its group_hash() with the seed 0. Its prior stays in the counter's
- * own sections (counter_states.h). No function trusts the bytes, which a mapped file may change. */
+ * own sections (counter_states.h). No function trusts the bytes, which a mapped file may change.
+ *
+ * A large family of a mapped file is checked as it is used (pieces.h). Call packed_family_check() before reading its
+ * `groups` directly. */
 #ifndef MTPS_SERVE_INFER_PACKED_STATES_H
 #define MTPS_SERVE_INFER_PACKED_STATES_H
 
@@ -20,6 +23,8 @@ struct packed_family {
     struct text groups;
     const uint64_t *directory; /* [2^bits + 1] offsets into `groups` */
     unsigned bits;
+    const struct bundle_pieces *unchecked_groups,
+        *unchecked_directory; /* both, or neither */
     const char *path;
     const struct packed_family *base; /* the next older layer, or NULL */
 };
@@ -30,6 +35,9 @@ bool packed_states_exist(const struct mtps_model *m);
 /* The model's family with just these counters in this order, or NULL. The model may be NULL. */
 const struct packed_family *packed_states_like(const struct mtps_model *m,
                                                struct counter_family family);
+/* Checks all groups in all layers. The family may be NULL. ST_IO if a piece is damaged. */
+enum status packed_family_check(const struct packed_family *f,
+                                struct error *err) MUST_USE;
 /* Asks for the memory of some groups. */
 void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys,
                             size_t n);
@@ -45,7 +53,7 @@ struct state_finder {
 };
 void state_finder_close(struct state_finder *f);
 /* Gives the states of keys[n]. They are valid until other keys of the same family are asked for. ST_IO if a
- * packed one is malformed. */
+ * packed one is damaged or malformed. */
 enum status state_finder_find(struct state_finder *f, const struct counter_states *s,
                               const uint64_t *keys, size_t n, struct text *out,
                               struct error *err) MUST_USE;

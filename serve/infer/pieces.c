@@ -54,6 +54,14 @@ void pieces_start_reading(const struct bundle_pieces *p, size_t row)
     advise(p->data + row * p->row_bytes, p->row_bytes, MADV_WILLNEED);
 }
 
+void pieces_ask_rows(const struct bundle_pieces *p, size_t first, size_t n,
+                     bool may_be_evicted)
+{
+    if (may_be_evicted || !pieces_are_checked(p, first) ||
+        !pieces_are_checked(p, first + n - 1))
+        advise(p->data + first * p->row_bytes, n * p->row_bytes, MADV_WILLNEED);
+}
+
 /* Asking the kernel for a page, or whether it is in memory, costs a system call each time. The
  * process's count of reads from disk answers for all pages at once. */
 bool pieces_may_be_evicted(void)
@@ -96,8 +104,14 @@ static bool matches_sum(const struct bundle_pieces *p, size_t piece)
 
 bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage)
 {
-    size_t begin = p->lead + row * p->row_bytes;
-    size_t last = (begin + p->row_bytes - 1) / BUNDLE_PIECE;
+    return pieces_check_rows(p, row, 1, damage);
+}
+
+bool pieces_check_rows(const struct bundle_pieces *p, size_t first, size_t n,
+                       struct piece_damage *damage)
+{
+    size_t begin = p->lead + first * p->row_bytes;
+    size_t last = (begin + n * p->row_bytes - 1) / BUNDLE_PIECE;
     for (size_t piece = begin / BUNDLE_PIECE; piece <= last; piece++) {
         if (pieces_has_bit(p, piece)) continue;
         const struct bundle_section s = piece_at(p, piece);

@@ -70,6 +70,12 @@ struct piece_damage {
  * are finite. Returns false, and fills *damage, if the row must not be used. */
 bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage);
 
+/* The same two for the n > 0 rows from `first` on. */
+void pieces_ask_rows(const struct bundle_pieces *p, size_t first, size_t n,
+                     bool may_be_evicted);
+bool pieces_check_rows(const struct bundle_pieces *p, size_t first, size_t n,
+                       struct piece_damage *damage);
+
 /* Checks the checked pieces again. *offset is the place in the file of the first that now fails. */
 bool pieces_find_change(const struct bundle_pieces *p, uint64_t *offset);
 

@@ -54,6 +54,7 @@ static enum status add_packed_layer(struct group_list *l, struct text layer,
 
 static enum status list_groups(struct group_list *l, struct error *err)
 {
+    TRY(packed_family_check(l->states->packed, err));
     for (const struct packed_family *f = l->states->packed; f; f = f->base)
         TRY(add_packed_layer(l, f->groups, err));
     for (const struct counter_states *layer = l->states; layer; layer = layer->base)

@@ -54,6 +54,18 @@ expect_exit 0 "an export" export_as out 1
 check "packs them too" is_packed out/1
 same "with the same scores" "$(scores published/1)" "$(scores out/1)"
 
+same "a mapped bundle gives them too" "$(scores out/1)" "$("$MTPS" predict -q --bundle out/1 --mmap asked.csv -o - 2>/dev/null)"
+cp -r out spoilt
+printf damage | dd of=spoilt/1/model.mtps bs=1 seek=$(($(stat -c %s out/1/model.mtps) / 2)) conv=notrunc status=none
+head -n 2 asked.csv >one.csv
+expect_error 65 'family/.*checksum' "damaged states are refused when they are read into memory" "$MTPS" predict spoilt one.csv -o -
+expect_exit 0 "if they are mapped, a request reads only its own" "$MTPS" predict --bundle spoilt --mmap one.csv -o one-score.csv
+same "and gets its score" "$(scores out/1 | sed -n 2p)" "$(sed -n 2p one-score.csv)"
+awk -F, -v OFS=, 'NR > 1 { $1 = 1700310000 } 1' log/a.csv >everyone.csv
+expect_error 74 'family/.*checksum' "one that needs the damaged page fails" "$MTPS" predict --bundle spoilt --mmap everyone.csv -o all-scores.csv
+expect_exit 0 "a delta of them" "$MTPS" export runs/m -o spoilt --version 2 --delta-from spoilt/1 --mmap
+check "becomes a full version" grep -q 'the base is damaged' "$err"
+
 # Workers pack their own groups. One row lies far ahead, and the leader is not the one who reads it.
 log_rows 5001 5200 >later.csv
 log_rows 90000 90000 >ahead.csv
