@@ -334,7 +334,12 @@ enum status resume_load(const struct resume_spec *spec, struct train_state *star
 {
     assert(!*spec->ckpt || !spec->hot->plan);
     *start = (struct train_state){0};
-    if (spec->crew->worker == 0) TRY(load_servers(spec, start, err));
+    enum status st = spec->crew->worker == 0 ? load_servers(spec, start, err) : ST_OK;
+    if (spec->shares_damage && (st == ST_OK || saver_may_be_damage(st))) {
+        const struct team workers = crew_team(spec->crew);
+        st = team_agree(&workers, st, err);
+    }
+    TRY(st);
     if (*spec->ckpt) {
         /* The leader may have taken an older checkpoint than the one that all have opened. */
         char path[PATH_MAX] = "";

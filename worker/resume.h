@@ -36,6 +36,8 @@ struct resume_spec {
     /* The checkpoint is the run's own, and has a position in its journal. Any other one gives way to
      * an older one if it turns out to be damaged while it is loaded. */
     bool from_journal;
+    /* If the leader cannot read the source of a hot start, all workers get that failure. */
+    bool shares_damage;
 };
 
 /* Every worker. Plans the hot start, and writes nothing. */

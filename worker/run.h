@@ -18,6 +18,9 @@
 struct train_run;
 struct run_sequel {
     enum status (*run)(void *arg, struct train_run *r, uint64_t step, struct error *err); /* or NULL */
+    /* Or NULL. The leader calls it if a hot start has failed on a file. If the caller now has another source in place
+     * of a damaged one, the training ends with ST_MISMATCH, and its ranks are free to begin again. */
+    bool (*replaces_source)(void *arg);
     void *arg;
 };
 

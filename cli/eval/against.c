@@ -26,6 +26,7 @@ struct comparison {
     const struct team *team; /* its leader judges */
     const struct test_facts *facts;
     struct test_slices slices;
+    struct label_census census; /* it has no rows unless a sample is compared */
     struct side candidate, served;
     struct settings *served_settings;
     struct source_cfg served_source;
@@ -178,6 +179,22 @@ static enum status score_rows_of(struct comparison *c, struct side *s, struct er
     TRY(test_slices_list(&c->slices, spec->source, err));
     if (s != &c->candidate) TRY(score_slices(c, &c->candidate, err));
     return score_slices(c, s, err);
+}
+
+/* The candidate's labels decide which rows both models score. */
+static enum status plan_sample(struct comparison *c, struct error *err)
+{
+    struct side *own = &c->candidate;
+    if (!sample_is_due(c->facts->rows, own->spec.settings->n_ranking_tasks)) return ST_OK;
+    c->slices.has_fixed_ranges = true;
+    own->limits.rows = ROWS_NONE;
+    TRY(score_rows_of(c, own, err));
+    c->census = own->outcomes.census;
+    own->limits.rows = ROWS_DRAWN;
+    own->limits.census = &c->census;
+    c->served.limits.rows = ROWS_PAIRED;
+    c->served.limits.other = &own->outcomes;
+    return ST_OK;
 }
 
 static enum status score_side(struct comparison *c, struct side *s, const char *whose,
@@ -404,6 +421,7 @@ static enum status compare_with(struct comparison *c, const struct against_spec 
     struct buffer path = {0};
     ARENA_ARRAY(&c->arena, c->findings, spec->candidate.settings->n_tasks);
     TRY(agree(c, arena_status(&c->arena, "the comparison", err), err));
+    TRY(plan_sample(c, err));
     TRY(score_side(c, &c->candidate, "new", err));
     enum status st =
         agree(c, team_self(c->team) ? ST_OK : find_served(spec, &path, err), err);
@@ -431,8 +449,9 @@ enum status against_compare(const struct against_spec *spec, json_t **result,
     enum status st = compare_with(&c, spec, err);
     *result = NULL;
     if (st == ST_OK && !team_self(c.team)) {
-        *result =
-            findings_result(spec->candidate.settings, c.findings, spec->candidate.what);
+        const struct compared_rows rows = {spec->candidate.what, c.census.rows,
+                                           c.candidate.outcomes.rows.all};
+        *result = findings_result(spec->candidate.settings, c.findings, &rows);
         if (!*result) st = mem_error(err, "the comparison", sizeof c);
     }
     arena_close(&c.arena);

@@ -16,6 +16,8 @@ enum { FACTS_TASKS = 64 };
 
 /* What a caller that has the log knows about the test rows. It is plain data. A time that is unknown is NaN. */
 struct test_facts {
+    uint64_t
+        rows; /* of a large test, a sample is compared (worker/judge/sample.h); 0: all rows are */
     /* Where the rows end that the models have counted, apart from those whose clocks are ahead. */
     double log_end;
     bool has_learnt_rows; /* a few, which are left out with all rows up to `old_until` */

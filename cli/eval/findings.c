@@ -124,15 +124,19 @@ static bool add_doubt(json_t *result, const struct settings *s, const struct tas
 }
 
 json_t *findings_result(const struct settings *s, const struct task_finding *findings,
-                        const char *what)
+                        const struct compared_rows *rows)
 {
     json_t *result = json_pack("{s:b, s:{}}", "worse", false, "tasks");
     bool is_whole = result != NULL;
     for (size_t k = 0; is_whole && k < s->n_tasks; k++) {
         const struct task_finding *f = &findings[k];
-        if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, what);
+        if (*f->metric) is_whole = add_task(result, s, &s->tasks[k], f, rows->what);
         is_whole = is_whole && add_doubt(result, s, &s->tasks[k], finding_evidence(f));
     }
+    if (is_whole && rows->in_test)
+        is_whole =
+            put(result, "sample", "rows", json_integer((json_int_t)rows->in_sample)) &&
+            put(result, "sample", "of", json_integer((json_int_t)rows->in_test));
     if (is_whole) return result;
     json_decref(result);
     return NULL;
@@ -195,6 +199,12 @@ void findings_describe(const json_t *result, const char *served, struct buffer *
         buffer_printf(out, "%s has no version to compare with.\n", served);
     describe_tasks(tasks, "served", out);
     describe_tasks(json_object_get(result, "new_tasks"), "constant", out);
+    const json_t *sample = json_object_get(result, "sample");
+    if (sample && json_object_size(tasks))
+        buffer_printf(out,
+                      "The losses are from a sample of %.0f of the %.0f test rows, "
+                      "which keeps the rare labels.\n",
+                      number_in(sample, "rows"), number_in(sample, "of"));
 }
 
 void findings_print(const json_t *result, const char *served)

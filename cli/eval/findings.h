@@ -26,15 +26,20 @@ static inline const struct task_evidence *finding_evidence(const struct task_fin
     return f->arrived > 0 ? &f->scaled : &f->evidence;
 }
 
+struct compared_rows {
+    const char *what;
+    uint64_t in_test, in_sample; /* the first is 0 if all rows were compared */
+};
+
 /* The result for findings[s->n_tasks], or NULL without memory. It warns of labels that seem to be
- * incomplete; `what` names the rows. */
+ * incomplete. */
 json_t *findings_result(const struct settings *s, const struct task_finding *findings,
-                        const char *what);
+                        const struct compared_rows *rows);
 
 bool findings_are_worse(const json_t *result);
 /* A task that counters count, and whose test labels are far from the new model's predictions; or NULL. */
 const char *findings_doubted_task(const json_t *result);
-/* Both give a line for each task. */
+/* Both give a line for each task, and one for a sample. */
 void findings_describe(const json_t *result, const char *served, struct buffer *out);
 void findings_print(const json_t *result, const char *served);
 

@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/clock.h"
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/control_group.h"
 #include "common/base/parallel.h"
@@ -53,9 +54,10 @@ struct testing {
 
 struct slice_work {
     struct testing *testing;
-    size_t thread;
+    size_t thread, slice;
     struct expr_scratch *scratch;
     struct slice_outcomes *out;
+    size_t n_paired; /* rows of the other bundle's sample that have been met */
 };
 
 /* Without counters, the test rows need not have the time. */
@@ -142,11 +144,43 @@ static enum status take_block(void *slice_work, const struct scored_block *b,
     return goes_on(NULL, err);
 }
 
+static enum status draw_row(const struct slice_work *w, uint64_t place,
+                            const float *labels, bool *is_drawn, struct error *err)
+{
+    const struct testing *s = w->testing;
+    const struct raw_range *range = &s->slices->v[w->slice].range;
+    struct slice_outcomes *out = w->out;
+    const uint64_t key = hash_pair(hash_pair(range->file, range->begin), place);
+    const uint64_t n = sample_draw(s->limits.census, key, labels, s->out->n_tasks);
+    *is_drawn = n > 0;
+    if (!n) return ST_OK;
+    TRY(ARRAY_NEED(out->drawn, out->max_drawn, out->n_drawn + 1, WHAT, err));
+    out->drawn[out->n_drawn++] = (struct drawn_row){place, n};
+    return ST_OK;
+}
+
+static enum status wants_row(void *slice_work, uint64_t place, const float *labels,
+                             bool *is_wanted, struct error *err)
+{
+    struct slice_work *w = slice_work;
+    const struct testing *s = w->testing;
+    if (s->limits.rows == ROWS_DRAWN) return draw_row(w, place, labels, is_wanted, err);
+    if (s->limits.rows == ROWS_NONE) {
+        sample_count(&w->out->census, labels, s->out->n_tasks);
+        *is_wanted = false;
+        return goes_on(NULL, err);
+    }
+    const struct slice_outcomes *other = &s->limits.other->slices[w->slice];
+    *is_wanted = w->n_paired < other->n_drawn && other->drawn[w->n_paired].place == place;
+    w->n_paired += *is_wanted;
+    return ST_OK;
+}
+
 static enum status score_slice(void *testing, size_t thread, size_t i, struct error *err)
 {
     struct testing *s = testing;
     const struct row_slice *slice = &s->slices->v[i];
-    struct slice_work w = {s, thread, .out = &s->out->slices[i]};
+    struct slice_work w = {s, thread, i, .out = &s->out->slices[i]};
     TRY(expr_scratch_create(&w.scratch, err));
     enum status st = score_rows_of_slice(
         s->scoring, s->slices->all.files[slice->range.file], slice, &w, &w.out->end, err);
@@ -170,6 +204,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad,
                                   struct error *err)
 {
     const struct from_bundle_spec *spec = s->spec;
+    const bool takes_all = s->limits.rows == ROWS_ALL;
     enum status st = open_time(s, err);
     const struct score_rows_spec rows = {.settings = spec->settings,
                                          .source = spec->source,
@@ -181,7 +216,8 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad,
                                          .keep_option = "data.time",
                                          .model = spec->model,
                                          .every_row = true,
-                                         .take = take_block};
+                                         .take = take_block,
+                                         .wants = takes_all ? NULL : wants_row};
     if (st == ST_OK) st = score_rows_open(&rows, bad, &s->scoring, err);
     if (st == ST_OK) st = score_slices(s, err);
     score_rows_close(s->scoring);
@@ -193,6 +229,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad,
 /* Passes through all slices in the order of the files. */
 struct tally {
     struct row_counts rows;
+    struct label_census census;
     struct bad_rows bad;
     uint64_t line; /* at which the current range begins */
     bool needs_whole_files, has_too_many_bad;
@@ -209,6 +246,7 @@ static void add_slices(void *testing, void *tally)
         t->rows.all += o->rows.all;
         t->rows.covered += o->rows.covered;
         t->rows.early += o->rows.early;
+        sample_merge(&t->census, &o->census);
         t->needs_whole_files |= o->end.range.cut && !s->slices->are_whole_files;
         if (!slice->range.begin) t->line = 1;
         bad_rows_place(&o->end.bad, t->line);
@@ -230,13 +268,17 @@ enum status outcomes_of_rows(const struct from_bundle_spec *spec,
     TRY(team_agree(slices->team, score_own_rows(&s, &t.bad, err), err));
     TRY(team_fold(slices->team, &t, sizeof t, add_slices, &s, err));
     out->rows = t.rows;
+    out->census = t.census;
     out->needs_whole_files = t.needs_whole_files;
     return t.needs_whole_files ? ST_OK : bad_rows_check(&t.bad, true, err);
 }
 
 void outcomes_close(struct row_outcomes *o)
 {
-    for (size_t i = 0; i < o->n_slices; i++) mem_free(o->slices[i].v);
+    for (size_t i = 0; i < o->n_slices; i++) {
+        mem_free(o->slices[i].v);
+        mem_free(o->slices[i].drawn);
+    }
     mem_free(o->slices);
     *o = (struct row_outcomes){0};
 }

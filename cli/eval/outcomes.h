@@ -9,6 +9,7 @@
 #include "cli/eval/test_slices.h"
 #include "cli/predict/from_bundle.h"
 #include "common/base/team.h"
+#include "worker/judge/sample.h"
 
 size_t outcomes_threads(const struct settings *s);
 
@@ -26,19 +27,36 @@ struct slice_outcomes {
     size_t capacity;
     struct row_counts rows;
     struct slice_end end;
+    /* [n_drawn] the rows, if they are a sample that was drawn with this bundle's labels */
+    struct drawn_row {
+        uint64_t place, stands_for;
+    } * drawn;
+    size_t n_drawn, max_drawn;
+    struct label_census census;
 };
 
 struct row_outcomes {
     struct slice_outcomes *slices; /* [n_slices] of this member */
     size_t n_slices, n_tasks;
-    struct row_counts rows; /* of all members */
+    struct row_counts rows;     /* of all members */
+    struct label_census census; /* likewise, after ROWS_NONE */
     bool
         needs_whole_files; /* the files cannot be read in ranges, so there is no result */
 };
-/* Either may be NaN. */
+
+enum scored_rows {
+    ROWS_ALL,
+    ROWS_NONE,  /* their labels are only counted */
+    ROWS_DRAWN, /* a sample, which needs slices with fixed ranges */
+    ROWS_PAIRED /* the sample that was drawn for another bundle, whose labels may differ */
+};
 struct scored_limits {
+    /* Either may be NaN. */
     double log_end;   /* no later row counts as covered or early */
     double old_until; /* the rows up to this time lose their labels */
+    enum scored_rows rows;
+    const struct label_census *census; /* for ROWS_DRAWN */
+    const struct row_outcomes *other;  /* for ROWS_PAIRED, in the same slices */
 };
 /* Collective. *out is zeroed, or has earlier outcomes. Close it also after a failure. */
 enum status outcomes_of_rows(const struct from_bundle_spec *spec,

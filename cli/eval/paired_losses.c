@@ -21,7 +21,8 @@ static enum status visit_slice(void *visiting, UNUSED size_t thread, size_t i,
     for (size_t row = 0; row < own->rows.all; row++) {
         const struct row_outcome o =
             own->v[row * t->candidate->n_tasks + t->in_candidate];
-        struct judged_row r = {o.label, o.weight, o.duration, o.score, NAN};
+        struct judged_row r = {o.label, o.weight, o.duration, o.score, NAN, 1};
+        if (own->drawn) r.stands_for = (float)own->drawn[row].stands_for;
         if (t->served)
             r.served =
                 t->served->slices[i].v[row * t->served->n_tasks + t->in_served].score;

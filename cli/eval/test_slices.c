@@ -6,7 +6,7 @@
 #include "common/base/hash.h"
 
 /* Several ranges for each thread let the threads end at about the same time. */
-enum { RANGES_OF_THREAD = 8, LEAST_RANGE_BYTES = 64 << 10 };
+enum { RANGES_OF_THREAD = 8, LEAST_RANGE_BYTES = 64 << 10, FIXED_RANGES = 512 };
 
 /* What the members tell each other. */
 struct listing {
@@ -74,11 +74,10 @@ enum status test_slices_list(struct test_slices *s, const struct source_cfg *sou
     struct listing l;
     s->n = 0;
     TRY(list_ranges(s, source, UINT64_MAX, &l, err));
-    s->are_whole_files |= l.threads == 1;
+    s->are_whole_files |= l.threads == 1 && !s->has_fixed_ranges;
+    const uint64_t n = s->has_fixed_ranges ? FIXED_RANGES : l.threads * RANGES_OF_THREAD;
     if (!s->are_whole_files)
-        TRY(list_ranges(s, source,
-                        l.bytes / (l.threads * RANGES_OF_THREAD) + LEAST_RANGE_BYTES, &l,
-                        err));
+        TRY(list_ranges(s, source, l.bytes / n + LEAST_RANGE_BYTES, &l, err));
     return team_agree(s->team, take_own(s, &l, err), err);
 }
 

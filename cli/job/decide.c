@@ -192,7 +192,7 @@ static enum status choose_counterpart(struct job *j, const struct hot_start *hot
                          ? ST_OK
                          : held_out_is_known_to(j->session, hot->ckpt, &is_known, err);
     TRY(st == ST_PEER ? st : job_agree(j, st, "looking for learnt rows", err));
-    if (!j->leader || !is_known) {
+    if (!j->leader || !is_known || ckpt_is_damaged(*path)) {
         mem_free(*path);
         *path = NULL;
     }

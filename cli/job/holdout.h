@@ -53,8 +53,8 @@ void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
 /* Deletes all of them, for an erasure. */
 enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUST_USE;
 
-/* If this checkpoint is the result of a run with data.holdout, gives the sound checkpoint of that
- * run's first training (mem_free). Otherwise it gives NULL. */
+/* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
+ * (mem_free). It gives NULL otherwise, or if ckpt_open_to_load() finds damage; large files are verified by their reader. */
 char *holdout_counterpart(const char *checkpoint);
 
 #endif

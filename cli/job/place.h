@@ -14,6 +14,9 @@ struct place {
     struct run_start start;
     bool
         is_skipped; /* this is a first training, for which data.holdout leaves too few rows */
+    /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
+    enum status loading;
+    struct error loading_error;
     json_t *held_out; /* the result of the first training of data.holdout */
     struct settings *
         stage_settings; /* of a job that follows a log, or NULL; the caller destroys them */

@@ -132,6 +132,7 @@ static enum status store_test(struct work *w, struct error *err)
     buffer_printf(&line, "%s\n", text);
     free(text);
     TRY(write_file(w, "test.json", &line, err));
+    w->facts.rows = dataset_rows(w->session->eval);
     w->facts.has_learnt_rows = has_learnt_few(w->p->test);
     if (w->p->options->force || w->facts.has_learnt_rows ||
         !held_out_note(w->session, w->session->eval))
@@ -267,55 +268,87 @@ static enum status publish(void *work, struct error *err)
 
 struct folders {
     char candidate[PATH_MAX], served[PATH_MAX];
+    bool is_shared; /* all workers compare */
 };
 
-/* Collective over `team`. The versions are mapped, so that the workers of a host share them. */
-static enum status compare_in(const struct work *w, const struct folders *f,
-                              const struct team *team, struct error *err)
+/* Each worker that compares reads most of both versions, which takes longer than scoring a sample of rows. But each
+ * list of a retrieval task searches the whole catalogue. */
+static bool is_worth_sharing(const struct mtps_model *version)
 {
-    struct settings *settings = NULL;
-    const char *file = w->test_file;
-    struct against_spec spec = {.facts = &w->facts,
-                                .candidate.what = file,
-                                .served = f->served,
-                                .open_flags = MTPS_MMAP,
-                                .team = team};
-    enum status st = from_bundle_open(f->candidate, spec.open_flags, w->p->run_args,
-                                      &spec.candidate.model, &settings, err);
-    st = team_agree(team, st, err);
-    if (st == ST_OK) {
-        settings->cluster.threads = threads_size(w->run->spec->threads);
-        settings->data.eval = scoring_files(settings, &file, 1, "--test");
-        spec.candidate.settings = settings;
-        spec.candidate.source = &settings->data.eval;
-        st = against_compare(&spec, &w->p->comparison, err);
-    }
-    settings_destroy(settings);
-    mtps_close(spec.candidate.model);
-    return st;
+    return version->info.bytes <= BUNDLE_SMALL || version->settings->retrieve;
 }
 
-/* The folder of versions may be on the leader's own disk. It then compares alone. */
+/* The versions are mapped, so only the pages that the rows need are read. */
+struct candidate {
+    struct mtps_model *model;
+    struct settings *settings;
+};
+
+static enum status open_candidate(const struct work *w, const struct folders *f,
+                                  struct candidate *c, struct error *err)
+{
+    if (c->model) return ST_OK;
+    return from_bundle_open(f->candidate, MTPS_MMAP, w->p->run_args, &c->model,
+                            &c->settings, err);
+}
+
+/* Collective over `team`. */
+static enum status compare_in(const struct work *w, const struct folders *f,
+                              struct candidate *c, const struct team *team,
+                              struct error *err)
+{
+    const char *file = w->test_file;
+    TRY(team_agree(team, open_candidate(w, f, c, err), err));
+    c->settings->cluster.threads = threads_size(w->run->spec->threads);
+    c->settings->data.eval = scoring_files(c->settings, &file, 1, "--test");
+    const struct against_spec spec = {
+        .facts = &w->facts,
+        .candidate = {c->model, c->settings, &c->settings->data.eval, .what = file},
+        .served = f->served,
+        .open_flags = MTPS_MMAP,
+        .team = team};
+    return against_compare(&spec, &w->p->comparison, err);
+}
+
+/* The folder of versions may be on the leader's own disk. It then compares alone too. */
+static enum status choose_workers(const struct work *w, struct folders *f,
+                                  struct error *err)
+{
+    TRY(crew_tell(w->run->spec->crew, f, sizeof *f, "the new version", err));
+    if (!f->is_shared) return ST_OK;
+    shared_file_refresh(f->candidate);
+    enum status seen = ST_OK;
+    if (!file_is_dir(f->candidate))
+        seen = error_set(err, ST_NOINPUT, "not all hosts share %.500s", f->served);
+    seen = agree(w, seen, err);
+    if (seen != ST_NOINPUT) return seen;
+    if (leads(w->run))
+        log_line(LOG_INFO, "retrain", "%s, so one worker compares the versions",
+                 err->text);
+    f->is_shared = false;
+    return ST_OK;
+}
+
 static enum status compare_with(const struct work *w, const char *stand_in,
                                 struct error *err)
 {
     struct folders f = {0};
+    struct candidate c = {0};
+    enum status st = ST_OK;
     if (leads(w->run)) {
         const struct staged_version *staged = publisher_staged(w->publisher);
         snprintf(f.candidate, sizeof f.candidate, "%s", staged->folder);
         snprintf(f.served, sizeof f.served, "%s", stand_in ? stand_in : staged->served);
+        st = open_candidate(w, &f, &c, err);
+        f.is_shared = st == ST_OK && is_worth_sharing(c.model);
     }
-    TRY(crew_tell(w->run->spec->crew, &f, sizeof f, "the new version", err));
-    shared_file_refresh(f.candidate);
-    enum status seen = ST_OK;
-    if (!file_is_dir(f.candidate))
-        seen = error_set(err, ST_NOINPUT, "not all hosts share %.500s", f.served);
-    seen = agree(w, seen, err);
-    if (seen == ST_OK) return compare_in(w, &f, w->session->team, err);
-    if (seen != ST_NOINPUT) return seen;
-    if (!leads(w->run)) return ST_OK;
-    log_line(LOG_INFO, "retrain", "%s, so one worker compares the versions", err->text);
-    return compare_in(w, &f, NULL, err);
+    st = agree(w, st, err);
+    if (st == ST_OK) st = choose_workers(w, &f, err);
+    if (st == ST_OK && (f.is_shared || leads(w->run)))
+        st = compare_in(w, &f, &c, f.is_shared ? w->session->team : NULL, err);
+    settings_destroy(c.settings);
+    mtps_close(c.model);
+    return st;
 }
 
 /* A served version that has counted today's test would know its outcomes. */
@@ -444,7 +477,13 @@ static enum status run_promotion(void *promotion, struct train_run *r, uint64_t 
     return p->status;
 }
 
+static bool replaces_source(void *promotion)
+{
+    const struct promotion *p = promotion;
+    return runs_replace_damaged_source(p->runs);
+}
+
 struct run_sequel promotion_sequel(struct promotion *p)
 {
-    return (struct run_sequel){run_promotion, p};
+    return (struct run_sequel){run_promotion, replaces_source, p};
 }

@@ -2,8 +2,9 @@
  *
  *   1. All workers measure it on the test rows, which gives RUN/test.json.
  *   2. The leader stages its version in the served folder, where no server sees it yet.
- *   3. All workers score the test rows with that version and with the served one. A version is compared,
- *      and not the run, because the keys under `publish` change its scores.
+ *   3. The test rows are scored with that version and with the served one: by all workers, or by the leader if
+ *      the versions are large. A version is compared, and not the run, because the keys under `publish` change
+ *      its scores.
  *   4. The leader publishes the staged version by renaming it. */
 #ifndef MTPS_CLI_RETRAIN_PROMOTION_H
 #define MTPS_CLI_RETRAIN_PROMOTION_H
@@ -19,8 +20,8 @@ struct promotion {
     const struct retrain_options *options;
     const struct common_args *run_args; /* that gave the job its settings */
     struct job *job;
-    const struct run_series *runs; /* open at the leader */
-    bool may_retry;                /* at the leader */
+    struct run_series *runs; /* open at the leader */
+    bool may_retry;          /* at the leader */
 
     /* A failure that all workers know of. It does not make the training a failed one. */
     enum status status;

@@ -15,11 +15,13 @@
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "common/base/os/shared_file.h"
+#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/lock.h"
 #include "common/store/sha256.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/identity/log_file.h"
+#include "data/prepared/retrieval/catalogue.h"
 #include "data/raw/raw.h"
 #include "serve/versions/bucket_index.h"
 
@@ -332,9 +334,27 @@ static bool is_whole(const char *run)
     return st != ST_NOINPUT && st != ST_DATA;
 }
 
+/* Whether all but the embedding rows of a run are whole. A run that may be exported again for a removal (reissue.h)
+ * does not count, because that also happens after a night that has loaded nothing. */
+static bool leaves_only_rows_to_verify(const char *run)
+{
+    char *path = NULL;
+    struct ckpt *c = NULL;
+    struct error why;
+    const bool does = ckpt_resolve_to_load(run, NULL, NULL, &path, &why) == ST_OK &&
+                      ckpt_open_to_load(path, &c, &why) == ST_OK &&
+                      ckpt_read_state(c, &why) == ST_OK && !ckpt_last_erasure(c).mark &&
+                      !ckpt_find_state(c, CATALOGUE_ARRAY) &&
+                      ckpt_check_attached(c, &why) == ST_OK;
+    ckpt_close(c);
+    mem_free(path);
+    return does;
+}
+
 /* The source becomes the newest published run before it that is whole, if there is one. */
 static enum status avoid_damaged(struct run_series *r, struct error *err)
 {
+    r->is_unverified = false;
     if (!*r->source || is_whole(r->source)) return ST_OK;
     const uint64_t of_damaged = version_of_run(r, r->source);
     memcpy(r->damaged, r->source, PATH_MAX);
@@ -366,7 +386,22 @@ static enum status choose_source(struct run_series *r, struct error *err)
         (version_of_run(r, r->served) > r->version || has_earlier_reissue);
     const bool takes_live = *r->live && (r->is_rolled_back || !*r->served);
     memcpy(r->source, takes_live ? r->live : r->served, PATH_MAX);
-    return avoid_damaged(r, err);
+    /* A hot start verifies the rows while it loads them, so they need not be read twice. */
+    r->is_unverified =
+        r->options->hot && *r->source && leaves_only_rows_to_verify(r->source);
+    return r->is_unverified ? ST_OK : avoid_damaged(r, err);
+}
+
+static enum status verify_source(struct run_series *r, struct error *err)
+{
+    return r->is_unverified ? avoid_damaged(r, err) : ST_OK;
+}
+
+bool runs_replace_damaged_source(struct run_series *r)
+{
+    struct error why;
+    if (!r->is_unverified || avoid_damaged(r, &why) != ST_OK) return false;
+    return r->has_lost_source = *r->damaged;
 }
 
 static void warn_of_source(const struct run_series *r)
@@ -530,6 +565,19 @@ static enum status remove_reissues(const struct run_series *r, const char *run,
     return st;
 }
 
+/* Whether remove_old() would take the run that stands in for a damaged source. */
+static bool would_remove_stand_in(const struct run_series *r)
+{
+    char run[PATH_MAX];
+    const uint64_t of_source = version_of_run(r, r->source);
+    for (uint64_t number = r->number, n_newer = 1; number; n_newer++) {
+        const uint64_t version = version_of_run(r, path_of_run(run, r, number));
+        if (version && version < of_source) return n_newer >= r->options->keep;
+        if (step_back(r, &number, NULL) != ST_OK) return true;
+    }
+    return false;
+}
+
 /* The run that is about to begin counts among those that are kept. */
 static enum status remove_old(const struct run_series *r, struct error *err)
 {
@@ -570,9 +618,11 @@ bool runs_has_tried_from_scratch(const struct run_series *r)
     return r->follows_scratch || is_from_scratch(r, r->number - 1);
 }
 
-enum status runs_begin(struct run_series *r, struct error *err)
+static enum status begin(struct run_series *r, struct error *err)
 {
+    r->is_new = true;
     r->follows_scratch = runs_is_from_scratch(r);
+    if (would_remove_stand_in(r)) TRY(verify_source(r, err));
     TRY(remove_old(r, err));
     TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
     if (r->options->hot) warn_of_source(r);
@@ -582,10 +632,20 @@ enum status runs_begin(struct run_series *r, struct error *err)
     return link_to_current(r, RUNS_CURRENT, err);
 }
 
+enum status runs_begin(struct run_series *r, struct error *err)
+{
+    if (r->is_new && !r->has_lost_source) return ST_MISMATCH;
+    if (r->is_new) {
+        TRY(file_remove_tree(r->current, err));
+        r->number--;
+    }
+    return begin(r, err);
+}
+
 enum status runs_begin_from_scratch(struct run_series *r, struct error *err)
 {
     char note[NOTE_SIZE];
-    TRY(runs_begin(r, err));
+    TRY(begin(r, err));
     return write_note(r->current, "from_scratch", name_source(note, r), err);
 }
 
@@ -639,18 +699,25 @@ static bool cannot_go_on(const struct run_series *r)
     return is_erased;
 }
 
-enum status runs_choose(struct run_series *r, bool *is_new, struct error *err)
+enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
 {
+    *is_final = false;
     for (r->number = UINT64_MAX;;) {
         TRY(step_back(r, &r->number, err));
         path_of_run(r->current, r, r->number);
-        *is_new = !note_begins_with(r->current, "settings", r->settings) ||
-                  !note_begins_with(r->current, "train_bytes", r->train_bytes) ||
-                  has_other_source(r) || cannot_go_on(r);
-        if (!*is_new) return link_to_current(r, RUNS_CURRENT, err);
-        if (!r->number || !is_abandoned(r)) return runs_begin(r, err);
+        const bool is_todays =
+            note_begins_with(r->current, "settings", r->settings) &&
+            note_begins_with(r->current, "train_bytes", r->train_bytes);
+        /* A run that resumes does not load its source, and may have begun from a stand-in. */
+        if (is_todays) TRY(verify_source(r, err));
+        if (is_todays && !has_other_source(r) && !cannot_go_on(r))
+            return link_to_current(r, RUNS_CURRENT, err);
+        if (!r->number || !is_abandoned(r)) break;
         TRY(file_remove_tree(r->current, err));
     }
+    TRY(begin(r, err));
+    *is_final = !r->is_unverified;
+    return ST_OK;
 }
 
 /* ---- for other commands ---- */

@@ -49,6 +49,9 @@ struct run_series {
     char settings[PATH_MAX + 80], train_bytes[48],
         test_name[24];      /* today's contents of those files */
     char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
+    bool is_unverified;     /* the source's embedding rows are left to the hot start */
+    bool has_lost_source;   /* that has found them damaged */
+    bool is_new;            /* this command has begun the current run */
     bool is_rolled_back;    /* the version of the run `served` has been removed */
     const char
         *own_source; /* the model that the configuration names for the first day, or "" */
@@ -63,13 +66,17 @@ enum status runs_open(struct run_series *r, struct retrain_config *c,
                       struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 
-/* Chooses the last run if it seems to have today's settings and files, and otherwise begins another. Only
- * its training can tell for sure, and runs_begin() follows if that refuses to resume. */
-enum status runs_choose(struct run_series *r, bool *is_new, struct error *err) MUST_USE;
-/* Removes old runs, and begins the next one. */
+/* Chooses the last run if it seems to have today's settings and files, and otherwise removes old runs and begins
+ * another. Only the training can tell for sure whether the run resumes, or whether its source is whole. So unless
+ * the choice is final, runs_begin() follows if the training refuses with ST_MISMATCH. */
+enum status runs_choose(struct run_series *r, bool *is_final, struct error *err) MUST_USE;
+/* For a training that has failed on a file. Returns whether the source is damaged, and has given way to another. */
+bool runs_replace_damaged_source(struct run_series *r);
+/* Begins the next run. If that would be refused just as the last one was, it returns ST_MISMATCH and leaves the
+ * training's error in *err. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
 
-/* The same for a run that --hot trains from scratch (from_scratch.h). */
+/* Begins a run that --hot trains from scratch (from_scratch.h). */
 enum status runs_begin_from_scratch(struct run_series *r, struct error *err) MUST_USE;
 /* Whether the current run is such a one; and whether the run before it was, and has not been published. */
 bool runs_is_from_scratch(const struct run_series *r);

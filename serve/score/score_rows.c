@@ -380,19 +380,34 @@ static size_t column_at_fault(const struct row_scoring *s)
     return s->inputs[s->model->inputs.columns[c].input];
 }
 
-/* Parses a row into the open chunk, if `where` selects it. After an error, *column is the field
+/* Asks about the row that was dealt last. */
+static enum status is_wanted(struct row_scoring *s, const float *labels, bool *out,
+                             struct error *err)
+{
+    *out = true;
+    if (s->spec->wants) TRY(s->spec->wants(s->spec->arg, s->n_dealt - 1, labels, out, err));
+    s->n_own -= !*out;
+    return ST_OK;
+}
+
+/* Parses a row into the open chunk, if `where` and spec.wants select it. After an error, *column is the field
  * at fault, or SIZE_MAX. */
 static enum status take_row(struct row_scoring *s, const struct raw_row *row, bool *selected,
                             size_t *column, struct error *err)
 {
     *column = SIZE_MAX;
     if (!open_chunk(s)->n_rows) s->shares[s->filling].first = s->block.n;
-    TRY(is_selected(s, row, selected, column, err));
+    enum status st = is_selected(s, row, selected, column, err);
+    if (st == ST_OK && !*selected) return ST_OK;
+    if (st == ST_OK) st = read_labels(s, row, column, err);
+    if (st != ST_OK && st != ST_DATA) return st;
+    const float *labels = s->labels + s->block.n * s->model->settings->n_tasks;
+    TRY(is_wanted(s, st == ST_OK ? labels : NULL, selected, err));
     if (!*selected) return ST_OK;
+    TRY(st);
     TRY(fill_row(s, row, err));
-    TRY(read_labels(s, row, column, err));
     s->reader->parser.scratch->bad_column = SIZE_MAX;
-    enum status st = scorer_add_row(s->reader, s->row, open_chunk(s), err);
+    st = scorer_add_row(s->reader, s->row, open_chunk(s), err);
     *column = column_at_fault(s);
     return st;
 }
@@ -461,6 +476,14 @@ static bool deal_row(struct row_scoring *s)
     return is_own;
 }
 
+/* For a row that the reader has passed over. */
+static enum status deal_bad_row(struct row_scoring *s, struct error *err)
+{
+    bool is_own = deal_row(s);
+    if (is_own) TRY(is_wanted(s, NULL, &is_own, err));
+    return is_own ? skip_rows(s, 1, NULL, err) : ST_OK;
+}
+
 static enum status run(struct row_scoring *s, struct bad_rows *ledger, struct error *err)
 {
     TRY(open_work(s, err));
@@ -468,8 +491,7 @@ static enum status run(struct row_scoring *s, struct bad_rows *ledger, struct er
         const struct raw_row *row;
         uint64_t bad_before = ledger->n_bad;
         TRY(raw_next(s->raw, &row, err)); /* passes over rows that it cannot read */
-        for (uint64_t i = bad_before; i < ledger->n_bad; i++)
-            if (deal_row(s)) TRY(skip_rows(s, 1, NULL, err));
+        for (uint64_t i = bad_before; i < ledger->n_bad; i++) TRY(deal_bad_row(s, err));
         if (!row) break;
         count_matches(s, row);
         if (s->n_read > s->spec->first_row && deal_row(s)) TRY(next_row(s, row, err));

@@ -55,6 +55,10 @@ struct score_rows_spec {
     bool values; /* keep the values of the rows, for scoring them once more */
     bool unscored; /* the rows are read and checked, but the blocks have no scores */
     enum status (*take)(void *arg, const struct scored_block *b, struct error *err);
+    /* Or NULL. Chooses the rows of a sample; the others are neither scored nor counted as good or bad. `place`
+     * is the row's number in its range, and labels[n_tasks] is NULL if they cannot be read. */
+    enum status (*wants)(void *arg, uint64_t place, const float *labels, bool *out,
+                         struct error *err);
     void *arg;
     void (*warn)(void *, const char *); /* of labels that cannot be read, or NULL */
 };
@@ -85,7 +89,7 @@ enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows 
 void score_rows_close(struct row_scoring *s);
 /* Counters that are computed from the files can be looked up only in whole files. */
 bool score_rows_needs_whole_files(const struct row_scoring *s);
-/* Thread-safe. spec.take gets `arg` in place of spec.arg. */
+/* Thread-safe. spec.take and spec.wants get `arg` in place of spec.arg. */
 enum status score_rows_of_slice(const struct row_scoring *opened, const char *path,
                                 const struct row_slice *slice, void *arg,
                                 struct slice_end *out, struct error *err) MUST_USE;

@@ -220,8 +220,8 @@ static struct task_evidence losses_of(const struct session *s, size_t task,
                         .has_served = true};
     for (size_t i = 0; i < scores->n; i++) {
         const struct paired_row *r = &scores->rows[i];
-        rows[i] = (struct judged_row){r->label, r->weight, r->duration, r->candidate,
-                                      r->served};
+        rows[i] = (struct judged_row){r->label,     r->weight, r->duration,
+                                      r->candidate, r->served, .stands_for = 1};
     }
     judge_rows(&j, rows, scores->n);
     return j.evidence;

@@ -14,7 +14,13 @@ enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
 
 /* The sums of each visit. */
 enum { NOT_ZERO };
-enum { ROWS, WEIGHT, WEIGHTED_TARGETS, TARGETS, LOGITS, LOSSES, NEGATIVE, NOT_FINITE };
+enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* of the rows that are there */
+enum {
+    ALL_ROWS = NOT_FINITE + 1,
+    WEIGHT,
+    WEIGHTED_TARGETS,
+    LOSSES
+}; /* that they stand for */
 enum { PAIR_SUMS = 6 };
 enum {
     LEARNT,
@@ -80,13 +86,16 @@ static double find_odd_loss(const struct judge_tally *t)
 
 /* ---- the means ---- */
 
-static void add_to_means(const struct scored_row *r, double loss, struct judge_tally *t)
+/* Here and below, the row stands for n rows. */
+static void add_to_means(const struct scored_row *r, double n, double loss,
+                         struct judge_tally *t)
 {
     add(t, ROWS, 1);
-    add(t, WEIGHT, (double)r->weight);
-    add(t, WEIGHTED_TARGETS, (double)r->weight * (double)r->target);
+    add(t, ALL_ROWS, n);
+    add(t, WEIGHT, n * (double)r->weight);
+    add(t, WEIGHTED_TARGETS, n * (double)r->weight * (double)r->target);
     add(t, TARGETS, (double)r->target);
-    add(t, LOSSES, loss);
+    add(t, LOSSES, n * loss);
     add(t, NEGATIVE, r->target < 0);
     if (isfinite(r->after))
         add(t, LOGITS, (double)r->after);
@@ -102,12 +111,12 @@ bool judge_predicts_mean(const struct model_task *task)
 
 static void take_means(struct judging *j, const struct judge_tally *t)
 {
-    const double n = total(t, ROWS);
+    const double n = total(t, ALL_ROWS);
     j->constant =
         task_constant_logit(j->task, total(t, WEIGHTED_TARGETS) / total(t, WEIGHT), n);
     j->most_harm = task_most_harm(j->task, total(t, LOSSES), n);
-    j->mean_logit = total(t, LOGITS) / n;
-    j->mean_target = total(t, TARGETS) / n;
+    j->mean_logit = total(t, LOGITS) / total(t, ROWS);
+    j->mean_target = total(t, TARGETS) / total(t, ROWS);
     j->evidence.finite = total(t, NOT_FINITE) == 0;
     j->has_levels =
         judge_predicts_mean(j->task) && total(t, NEGATIVE) == 0 && j->evidence.finite;
@@ -115,12 +124,14 @@ static void take_means(struct judging *j, const struct judge_tally *t)
 
 /* ---- the losses ---- */
 
-static void add_pair(const struct judging *j, const struct scored_row *r, double other,
-                     size_t first, struct judge_tally *t)
+/* `squares` also has the noise of the sampling. `noise` is that of the whole test's labels. */
+static void add_pair(const struct judging *j, const struct scored_row *r, double n,
+                     double other, size_t first, struct judge_tally *t)
 {
     struct loss_pair p = {0};
     loss_pair_add(&p, j->task, r, (double)r->after, other, j->most_harm);
-    const double sums[PAIR_SUMS] = {p.rows, p.weight, p.own, p.other, p.squares, p.noise};
+    const double sums[PAIR_SUMS] = {p.rows,      n * p.weight,      n * p.own,
+                                    n * p.other, n * n * p.squares, n * p.noise};
     for (size_t i = 0; i < PAIR_SUMS; i++) add(t, first + i, sums[i]);
 }
 
@@ -131,11 +142,11 @@ static struct loss_pair pair_of(const struct judge_tally *t, size_t first)
                               total(t, first + 4), total(t, first + 5)};
 }
 
-static void add_losses(const struct judging *j, const struct scored_row *r,
+static void add_losses(const struct judging *j, const struct scored_row *r, double n,
                        struct judge_tally *t)
 {
-    if (j->has_served) add_pair(j, r, (double)r->before, LEARNT, t);
-    add_pair(j, r, j->constant, WORTH, t);
+    if (j->has_served) add_pair(j, r, n, (double)r->before, LEARNT, t);
+    add_pair(j, r, n, j->constant, WORTH, t);
     if (!j->evidence.finite) return;
     const double z = (double)r->after - j->mean_logit;
     const double y = (double)r->target - j->mean_target;
@@ -145,10 +156,12 @@ static void add_losses(const struct judging *j, const struct scored_row *r,
     if (!j->has_levels) return;
     struct task_evidence level = {0};
     task_evidence_add_level(&level, j->task, r);
-    add(t, LEVEL_LABELS, level.labels);
-    add(t, LEVEL_BEFORE, level.before);
-    add(t, LEVEL_AFTER, level.after);
-    add(t, LEVEL_VARIANCE, level.variance);
+    const double error = level.after - level.labels;
+    add(t, LEVEL_LABELS, n * level.labels);
+    add(t, LEVEL_BEFORE, n * level.before);
+    add(t, LEVEL_AFTER, n * level.after);
+    add(t, LEVEL_VARIANCE, n * level.variance);
+    if (n > 1) add(t, LEVEL_VARIANCE, n * (n - 1) * error * error); /* of the sampling */
 }
 
 static void take_losses(struct task_evidence *e, const struct judge_tally *t)
@@ -190,16 +203,17 @@ void judge_add(const struct judging *j, const struct judged_row *row,
     double loss = task_loss(j->task, (double)r.before, &r);
     if (!isfinite(loss) && j->has_served) return;
     if (!isfinite(loss)) loss = 0; /* the row stays, and counts against the new task */
-    const double weighted = (double)r.weight * loss;
+    const double n = (double)row->stands_for;
+    const double weighted = n * (double)r.weight * loss;
     if (j->visit == FINDING_ODD_ROWS) {
         to->magnitudes[magnitude_of(weighted)]++;
         add(to, NOT_ZERO, r.target != 0);
     } else if (weighted >= j->odd_loss) {
         return;
     } else if (j->visit == FINDING_MEANS) {
-        add_to_means(&r, loss, to);
+        add_to_means(&r, n, loss, to);
     } else {
-        add_losses(j, &r, to);
+        add_losses(j, &r, n, to);
     }
 }
 

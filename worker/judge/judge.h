@@ -27,6 +27,7 @@
 struct judged_row {
     float label, weight, duration; /* as in row_labels.h; a label of NaN is absent */
     float candidate, served;       /* predictions, as a server gives them */
+    float stands_for;              /* so many rows: 1, or more in a sample (sample.h) */
 };
 
 enum { JUDGE_SUMS = 20, JUDGE_MAGNITUDES = 256 };

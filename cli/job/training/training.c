@@ -19,6 +19,7 @@
 #include "common/config/rules/rules.h"
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
+#include "worker/ckpt/saver.h"
 #include "worker/report/decisions_file.h"
 #include "worker/report/model_file.h"
 #include "worker/report/report.h"
@@ -286,9 +287,16 @@ static enum status work(const struct training_options *a, struct job *j, struct 
                         struct error *err)
 {
     struct train_state start;
-    const struct resume_spec origin = job_resume_spec(j, &p->start.ckpt, &p->start.hot);
+    struct resume_spec origin = job_resume_spec(j, &p->start.ckpt, &p->start.hot);
+    origin.shares_damage = a->sequel.replaces_source && !p->start.ckpt;
     describe(j);
-    TRY(resume_load(&origin, &start, err));
+    const enum status loaded = resume_load(&origin, &start, err);
+    if (origin.shares_damage && saver_may_be_damage(loaded)) {
+        p->loading = loaded;
+        p->loading_error = *err;
+        return ST_OK; /* a failure would abort the servers */
+    }
+    TRY(loaded);
     if (j->leader) complete_decisions(j, &p->start);
     struct ckpt *ckpt = p->start.ckpt;
     const char *resume = ckpt ? ckpt_path(ckpt) : NULL;
@@ -352,6 +360,22 @@ static enum status train(const struct training_options *a, struct job *j, struct
     if (!start->resume) TRY(old_model_measure(j, start->hot.path, err));
     TRY(job_serve(j, err));
     return j->is_server ? ST_OK : work(a, j, p, err);
+}
+
+/* Damage in a large checkpoint shows only when its rows are read. The caller may then have another source. */
+static enum status train_or_give_way(const struct training_options *a, struct job *j,
+                                     struct place *p, struct error *err)
+{
+    enum status st = job_outcome(j, train(a, j, p, err), err);
+    if (j->serving) {
+        TRY(job_reset(j, st, err));
+        if (p->loading != ST_OK) *err = p->loading_error;
+        st = job_agree(j, p->loading, "loading the checkpoint", err);
+    }
+    if (!saver_may_be_damage(st)) return st;
+    bool has_other = j->leader && a->sequel.replaces_source(a->sequel.arg);
+    TRY(job_tell_flag(j, &has_other, err));
+    return has_other ? ST_MISMATCH : st;
 }
 
 /* ---- following a log ---- */
@@ -427,5 +451,6 @@ static enum status follow(const struct training_options *a, struct job *j,
 enum status training_run(const struct training_options *a, struct job *j, struct place *p,
                          struct error *err)
 {
-    return (j->settings->follow.enabled && !a->dry_run ? follow : train)(a, j, p, err);
+    if (j->settings->follow.enabled && !a->dry_run) return follow(a, j, p, err);
+    return (a->sequel.replaces_source ? train_or_give_way : train)(a, j, p, err);
 }

@@ -29,6 +29,10 @@ scores_of() { # BUNDLE: a checksum of what it predicts for probe.csv
     "$MTPS" predict -q "$1" -i probe.csv -o - 2>/dev/null | checksum
 }
 
+member() { # KEY...: that member of the JSON on stdin, however deep and large it is
+    python3 -c 'import functools, json, sys; print(functools.reduce(dict.__getitem__, sys.argv[1:], json.load(sys.stdin)))' "$@"
+}
+
 with_faults() { # RULES command...
     LD_PRELOAD=$BUILD/tests/libmtps_faults.so FAULTS=$1 "${@:2}"
 }

@@ -12,6 +12,7 @@
 #include "common/kinds/loss.h"
 #include "worker/judge/arrival.h"
 #include "worker/judge/judge.h"
+#include "worker/judge/sample.h"
 
 enum { ROWS = 5000 };
 static const double TOLERANCE = 0.02;
@@ -35,9 +36,12 @@ static void draw_amounts(struct model_like candidate, struct model_like served)
     const struct rng r = rng_make(7, RNG_TEST, 0);
     for (size_t i = 0; i < ROWS; i++) {
         const double mean = 10 * exp(2 * rng_uniform(&r, i, 0) - 1);
-        rows[i] =
-            (struct judged_row){(float)(-mean * log1p(-rng_uniform(&r, i, 1))), 1, 400,
-                                predict(candidate, mean), predict(served, mean)};
+        rows[i] = (struct judged_row){(float)(-mean * log1p(-rng_uniform(&r, i, 1))),
+                                      1,
+                                      400,
+                                      predict(candidate, mean),
+                                      predict(served, mean),
+                                      1};
     }
 }
 
@@ -48,9 +52,12 @@ static void draw_clicks(struct model_like candidate, struct model_like served,
     const struct rng r = rng_make(7, RNG_TEST, 1);
     for (size_t i = 0; i < ROWS; i++) {
         const double mean = 10 * exp(2 * rng_uniform(&r, i, 0) - 1);
-        rows[i] = (struct judged_row){rng_uniform(&r, i, 1) < arrived * mean / 100, 1, 0,
+        rows[i] = (struct judged_row){rng_uniform(&r, i, 1) < arrived * mean / 100,
+                                      1,
+                                      0,
                                       predict(candidate, mean) / 100,
-                                      predict(served, mean) / 100};
+                                      predict(served, mean) / 100,
+                                      1};
     }
 }
 
@@ -100,7 +107,7 @@ static void test_the_losses_are_weighted_means(void **state)
 {
     (void)state;
     const struct judged_row two[] = {
-        {30, 3, 60, 15, 45}, {NAN, 0, 0, 1, 1}, {90, 1, 60, 30, 15}};
+        {30, 3, 60, 15, 45, 1}, {NAN, 0, 0, 1, 1, 1}, {90, 1, 60, 30, 15, 1}};
     struct judging j = {.task = &(struct model_task){.loss = LOSS_COMPLETION},
                         .has_served = true};
     judge_rows(&j, two, 3);
@@ -140,7 +147,7 @@ static void test_rare_sales_are_not_odd(void **state)
 {
     (void)state;
     for (size_t i = 0; i < ROWS; i++)
-        rows[i] = (struct judged_row){i % 1000 ? 0 : 1000, 1, 0, 1, 0.1f};
+        rows[i] = (struct judged_row){i % 1000 ? 0 : 1000, 1, 0, 1, 0.1f, 1};
     assert_true(evidence(&amount, true).learnt.rows == ROWS);
     assert_int_equal(verdict(&amount, true), JUDGE_OK);
 }
@@ -229,6 +236,64 @@ static void test_the_bits_do_not_depend_on_how_rows_are_divided(void **state)
     assert_memory_equal(&whole.worth, &j.evidence.worth, sizeof whole.worth);
 }
 
+/* The census says that these rows are a part of a test of 5 million, whose positives are as rare. */
+static void test_a_sample_has_the_losses_and_the_power_of_its_test(void **state)
+{
+    (void)state;
+    enum { TEST_ROWS = 200000, ONE_IN = 10 };
+    static struct judged_row all[TEST_ROWS], drawn[TEST_ROWS];
+    const struct label_census census = {
+        (uint64_t)ONE_IN * SAMPLE_ROWS,
+        {{(uint64_t)ONE_IN * SAMPLE_ROWS - 15000, 15000}}};
+    const struct rng r = rng_make(7, RNG_TEST, 2);
+    size_t n = 0;
+    for (size_t i = 0; i < TEST_ROWS; i++) {
+        const double rate = 0.002 * exp(3 * rng_uniform(&r, i, 0) - 1.5);
+        all[i] = (struct judged_row){
+            rng_uniform(&r, i, 1) < rate, 1, 0, 0.003f, (float)rate, 1};
+        drawn[n] = all[i];
+        drawn[n].stands_for = (float)sample_draw(&census, i, &all[i].label, 1);
+        if (all[i].label > 0) assert_true(drawn[n].stands_for == 1);
+        n += drawn[n].stands_for > 0;
+    }
+    assert_in_range(n, TEST_ROWS / ONE_IN, TEST_ROWS / (ONE_IN - 1));
+    struct judging whole = {.task = &click, .has_served = true}, part = whole;
+    judge_rows(&whole, all, TEST_ROWS);
+    judge_rows(&part, drawn, n);
+    const struct task_evidence *a = &whole.evidence, *b = &part.evidence;
+    /* A tenth of 200,000 rows knows their number to 0.7 %. */
+    assert_float_equal((b->learnt.own / a->learnt.own), 1, 0.02);
+    assert_float_equal((b->learnt.other / a->learnt.other), 1, 0.02);
+    assert_float_equal((b->worth.other / a->worth.other), 1, 0.02);
+    assert_float_equal((b->after / b->labels), (a->after / a->labels), 0.03);
+    /* A uniform sample would have three times the error. */
+    assert_true(loss_pair_deviation(&b->learnt) < 1.1 * loss_pair_deviation(&a->learnt));
+    assert_true(b->variance < 1.1 * a->variance);
+    assert_int_equal(judge_verdict(a, true, TOLERANCE), JUDGE_WORSE);
+    assert_int_equal(judge_verdict(b, true, TOLERANCE), JUDGE_WORSE);
+}
+
+static void test_a_sample_keeps_rare_zeros_and_rare_tasks(void **state)
+{
+    (void)state;
+    const float usual[] = {1, NAN}, zero[] = {0, NAN}, labelled[] = {1, 0};
+    struct label_census census = {0}, half = {0};
+    for (size_t i = 0; i < SAMPLE_ROWS; i++)
+        sample_count(&half, i % 100 == 0 ? zero : i % 100 == 1 ? labelled : usual, 2);
+    sample_merge(&census, &half);
+    assert_false(sample_is_due(2 * census.rows - 1, 2));
+    sample_merge(&census, &half);
+    assert_true(sample_is_due(census.rows, 2));
+    uint64_t usual_rows = 0;
+    for (uint64_t key = 0; key < 10000; key++) {
+        assert_int_equal(sample_draw(&census, key, zero, 2), 1);
+        assert_int_equal(sample_draw(&census, key, labelled, 2), 1);
+        assert_int_equal(sample_draw(&census, key, usual, 2) % 2, 0);
+        usual_rows += sample_draw(&census, key, usual, 2);
+    }
+    assert_in_range(usual_rows, 9600, 10400);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +306,8 @@ int main(void)
         cmocka_unit_test(test_missing_positives_are_told_from_a_bad_model),
         cmocka_unit_test(test_only_the_log_tells_late_labels_from_doubled_ones),
         cmocka_unit_test(test_the_bits_do_not_depend_on_how_rows_are_divided),
+        cmocka_unit_test(test_a_sample_has_the_losses_and_the_power_of_its_test),
+        cmocka_unit_test(test_a_sample_keeps_rare_zeros_and_rare_tasks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

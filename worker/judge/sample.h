@@ -1,0 +1,34 @@
+/* Chooses the rows of a large test on which two models are compared.
+ *
+ * A census first counts each task's labels that are 0, and its other labels. The sample then has 1 in N
+ * of the ordinary rows. A row with a rare kind of label has a better chance, up to certainty, so a task with few
+ * positives or few labelled rows loses none of them. The judge (judge.h) is told how many rows each one stands for. */
+#ifndef MTPS_WORKER_JUDGE_SAMPLE_H
+#define MTPS_WORKER_JUDGE_SAMPLE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* A sample has one to two times as many ordinary rows, and as many labels of each kind, if the test has them. */
+enum { SAMPLE_ROWS = 500000, SAMPLE_LABELS = 50000 };
+enum { SAMPLE_MOST_TASKS = 64 };
+
+/* Otherwise the models are compared on all rows. */
+bool sample_is_due(uint64_t rows, size_t n_tasks);
+
+/* Plain data, which may be sent. A zeroed struct has no rows. */
+struct label_census {
+    uint64_t rows;
+    uint64_t labels[SAMPLE_MOST_TASKS][2]; /* those that are 0, and the others */
+};
+
+/* A label of NaN is absent. `labels` is NULL for a row that cannot be read. */
+void sample_count(struct label_census *c, const float *labels, size_t n_tasks);
+void sample_merge(struct label_census *to, const struct label_census *more);
+
+/* The number of rows that this one stands for, or 0 if the sample lacks it. Each row of the test has its own key. */
+uint64_t sample_draw(const struct label_census *c, uint64_t key, const float *labels,
+                     size_t n_tasks);
+
+#endif
