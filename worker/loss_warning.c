@@ -240,21 +240,39 @@ static bool is_poor(enum loss_kind kind, const struct metric_result *r, double c
     return !(r->rmse < 3 * constant) || (trained && useless);
 }
 
+/* The AUC is over three standard errors above that of a random order. */
+static bool orders_rows(const struct metric_result *r)
+{
+    const double pairs = r->positives * ((double)r->rows - r->positives);
+    return r->auc > 0.5 + 3 * sqrt((double)r->rows / (12 * pairs));
+}
+
+static void judge_task(struct warning *w, size_t k, const struct metric_result *r,
+                       uint64_t steps)
+{
+    const struct task_cfg *t = &w->settings->tasks[k];
+    bool binary = loss_is_binary(t->loss);
+    /* This is the loss of always predicting the mean label. */
+    double constant = binary ? entropy(r->label_mean) : sqrt(r->label_variance);
+    bool can_judge = r->rows >= MIN_ROWS && constant > 0;
+    if (!can_judge || !is_poor(t->loss, r, constant, steps >= MIN_STEPS)) return;
+    if (!binary)
+        warn(w, k, "RMSE", r->rmse, constant);
+    else if (t->list_weight > 0 && !w->settings->calibration.given && orders_rows(r))
+        log_line(
+            LOG_WARN, "train",
+            "%s: task %s orders the rows (AUC %.3f), but its log loss %.4g is above a "
+            "constant's (%.4g), because list_weight distorts the probabilities; "
+            "set `calibration`, or lower list_weight",
+            w->what, t->name, r->auc, r->logloss, constant);
+    else
+        warn(w, k, "log loss", r->logloss, constant);
+}
+
 static void judge(struct warning *w, const struct metric_result *results, uint64_t steps)
 {
-    for (size_t k = 0; k < w->settings->n_tasks; k++) {
-        const struct metric_result *r = &results[k];
-        enum loss_kind kind = w->settings->tasks[k].loss;
-        bool binary = loss_is_binary(kind);
-        /* This is the loss of always predicting the mean label. */
-        double constant = binary ? entropy(r->label_mean) : sqrt(r->label_variance);
-        bool can_judge = r->rows >= MIN_ROWS && constant > 0;
-        if (!can_judge || !is_poor(kind, r, constant, steps >= MIN_STEPS)) continue;
-        if (binary)
-            warn(w, k, "log loss", r->logloss, constant);
-        else
-            warn(w, k, "RMSE", r->rmse, constant);
-    }
+    for (size_t k = 0; k < w->settings->n_tasks; k++)
+        judge_task(w, k, &results[k], steps);
 }
 
 /* A weight decay that was chosen for a small log acts far more often in an epoch of a large one.
@@ -284,6 +302,21 @@ void loss_warn_held_out(const struct session *s, struct dataset *data, const cha
         .settings = s->spec.settings, .session = s, .data = data, .what = what};
     judge(&w, results, steps);
     warn_of_decay(w.settings, what, results, steps);
+}
+
+/* On the rows that it was fitted on, a calibration brings even a useless task just below the
+ * constant's loss. Such a task is therefore judged without it. */
+void loss_warn_calibrated(const struct session *s, const struct metric_result *before,
+                          const struct metric_result *after, uint64_t steps)
+{
+    struct warning w = {.settings = s->spec.settings, .session = s, .data = s->valid};
+    for (size_t k = 0; k < w.settings->n_tasks; k++) {
+        bool is_useless =
+            loss_is_binary(w.settings->tasks[k].loss) && !orders_rows(&after[k]);
+        w.what = is_useless ? "data.valid, before calibration" : "data.valid";
+        judge_task(&w, k, is_useless ? &before[k] : &after[k], steps);
+    }
+    warn_of_decay(w.settings, "data.valid", after, steps);
 }
 
 void loss_warn_bundle(const struct settings *settings, const char *what,

@@ -12,6 +12,10 @@
 void loss_warn_held_out(const struct session *s, struct dataset *data, const char *what,
                         const struct metric_result *results, uint64_t steps);
 
+/* The same for the validation rows, before and after the calibration that was fitted on them. */
+void loss_warn_calibrated(const struct session *s, const struct metric_result *before,
+                          const struct metric_result *after, uint64_t steps);
+
 /* The same for the scores of a bundle. It reads no rows, and names no feature. */
 void loss_warn_bundle(const struct settings *settings, const char *what,
                       const struct metric_result *results, uint64_t steps);

@@ -12,11 +12,9 @@
 #include "data/prepared/learnt/record.h"
 #include "worker/ckpt/spares.h"
 #include "worker/eval/evaluator.h"
-#include "worker/eval/recall_warnings.h"
 #include "worker/report/old_tasks.h"
 #include "worker/learnt/held_out.h"
 #include "worker/loop.h"
-#include "worker/loss_warning.h"
 #include "worker/pause.h"
 #include "worker/resume_changes.h"
 #include "worker/session/shape_history.h"
@@ -376,10 +374,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
         TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
     if (!r->spec->session->eval) TRY(validation_compare(r, err));
     const struct session *s = r->spec->session;
-    if (leads(r) && s->valid && !s->eval && r->valid_step == scored) {
-        loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
-        if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
-    }
+    if (leads(r)) validation_warn(r, scored);
     TRY(publisher_lead(s, publish_result, &(struct result_model){r, scored}, err));
     if (!leads(r)) return run_sequel(r, scored, err);
     *result = result_json(r, scored);
@@ -387,7 +382,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));
     if (r->spec->held_out) add_held_out(r, scored, *result);
-    old_tasks_add_json(r->settings, r->valid_step == scored ? r->valid : NULL, *result);
+    old_tasks_add_json(r->settings, validation_of_result(r, scored), *result);
     if (!r->settings->split_by) old_tasks_log(*result);
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));

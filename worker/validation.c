@@ -308,5 +308,29 @@ enum status validation_load_calibration(struct train_run *r, struct error *err)
 enum status validation_compare(struct train_run *r, struct error *err)
 {
     const struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
-    return calibrator_evaluate(&scorer, "data.valid", NULL, &r->calibrated, err);
+    if (!scorer.session->calibration) return ST_OK;
+    return calibrator_evaluate(&scorer, "data.valid", r->results, &r->calibrated, err);
+}
+
+const struct metric_result *validation_of_result(const struct train_run *r, uint64_t step)
+{
+    const struct session *s = r->spec->session;
+    if (!s->valid || r->valid_step != step) return NULL;
+    return s->calibration && !s->eval ? r->results : r->valid;
+}
+
+void validation_warn(const struct train_run *r, uint64_t step)
+{
+    const struct session *s = r->spec->session;
+    const struct metric_result *results = validation_of_result(r, step);
+    if (!results || s->eval) return;
+    if (s->calibration)
+        loss_warn_calibrated(s, r->valid, results, step);
+    else
+        loss_warn_held_out(s, s->valid, "data.valid", results, step);
+    if (!held_out_is_spoilt(s, s->valid))
+        recall_warn(r->settings, r->valid, "data.valid");
+    if (r->spec->held_out) return; /* the first training has said the rest */
+    warn_class_weights(r->settings, results, "data.valid");
+    hint_at_group(r->settings);
 }

@@ -34,8 +34,16 @@ enum status validation_calibrate(struct train_run *r, struct calibration **out,
                                  struct error *err) MUST_USE;
 /* Gives the session the calibration of the checkpoint that is the run's result. */
 enum status validation_load_calibration(struct train_run *r, struct error *err) MUST_USE;
-/* For a run without data.eval, r->calibrated gets its effect on data.valid. Otherwise
- * validation_measure() gives that on data.eval. */
+/* For a run without data.eval, r->calibrated gets its effect on data.valid, and r->results the
+ * calibrated metrics. Otherwise validation_measure() gives these on data.eval. */
 enum status validation_compare(struct train_run *r, struct error *err) MUST_USE;
+
+/* The following are for the leader, after validation_compare(). `step` is that of the run's result. */
+
+/* The result's metrics on data.valid, or NULL if it was not measured there. */
+const struct metric_result *validation_of_result(const struct train_run *r,
+                                                 uint64_t step);
+/* Gives the warnings about these metrics, unless data.eval has given its own. */
+void validation_warn(const struct train_run *r, uint64_t step);
 
 #endif

@@ -15,6 +15,7 @@
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
 #include "worker/calibrate/applied/session_calibration.h"
+#include "worker/session/data_warnings.h"
 
 enum { MAX_FILES = 4096, MAX_NAME = 255 };
 
@@ -222,20 +223,22 @@ static enum status calibrate(const struct args *a, struct job *j, const char *pa
     TRY(calibrator_fit(&scorer, what, &fitted, err));
     session_set_calibration(s, fitted);
     TRY(session_share_calibration(s, err));
-    struct metric_result *on_eval = NULL;
-    enum status st = ST_OK;
-    if (s->valid && s->eval) {
-        size_t n = j->settings->n_scores;
+    const bool has_eval = s->valid && s->eval;
+    if (has_eval) {
         scorer.data = s->eval;
         what = "data.eval";
-        on_eval = mem_zeroed(n, sizeof *on_eval);
-        if (!on_eval) st = mem_error(err, "results", n * sizeof *on_eval);
-        st = team_agree(s->team, st, err);
     }
-    if (st == ST_OK) st = calibrator_evaluate(&scorer, what, on_eval, &comparison, err);
-    if (st == ST_OK && j->leader) st = write_run(a, j, path, comparison, on_eval, err);
+    const size_t n = j->settings->n_scores;
+    struct metric_result *results = mem_zeroed(n, sizeof *results);
+    enum status st = results ? ST_OK : mem_error(err, "results", n * sizeof *results);
+    st = team_agree(s->team, st, err);
+    if (st == ST_OK) st = calibrator_evaluate(&scorer, what, results, &comparison, err);
+    if (st == ST_OK && j->leader) {
+        warn_class_weights(j->settings, results, what);
+        st = write_run(a, j, path, comparison, has_eval ? results : NULL, err);
+    }
     json_decref(comparison);
-    mem_free(on_eval);
+    mem_free(results);
     return team_agree(s->team, st, err);
 }
 

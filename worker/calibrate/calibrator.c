@@ -149,7 +149,7 @@ enum status calibrator_evaluate(const struct scorer_spec *scorer, const char *wh
     const struct team team = crew_team(scorer->crew);
     const struct session *s = scorer->session;
     *out = NULL;
-    if (!s->calibration) return results ? evaluate(scorer, results, err) : ST_OK;
+    if (!s->calibration) return evaluate(scorer, results, err);
     const size_t n_scores = s->spec.settings->n_scores;
     const size_t n = n_scores * (1 + (scorer->members ? model_n_members(s->model) : 0));
     struct scorer_spec both = *scorer;
@@ -159,7 +159,7 @@ enum status calibrator_evaluate(const struct scorer_spec *scorer, const char *wh
     st = team_agree(&team, st, err);
     if (st == ST_OK) st = evaluate(&both, all, err);
     if (st == ST_OK && all) {
-        if (results) memcpy(results, all, n * sizeof *all);
+        memcpy(results, all, n * sizeof *all);
         if (!team.self)
             *out = calibrator_comparison(s->calibration, what, all + n, all, true);
     }

@@ -21,7 +21,7 @@ enum status calibrator_fit(const struct scorer_spec *scorer, const char *what,
                            struct calibration **out, struct error *err) MUST_USE;
 
 /* Does what evaluate() does, and in the same pass compares the scores without and with the session's
- * calibration. `results` is NULL if only that is wanted. *out is a new reference at
+ * calibration. *out is a new reference at
  * the leader, and NULL elsewhere or without a calibration:
  *
  *   {"on": what, "by": FEATURE, "segments": N, "tasks": {SCORE: {"before": M, "after": M}}}

@@ -2,8 +2,11 @@
  * again. */
 #include "worker/session/data_warnings.h"
 
+#include <math.h>
+
 #include "common/base/log.h"
 #include "common/kinds/loss.h"
+#include "data/feature/negatives.h"
 #include "data/raw/join/join_warnings.h"
 
 enum {
@@ -127,10 +130,52 @@ void warn_ungrouped(const struct settings *s, const struct metric_result *result
              s->data.group.text);
 }
 
+/* The ratio of two means says little if one of them is mostly noise. */
+static bool has_steady_mean(const struct task_cfg *t, const struct metric_result *r)
+{
+    enum { MIN_POSITIVES = 10 };
+    if (loss_is_binary(t->loss)) return r->positives >= MIN_POSITIVES;
+    return r->label_mean > 0 &&
+           r->positives > 3 * sqrt(r->label_variance * (double)r->rows);
+}
+
+void warn_class_weights(const struct settings *s, const struct metric_result *results,
+                        const char *what)
+{
+    static const double tolerated = 1.25;
+    /* data.negatives.sampled lowers the weighted mean by up to this factor, and rightly so. */
+    const double sampling = (double)negatives_file_weight(&s->data.negatives);
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        const struct metric_result *r = &results[k];
+        if (!t->row_weight.text || !r->rows || !has_steady_mean(t, r)) continue;
+        const double plain = r->positives / (double)r->rows;
+        const double ratio = r->label_mean / plain;
+        if (ratio < tolerated && ratio * sampling > 1 / tolerated) continue;
+        log_line(LOG_WARN, "data",
+                 "%s: task %s: row_weight moves the mean label from %.3g to %.3g, so the "
+                 "scores aim at %.3g times the rows' own mean, which neither pcoc nor a "
+                 "calibration notices; that is right if the weights undo a sampling, but "
+                 "to stress a task, set its `weight` instead",
+                 what, t->name, plain, r->label_mean, ratio);
+    }
+}
+
+void hint_at_group(const struct settings *s)
+{
+    if (!s->data.user.text || s->data.group.text || s->retrieve) return;
+    log_line(LOG_INFO, "data",
+             "there is no GAUC, because data.group is not set; "
+             "`data.group: %s` measures the order of each user's rows",
+             s->data.user.text);
+}
+
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what)
 {
     warn_ungrouped(s, results, what);
+    warn_class_weights(s, results, what);
+    hint_at_group(s);
     for (size_t i = 0; i < s->n_scores; i++) {
         const struct metric_result *r = &results[i];
         const struct task_cfg *t = &s->tasks[s->scores[i].task];

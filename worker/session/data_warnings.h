@@ -24,8 +24,16 @@ void warn_outliers(const struct fit *fit, const struct schema *schema);
 void warn_ungrouped(const struct settings *s, const struct metric_result *results,
                     const char *what);
 
+/* Reports tasks whose row_weight goes with the label. Training, metrics and calibration all use the
+ * weight, so no figure shows that the scores miss the rows' own rate. */
+void warn_class_weights(const struct settings *s, const struct metric_result *results,
+                        const char *what);
+
+/* Says how to get a GAUC, if the configuration has a user but no group. */
+void hint_at_group(const struct settings *s);
+
 /* Warns about metrics that mean nothing: those of a binary task whose evaluated rows have
- * no labels or only one class. It also gives the warnings of warn_ungrouped(). */
+ * no labels or only one class. It also gives the messages of the three functions above. */
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what);
 
