@@ -148,6 +148,9 @@ static bool lex_sign(struct expr_lexer *l, struct expr_token *t)
         {",", NULL},
         {"=", "'=' is not a comparison: write '=='"},
         {"!", "write 'not'"},
+        {"&", "write 'and'"},
+        {"|", "write 'or'"},
+        {"~", "write 'not'"},
     };
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
         size_t n = strlen(signs[i].text);

@@ -309,8 +309,8 @@ static enum status binary_header(const char *path, uint64_t line, size_t column,
         path, (unsigned long long)line, column);
     return error_hint(err, ST_DATA,
                       "mtps reads text that is plain or compressed with gz, zst, lz4, xz "
-                      "or bz2, but not tar or zip archives; for UTF-16 without a byte "
-                      "order mark set data.encoding: utf-16");
+                      "or bz2; for UTF-16 without a byte order mark set data.encoding: utf-16, "
+                      "and for another format set data.command to a program that prints its rows");
 }
 
 /* A quoted name may contain line breaks, as spreadsheets write them. If the lines do not

@@ -2,6 +2,7 @@
 #include "data/raw/io/source_foreign.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
 
 #define MAGIC(bytes) bytes, sizeof(bytes) - 1
@@ -34,6 +35,10 @@ static const struct foreign_format formats[] = {
     {"an Avro file", NULL, NULL, 0, MAGIC("Obj\1")},
     {"an ORC file", NULL, NULL, 0, MAGIC("ORC")},
     {"an Arrow (Feather) file", NULL, NULL, 0, MAGIC("ARROW1\0\0")},
+    {"an Arrow stream", NULL, NULL, 0, MAGIC("\xff\xff\xff\xff")},
+    {"a Python pickle", NULL, NULL, 0, MAGIC("\x80\4\x95")},
+    {"a Python pickle", NULL, NULL, 0, MAGIC("\x80\5\x95")},
+    {"a RecordIO file", NULL, NULL, 0, MAGIC("\x0a\x23\xd7\xce")},
     {"an HDF5 file", NULL, NULL, 0, MAGIC("\x89HDF\r\n")},
     {"a NumPy file", NULL, NULL, 0, MAGIC("\x93NUMPY")},
     {"an SQLite database", NULL, NULL, 0, MAGIC("SQLite format 3\0")},
@@ -48,12 +53,34 @@ static bool matches(const struct foreign_format *f, const char *path, const char
     return n >= f->offset + f->n_magic && !memcmp(head + f->offset, f->magic, f->n_magic);
 }
 
+/* TFRecord has no magic number. A record begins with its length in 8 bytes, and their masked
+ * CRC-32C. */
+static bool is_tfrecord(const unsigned char *head, size_t n)
+{
+    uint32_t crc = UINT32_MAX, stored = 0;
+    if (n < 12) return false;
+    for (size_t i = 0; i < 8; i++) {
+        crc ^= head[i];
+        for (int bit = 0; bit < 8; bit++)
+            crc = crc & 1 ? crc >> 1 ^ 0x82f63b78 : crc >> 1;
+    }
+    for (size_t i = 0; i < 4; i++) stored |= (uint32_t)head[8 + i] << 8 * i;
+    return stored == (~crc >> 15 | ~crc << 17) + 0xa282ead8;
+}
+
 enum status source_foreign_check(const char *path, const char *head, size_t n,
                                  struct error *err)
 {
     /* Text can begin with "ORC" or have any name, but it has no zero byte so early. */
     enum { BINARY_WITHIN = 4096 };
     if (!memchr(head, '\0', n < BINARY_WITHIN ? n : BINARY_WITHIN)) return ST_OK;
+    if (is_tfrecord((const unsigned char *)head, n)) {
+        error_set(err, ST_DATA,
+                  "%s: the file is a TFRecord file, which mtps does not read", path);
+        return error_hint(err, ST_DATA,
+                          "set data.command to a program that prints its rows, such as "
+                          "the one in docs/train/data.md#tfrecord");
+    }
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
         const struct foreign_format *f = &formats[i];
         if (!matches(f, path, head, n)) continue;
