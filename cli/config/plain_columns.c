@@ -2,6 +2,8 @@
 
 #include <math.h>
 
+#include "cli/init/columns/guess_currency.h"
+
 /* ---- features ---- */
 
 static struct plain_reading as_id(const char *reason)
@@ -137,12 +139,6 @@ static const char *text_warning(struct guess *g, const struct guess_column *c)
             "column '%s' holds times and is read as ids, so later times will be unknown; "
             "use a feature with an expr such as hour(%s), or write {name: %s} for ids",
             c->name, c->name, c->name);
-    if (2 * p->signed_numbers > p->values)
-        return guess_print(
-            g,
-            "column '%s' is read as ids, because its numbers have a currency or percent sign; "
-            "remove the sign for numbers, or write {name: %s} for ids",
-            c->name, c->name);
     return NULL;
 }
 
@@ -173,7 +169,9 @@ struct plain_reading plain_column_feature(struct guess *g, struct guess_column *
     struct plain_reading r = read_column(g, c);
     const char *of_commas =
         g->data.values.decimal == DECIMAL_OPEN ? guess_comma_warning(g, c) : NULL;
+    const char *of_currency = guess_currency_warning(g, c);
     if (of_commas) r.warning = of_commas;
+    if (of_currency) r.warning = of_currency;
     return r;
 }
 

@@ -227,6 +227,7 @@ struct guess {
         *command;          /* for the top of the file: where it is from, how to train */
     const char *features; /* entries of `features:` as text; NULL: they follow from columns */
     struct buffer unsupported; /* comment lines: imported settings that have no effect */
+    struct lost_parts *lost; /* those of them that change the model, by reason */
 };
 
 /* Look at the data. ST_NOINPUT, ST_DATA for what the files are; ST_USAGE when no

@@ -92,12 +92,13 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
         g->bad_share = fmax(g->bad_share, (double)(k->n_bad + sample.n_bad) /
                                               (double)(sample.n_rows + sample.n_bad));
     for (struct checked_column *c = k->columns; c < k->columns + k->n; c++) {
+        const struct source_cfg *owner = c->c->join ? &c->c->join->source : source;
         if (c->n_bad && k->n_warnings++ < MOST_WARNINGS)
             log_line(
                 LOG_WARN, "init",
                 "%s: column '%s' is not %s in %llu of %llu inspected rows, for example "
                 "'%s'; training skips such rows",
-                source->files.v[0], c->c->name, expected(g, c->c),
+                owner->files.v[0], c->c->name, expected(g, c->c),
                 (unsigned long long)c->n_bad, (unsigned long long)sample.n_rows,
                 c->example);
         c->n_bad = 0;

@@ -2,6 +2,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/init/columns/guess_currency.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "common/base/log.h"
@@ -388,17 +389,13 @@ const char *guess_words_warning(struct guess *g, const struct guess_column *c)
 
 static void warn_of_doubts(struct guess *g, const struct guess_column *c)
 {
-    const char *warning = c->read ? NULL : guess_comma_warning(g, c);
+    const char *warning = c->read ? NULL : guess_currency_warning(g, c);
+    if (!warning && !c->read) warning = guess_comma_warning(g, c);
     if (!warning && !c->read && c->kind == GUESS_ID) warning = guess_words_warning(g, c);
     if (warning) log_line(LOG_WARN, "init", "%s", warning);
     if (g->is_partly_read && c->kind == GUESS_OUT && !c->read && c->distinct == (c->profile->numbers > 0))
         log_line(LOG_WARN, "init", "column '%s' does not vary in the sample, so it is dropped; if other rows have "
                  "numbers in it, add {name: %s, bucketize: 32} to the features", c->name, c->name);
-    if (!c->read && !c->said && 2 * c->profile->signed_numbers > c->profile->values)
-        log_line(LOG_WARN, "init",
-                 "column '%s' is not read as numbers, because values such as '%.40s' have "
-                 "a currency or percent sign; remove the sign to use it as a dense feature",
-                 c->name, c->profile->words[0].text);
 }
 
 static enum status add_missing(struct guess *g, const char *text, struct error *err)

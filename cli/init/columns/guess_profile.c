@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/init/columns/guess_currency.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/times/times.h"
@@ -212,21 +213,6 @@ static bool is_long_key(struct text t)
     return memcmp(t.s, "18446744073709551615", 20) <= 0;
 }
 
-/* $12, 12 % or 12€ */
-static bool is_signed_number(struct text t)
-{
-    static const char *const signs[] = {"$", "%", "€", "£", "¥"};
-    struct value v;
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
-        size_t n = strlen(signs[i]);
-        if (t.n <= n) continue;
-        bool first = !memcmp(t.s, signs[i], n);
-        if (first || !memcmp(t.s + t.n - n, signs[i], n))
-            return text_number(values_trim((struct text){t.s + (first ? n : 0), t.n - n}), &v);
-    }
-    return false;
-}
-
 /* A value that is neither a number nor a word for missing. */
 static void add_word(struct guess *g, struct guess_profile *p, struct text t)
 {
@@ -236,7 +222,7 @@ static void add_word(struct guess *g, struct guess_profile *p, struct text t)
         w->n++;
         break;
     }
-    p->signed_numbers += is_signed_number(t);
+    p->signed_numbers += guess_has_currency(t);
     struct values_vector v = values_vector(&g->data.values, t, 0, NULL);
     if (v.result == VALUES_OK && !v.n) return;
     /* Boyer and Moore's majority vote. Whole numbers may be ids, and do not vote. */

@@ -29,9 +29,10 @@ static uint64_t rarer(const struct guess_profile *p)
 static size_t given_name(const char *text)
 {
     size_t n = 0;
-    while (isalnum((unsigned char)text[n]) || text[n] == '_') n++;
-    bool word = n > 0 && n < MAX_NAME && !isdigit((unsigned char)text[0]);
-    return word && text[n] == '=' && text[n + 1] != '=' ? n : 0;
+    while (isalnum((unsigned char)text[n]) || text[n] == '_' || text[n] == '-' ||
+           (unsigned char)text[n] >= 0x80)
+        n++;
+    return text[n] == '=' && text[n + 1] != '=' ? n : 0;
 }
 
 /* "rating >= 4" -> rating_ge_4. */

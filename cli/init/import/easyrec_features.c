@@ -6,6 +6,7 @@
 
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/import/lost_parts.h"
 #include "cli/init/write/guess_text.h"
 #include "common/base/containers/array.h"
 #include "common/base/text/number.h"
@@ -396,7 +397,14 @@ static void add_ids(struct easyrec *e, const struct easyrec_feature *f,
 static void omit(struct easyrec *e, const struct easyrec_feature *f, const char *why)
 {
     proto_mark(f->own);
-    guess_unsupported(e->g, "feature", f->name, why);
+    import_lose(e->g, "feature", f->name, why);
+}
+
+/* The original model does not use this feature either, so nothing is lost. */
+static void omit_unused(struct easyrec *e, const struct easyrec_feature *f)
+{
+    proto_mark(f->own);
+    guess_unsupported(e->g, "feature", f->name, "no feature group of the model uses it");
 }
 
 static void add_vector(struct easyrec *e, const struct easyrec_feature *f,
@@ -455,7 +463,7 @@ static void add_sequence(struct easyrec *e, struct proto *sequence)
         x.sequence = sequence;
         x.name = x.column = guess_print(e->g, "%s__%s", name, own);
         if (!is_read(e, x.name)) {
-            omit(e, &x, "no feature group of the model uses it");
+            omit_unused(e, &x);
             continue;
         }
         bool known = are_together(e->model, x.name, own) && find_id(e, own);
@@ -476,15 +484,15 @@ enum status easyrec_features(struct easyrec *e, struct error *err)
         x.column = column_of(x.own, x.name);
         if (!x.name) x.name = x.column;
         if (!x.name) {
-            guess_unsupported(e->g, "feature", x.type,
-                              "it has neither a name nor an input column");
+            import_lose(e->g, "feature", x.type,
+                        "it has neither a name nor an input column");
             continue;
         }
         const char *target = target_of(e->model, x.name);
         if (is_read(e, x.name))
             add_feature(e, &x, target);
         else
-            omit(e, &x, "no feature group of the model uses it");
+            omit_unused(e, &x);
     }
     if (e->features.failed) return guess_no_memory(err);
     if (e->n_written) return ST_OK;

@@ -5,6 +5,7 @@
 
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/import/lost_parts.h"
 #include "cli/init/write/guess_text.h"
 #include "common/base/text/number.h"
 
@@ -196,9 +197,8 @@ static const char *names_of(struct easyrec *e, struct proto *group, struct proto
     for (size_t i = 0; i < e->n_written; i++) {
         if (!easyrec_names(group, e->written[i])) continue;
         if (easyrec_names(others, e->written[i]))
-            guess_unsupported(
-                e->g, "feature", e->written[i],
-                "both towers use it; the draft keeps it in the user tower only");
+            import_lose(e->g, "feature", e->written[i],
+                        "both towers use it; the draft keeps it in the user tower only");
         else
             text_entry(&b, b.n ? ", " : "", e->written[i], "");
     }
@@ -268,7 +268,7 @@ static enum status import_two_tower(struct easyrec *e, struct error *err)
     if (scale && number_real(scale, &x) && x > 0 && x <= 1000)
         p->temperature = scale;
     else
-        guess_unsupported(
+        import_lose(
             e->g, "model_config.dssm", NULL,
             "the similarity scale is fixed, not learned; set it with model.temperature");
     TRY(import_side(e, "item", e->sides[1], e->sides[0], &p->item_tower, err));
@@ -299,9 +299,27 @@ static void note_batch_norm(struct easyrec *e)
 {
     if (e->torch || !has_field(e->model, "hidden_units") || has_field(e->model, "use_bn"))
         return;
-    guess_unsupported(e->g, "use_bn: true (the default)", NULL,
-                      "batch normalization is not supported; `norm: layer` gives layer "
-                      "normalization");
+    import_lose(e->g, "use_bn: true (the default)", NULL,
+                "batch normalization is not supported; `norm: layer` gives layer "
+                "normalization");
+}
+
+/* Marks the layers of a backbone that the draft's type has too. The others are listed as lost. */
+static void mark_kept_layers(struct easyrec *e, const char *type)
+{
+    proto_agree(e->model, "class_name", "MLP");
+    if (guess_has_wide_part(&e->g->plan)) proto_agree(e->model, "class_name", "Add");
+    if (!strcmp(type, "mmoe")) proto_agree(e->model, "class_name", "MMoE");
+    if (!strcmp(type, "fm") || !strcmp(type, "deepfm"))
+        proto_agree(e->model, "class_name", "FM");
+}
+
+/* With one deep group, the draft's network reads what the original reads. */
+static void mark_only_group(struct easyrec *e)
+{
+    if (easyrec_repeats(e->model, "feature_groups") != 1) return;
+    proto_agree(e->model, "wide_deep", "DEEP");
+    proto_agree(e->model, "group_type", "DEEP");
 }
 
 enum status easyrec_model(struct easyrec *e, struct error *err)
@@ -315,6 +333,8 @@ enum status easyrec_model(struct easyrec *e, struct error *err)
     if (!several && (!strcmp(type, "esmm") || !strcmp(type, "aitm"))) type = "dnn";
     *p = (struct guess_plan){.type = type, .dim = 16};
     note_batch_norm(e);
+    mark_kept_layers(e, type);
+    mark_only_group(e);
     if (!strcmp(type, "two_tower")) return import_two_tower(e, err);
     p->funnel = !strcmp(type, "esmm") || !strcmp(type, "aitm");
     p->bottom = bottom_of(e, type);
@@ -325,9 +345,9 @@ enum status easyrec_model(struct easyrec *e, struct error *err)
     import_dropout(e);
     import_cross(e, which == SIZE_MAX ? "" : models[which].name);
     if (which == SIZE_MAX)
-        guess_unsupported(e->g, "model_config", proto_text(e->model, "model_class"),
-                          "this model type is not supported; the draft uses a plain MLP");
+        import_lose(e->g, "model_config", proto_text(e->model, "model_class"),
+                    "this model type is not supported; the draft uses a plain MLP");
     else if (models[which].lost)
-        guess_unsupported(e->g, "model_config", models[which].name, models[which].lost);
+        import_lose(e->g, "model_config", models[which].name, models[which].lost);
     return ST_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/import/lost_parts.h"
 
 /* The first entry whose names occur consecutively in a field's path applies. An empty reason
  * hides the field: it is only a name, or has no effect in EasyRec either. */
@@ -14,7 +15,7 @@ static const struct {
     {"network_name", ""},
     {"model_class", ""},
     {"model_name", ""},
-    {"class_name", ""},
+    {"class_name", "the draft has no such layer; write it in model.blocks"},
     {"feature_group_name", ""},
     {"blocks.name", ""},
     {"input", ""},
@@ -109,6 +110,20 @@ static const char *reason_of(const char *path)
     return "no known equivalent in mtps";
 }
 
+/* Whether the field describes the network, its inputs or its loss, and mtps has nothing in its
+ * place. */
+static bool changes_model(const char *path, const char *why)
+{
+    static const char *const sections[] = {"model_config.", "feature_config",
+                                           "data_config.negative_sampler",
+                                           "data_config.hard_negative_sampler"};
+    if (!strncmp(why, "not needed", strlen("not needed")) || strstr(path, "metrics"))
+        return false;
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++)
+        if (!strncmp(path, sections[i], strlen(sections[i]))) return true;
+    return false;
+}
+
 enum { SHOWN_VALUES = 3, MOST_PATHS = 1024 };
 
 /* All unread fields with one path, and their first distinct values. */
@@ -168,7 +183,11 @@ enum status easyrec_unsupported(struct easyrec *e, struct error *err)
                                strlen(one->values[k]) > 40 ? "..." : "");
         if (one->occurrences > one->n_values)
             text = guess_print(e->g, "%s (%zu times)", text, one->occurrences);
-        guess_unsupported(e->g, text, NULL, reason_of(one->path));
+        const char *why = reason_of(one->path);
+        if (changes_model(one->path, why))
+            import_lose(e->g, text, NULL, why);
+        else
+            guess_unsupported(e->g, text, NULL, why);
     }
     return ST_OK;
 }

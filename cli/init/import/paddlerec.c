@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/import/lost_parts.h"
 #include "common/base/text/number.h"
 #include "common/config/load/yaml.h"
 
@@ -222,7 +223,7 @@ static void list_unused(struct paddlerec *p, struct guess *g)
 {
     const char *lost;
     paddlerec_kind(p, &lost);
-    if (lost) guess_unsupported(g, "model.py", NULL, lost);
+    if (lost) import_lose(g, "model.py", NULL, lost);
     for (size_t i = 0; i < p->n; i++) {
         const struct paddlerec_key *k = &p->keys[i];
         if (k->used) continue;

@@ -106,6 +106,15 @@ table 1500 'i % 50 ? rand() : "<1.0"' >log.csv
 same "so does a rare word" "number 1" "$(short_kind) $(grep -c "'x'.*data.missing" "$err")"
 table 1500 'r(999) / 10 "%"' >log.csv
 same "percentages get advice" "id 1" "$(short_kind) $(grep -c "'x'.*remove the sign" "$err")"
+table 1500 'r(40)' | sed '1s/,x,/,item,/' >log.csv
+# shellcheck disable=SC2016 # the dollar is a currency
+for price in '"$" i % 9 ".99"' '"$1," 100 + i ".00"' '(i % 3 ? "" : "$") i ".5"' 'i ",50 EUR"'; do
+    awk "BEGIN { print \"item,x\"; for (i = 1; i <= 40; i++) print i \",\\\"\" $price \"\\\"\" }" >items.csv
+    short_kind --set 'data.joins=[{files: items.csv, key: item}]' >/dev/null
+    same "a side table's prices $price get advice" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
+    draft --label y --join items.csv:item
+    same "  also in a draft" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
+done
 table 1500 '"2026-01-" 10 + r(9) " 10:" 10 + r(40) ":00"' >log.csv
 same "times as ids get advice" "id 1" "$(short_kind) $(grep -c "'x' holds times" "$err")"
 

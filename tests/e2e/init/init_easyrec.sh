@@ -111,8 +111,18 @@ model_config {
 CONFIG
 expect_exit 0 "an AITM of EasyRec's blocks" "$MTPS" init --from-easyrec aitm.config -o aitm.yaml
 has "is one" aitm 'type: aitm'
+check "whose blocks are not called lost" bash -c "! grep -qE 'not imported: .*(class_name|wide_deep)' '$err'"
 has "with its shared network" aitm 'bottom: \{layers: \[32, 16\]\}'
 expect_exit 0 "and trains, too" "$MTPS" train -q -c aitm.yaml
+
+sed -e "s/backbone {/backbone { blocks { name: 'se' keras_layer { class_name: 'SENet' } }/" \
+    -e 's/tower_name: "cvr"/& relation_tower_names: "ctr"/' -e 's/"AITM"/"DBMTL"/' \
+    -e 's/^data_config {/& negative_sampler { num_sample: 9 } prefetch_size: 3/' aitm.config >lossy.config
+expect_exit 0 "a model that mtps has only in part" "$MTPS" init --from-easyrec lossy.config -o lossy.yaml
+for part in 'dbmtl .*connections between task towers' 'class_name: SENet' 'relation_tower_names: ctr' 'negative_sampler'; do
+    check "the terminal names what is lost: $part" grep -qE "^warning: not imported: .*$part" "$err"
+done
+check "but no setting that leaves the model alone" bash -c "! grep -qE 'prefetch_size|num_buckets' '$err'"
 
 # ---- what is beside the usual: every value is in the draft, taken over or named
 awk 'BEGIN { print "clk,buy,user,tags,price,w"; for (i = 0; i < 600; i++) { j = i * 7 % 10; t = j < 4
