@@ -19,9 +19,9 @@ else the `mtps` found in PATH.
 """
 
 from mtps.config import Config, init
-from mtps.estimator import Estimator
+from mtps.estimator import Estimator, Regressor
 from mtps.program import Error
 from mtps.run import Run, train
 from mtps.study import Study, compare
 
-__all__ = ["Config", "Error", "Estimator", "Run", "Study", "compare", "init", "train"]
+__all__ = ["Config", "Error", "Estimator", "Regressor", "Run", "Study", "compare", "init", "train"]

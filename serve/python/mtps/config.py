@@ -208,16 +208,19 @@ def assign(key: str, value: Any) -> list[str]:
     return ["--set", f"{key}={json.dumps(with_files(value, key), ensure_ascii=False, default=_plain)}"]
 
 
-def source(key: str, data: Data) -> list[str]:
-    """The arguments that replace the files of a source such as `data.train`, keeping its other keys."""
-    if data is None:
-        return []
+def source_keys(key: str, data: Data) -> dict[str, Any]:
+    """The keys that replace the files of a source such as `data.train`. Its other keys stay."""
     files = paths(data)
     stems = {re.sub("|".join(re.escape(end) + "$" for end in _COMPRESSED), "", path) for path in files}
     formats = {_FORMATS.get(os.path.splitext(stem)[1]) for stem in stems}
-    words = assign(f"{key}.files", files)
     known = formats.pop() if len(formats) == 1 else None
-    return words + (assign(f"{key}.format", known) if known else [])
+    return {f"{key}.files": files, **({f"{key}.format": known} if known else {})}
+
+
+def source(key: str, data: Data) -> list[str]:
+    """The same as arguments; none if data is None."""
+    keys = {} if data is None else source_keys(key, data)
+    return [word for name, value in keys.items() for word in assign(name, value)]
 
 
 def arguments(config: ConfigLike, changes: Optional[Mapping[str, Any]], sources: Mapping[str, Data]) -> list[str]:
@@ -232,6 +235,18 @@ def arguments(config: ConfigLike, changes: Optional[Mapping[str, Any]], sources:
 def settings_of(config: ConfigLike, *options: str) -> Any:
     """The keys as a dict, for reading: a number such as 4M becomes a text, which mtps would not take back."""
     return json.loads(call(["config", "get", *options, "-c", file_of(config)]))
+
+
+def find(tree: Any, key: str) -> Any:
+    """The value of a key such as data.joins.0.files in the result of settings_of(), or None."""
+    for name in key.split("."):
+        tree = tree[int(name)] if isinstance(tree, list) else (tree or {}).get(name)
+    return tree
+
+
+def with_changes(config: ConfigLike, changes: Mapping[str, Any]) -> Config:
+    """The configuration with all keys, after these have been set."""
+    return Config(json.loads(call(["config", "show", "--json", *arguments(config, changes, {})]))["text"])
 
 
 def unresolved(text: str) -> str:

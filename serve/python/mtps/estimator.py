@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-import contextlib
 import inspect
 import json
+import operator
 import os
+import re
+import sys
 import uuid
-import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import hot, labels, models, tables
-from mtps.config import Config, ConfigLike, Data, Joins, Label, Texts
-from mtps.config import arguments, init, joined, paths, settings_of, with_files
+from mtps import drafts, hot, inputs, labels, models, saving, sides, tables
+from mtps.config import ConfigLike, Data, Joins, Label, Texts
+from mtps.config import arguments, assign, find, init, joined, settings_of, with_files
+from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas
-from mtps.run import train
+from mtps.run import scores_of, train
 from mtps.tables import Table
 from mtps_infer import _files, _foreign
 
@@ -23,10 +25,16 @@ if TYPE_CHECKING:
     import numpy
     import pandas
 
-Folder = Union[str, "os.PathLike[str]", None]
-Classes = dict[str, Optional[list[Any]]]  # by task; None for an amount
+Folder = Union[str, "os.PathLike[str]"]
+Keys = Mapping[str, Any]
 _DRAFTING = ("user", "item", "group", "time", "ids", "join", "quick")  # the parameters that go to init()
 _ANY_TASK = "any-task"
+# A run writes its own choices of these into its configuration, and those of one process do not suit a cluster.
+_OF_ONE_PROCESS = ("train.lanes", "train.staleness", "train.network_staleness", "log.every")
+_STALE_ADVICE = (
+    "; to score a later log with mtps.Estimator, pass continue_counters=True and keep the labels in X, "
+    "so that each row sees the earlier ones"
+)
 
 
 class Estimator:
@@ -36,10 +44,13 @@ class Estimator:
     label: without y, the labels in X, as for init(); with y, the names of its columns
     user, item, group, time, ids, join, quick: as for init(), so they do not go with config
     set: overrides of configuration keys, such as {"train.epochs": 3}
+    random_state: the `seed` of fit(), or a generator of numpy that draws it; by default that of the configuration
     progress: False shows only warnings
 
     fit() sets tasks_ (the names of the predicted columns), classes_, feature_names_in_, n_features_in_,
     config_ (a Config with all keys) and model_ (an mtps_infer.Model)."""
+
+    _only_regresses = False
 
     def __init__(
         self,
@@ -53,36 +64,96 @@ class Estimator:
         ids: Texts = (),
         join: Joins = (),
         quick: bool = False,
-        set: Optional[Mapping[str, Any]] = None,
+        set: Optional[Keys] = None,
+        random_state: Any = None,
         progress: Optional[bool] = False,
     ) -> None:
         self.config, self.label, self.set, self.progress = config, label, set, progress
         self.user, self.item, self.group, self.time = user, item, group, time
-        self.ids, self.join, self.quick = ids, join, quick
+        self.ids, self.join, self.quick, self.random_state = ids, join, quick, random_state
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        # A pickle of release 0.9.0 lacks these attributes.
+        self.random_state = None
+        if "model_" in state:
+            vars(self).update(_trained_set=dict(state["set"] or {}), _trained_sides=None, _tables={}, _row_weights={})
+        vars(self).update(state)
 
     # ---- training ----
 
-    def fit(self, X: Data, y: Any = None, *, run_dir: Folder = None) -> Estimator:
-        """Trains on the rows of X, and returns this estimator.
+    def fit(self, X: Data, y: Any = None, sample_weight: Any = None, *, run_dir: Optional[Folder] = None) -> Estimator:
+        """Trains from scratch on the rows of X, and returns this estimator.
 
         y: a column, a table, a dict of columns or an array. A missing label trains only the other tasks.
             Without y, X has the labels, and may also be a path.
+        sample_weight: how many times each row counts, in all tasks
         run_dir: keeps the run there, with its report; by default it is temporary"""
-        rows = _training_rows(X, y)
-        configured = self._configured_tasks()
+        rows = inputs.training_rows(X, y)
+        names_columns = self.config is not None or any(
+            (self.user, self.item, self.group, self.time, *self.ids, self.join)
+        )
+        if y is not None and not names_columns:  # an array and a frame of that array then give the same model
+            rows = inputs.table(rows, inputs.array_names(rows) or ())
+        labelled, weights, configured = rows, inputs.weights(sample_weight, rows), self._configured_tasks()
         tasks = {} if y is not None or self.label is None or self.config is None else hot.tasks_of(self.label)
-        labelled = rows
         classes: Classes = {}
         if y is not None:
-            labelled, tasks, classes = _with_labels(rows, y, self.label, configured, {})
+            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of)
         config: ConfigLike
         if self.config is None:
-            config, changes = self._draft(labelled, tasks or self.label)
+            labels.require_two_values(labelled, tasks.values(), weights)
+            config = init(labelled, tasks or self.label, progress=self.progress, **self._params(_DRAFTING))
+            drafted = settings_of(config)
+            numbers = {name: tasks[name] for name in classes if classes[name] is None}
+            changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
+            changes.update(drafts.without_test_rows(drafted))
         else:
-            config = self.config
-            changes = {f"tasks.{name}{'.label' * (name in configured)}": label for name, label in tasks.items()}
-        self._train(config, {"train": labelled}, {**changes, **(self.set or {})}, classes, run_dir)
+            config, changes = self.config, {}
+            for name, label in tasks.items():
+                key = f"tasks.{name}.label" if name in configured else f"tasks.{name}"
+                changes[key] = label if name in configured else self._new_task(label, label)
+        changes.update({**self._seed(), **(self.set or {})})
+        weighted, weight_column = _with_weights(labelled, weights)
+        self._train(config, weighted, weight_column, changes, classes, run_dir)
         self._remember_columns(rows)
+        if self.config is None:
+            self._warn_of_dropped(config, drafted["tasks"], labelled)
+        return self
+
+    def partial_fit(
+        self,
+        X: Data,
+        y: Any = None,
+        classes: Any = None,
+        sample_weight: Any = None,
+        *,
+        join: Joins = (),
+        set: Optional[Keys] = None,
+        run_dir: Optional[Folder] = None,
+    ) -> Estimator:
+        """Learns further rows by a hot start from all weights and counters, and returns this estimator.
+        If the training fails, the estimator stays as it was. One that has not been fitted calls fit().
+
+        y: some or all labels of the model, as for fit()
+        classes: for scikit-learn; those of the only label, which are checked
+        join: today's side tables, in place of those with the same keys
+        set: overrides of configuration keys, for this training and later ones"""
+        if not self.__sklearn_is_fitted__():
+            later = type(self)(**self.get_params())
+            later.set_params(join=join or self.join, set={**(self.set or {}), **(set or {})})
+            later.fit(X, y, sample_weight, run_dir=run_dir)
+            later._check_classes(classes)
+            later.set_params(**self.get_params())._remember_params()
+        else:
+            self._check_classes(classes)
+            rows = inputs.training_rows(X, y, self._columns)
+            # The names of y said nothing in fit() if `label` replaced them, or if there were none.
+            by_position = self.label is not None or all(re.fullmatch(r"y_*\d*", name) for name in self.tasks_)
+            given: dict[str, list[Any]] = {} if y is None else labels.match(y, self._own_labels(), by_position)
+            labelled = self._with_labels(rows, given)
+            weights = inputs.weights(sample_weight, rows)
+            later = self._hot_start(rows, labelled, weights, None, {}, join, set, run_dir)
+        vars(self).update(vars(later))
         return self
 
     def add_task(
@@ -91,85 +162,170 @@ class Estimator:
         y: Any = None,
         *,
         label: Optional[Label] = None,
-        set: Optional[Mapping[str, Any]] = None,
-        run_dir: Folder = None,
+        sample_weight: Any = None,
+        join: Joins = (),
+        set: Optional[Keys] = None,
+        run_dir: Optional[Folder] = None,
     ) -> Estimator:
         """Returns a new estimator that starts from this one's weights, and also predicts the new labels.
 
         y, label: the new labels, as for fit(). The old tasks learn too if X or y has their labels.
             Otherwise their weights are frozen.
-        set: overrides of configuration keys for this training"""
+        The other arguments are those of partial_fit()."""
         self._require_fit()
         old = self._labels
-        labelled = rows = _training_rows(X, y, self._columns)
+        rows = inputs.training_rows(X, y, self._columns)
+        labelled = self._with_labels(rows, {})
         classes: Classes = {}
         if y is None:
             tasks = hot.tasks_of(label or ())
         else:
             if label is None and labels.split(y)[0] is None:
                 raise Error("add_task: y has no name", "name the new task, as in label='like'")
-            labelled, tasks, classes = _with_labels(rows, y, label, old, self._classes)
+            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of)
             tasks = {name: column for name, column in tasks.items() if name not in old}
-        # The model may come from another folder, whose cache had the copies of its side tables.
-        with_files([self.config, self.set])
-        joined(self.join)
-        added = type(self)(**self.get_params())
+        added = self._hot_start(rows, labelled, inputs.weights(sample_weight, rows), tasks, classes, join, set, run_dir)
         if self.label is not None:
             added.label = {**{name: old[name] for name in self.tasks_ if old[name]}, **tasks}
-        with _files.scratch() as start:
-            _files.write(start, self._checkpoint)
-            sources, changes = hot.train_arguments(self.config_, start, tasks, labelled, eval=None, valid=None)
-            changes.update(set or {})
-            added._train(self.config_, sources, changes, {**self._classes, **classes}, run_dir, [*self.tasks_, *tasks])
-        added._remember_columns(rows, self)
         return added
 
-    def _configured_tasks(self) -> dict[str, Optional[str]]:
-        """The label of each task in the configuration, which may have none."""
-        if self.config is None:
-            return {}
-        for name in _DRAFTING:
-            if getattr(self, name):
-                raise Error(
-                    f"Estimator: {name} is for drafting a configuration, but config is given", "write it in config"
-                )
-        # The program reads no configuration without data and a task.
-        complete = {"data.train.files": ["rows.csv"], f"tasks.{_ANY_TASK}": {"label": "1", "loss": "bce"}}
-        try:
-            tasks = json.loads(call(["config", "get", "tasks", "--written", *arguments(self.config, complete, {})]))
-        except Error:  # it may need the tasks of y, and training reports any other fault
-            return {}
-        return {name: task.get("label") for name, task in tasks.items() if name != _ANY_TASK}
-
-    def _draft(self, rows: Data, label: Optional[Label]) -> tuple[Config, dict[str, Any]]:
-        """A draft, and the keys that remove its test rows, because the caller of fit() has set those aside already."""
-        draft = init(rows, label, progress=self.progress, **{name: getattr(self, name) for name in _DRAFTING})
-        is_split = settings_of(draft, "data.eval") is not None
-        return draft, dict.fromkeys(("data.eval", "data.train.where") if is_split else ("data.holdout",))
+    def _hot_start(
+        self,
+        rows: Data,
+        labelled: Data,
+        weights: Any,
+        tasks: Optional[Mapping[str, str]],
+        classes: Classes,
+        join: Joins,
+        set: Optional[Keys],
+        run_dir: Optional[Folder],
+    ) -> Estimator:
+        """A new estimator that has learnt the labelled rows, and has these further tasks unless they are None."""
+        later, keys = type(self)(**self.get_params()), self._todays_keys(join)
+        labelled, weight_column = _with_weights(labelled, weights)
+        with _files.scratch() as start:
+            _files.write(start, self._checkpoint)
+            if tasks is None:
+                changes = hot.with_new_rows(self.config_, start, labelled, keys)
+            else:
+                changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys)
+                changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
+            changes.update(set or {})
+            order = [*self.tasks_, *(tasks or ())]
+            later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
+        later._remember_columns(rows, self)
+        return later
 
     def _train(
         self,
         config: ConfigLike,
-        sources: Mapping[str, Data],
-        changes: Mapping[str, Any],
+        rows: Optional[Data],
+        weight_column: Optional[str],
+        changes: Keys,
         classes: Classes,
-        run_dir: Folder,
+        run_dir: Optional[Folder],
         order: Sequence[str] = (),
     ) -> None:
+        """rows: None if the changes name them"""
+        own_weights: dict[str, Optional[str]] = {}
+        if weight_column:
+            tasks = json.loads(call(["config", "get", "tasks", *arguments(config, changes, {"train": rows})]))
+            own_weights = {name: task.get("row_weight") for name, task in tasks.items()}
+            products = {name: f"({own}) * " * (own is not None) + weight_column for name, own in own_weights.items()}
+            changes = {**changes, **{f"tasks.{name}.row_weight": product for name, product in products.items()}}
         with _files.scratch() as scratch:
-            run = train(
-                config, **sources, set=changes, run_dir=run_dir or os.path.join(scratch, "run"), progress=self.progress
-            )
+            folder = run_dir or os.path.join(scratch, "run")
+            run = train(config, rows, set=changes, run_dir=folder, progress=self.progress)
             model, whole = run.model(), hot.config_of(run.folder, os.getcwd())
-            self._checkpoint = _read_folder(models.checkpoint_of(run.folder))
+            self._checkpoint = saving.read_folder(models.checkpoint_of(run.folder))
         self.model_, self.config_ = model, whole
-        self._labels = {name: task.get("label") for name, task in settings_of(whole, "tasks").items()}
+        self._row_weights = own_weights  # the tasks' row_weight without sample_weight, if the training had that
+        settings = settings_of(whole)
+        self._labels = {name: task.get("label") for name, task in settings["tasks"].items()}
         self.tasks_: list[str] = list(order or classes or model.tasks)
         self._classes: Classes = {}
         for name in self.tasks_:
-            own = classes.get(name, [0, 1])
-            is_amount = name not in model.probability_tasks and own == [0, 1]  # the configuration has chosen its loss
-            self._classes[name] = None if is_amount else own
+            own = None if self._only_regresses else classes.get(name, [0, 1])
+            is_number = name not in model.probability_tasks and own == [0, 1]  # the configuration has chosen its loss
+            self._classes[name] = None if is_number else own
+        self._remember_params(settings)
+
+    def _remember_params(self, settings: Optional[Keys] = None) -> None:
+        """Later calls find out from this what set_params() has changed since."""
+        used = sides.of_settings(settings or settings_of(self.config_))
+        self._trained_set: Keys = with_files(self.set or {})
+        declared = self._declared_sides() if used else []
+        self._trained_sides: Optional[list[sides.Side]] = declared
+        # A pickle needs the side tables that no parameter holds, because it may be loaded in another folder.
+        self._tables = sides.read_tables([side for side in used if side not in declared])
+
+    def _todays_keys(self, join: Joins = ()) -> dict[str, Any]:
+        """The keys that config_ needs for other rows: the side tables and the entries of `set` that have changed,
+        and no sample_weight. It also puts all tables back into the cache, which may have been deleted."""
+        settings = settings_of(self.config_)
+        sides.restore_tables(self._tables)
+        with_files(self.config)
+        known = sides.of_settings(settings) if self._trained_sides is None else self._trained_sides
+        keys = {f"tasks.{name}.row_weight": own for name, own in self._row_weights.items()}
+        keys.update(sides.replace(settings, self._declared_sides() if known or self.join else [], known))
+        for key, value in (self.set or {}).items():
+            if assign(key, value) != assign(key, self._trained_set.get(key)):
+                keys[key] = value
+        return {**keys, **sides.replace(settings, sides.of_join(join))}
+
+    def _declared_sides(self) -> list[sides.Side]:
+        """The side tables that the parameters name."""
+        return sides.of_join(self.join) or sides.of_settings(self._written(self.set or {}))
+
+    def _written(self, changes: Keys) -> dict[str, Any]:
+        """The keys that are written in the parameter `config`, or none if it cannot be read by itself."""
+        if self.config is None:
+            return {}
+        # The program reads no configuration without data and a task.
+        complete = {"data.train.files": ["rows.csv"], f"tasks.{_ANY_TASK}": {"label": "1", "loss": "bce"}}
+        try:
+            return dict(
+                json.loads(call(["config", "get", "--written", *arguments(self.config, {**complete, **changes}, {})]))
+            )
+        except Error:  # it may need the tasks of y, and training reports any other fault
+            return {}
+
+    def _configured_tasks(self) -> labels.Labels:
+        for name, value in self._params(_DRAFTING).items():
+            if self.config is not None and value:
+                raise Error(
+                    f"Estimator: {name} is for drafting a configuration, but config is given", "write it in config"
+                )
+        return {
+            name: task.get("label") for name, task in self._written({}).get("tasks", {}).items() if name != _ANY_TASK
+        }
+
+    def _seed(self) -> dict[str, int]:
+        state = self.random_state
+        if state is None:
+            return {}
+        if "seed" in (self.set or {}):
+            raise Error("Estimator: both random_state and set have a seed", "remove one of them")
+        draw = getattr(state, "integers", None) or getattr(state, "randint", None)
+        return {"seed": operator.index(draw(0, 2**31 - 1) if draw else state)}
+
+    def _classes_of(self, name: str, values: Sequence[Any]) -> Optional[list[Any]]:
+        return labels.classes_of(name, values)
+
+    def _new_task(self, label: str, usual: Any) -> Any:
+        """The entry of a task that the configuration lacks."""
+        return {"label": label, **drafts.SQUARED_ERROR} if self._only_regresses else usual
+
+    def _check_classes(self, classes: Any) -> None:
+        own = self._classes[self.tasks_[0]]
+        if classes is not None and (len(self.tasks_) > 1 or {*classes} != {*(own or ())}):
+            raise ValueError(f"classes is {list(classes)}, but the model has {self.classes_}; it needs no classes")
+
+    def _own_labels(self) -> labels.Labels:
+        return {name: self._labels[name] for name in self.tasks_}
+
+    def _with_labels(self, rows: Data, given: Mapping[str, Sequence[Any]]) -> Data:
+        return labels.attach_known(rows, given, self._own_labels(), self._classes) if isinstance(rows, Table) else rows
 
     def _remember_columns(self, rows: Data, before: Optional[Estimator] = None) -> None:
         import numpy as np
@@ -180,39 +336,79 @@ class Estimator:
         self._id_types: dict[str, type] = dict(before._id_types) if before else {}
         if isinstance(rows, Table):
             self._warn_of_rounded_ids(self._inputs(rows))
-            self._id_types.update({name: _id_type(rows[name]) for name in self.model_.inputs if name in names})
+            self._id_types.update({name: inputs.id_type(rows[name]) for name in self.model_.inputs if name in names})
+
+    def _warn_of_dropped(self, draft: Any, tasks: Keys, rows: Data) -> None:
+        given = [rows, *(table for table, _ in joined(self.join))]
+        columns = [str(name) for table in given if tables.is_table(table) for name in tables.names_of(table)]
+        roles = [name for name in (self.user, self.item, self.group, self.time) if name]
+        keys = [key for key, _ in self._trained_sides or ()]
+        drafts.warn_of_dropped(
+            draft, tasks, columns, [*self.model_.inputs, *self.model_.optional_inputs, *roles, *keys]
+        )
+
+    # ---- leaving Python ----
+
+    def export(self, folder: Folder) -> str:
+        """Writes model_ as a bundle for `mtps serve`, with its side tables and counters, and returns its path.
+
+        folder: a folder of versions. The bundle becomes the highest version, unless it is that already."""
+        self._require_fit()
+        return saving.write_bundle(self.model_, os.fspath(folder))
+
+    def save_checkpoint(self, folder: Folder, train: Data, *, join: Joins = (), set: Optional[Keys] = None) -> str:
+        """Writes the checkpoint and a configuration that hot-starts from it, and returns the configuration's path.
+        `mtps train` takes it, also under mpirun. Side tables that are data frames are copied into the folder.
+
+        train: the files that the hot start is to learn, which need not exist yet
+        join, set: as for partial_fit()"""
+        self._require_fit()
+        folder, written = os.fspath(folder), self._written({})
+        changes = {key: None for key in _OF_ONE_PROCESS if find(written, key) is None and key not in (self.set or {})}
+        start = hot.start_keys(settings_of(self.config_), os.path.join(folder, "checkpoint"), train)
+        keys = {**changes, **start, **self._todays_keys(join), **(set or {})}
+        return saving.write_start(self.config_, keys, self._checkpoint, folder)
 
     # ---- scoring ----
 
-    def predict(self, X: Data) -> numpy.ndarray:
-        """The likelier class or the amount for each row, in a column for each of tasks_ if there are several."""
+    def predict(self, X: Data, *, continue_counters: bool = False) -> numpy.ndarray:
+        """The likelier class or the predicted number for each row, in a column for each of tasks_ if there are several.
+
+        continue_counters: X is a log, in which each row's counters also see the earlier rows, and their labels if
+            X has them. By default each row is a request of its own, and the counters stand still."""
         import numpy as np
 
-        scores, columns = self._scores(X), []
+        scores, columns = self._scores(X, continue_counters), []
         for i, classes in enumerate(self._classes.values()):
             columns.append(scores[:, i] if classes is None else np.array(classes)[(scores[:, i] > 0.5).astype(int)])
         return columns[0] if len(columns) == 1 else _side_by_side(columns)
 
-    def predict_proba(self, X: Data) -> numpy.ndarray:
+    def predict_proba(self, X: Data, *, continue_counters: bool = False) -> numpy.ndarray:
         """For one label, the probabilities of its two classes_. For several, a column for each of tasks_,
-        with the probability of its positive class, or with the amount if it has no classes."""
+        with the probability of its positive class, or with the predicted number if it has no classes."""
         import numpy as np
 
-        scores = self._scores(X)
+        scores = self._scores(X, continue_counters)
         if not any(self._classes.values()):
-            raise Error(f"predict_proba: no label has classes: {', '.join(self.tasks_)}", "predict() gives amounts")
+            raise Error(f"predict_proba: no label has classes: {', '.join(self.tasks_)}", "predict() gives numbers")
         return np.hstack([1 - scores, scores]) if len(self.tasks_) == 1 else scores
 
-    def score(self, X: Data, y: Any = None) -> float:
-        """The mean over the labels of scikit-learn's AUC, or its R² for an amount. Missing labels are left out."""
+    def score(self, X: Data, y: Any = None, sample_weight: Any = None, *, continue_counters: bool = False) -> float:
+        """The mean over the labels of scikit-learn's AUC, or its R² for a regression task. Missing labels are left out."""
         from sklearn.metrics import r2_score, roc_auc_score
 
+        self._require_fit()
         X = tables.as_table(X)
-        scores, results = self._scores(X), []
-        for i, (name, values) in enumerate(zip(self.tasks_, self._true_labels(X, y))):  # noqa: B905 (Python 3.9)
-            truth = labels.encode(name, values, self._classes[name]).to_numpy()
-            known = truth == truth
-            results.append((roc_auc_score if self._classes[name] else r2_score)(truth[known], scores[known, i]))
+        table = inputs.table(X, self._columns)
+        given, weights = self._true_labels(table, y), inputs.weights(sample_weight, table)
+        scores = self._scores_of_log(table, given) if continue_counters else self._scores(X, False)
+        results = []
+        for i, name in enumerate(self.tasks_):
+            truth = labels.encode(name, given[name], self._classes[name]).to_numpy()
+            known, metric = truth == truth, roc_auc_score if self._classes[name] else r2_score
+            results.append(
+                metric(truth[known], scores[known, i], sample_weight=None if weights is None else weights[known])
+            )
         return float(sum(results) / len(results))
 
     def recommend(self, users: Any, top_k: int = 20, **options: Any) -> pandas.DataFrame:
@@ -230,73 +426,86 @@ class Estimator:
         elif isinstance(users, uuid.UUID) or not isinstance(users := _foreign._python(users), (list, tuple, range)):
             users = [users]
         user, item = (model._wide.names[max(place, 0)] for place in (model._user_place, model._item_place))
-        if any(map(_is_rounded, users)):
-            _warn_of_rounding(user)
+        if any(map(inputs.is_rounded, users)):
+            inputs.warn_of_rounding(user)
         rows = []
         for one in users:
             for rank, found in enumerate(model.recommend(one, top_k, **options), 1):
                 own = one.get(user) if isinstance(one, Mapping) else one
-                rows.append((own, _typed(found["id"], self._id_types.get(item, str)), rank, *found["scores"].values()))
+                rows.append(
+                    (own, inputs.typed(found["id"], self._id_types.get(item, str)), rank, *found["scores"].values())
+                )
         frame = import_pandas().DataFrame(
             rows, columns=[user, item, "rank", *model.tasks, *model.named_scores], dtype=object
         )
         return frame.infer_objects()
 
-    def _scores(self, X: Data) -> numpy.ndarray:
+    def _scores(self, X: Data, continue_counters: bool) -> numpy.ndarray:
         import numpy as np
 
         self._require_fit()
-        table = _table(X, self._columns)
+        table = inputs.table(X, self._columns)
+        if continue_counters and len(table):
+            return self._scores_of_log(table, {})
         rows: Any = self._inputs(table)
         # A dict may leave out an input, but beside an unknown name that input is probably misspelt.
         if not tables.are_rows(X) or {*table.columns} - {*self._columns, *self.tasks_, *rows.columns}:
             for name in self.model_.inputs:
-                if not any(_holds(column, name) for column in rows.columns):
+                if not any(inputs.holds(column, name) for column in rows.columns):
                     hint = "check the spelling, or add it with missing values"
                     raise Error(f"X has no column '{name}', which the model reads", hint, 65)
         self._warn_of_rounded_ids(rows)
         if not rows.columns:
             rows = [{}] * (1 if tables.is_row(X) else len(X))
+        self.model_._stale_advice = _STALE_ADVICE
         scores = [[row[name] for name in self.tasks_] for row in self.model_.score(rows)]
         return np.array(scores, dtype=float).reshape(-1, len(self.tasks_))
 
+    def _scores_of_log(self, table: Table, given: Mapping[str, Sequence[Any]]) -> numpy.ndarray:
+        """The scores of Run.predict(), with counters that go on from the checkpoint's."""
+        self._warn_of_rounded_ids(self._inputs(table))
+        # Other keys of `set` are for training, and the checkpoint would not be of their model.
+        keys = {key: x for key, x in self._todays_keys().items() if re.match(r"data\.joins\.|.*\.row_weight$", key)}
+        keys["data.eval_counters"] = "continued"
+        options = [word for key, value in keys.items() for word in assign(key, value)]
+        with _files.scratch() as checkpoint:
+            _files.write(checkpoint, self._checkpoint)
+            scores = scores_of(checkpoint, self._with_labels(table, given), *options, progress=bool(self.progress))
+        return scores[self.tasks_].to_numpy("float32").astype(float)  # the digits that the library gives
+
     def _inputs(self, table: Table) -> Table:
         """The columns that the model reads."""
-        inputs = [*self.model_.inputs, *self.model_.optional_inputs]
-        return table.select(column for column in table.columns if any(_holds(column, name) for name in inputs))
+        names = [*self.model_.inputs, *self.model_.optional_inputs]
+        return table.select(column for column in table.columns if any(inputs.holds(column, name) for name in names))
 
-    def _warn_of_rounded_ids(self, inputs: Table) -> None:
-        for name in inputs.columns:
+    def _warn_of_rounded_ids(self, table: Table) -> None:
+        for name in table.columns:
             if name in self.model_._wide.numbers or name in self.model_._times:
                 continue
-            if _has_rounded_value(inputs[name]):
-                _warn_of_rounding(name)
+            if inputs.has_rounded_value(table[name]):
+                inputs.warn_of_rounding(name)
 
-    def _true_labels(self, X: Data, y: Any) -> list[list[Any]]:
+    def _true_labels(self, table: Table, y: Any) -> dict[str, list[Any]]:
         """The values of each of tasks_."""
-        own = [self._labels[name] for name in self.tasks_]
+        own = self._own_labels()
         if y is None:
-            table = _table(X, self._columns)
-            for column in own:
+            columns = {
+                name: label if label in table.columns else labels.column_of(label) for name, label in own.items()
+            }
+            for name, column in columns.items():
                 if column not in table.columns:
-                    raise Error(f"score: the label '{column}' is not a column of X", "pass the labels as y")
-            y = table.select(own)
-        names, columns = labels.split(y)
-        if len(columns) != len(own):
-            raise ValueError(f"y has {len(columns)} labels, but the model predicts {', '.join(self.tasks_)}")
-        if names is None or len(own) == 1:
-            return columns
-        places = {key: i for i, name in enumerate(names) for key in (name, labels.task_name(name))}
-        found = [places.get(name, places.get(column)) for name, column in zip(self.tasks_, own)]  # noqa: B905 (Python 3.9)
-        if None in found:
-            raise ValueError(f"y has the labels {', '.join(names)}, but the model predicts {', '.join(self.tasks_)}")
-        return [columns[i] for i in found if i is not None]
+                    raise Error(f"score: the label '{own[name]}' is not a column of X", "pass the labels as y")
+            y = {name: table[str(column)] for name, column in columns.items()}
+        given = labels.match(y, own, len(own) == 1)
+        if len(given) != len(own):
+            raise ValueError(f"y has {len(given)} labels, but the model predicts {', '.join(own)}")
+        return given
 
     # ---- what scikit-learn asks of an estimator ----
 
     @property
     def classes_(self) -> Any:
-        """The two classes of the label, or a row with those of each label. An amount has none."""
+        """The two classes of the label, or a row with those of each label. A regression task has none."""
         import numpy as np
 
         classes = [np.array(own or []) for own in self._classes.values()]
@@ -308,8 +517,11 @@ class Estimator:
     def _defaults(cls) -> dict[str, Any]:
         return {name: parameter.default for name, parameter in inspect.signature(cls).parameters.items()}
 
+    def _params(self, names: Iterable[str]) -> dict[str, Any]:
+        return {name: getattr(self, name) for name in names}
+
     def get_params(self, deep: bool = True) -> dict[str, Any]:
-        return {name: getattr(self, name) for name in self._defaults()}
+        return self._params(self._defaults())
 
     def set_params(self, **params: Any) -> Estimator:
         for name in params.keys() - self._defaults().keys():
@@ -327,18 +539,25 @@ class Estimator:
             name: text if len(text := repr(value)) <= 60 and "\n" not in text else "..."
             for name, value in changed.items()
         }
-        return f"mtps.Estimator({', '.join(f'{name}={text}' for name, text in shown.items())})"
+        return f"mtps.{type(self).__name__}({', '.join(f'{name}={text}' for name, text in shown.items())})"
 
     def __sklearn_is_fitted__(self) -> bool:
         return hasattr(self, "model_")
 
     def _require_fit(self) -> None:
-        if not self.__sklearn_is_fitted__():
-            raise Error("the estimator has not been fitted", "call fit() first")
+        if self.__sklearn_is_fitted__():
+            return
+        kind: Any = Error
+        if exceptions := sys.modules.get("sklearn.exceptions"):  # otherwise nobody can be waiting for its error
+            # A process pool cannot pickle a class that is made here.
+            plain = {"__reduce__": lambda error: (Error, (error.text, error.hint, error.code))}
+            kind = type("NotFittedError", (Error, exceptions.NotFittedError), plain)
+        raise kind("the estimator has not been fitted", "call fit() first")
 
     @property
     def _estimator_type(self) -> str:
-        return "regressor" if self.__sklearn_is_fitted__() and not any(self._classes.values()) else "classifier"
+        has_no_classes = self.__sklearn_is_fitted__() and not any(self._classes.values())
+        return "regressor" if self._only_regresses or has_no_classes else "classifier"
 
     def __sklearn_tags__(self) -> Any:
         from sklearn import utils
@@ -353,81 +572,32 @@ class Estimator:
         )
 
 
-def _table(X: Data, names: Sequence[str] = ()) -> Table:
-    """names: those of an array's columns; by default x0, x1, ..."""
-    import numpy as np
+class Regressor(Estimator):
+    """An Estimator whose labels are all numbers, even if they have only two values, and that predicts their means.
 
-    X = tables.as_table(X)
-    if tables.is_table(X):
-        return tables.columns_of(X)
-    if isinstance(X, (str, os.PathLike)) or hasattr(X, "toarray"):
-        raise TypeError(f"X must be a table, rows or a dense array, not {type(X).__name__}")
-    array = X if isinstance(X, np.ndarray) else np.array(X, dtype=object)
-    if array.shape == (0,):
-        array = array.reshape(0, len(names))
-    if array.ndim != 2 or (names and array.shape[1] != len(names)):
-        raise ValueError(f"X has the shape {array.shape}, but must be (rows, {len(names) or 'columns'})")
-    series = import_pandas().Series
-    return Table(
-        {name: series(array[:, i]) for i, name in enumerate(names or [f"x{i}" for i in range(array.shape[1])])}
-    )
+    scikit-learn asks for an estimator's type before it is fitted. It takes an Estimator for a classifier,
+    and so would stratify folds by the values of a whole-numbered label."""
+
+    _only_regresses = True
+
+    def _classes_of(self, name: str, values: Sequence[Any]) -> None:
+        if all(value is None for value in values):
+            raise ValueError(f"y: the label {name} has no values")
+
+    def __getattribute__(self, name: str) -> Any:
+        if name in ("predict_proba", "classes_"):  # scikit-learn looks for these with hasattr()
+            raise AttributeError(f"a Regressor has no {name}")
+        return super().__getattribute__(name)
 
 
-def _training_rows(X: Data, y: Any, names: Sequence[str] = ()) -> Data:
-    """A Table, or paths if X has the labels."""
-    X = tables.as_table(X)
-    parts = X if isinstance(X, (list, tuple)) else [X]
-    if (
-        y is None
-        and not tables.is_table(X)
-        and all(isinstance(p, (str, os.PathLike)) or tables.is_table(p) for p in parts)
-    ):
-        return paths(X)
-    return _table(X, names)
-
-
-def _with_labels(
-    rows: Table, y: Any, label: Optional[Label], configured: Mapping[str, Optional[str]], known: Classes
-) -> tuple[Table, dict[str, str], Classes]:
-    """The rows with a column for each label, the column of each task, and its classes."""
-    names, columns = labels.split(y)
-    if label is not None:
-        wanted = list(hot.tasks_of(label))
-        if len(wanted) != len(columns):
-            raise ValueError(f"label names {len(wanted)} labels, but y has {len(columns)}")
-        names = names if names and sorted(names) == sorted(wanted) else wanted
-    elif names is None and configured:
-        if len(configured) != len(columns):
-            raise ValueError(
-                f"y has {len(columns)} labels without names for the tasks {', '.join(configured)}; pass label"
-            )
-        names = list(configured)
-    elif names is None:
-        stem = "y"
-        while any(name.rstrip("0123456789") == stem for name in rows.columns):
-            stem += "_"
-        names = [stem] if len(columns) == 1 else [f"{stem}{i}" for i in range(len(columns))]
-    by_label = {column: task for task, column in reversed(list(configured.items()))}
-    tasks, encoded = {}, {}
-    classes: Classes = {}
-    for name, values in zip(names, columns):  # noqa: B905 (Python 3.9)
-        task = name if name in configured else by_label.get(name, labels.task_name(name))
-        if len(values) != len(rows):
-            raise ValueError(f"X has {len(rows)} rows, but the label {name} has {len(values)}")
-        if task in tasks:
-            raise ValueError(f"y has several labels for the task {task}")
-        # Counters may read the configured column too.
-        written = configured.get(task) or ""
-        tasks[task] = written if written.isidentifier() or written == name else task
-        classes[task] = known[task] if task in known else labels.classes_of(name, values)
-        encoded[tasks[task]] = labels.encode(name, values, classes[task])
-    features = rows.select(column for column in rows.columns if column not in names)
-    return features.with_columns(encoded), tasks, classes
-
-
-def _holds(column: str, name: str) -> bool:
-    """The column `user` may be a struct with the input `user.age`."""
-    return name == column or name.startswith(column + ".")
+def _with_weights(rows: Data, weights: Any) -> tuple[Data, Optional[str]]:
+    """The rows with a column of the weights, if there are any, and its name."""
+    if weights is None:
+        return rows, None
+    column = "sample_weight"
+    while column in rows.columns:
+        column += "_"
+    return rows.with_columns({column: import_pandas().Series(weights)}), column
 
 
 def _side_by_side(columns: Sequence[numpy.ndarray]) -> numpy.ndarray:
@@ -435,50 +605,3 @@ def _side_by_side(columns: Sequence[numpy.ndarray]) -> numpy.ndarray:
 
     has_texts = any(column.dtype.kind not in "biuf" for column in columns)  # numpy would make texts of all
     return np.column_stack([column.astype(object) if has_texts else column for column in columns])
-
-
-def _id_type(column: Any) -> type:
-    """The type of a column's first value that is not missing."""
-    for first in range(0, len(column), 1024):
-        for value in _foreign._column_values(tables.rows_of(column, first, 1024)):
-            if isinstance(value, uuid.UUID):
-                return uuid.UUID
-            if not _foreign._is_missing(value := _foreign._python(value)):
-                kind: type = type(value)
-                return kind if kind in (int, float) else str
-    return str
-
-
-def _is_rounded(value: Any) -> bool:
-    """From 2**53 on, several whole numbers share one float."""
-    return isinstance(value, float) and 2**53 <= abs(value) <= 2**64
-
-
-def _has_rounded_value(column: Any) -> bool:
-    kind = str(column.type if hasattr(column, "to_pylist") else column.dtype).lower()
-    if not kind.startswith(("float", "double", "object")):
-        return False
-    parts = (tables.rows_of(column, first, 65536) for first in range(0, len(column), 65536))
-    return any(any(map(_is_rounded, _foreign._column_values(part))) for part in parts)
-
-
-def _warn_of_rounding(name: str) -> None:
-    warnings.warn(
-        f"the column '{name}' has ids above 2**53 as floats, which have lost their last digits and name other ids; "
-        "keep them as integers, as X.iloc[[i]] and X.astype(object) do, unlike X.iloc[i] and X.values",
-        stacklevel=2,
-    )
-
-
-def _typed(text: str, kind: type) -> Any:
-    with contextlib.suppress(ValueError):  # a side table may have added an id of another kind
-        return kind(text)
-    return text
-
-
-def _read_folder(folder: str) -> dict[str, bytes]:
-    contents = {}
-    for name in os.listdir(folder):
-        with open(os.path.join(folder, name), "rb") as file:
-            contents[name] = file.read()
-    return contents

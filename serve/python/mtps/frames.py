@@ -257,7 +257,7 @@ def _plain(value: Any) -> Any:
         and value.dtype.str[1:] in _NUMBERS
     ):
         return value
-    value = _foreign._python(value)
+    value = _foreign._cell(value)
     for kind, plain in _PLAIN.items():
         if isinstance(value, kind):
             return plain(value)

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import math
 import numbers
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Optional
 
-from mtps import tables
-from mtps.program import import_pandas
+from mtps import hot, tables
+from mtps.config import Label
+from mtps.program import DataError, import_pandas
+from mtps.tables import Table
 from mtps_infer import _foreign
+
+Classes = dict[str, Optional[list[Any]]]  # by task; None for a regression task
+Labels = Mapping[str, Optional[str]]  # the `label` of each task, which may have none
+_RESERVED = ("mean", "shared")  # no task may have these names
 
 
 def split(y: Any) -> tuple[Optional[list[str]], list[list[Any]]]:
@@ -40,11 +47,27 @@ def _values(column: Any) -> list[Any]:
 
 
 def task_name(column: str) -> str:
-    return re.sub(r"[^\w-]", "_", column, flags=re.ASCII)
+    name = "".join(c if re.fullmatch(hot.NAME, c) else "_" for c in column)
+    return f"{name}_task" if name in _RESERVED else name
+
+
+def task_of(name: str, labels: Labels, names: Sequence[str]) -> Optional[str]:
+    """The existing task that a column of y stands for. `names` are all columns of y."""
+    by_label = [task for task, label in labels.items() if label == name]
+    # Release 0.9.0 wrote "_" for each letter beyond ASCII, so several columns may have had the same name there.
+    old = {other: re.sub(r"[^\w-]", "_", other, flags=re.ASCII) for other in names}
+    released = [old[name]] if list(old.values()).count(old[name]) == 1 else []
+    return next((task for task in (name, *by_label, task_name(name), *released) if task in labels), None)
+
+
+def column_of(label: Optional[str]) -> Optional[str]:
+    """The column that a label names, or None for another expression."""
+    found = re.fullmatch(rf"({hot.NAME})|`([^`]+)`", label) if isinstance(label, str) else None  # it may be 1
+    return found[1] or found[2] if found else None
 
 
 def classes_of(name: str, values: Sequence[Any]) -> Optional[list[Any]]:
-    """The negative and the positive class, or None for an amount."""
+    """The negative and the positive class, or None for a regression task."""
     found = {value for value in values if value is not None}
     if not found:
         raise ValueError(f"y: the label {name} has no values")
@@ -68,4 +91,108 @@ def encode(name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -
             if value not in codes:
                 raise ValueError(f"y: row {row}: the label {name} is {value!r}, but its classes are {list(classes)}")
         values = [codes[value] for value in values]
-    return import_pandas().Series(values, dtype=float)
+    column = import_pandas().Series(values, dtype=float)
+    if (column.abs() == math.inf).any():
+        raise ValueError(f"y: row {column.abs().idxmax()}: the label {name} is infinite; write NaN if it is unknown")
+    return column
+
+
+def _encode_for(rows: Table, name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -> Any:
+    if len(values) != len(rows):
+        raise ValueError(f"X has {len(rows)} rows, but the label {name} has {len(values)}")
+    return encode(name, values, classes)
+
+
+def _names_for(
+    rows: Table, names: Optional[list[str]], n: int, label: Optional[Label], configured: Labels
+) -> list[str]:
+    """The names of the n columns of y, which has `names` itself."""
+    if label is not None:
+        wanted = list(hot.tasks_of(label))
+        if len(wanted) != n:
+            raise ValueError(f"label names {len(wanted)} labels, but y has {n}")
+        return names if names and sorted(names) == sorted(wanted) else wanted
+    if names is not None:
+        return names
+    if configured:
+        if len(configured) != n:
+            raise ValueError(f"y has {n} labels without names for the tasks {', '.join(configured)}; pass label")
+        return list(configured)
+    stem = "y"
+    while any(name.rstrip("0123456789") == stem for name in rows.columns):
+        stem += "_"
+    return [stem] if n == 1 else [f"{stem}{i}" for i in range(n)]
+
+
+def attach(
+    rows: Table,
+    y: Any,
+    label: Optional[Label],
+    configured: Labels,
+    known: Classes,
+    choose: Callable[[str, Sequence[Any]], Optional[list[Any]]],
+) -> tuple[Table, dict[str, str], Classes]:
+    """The rows with a column for each label, the column of each task, and its classes.
+
+    choose: gives the classes of a label that is not among the known ones, as classes_of() does"""
+    given, columns = split(y)
+    names = _names_for(rows, given, len(columns), label, configured)
+    tasks, encoded = {}, {}
+    classes: Classes = {}
+    for name, values in zip(names, columns):  # noqa: B905 (Python 3.9)
+        task = task_of(name, configured, names) or task_name(name)
+        if task in tasks:
+            raise ValueError(f"y has several labels for the task {task}; rename one of them")
+        # Counters may read the configured column too.
+        written = configured.get(task) or ""
+        tasks[task] = written if written.isidentifier() or written == name else task
+        classes[task] = known[task] if task in known else choose(name, values)
+        encoded[tasks[task]] = _encode_for(rows, name, values, classes[task])
+    features = rows.select(column for column in rows.columns if column not in names)
+    return features.with_columns(encoded), tasks, classes
+
+
+def match(y: Any, labels: Labels, by_position: bool) -> dict[str, list[Any]]:
+    """The values of those of a fitted model's tasks that y has.
+
+    by_position: columns with unknown names stand for the tasks in their order"""
+    names, columns = split(y)
+    found = [task_of(name, labels, names) for name in names] if names else [None]
+    tasks = list(dict.fromkeys(task for task in found if task is not None))
+    if len(tasks) == len(columns):
+        return dict(zip(tasks, columns))  # noqa: B905 (Python 3.9)
+    if names is None or (by_position and not tasks):
+        if len(columns) != len(labels):
+            raise ValueError(f"y has {len(columns)} labels, but the model predicts {', '.join(labels)}")
+        return dict(zip(labels, columns))  # noqa: B905 (Python 3.9)
+    raise ValueError(
+        f"y has the labels {', '.join(names)}, but the model predicts {', '.join(labels)}; add_task() adds a label"
+    )
+
+
+def attach_known(rows: Table, given: Mapping[str, Sequence[Any]], labels: Labels, classes: Classes) -> Table:
+    """The rows with the labels of a fitted model, as its training had them: the given values of some tasks,
+    and for the others the rows' own column, if they have one."""
+    encoded = {}
+    for task, label in labels.items():
+        column, own = column_of(label), classes[task]
+        if task in given and column is None:
+            raise ValueError(f"y: the task {task} learns from '{label}'; pass the columns of that label in X, and no y")
+        if column is None:
+            continue
+        names = [column] if column in rows.columns else [name for name in rows.columns if task_name(name) == column]
+        if task in given:
+            encoded[column] = _encode_for(rows, task, given[task], own)
+        elif names and own not in (None, [0, 1]) and {*(values := _values(rows[names[0]]))} <= {None, *(own or ())}:
+            encoded[column] = encode(names[0], values, own)
+        elif names:
+            encoded[column] = rows[names[0]]
+    return rows.with_columns(encoded)
+
+
+def require_two_values(rows: Table, columns: Iterable[str], weights: Any) -> None:
+    """weights: an array with one for each row, or None"""
+    for name in columns:
+        if (rows[name] if weights is None else rows[name][weights > 0]).nunique() < 2:
+            among = "" if weights is None else " among the rows with a weight"
+            raise DataError(f"y: the label {name} has only one class or value{among}", "fit on more rows", 65)

@@ -28,6 +28,10 @@ class Error(Exception):
         self.text, self.hint, self.code = text, hint, code
 
 
+class DataError(Error, ValueError):
+    """Rows that cannot be learnt, for which scikit-learn expects a ValueError."""
+
+
 def find() -> str:
     """The path of the mtps program: MTPS_PROGRAM, else the wheel's own, else the one in PATH."""
     named = os.environ.get("MTPS_PROGRAM")

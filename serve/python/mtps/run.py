@@ -216,24 +216,11 @@ class Run:
         The scores of a pandas table have its index.
         keep: input columns to put before the scores, as text. A column with the name of a task is named NAME_input."""
         pandas = import_pandas()
-        words = ["predict", f"--ckpt={self._path}", *(["--keep", listed(texts(keep))] if keep else [])]
-        left_out: list[str] = []
         data = tables.as_table(data)
         if data is not None and tables.is_table(data) and not len(data):
             tasks = [*(list(self.metrics.index) or self._keys_under("tasks:")), *self._keys_under("ranking:\n  scores:")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
-        if data is not None:
-            files = [absolute(path) for path in paths(data, left_out)]
-            words += source("data.eval", files) + [f"--input={path}" for path in files]
-        with tempfile.TemporaryDirectory() as folder:
-            path = os.path.join(folder, "scores.csv")
-            try:
-                call([*words, "-o", path], progress, self._home)
-            except Error as error:
-                if left_out:  # the model may read one of these
-                    error = Error(error.text, "these columns could not be converted and were left out: " + "; ".join(left_out), error.code)
-                raise error from None
-            scores = _read_scores(path, len(texts(keep)))
+        scores = scores_of(self._path, data, keep=keep, progress=progress, home=self._home)
         index = getattr(data, "index", None)
         if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index
@@ -312,11 +299,11 @@ class Run:
         data: the training rows; by default this run's. If they lack an old task's label, the old weights are frozen.
         The other arguments are those of train()."""
         config = hot.config_of(self._path, self._home)
-        sources, changes = hot.train_arguments(config, self._path, hot.tasks_of(label), data, eval=eval, valid=valid)
+        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, {}, eval=eval, valid=valid)
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings_of(config, "name"))
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
-        return train(config, **sources, set={**changes, **(set or {})}, run_dir=run_dir, progress=progress)
+        return train(config, set={**changes, **(set or {})}, run_dir=run_dir, progress=progress)
 
     def export(
         self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: Optional[bool] = None
@@ -430,6 +417,26 @@ class Run:
                 with contextlib.suppress(ValueError):
                     lines.append(json.loads(text))
         return [line for line in lines if line["kind"] in ("train", "valid", "eval")]
+
+
+def scores_of(
+    checkpoint: str, data: Optional[Data], *options: str, keep: Texts = (), progress: bool = False, home: Optional[str] = None
+) -> pandas.DataFrame:
+    """The output of `mtps predict` with these further options."""
+    words = ["predict", f"--ckpt={checkpoint}", *options, *(["--keep", listed(texts(keep))] if keep else [])]
+    left_out: list[str] = []
+    if data is not None:
+        files = [absolute(path) for path in paths(data, left_out)]
+        words += source("data.eval", files) + [f"--input={path}" for path in files]
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "scores.csv")
+        try:
+            call([*words, "-o", path], progress, home)
+        except Error as error:
+            if left_out:  # the model may read one of these
+                error = Error(error.text, "these columns could not be converted and were left out: " + "; ".join(left_out), error.code)
+            raise error from None
+        return _read_scores(path, len(texts(keep)))
 
 
 def _after_calibration(result: Mapping[str, Any]) -> dict[str, dict[str, Any]]:

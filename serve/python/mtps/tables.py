@@ -58,7 +58,7 @@ def is_row(data: Any) -> bool:
     """A dict, or a row of pandas. Any other Series is a list, such as one of paths."""
     if type(data).__name__ == "Series" and hasattr(data, "iloc"):
         return len(data) > 0 and all(isinstance(name, str) for name in data.index)
-    return isinstance(data, Mapping)
+    return isinstance(data, Mapping) and not hasattr(data, "toarray")  # one of scipy's sparse matrices is a dict
 
 
 def are_rows(data: Any) -> bool:

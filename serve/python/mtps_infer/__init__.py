@@ -20,8 +20,9 @@ A row is a mapping from names of inputs to values:
     float, Decimal the shortest text that reads back in its own precision; NaN and infinity are missing
     timedelta      a number of seconds
     date, datetime "2026-01-05", "2026-01-05 10:30:00": the text that pandas writes into a file
+    Interval, Enum the text "(18, 30]", as from pandas.cut; the member's value
     numpy, Arrow   scalars as the Python value that they hold, arrays as lists
-    list, tuple    several of these; weighted items are pairs: ("a", 0.5) or {"id": "a", "weight": 0.5}
+    list, tuple    (or a set) several of these; weighted items are pairs: ("a", 0.5) or {"id": "a", "weight": 0.5}
     dict           weights by id; or nested inputs: {"user": {"age": 3}} gives "user.age"
     None           missing, like an absent name; so are NaN, pandas.NA and NaT
 
@@ -57,7 +58,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Optional
 
 from . import _files
-from ._foreign import _collected, _columns, _is_missing, _python, _shortest_float, _time
+from ._foreign import _cell, _collected, _columns, _is_missing, _python, _shortest_float, _time
 
 __all__ = ["Error", "Model", "Recommendations", "cross_key", "key", "version"]
 
@@ -439,6 +440,7 @@ class Model:
             raise ValueError(f"mtps_infer.Model: precision {precision!r} is neither 'f32' nor 'bf16'")
         flags = (0 if check_all else _SKIP_BIG_CHECKS) | (_BF16 if precision == "bf16" else 0) | (_MMAP if mmap else 0)
         self._quiet_until = 0.0
+        self._stale_advice = ""  # what the model's owner adds to the warning of stale counters
         _check(lib.mtps_open(path, flags, ctypes.byref(self._model), ctypes.byref(error)), error)
         n = range(lib.mtps_n_inputs(self._model))
         entries = [lib.mtps_input(self._model, i).contents for i in n]
@@ -856,7 +858,7 @@ class Model:
         warning = self._lib.mtps_scorer_counters_warning(scorer.pointer)
         if warning and time.monotonic() >= self._quiet_until:
             self._quiet_until = time.monotonic() + 3600
-            warnings.warn(warning.decode("utf-8", "replace"), stacklevel=3)
+            warnings.warn(warning.decode("utf-8", "replace") + self._stale_advice, stacklevel=3)
 
     def _scorer(self, wide, events):
         """This thread's scorer, which has nothing left of its last call."""
@@ -1034,7 +1036,7 @@ def _pair(item: Any) -> Any:
 
 def _fill(to, value, keep, depth=1):
     """depth: levels of lists. ValueError says what is wrong with the value."""
-    value = _python(value)
+    value = _cell(value)
     if depth == 2 and isinstance(value, Mapping):  # from ids to weights
         value = list(value.items())
     if isinstance(value, (list, tuple)):

@@ -3,6 +3,7 @@
 They are recognised by their members, so that none of these packages is needed."""
 
 import datetime
+import enum
 import struct
 from collections import Counter
 from typing import Any
@@ -127,6 +128,19 @@ def _python(value: Any) -> Any:
     if unpack:
         return unpack()
     return str(value) if type(value).__name__ in ("UUID", "Period") else value
+
+
+def _cell(value: Any) -> Any:
+    """The same for one value of a row, which may be of further types."""
+    if type(value) in (str, int, float):
+        return value
+    if type(value).__name__ == "Interval":
+        # pandas turns whole bounds into floats in a column with a missing value.
+        ends = (int(x) if isinstance(x, float) and x.is_integer() else x for x in (value.left, value.right))
+        return "{}{}, {}{}".format("(["[value.closed_left], *ends, ")]"[value.closed_right])
+    if isinstance(value, (set, frozenset)):  # their own order changes from one process to the next
+        return sorted(value, key=str)
+    return _python(value.value if isinstance(value, enum.Enum) else value)
 
 
 def _times(value: Any) -> Any:

@@ -324,6 +324,19 @@ if numpy.__version__.startswith("1."):
 runpy.run_path("use.py")'
     cp "$out" got.csv
     check "  and both give the scores that they gave" close got.csv scores/use.csv
+    expect_exit 0 "0.9.0: the estimator learns a day, and is handed to the program" "${packages[@]}" "$python" -c '
+import mtps_infer, numpy, pandas, pickle, sys
+if numpy.__version__.startswith("1."):
+    sys.modules.update({"numpy._core": numpy.core, "numpy._core.multiarray": numpy.core.multiarray})
+model, rows = pickle.load(open("estimator.pickle", "rb")), pandas.read_csv("test.csv")
+X = rows[["user_id", "video_id"]]
+before = model.predict_proba(X)[:, 1]
+assert [row["click"] for row in mtps_infer.Model(model.export("estimated")).score(X)] == list(before)
+assert abs(model.predict_proba(X, continue_counters=True)[:, 1] - before).max() < 1e-6
+model.save_checkpoint("start", "test.csv")
+after = model.partial_fit(X, rows.click, sample_weight=1).predict_proba(X)[:, 1]
+assert ((after - rows.click) ** 2).mean() < ((before - rows.click) ** 2).mean()'
+    expect_exit 0 "  which hot-starts from it" "$MTPS" train -q start/config.yaml --run-dir from-estimator
     for release in 2 3 4 5; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: a program that uses the Python packages runs" "${packages[@]}" "$python" use.py

@@ -174,6 +174,8 @@ def test_a_feed_keeps_the_types_of_ids():
     assert lists.item.dtype == np.int64 and len(lists.merge(shops)) == 6
     assert [str(item) for item in lists.item[:3]] == [item["id"] for item in feed.model_.recommend("4", 3)]
     assert feed.recommend(pd.DataFrame({"user": ["4", "9"], "unused": 1}), 3).equals(lists)
+    newer = events[["user", "item", "time"]][:200].assign(item=lambda rows: rows.item + 83, time=1_800_000_000)
+    assert len(feed.partial_fit(newer).recommend("4", 200, keep_seen=True)) > 83, "the catalogue has old and new items"
     events = events[["user", "item", "time"]][:400]
     events = events.assign(item=[uuid.UUID(int=int(item) << 60) for item in events.item])
     lists = feed.fit(events).recommend(nobody := uuid.UUID(int=1), 3)

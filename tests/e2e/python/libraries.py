@@ -37,6 +37,10 @@ def test_scikit_learn():
     assert not is_classifier(amount)
     assert amount.score(known, known.price / 2) == r2_score(known.price / 2, amount.predict(known)) > 0.2
 
+    # A classifier's folds would be stratified, and here nearly every value is a class of its own.
+    cents = (known.price * 100).astype(int) * 100 + np.arange(len(known)) % 100
+    assert cross_val_score(mtps.Regressor(SMALL, set={"train.epochs": 5}), known, cents, cv=2).min() > 0.5
+
 
 def test_saved_models():
     assert (page["loaded"].predict(X) == scores).all(), "MLflow"

@@ -1,0 +1,54 @@
+"""Adapts a draft of `mtps init` to what the caller of Estimator.fit() expects."""
+
+from __future__ import annotations
+
+import re
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from mtps import hot, inputs, labels
+from mtps.config import Config, find
+
+SQUARED_ERROR: dict[str, Any] = {"loss": "mse", "standardize": True}
+# Below this comment, a draft has a line for each column, with the name, two or more spaces and the reason.
+_UNUSED = re.compile(r"# Columns that are not used as features.*\n((?:  #   .*\n)*)")
+
+
+def without_test_rows(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """The keys that remove the draft's split, because the caller has set the test rows aside already."""
+    return dict.fromkeys(("data.eval", "data.train.where") if find(settings, "data.eval") else ("data.holdout",))
+
+
+def regression_keys(settings: Mapping[str, Any], columns: Mapping[str, str], wants_means: bool) -> dict[str, Any]:
+    """The keys with which these tasks predict the values of their columns. A draft takes any two values for classes.
+
+    wants_means: also replace log_mse, whose predictions are lower than the mean"""
+    changes: dict[str, Any] = {}
+    for name, column in columns.items():
+        task = settings["tasks"][name]
+        has_classes = task["loss"] == "bce" and labels.column_of(task["label"]) != column
+        if has_classes or (wants_means and task["loss"] == "log_mse"):
+            changes.update({f"tasks.{name}.{key}": value for key, value in {"label": column, **SQUARED_ERROR}.items()})
+        if has_classes and find(settings, "train.early_stop"):
+            changes.update({"train.early_stop.task": name, "train.early_stop.metric": "rmse"})
+    return changes
+
+
+def warn_of_dropped(draft: Config, tasks: Mapping[str, Any], given: Iterable[str], used: Sequence[str]) -> None:
+    """Names the given columns, and those that the draft lists, unless they are used or the tasks' labels read them."""
+    listed = _UNUSED.search(draft.text)
+    reasons = dict(re.findall(r"^  #   (.+?)  +(\S.*)$", listed[1] if listed else "", re.M))
+    unread = [
+        column for column in {**dict.fromkeys(given), **reasons} if not any(inputs.holds(column, x) for x in used)
+    ]
+    of_labels = hot.read_by(tasks, unread)
+    dropped = [
+        f"'{name}' ({reasons.get(name, 'the draft has no feature of it')})" for name in unread if name not in of_labels
+    ]
+    if dropped:
+        warnings.warn(
+            f"the model does not use the column{'s' * (len(dropped) > 1)} {', '.join(dropped)}; "
+            "ids=[COLUMN] keeps a column as an id, and a config of your own can read it in any way",
+            stacklevel=4,
+        )

@@ -1,0 +1,133 @@
+"""Turns the `X` and `sample_weight` of scikit-learn into tables, and keeps the types of their ids."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import uuid
+import warnings
+from collections.abc import Sequence
+from typing import Any, Optional
+
+from mtps import tables
+from mtps.config import Data, paths
+from mtps.program import import_pandas
+from mtps.tables import Table
+from mtps_infer import _foreign
+
+
+def table(X: Data, names: Sequence[str] = ()) -> Table:
+    """names: those of an array's columns; by default x0, x1, ...
+
+    scikit-learn's checks of an estimator look for the wording of these messages."""
+    import numpy as np
+
+    X = tables.as_table(X)
+    if tables.is_table(X):
+        own = tables.columns_of(X)
+        if list(names) == array_names(own):
+            return Table({name: own[str(i)] for i, name in enumerate(names)})
+        return own
+    if hasattr(X, "toarray"):
+        raise TypeError("X must be a table, rows or a dense array, not a sparse one; pass ids as they are, not one-hot")
+    if isinstance(X, (str, os.PathLike)):
+        raise TypeError(f"X must be a table, rows or a dense array, not {type(X).__name__}")
+    array = X if isinstance(X, np.ndarray) else np.array(X, dtype=object)
+    if array.shape == (0,):
+        array = array.reshape(0, len(names))
+    if array.dtype.kind == "c":
+        raise ValueError("X: Complex data not supported")
+    if array.ndim != 2:
+        raise ValueError(f"X has the shape {array.shape}. Reshape your data to (rows, {len(names) or 'columns'})")
+    if names and array.shape[1] != len(names):
+        raise ValueError(f"X has {array.shape[1]} features, but Estimator is expecting {len(names)} features as input")
+    if not array.shape[1]:
+        raise ValueError(f"X has 0 feature(s) (shape={array.shape}) while a minimum of 1 is required.")
+    series = import_pandas().Series
+    return Table(
+        {name: series(array[:, i]) for i, name in enumerate(names or [f"x{i}" for i in range(array.shape[1])])}
+    )
+
+
+def array_names(rows: Table) -> Optional[list[str]]:
+    """x0, x1, ... if the columns are only numbered, as those of pandas.DataFrame(array) are."""
+    numbers = range(len(rows.columns))
+    return [f"x{i}" for i in numbers] if rows.columns == list(map(str, numbers)) else None
+
+
+def training_rows(X: Data, y: Any, names: Sequence[str] = ()) -> Data:
+    """A Table, or paths if X has the labels."""
+    X = tables.as_table(X)
+    parts = X if isinstance(X, (list, tuple)) else [X]
+    if (
+        y is None
+        and not tables.is_table(X)
+        and all(isinstance(p, (str, os.PathLike)) or tables.is_table(p) for p in parts)
+    ):
+        return paths(X)
+    return table(X, names)
+
+
+def weights(sample_weight: Any, rows: Data) -> Any:
+    """An array with a weight for each row, or None."""
+    import numpy as np
+
+    if sample_weight is None:
+        return None
+    if not isinstance(rows, Table):
+        raise TypeError(
+            "sample_weight needs X as a table; for files, name a column in set={'tasks.TASK.row_weight': ...}"
+        )
+    values = np.asarray(sample_weight, dtype=float)
+    values = values if values.ndim else np.full(len(rows), values)
+    if values.shape != (len(rows),):
+        raise ValueError(f"sample_weight has the shape {values.shape}, but X has {len(rows)} rows")
+    for row in np.flatnonzero(~(np.isfinite(values) & (values >= 0))):
+        raise ValueError(f"sample_weight: row {row}: the weight is {values[row]}, but must be a number of at least 0")
+    if not values.any():
+        raise ValueError("sample_weight: all weights are zero")
+    return values
+
+
+def holds(column: str, name: str) -> bool:
+    """The column `user` may be a struct with the input `user.age`."""
+    return name == column or name.startswith(column + ".")
+
+
+def id_type(column: Any) -> type:
+    """The type of a column's first value that is not missing."""
+    for first in range(0, len(column), 1024):
+        for value in _foreign._column_values(tables.rows_of(column, first, 1024)):
+            if isinstance(value, uuid.UUID):
+                return uuid.UUID
+            if not _foreign._is_missing(value := _foreign._python(value)):
+                kind: type = type(value)
+                return kind if kind in (int, float) else str
+    return str
+
+
+def is_rounded(value: Any) -> bool:
+    """From 2**53 on, several whole numbers share one float."""
+    return isinstance(value, float) and 2**53 <= abs(value) <= 2**64
+
+
+def has_rounded_value(column: Any) -> bool:
+    kind = str(column.type if hasattr(column, "to_pylist") else column.dtype).lower()
+    if not kind.startswith(("float", "double", "object")):
+        return False
+    parts = (tables.rows_of(column, first, 65536) for first in range(0, len(column), 65536))
+    return any(any(map(is_rounded, _foreign._column_values(part))) for part in parts)
+
+
+def warn_of_rounding(name: str) -> None:
+    warnings.warn(
+        f"the column '{name}' has ids above 2**53 as floats, which have lost their last digits and name other ids; "
+        "keep them as integers, as X.iloc[[i]] and X.astype(object) do, unlike X.iloc[i] and X.values",
+        stacklevel=2,
+    )
+
+
+def typed(text: str, kind: type) -> Any:
+    with contextlib.suppress(ValueError):  # a side table may have added an id of another kind
+        return kind(text)
+    return text

@@ -1,0 +1,178 @@
+"""The cases of going_on.sh."""
+
+import enum
+import os
+import pickle
+import shutil
+import subprocess
+import warnings
+
+import mtps
+import mtps_infer
+import numpy as np
+import pandas as pd
+from refusal import refuses
+
+random = np.random.default_rng(1)
+videos = pd.DataFrame({"video": np.arange(600), "length": random.uniform(5, 200, 600).round(1)})
+QUICK = {"cluster.threads": 1, "train.epochs": 2}
+
+
+def config(features, **more):
+    train = {"batch_size": 32, "optimizer": {"adam": {"lr": 0.01}}}
+    model = {"type": "share_bottom", "bottom": {"layers": [16]}, "towers": {"layers": []}}
+    return {"version": 2, "features": features, "model": model, "train": train, "cluster": {"threads": 1}, **more}
+
+
+def day(first, last, n=2000):
+    """Odd videos are clicked, and short ones are finished."""
+    video = random.integers(first, last, n)
+    click, finish = (random.random(n) < p for p in (0.1 + 0.8 * (video % 2), 1 - videos.length.to_numpy()[video] / 205))
+    return pd.DataFrame({"video": video, "click": 1 * click, "finish": 1 * finish})
+
+
+def auc(labels, scores):
+    labels = np.asarray(labels)
+    return (scores[labels == 1][:, None] > scores[labels == 0]).mean()
+
+
+def moved(model):
+    """The model as another machine gets it, without the cache."""
+    saved = pickle.dumps(model)
+    shutil.rmtree(".cache")
+    return pickle.loads(saved)
+
+
+def program(*words):
+    subprocess.run([os.environ["MTPS_PROGRAM"], *words], check=True, stdout=subprocess.DEVNULL)
+
+
+def test_it_learns_the_next_day_as_the_command_does():
+    days = [day(first, first + 20) for first in (0, 20)]
+    words = [rows.click.map({0: "no", 1: "yes"}) for rows in days]
+    model = moved(mtps.Estimator(config(["video"])).partial_fit(days[0][["video"]], words[0], classes=["no", "yes"]))
+    first, all_videos = model.export("bundles"), videos[["video"]][:40]
+    days[1].to_csv("day.csv", index=False)
+    program("train", "-q", model.save_checkpoint("start", "day.csv"), "--run-dir=by-hand")
+    assert model.save_checkpoint("start", "day.csv") == "start/config.yaml", "a cell can run again"
+    refuses(mtps.Error, "has other contents", model.save_checkpoint, "start", "other.csv")
+
+    before = model.predict_proba(all_videos)
+    refuses(ValueError, "but the model predicts click", model.partial_fit, days[1][["video"]], days[1].finish)
+    refuses(mtps.Error, "no side table with the key", lambda: model.partial_fit(days[1], join={"video": videos}))
+    assert (model.predict_proba(all_videos) == before).all()
+    assert model.partial_fit(days[1].assign(click=words[1])) is model
+    assert list(model.predict(all_videos)) == ["no", "yes"] * 20, "it knows both days"
+    scores = model.predict_proba(all_videos)[:, 1]
+    np.testing.assert_allclose(scores, mtps.Run("by-hand").predict(all_videos).click, atol=1e-6)
+
+    second = model.export("bundles")
+    assert model.export("bundles") == second != first and len(os.listdir("bundles")) == 2
+    assert [row["click"] for row in mtps_infer.Model("bundles").score(all_videos)] == list(scores)
+
+
+def test_todays_side_tables():
+    old, later, new = day(0, 300), day(200, 400), day(400, 600)
+
+    def joined(table):
+        return config([{"name": "length", "bucketize": 8}], data={"joins": [{"files": table, "key": "video"}]})
+
+    def knows_new_videos(model):
+        return auc(new.finish, model.predict_proba(new)[:, 0 if len(model.tasks_) > 1 else 1]) > 0.7
+
+    model = mtps.Estimator(joined(videos[:300])).fit(old[["video"]], old.finish)
+    assert not knows_new_videos(model)
+    today = moved(model).set_params(config=joined(videos))
+    assert auc(new.finish, today.predict_proba(new, continue_counters=True)[:, 1]) > 0.7
+    wider = today.add_task(later[["video"]], later.click)
+    assert knows_new_videos(wider)
+    model = moved(moved(model).partial_fit(later[["video"]], later.finish.to_numpy(), join={"video": videos}))
+    assert knows_new_videos(model)
+    later.to_csv("later.csv", index=False)
+    path = model.save_checkpoint("joined", "later.csv", set={"hot_start.relearn": True})
+    shutil.rmtree(".cache")
+    program("train", "-q", path, "--run-dir=joined-run")
+    assert auc(new.finish, mtps.Run("joined-run").predict(new).finish.to_numpy()) > 0.7, "the table has come along"
+
+
+def test_weights_and_seeds():
+    rows = day(0, 20, 4000)
+    X, evens = rows[["video"]], videos[["video"]][:20:2]
+    # The odds of an even video are 1 to 9, so a weight of 9 makes them even.
+    model = mtps.Estimator(config(["video"])).fit(X, rows[["click"]].assign(ms=rows.video * 1000.0), 1 + 8 * rows.click)
+    assert abs(model.predict_proba(evens)[:, 0].mean() - 0.5) < 0.1 and model.predict(evens)[-1, 1] > 10000
+    assert (model.predict(evens, continue_counters=True) == model.predict(evens)).all(), "scoring needs no weights"
+    rows = day(0, 20, 4000)
+    model.partial_fit(rows[["video"]], rows.click)
+    assert abs(model.predict_proba(evens)[:, 0].mean() - 0.1) < 0.06, "weights hold for one call"
+    refuses(ValueError, "row 0: the weight is -1", model.partial_fit, X, rows.click, None, -np.ones(len(X)))
+
+    def scores(**options):
+        return mtps.Estimator(config(["video"]), **options).fit(X[:300], rows.click[:300]).predict_proba(evens).tolist()
+
+    assert scores(random_state=1) == scores(set={"seed": 1}) != scores(random_state=np.random.RandomState(0))
+
+
+def test_a_draft_of_ordinary_frames():
+    rows, Plan = day(0, 300), enum.Enum("Plan", {"FREE": "free", "PAID": "paid"})
+    X = rows[["video"]].assign(
+        band=pd.cut(videos.length[rows.video].to_numpy(), [10, 50, 100, 200]),  # the shortest videos have none
+        plan=[Plan.PAID if video % 2 else Plan.FREE for video in rows.video],
+        is_followed=rows.click.where(random.random(len(rows)) < 0.5, 0) | (random.random(len(rows)) < 0.2),
+        tags=[{f"t{video % 5}", f"t{video % 7}", f"t{video % 11}"} for video in rows.video],
+        site="web",
+    )
+    y = pd.DataFrame({"完播": rows.finish, "点赞": rows.click, "पसंद": 1 - rows.click, "7d-shared": 1 - rows.finish})
+    with warnings.catch_warnings(record=True) as said:
+        warnings.simplefilter("always")
+        model = mtps.Estimator(join={"video": videos[:300].assign(shop="a")}, quick=True, set=QUICK).fit(X, y)
+    (text,) = (str(warning.message) for warning in said)
+    assert "'site' (constant" in text and "'shop' (constant" in text and "'video'" not in text, text
+    assert ("'is_followed' (its name suggests" in text) != ("is_followed" in model.model_.inputs), text
+    assert model.tasks_ == list(y) and auc(y["点赞"], model.predict_proba(X)[:, 1]) > 0.8
+    for form in X[["band", "plan", "tags"]], X[["band", "plan"]].dropna():
+        assert not any(row[name]["unknown"] for row in model.model_.features(form) for name in form)
+
+    new = day(300, 600)
+    model = moved(model).set_params(join={"video": videos}, set={**QUICK, "train.batch_size": 50})
+    model.partial_fit(X.assign(video=new.video), {"完播": new.finish})
+    assert model.model_.features([{"video": 599}])[0]["length"]["missing"] is False
+    assert "batch_size: 50" in model.config_.text
+
+
+def test_a_regressor_keeps_two_values():
+    rows = day(0, 20)
+    model = mtps.Regressor(quick=True, set=QUICK).fit(rows[["video"]], 10 + 10 * rows.click)
+    np.testing.assert_allclose(model.predict(videos[["video"]][:20]).reshape(-1, 2).mean(axis=0), [11, 19], atol=1)
+    assert not hasattr(model, "predict_proba")
+
+
+def test_counters_that_go_on():
+    def log(first):
+        """Each hour has two videos of its own, of which one is good."""
+        time = first + 30 * np.arange(2400)
+        side = random.integers(2, size=len(time))
+        click = random.random(len(time)) < 0.1 + 0.8 * side
+        return pd.DataFrame({"video": time // 3600 * 2 + side, "time": time, "click": np.where(click, "yes", "no")})
+
+    counters = [{"name": "rate", "of": "video", "mean": "click", "half_life": "1 h"}]
+    data = {"time": "time", "counters": counters, "eval_counters": "continued"}
+    old, new = log(1_700_000_000), log(1_700_072_000)
+    model = mtps.Estimator(config([{"name": "rate", "kind": "dense"}], data=data))
+    model.fit(old[["video", "time"]], old.click, run_dir="counted")
+    want = mtps.Run("counted").predict(new.assign(click=1 * (new.click == "yes"))).click
+    model = moved(model)
+    with warnings.catch_warnings(record=True) as said:
+        warnings.simplefilter("always")
+        assert auc(new.click == "yes", model.predict_proba(new)[:, 1]) < 0.6
+    assert "continue_counters=True" in str(said[0].message)
+    scores = model.predict_proba(new, continue_counters=True)[:, 1]
+    assert abs(scores - want).max() < 1e-7 and auc(new.click == "yes", scores) > 0.8
+
+
+test_it_learns_the_next_day_as_the_command_does()
+test_todays_side_tables()
+test_weights_and_seeds()
+test_a_draft_of_ordinary_frames()
+test_a_regressor_keeps_two_values()
+test_counters_that_go_on()
