@@ -117,7 +117,9 @@ static bool add_task(json_t *result, const struct settings *s, const struct task
 static bool add_doubt(json_t *result, const struct settings *s, const struct task_cfg *t,
                       const struct task_evidence *e)
 {
-    if (e->worth.rows < EVIDENCE_LEAST_ROWS || !task_is_biased(e)) return true;
+    const bool is_upside_down = e->agreement < -CERTAIN_ALWAYS;
+    if (e->worth.rows < EVIDENCE_LEAST_ROWS || (!task_is_biased(e) && !is_upside_down))
+        return true;
     if (settings_names_fit(&s->guard.ignore, t->name)) return true;
     return !is_counted(&s->data, &t->label) ||
            put(result, "doubted_labels", t->name, json_real(e->labels / e->after));

@@ -15,8 +15,8 @@ enum { MOST_GUESSES = 16 };
 
 /* The data is opened without the files of each of these, until the digest fits. */
 enum attempt {
-    WITHOUT_LIKELY, /* training files of an unknown size, and files that cannot be read */
-    WITHOUT_NONE, /* a file without rows is the run's own, although its size is unknown */
+    WITHOUT_LIKELY, /* unrecorded training files, and files that cannot be read */
+    WITHOUT_NONE, /* a file without rows is the run's own, although the record lacks it */
     WITHOUT_FOUND, /* those that the digest has confirmed */
     NO_ATTEMPT
 };
@@ -48,10 +48,10 @@ static bool is_suspect(const struct run_file *f)
     return f->may_be_new && f->origin != FILE_OF_RUN;
 }
 
-static void mark_other_sizes(struct search *s)
+static void mark_unrecorded(struct search *s)
 {
     for (struct run_file *f = s->files.v; f < s->files.v + s->files.n; f++)
-        f->is_left_out = is_suspect(f) && f->origin == FILE_OF_OTHER_SIZE;
+        f->is_left_out = is_suspect(f) && f->origin == FILE_UNRECORDED;
 }
 
 /* A new file may be incomplete, or repeat the keys of a side table. The error then names it, perhaps
@@ -236,11 +236,11 @@ static enum status begin(struct search *s, const struct settings *now, struct er
 {
     TRY(run_files_open(now, s->spec->ckpt, &s->files, err));
     /* The files of an unrelated training are not prepared only to be refused. */
-    if (s->files.lacks_size && !s->files.has_same_training_patterns)
+    if (s->files.lacks_file && !s->files.has_same_training_patterns)
         TRY(blame_lists(s, ST_OK, err));
-    const bool guesses = !s->spec->refuses_new && !s->files.lacks_size;
+    const bool guesses = !s->spec->refuses_new && !s->files.lacks_file;
     s->attempt = guesses ? WITHOUT_LIKELY : WITHOUT_NONE;
-    if (guesses) mark_other_sizes(s);
+    if (guesses) mark_unrecorded(s);
     return ST_OK;
 }
 

@@ -12,8 +12,8 @@ struct place {
     struct publisher *publisher; /* with --publish */
     char uuid[40];               /* empty until place_open() */
     struct run_start start;
-    bool
-        is_skipped; /* this is a first training, for which data.holdout leaves too few rows */
+    /* Its review has called the run off, or data.holdout leaves too few rows for this first training. */
+    bool is_skipped;
     /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
     enum status loading;
     struct error loading_error;

@@ -80,40 +80,42 @@ static size_t count_entries(const struct run_files *f)
     return n < LEARNT_MOST_FILES ? n : 0;
 }
 
-/* `spare` gets for each size how many more files than entries have it. */
-static enum status count_sizes(struct run_files *f, struct key_set *sizes, long *spare,
-                               struct error *err)
+/* A file that cannot be read is left for the training to report. */
+static enum status classify(const struct run_files *f, struct arena *arena,
+                            struct file_classes *out, struct error *err)
 {
-    for (size_t i = 0; i < count_entries(f); i++) {
-        const uint32_t size = key_set_add(sizes, first_entry(f)[i].bytes);
-        if (size == SET_NONE) return mem_error(err, WHAT, i * sizeof(uint64_t));
-        spare[size]--;
-    }
-    for (size_t i = 0; i < f->n_train; i++) {
-        const uint32_t size = key_set_find(sizes, f->v[i].state.bytes);
-        if (size != SET_NONE) spare[size]++;
-    }
-    return ST_OK;
+    const char **paths;
+    ARENA_ARRAY(arena, paths, f->n_train + 1);
+    TRY(arena_status(arena, WHAT, err));
+    for (size_t i = 0; i < f->n_train; i++) paths[i] = f->v[i].path;
+    const struct file_index index = {first_entry(f), .n = count_entries(f)};
+    const enum status st = file_classes_make(index, paths, f->n_train, arena, out, NULL);
+    return st == ST_NOMEM ? mem_error(err, WHAT, f->n_train) : ST_OK;
 }
 
-/* This reads no file, so an ordinary resume pays nothing for it. The record has no empty files. */
-static enum status compare_sizes(struct run_files *f, struct error *err)
+/* An ordinary resume finds the recorded sizes in their order, and reads no file. The record has no empty files. */
+static enum status find_origins(struct run_files *f, struct error *err)
 {
-    const size_t n = count_entries(f);
-    struct key_set sizes = {0};
-    long *spare;
-    if (!n) return ST_OK;
-    ARENA_ARRAY(&f->arena, spare, n);
-    TRY(arena_status(&f->arena, WHAT, err));
-    enum status st = count_sizes(f, &sizes, spare, err);
-    for (struct run_file *file = f->v; st == ST_OK && file < f->v + f->n_train; file++) {
-        const uint32_t size = key_set_find(&sizes, file->state.bytes);
-        if (size == SET_NONE && file->state.bytes) file->origin = FILE_OF_OTHER_SIZE;
-        if (size != SET_NONE && spare[size] <= 0) file->origin = FILE_OF_RUN;
+    struct file_classes c;
+    size_t n = 0, n_alike = 0;
+    for (struct run_file *file = f->v; file < f->v + f->n_train; file++) {
+        if (!file->state.bytes || !count_entries(f)) continue;
+        n_alike += n < count_entries(f) && file->state.bytes == first_entry(f)[n].bytes;
+        n++;
+        file->origin = FILE_OF_RUN;
     }
-    for (size_t i = 0; i < n; i++) f->lacks_size |= spare[i] < 0;
-    key_set_close(&sizes);
-    return st;
+    if (n_alike == n && n == count_entries(f)) return ST_OK;
+    TRY(classify(f, &f->arena, &c, err));
+    for (size_t i = 0; i < f->n_train; i++) {
+        const struct file_match m = c.files[i].match;
+        if (m.relation != FILE_SAME && f->v[i].state.bytes)
+            f->v[i].origin = FILE_UNRECORDED;
+        if (m.relation == FILE_SAME && c.fates[m.entry].n_files > 1)
+            f->v[i].origin = FILE_IN_DOUBT; /* either copy may be the new one */
+    }
+    for (size_t i = 0; i < count_entries(f); i++)
+        f->lacks_file |= c.fates[i].closest != FILE_SAME;
+    return ST_OK;
 }
 
 enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
@@ -134,7 +136,7 @@ enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
     out->has_same_training_patterns = has_same_patterns(out, 0);
     for (size_t i = 1; source_at(&now->data, i) != &now->data.eval; i++)
         TRY(add_source(out, i, err));
-    return compare_sizes(out, err);
+    return find_origins(out, err);
 }
 
 void run_files_close(struct run_files *f)
@@ -160,42 +162,22 @@ void run_files_list_left_out(const struct run_files *f, struct buffer *list)
 
 /* ---- what has changed ---- */
 
-static bool is_file_of(const struct run_file *file, const struct learnt_file *e)
-{
-    bool is_same = false;
-    return file->state.bytes == e->bytes &&
-           learnt_file_continues(e, file->path, e->bytes, &is_same, NULL) == ST_OK &&
-           is_same;
-}
-
-static bool is_recorded(const struct run_files *f, const struct run_file *file)
-{
-    for (size_t i = 0; i < count_entries(f); i++)
-        if (is_file_of(file, first_entry(f) + i)) return true;
-    return false;
-}
-
 /* The files and the entries have one order, so a lost entry's place is at `at`. */
-static void explain_lost(const struct run_files *f, const struct learnt_file *e,
-                         size_t at, struct buffer *out)
+static void explain_lost(const struct run_files *f, const struct file_classes *c,
+                         size_t entry, size_t at, struct buffer *out)
 {
-    size_t next = at;
-    while (next < f->n_train && !is_recorded(f, &f->v[next])) next++;
-    const struct run_file *suspect = NULL;
-    for (const struct run_file *file = f->v + at; file < f->v + next; file++) {
-        bool has_grown = false;
-        if (learnt_file_continues(e, file->path, file->state.bytes, &has_grown, NULL) !=
-            ST_OK)
-            has_grown = false;
-        if (!suspect || has_grown || file->state.bytes == e->bytes) suspect = file;
-    }
+    const uint64_t bytes = first_entry(f)[entry].bytes;
+    const char *suspect = NULL;
+    for (size_t i = at; i < f->n_train && c->files[i].match.relation != FILE_SAME; i++)
+        if (!suspect || c->files[i].match.relation || f->v[i].state.bytes == bytes)
+            suspect = f->v[i].path;
     if (suspect) {
         buffer_printf(
             out, "%s is not the file of %" PRIu64 " bytes that the run read in its place",
-            suspect->path, e->bytes);
+            suspect, bytes);
         return;
     }
-    buffer_printf(out, "a file of %" PRIu64 " bytes is gone, which came", e->bytes);
+    buffer_printf(out, "a file of %" PRIu64 " bytes is gone, which came", bytes);
     if (at) buffer_printf(out, " after %s", f->v[at - 1].path);
     if (at < f->n_train)
         buffer_printf(out, "%s before %s", at ? " and" : "", f->v[at].path);
@@ -203,27 +185,28 @@ static void explain_lost(const struct run_files *f, const struct learnt_file *e,
 
 static bool explain_by_record(const struct run_files *f, struct buffer *out)
 {
-    for (size_t i = 0, at = 0; f->n_train && i < count_entries(f); i++) {
-        const struct learnt_file *e = first_entry(f) + i;
-        size_t k = 0;
-        while (k < f->n_train && !is_file_of(&f->v[(at + k) % f->n_train], e)) k++;
-        if (k == f->n_train) {
-            explain_lost(f, e, at, out);
-            return true;
-        }
-        at = (at + k) % f->n_train + 1;
-    }
-    return false;
+    struct arena arena = {0};
+    struct file_classes c;
+    const size_t n =
+        f->n_train && classify(f, &arena, &c, NULL) == ST_OK ? count_entries(f) : 0;
+    size_t lost = 0, at = 0;
+    while (lost < n && c.fates[lost].closest == FILE_SAME) lost++;
+    for (size_t i = 0; lost < n && i < f->n_train; i++)
+        if (c.files[i].match.relation == FILE_SAME && c.files[i].match.entry + 1 == lost)
+            at = i + 1;
+    if (lost < n) explain_lost(f, &c, lost, at, out);
+    arena_close(&arena);
+    return lost < n;
 }
 
 static bool is_written_later(const struct run_files *f, const struct run_file *file)
 {
-    return file->origin != FILE_OF_OTHER_SIZE && file->state.modified_ns > f->written_ns;
+    return file->origin != FILE_UNRECORDED && file->state.modified_ns > f->written_ns;
 }
 
 static bool is_unrecorded(UNUSED const struct run_files *f, const struct run_file *file)
 {
-    return file->origin == FILE_OF_OTHER_SIZE;
+    return file->origin == FILE_UNRECORDED;
 }
 
 static bool is_left_out(UNUSED const struct run_files *f, const struct run_file *file)

@@ -5,11 +5,10 @@
 #define MTPS_CLI_JOB_RUN_FILES_H
 
 #include "common/base/containers/buffer.h"
-#include "data/prepared/learnt/record.h"
-#include "data/raw/io/source_guard.h"
+#include "data/prepared/learnt/file_classes.h"
 
-/* What the sizes in the checkpoint's record say about a file. */
-enum file_origin { FILE_IN_DOUBT, FILE_OF_RUN, FILE_OF_OTHER_SIZE };
+/* What the checkpoint's record says about a file. */
+enum file_origin { FILE_IN_DOUBT, FILE_OF_RUN, FILE_UNRECORDED };
 
 struct run_file {
     const char *path;
@@ -27,7 +26,7 @@ struct run_files {
         *v; /* [n] the n_train training files, then those of data.valid and data.joins */
     size_t n, n_train, capacity;
     bool has_same_training_patterns;
-    bool lacks_size;    /* no file has the size of one of the run's training files */
+    bool lacks_file;    /* one of the run's training files is gone or has changed */
     int64_t written_ns; /* of the checkpoint */
     const struct settings *now;
     struct settings *then;

@@ -5,6 +5,8 @@
 #include "worker/resume.h"
 #include "worker/run.h"
 
+struct job;
+
 struct training_options {
     enum resume_mode resume;
     bool json, dry_run, requests_only, follow, is_restart, skips_eval;
@@ -17,6 +19,9 @@ struct training_options {
     bool
         is_earlier; /* a training before the run's own: it neither prints nor publishes */
     struct run_sequel sequel; /* of the run's own training, which then prints no result */
+    /* Collective, or NULL. It may call a new run off once its rows are chosen. */
+    enum status (*review)(void *arg, struct job *j, bool *is_skipped, struct error *err);
+    void *review_arg;
 };
 
 #endif

@@ -8,6 +8,7 @@
 #include "cli/job/training/training.h"
 #include "cli/retrain/promotion.h"
 #include "cli/retrain/reissue.h"
+#include "common/config/decisions.h"
 #include "worker/session/signals.h"
 
 #define REISSUED                                                                         \
@@ -20,8 +21,9 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* of the current run */
     struct promotion promotion;
-    bool is_new;      /* the chosen run */
-    uint64_t reissue; /* the version, or 0 */
+    bool is_new;          /* the chosen run */
+    bool is_from_scratch; /* in spite of --hot */
+    uint64_t reissue;     /* the version, or 0 */
 };
 
 /* ---- training ---- */
@@ -44,7 +46,6 @@ static void find_source(const struct run_series *runs, char out[PATH_MAX])
     char path[PATH_MAX];
     struct settings *then;
     struct error why;
-    if (runs_is_from_scratch(runs)) return;
     memcpy(out, runs->source, PATH_MAX);
     if (!file_is_same(runs->current, runs->served) &&
         !file_is_same(runs->current, runs->source))
@@ -66,22 +67,40 @@ static enum status load_settings(struct retraining *r, const char *source,
     return ST_OK;
 }
 
-/* Leader. Keys under hot_start ask for a hot start. If a training from scratch was refused too, the input is
- * probably broken, so the next night does not pay for another. */
-static bool may_retry(const struct retraining *r)
+/* Leader. Keys under hot_start ask for a hot start, and with --force no test would guard the other model. */
+static struct scratch_facts scratch_facts_of(const struct retraining *r)
 {
-    return r->settings->hot_start.from && !r->config.written->hot_start.from &&
-           !runs_has_tried_from_scratch(&r->runs);
+    const struct retrain_config *c = &r->config;
+    if (!r->settings->hot_start.from || c->written->hot_start.from || c->options.force)
+        return (struct scratch_facts){0};
+    const uint64_t n = runs_since_source(&r->runs);
+    return (struct scratch_facts){
+        n,
+        .follows_scratch = n > 1 && runs_is_from_scratch(&r->runs, r->runs.number - 1)};
 }
 
-static enum status train_current(struct retraining *r, struct error *err)
+static enum status review_rows(void *retraining, struct job *j, bool *is_skipped,
+                               struct error *err)
+{
+    const struct retraining *r = retraining;
+    const enum status st =
+        j->leader ? from_scratch_is_due(j->session, r->promotion.scratch, is_skipped, err)
+                  : ST_OK;
+    TRY(job_agree(j, st, "looking for learnt rows", err));
+    return job_tell_flag(j, is_skipped, err);
+}
+
+static enum status train_once(struct retraining *r, bool *is_skipped, struct error *err)
 {
     struct job *j = &r->job;
     const struct retrain_options *o = &r->config.options;
     struct place place = {
         .start = {.needs_all_files = true, .lists_counted_files = true}};
     char source[PATH_MAX] = "";
-    if (j->leader) find_source(&r->runs, source);
+    const bool is_from_scratch =
+        j->leader &&
+        (r->is_from_scratch || runs_is_from_scratch(&r->runs, r->runs.number));
+    if (j->leader && !is_from_scratch) find_source(&r->runs, source);
     place.start.keeps_settings = j->leader && !strcmp(source, r->runs.served) &&
                                  runs_served_is_unchanged(&r->runs);
     if (*r->runs.source) {
@@ -93,15 +112,33 @@ static enum status train_current(struct retraining *r, struct error *err)
     TRY(share_path(j, source, err));
     TRY(job_agree(j, load_settings(r, *source ? source : NULL, err), "configuration",
                   err));
-    r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs,
-                                      .may_retry = j->leader && may_retry(r)};
+    if (is_from_scratch)
+        decisions_put(r->settings,
+                      (struct decision){RUNS_FROM_SCRATCH, DECIDED_FLAG(true)},
+                      "a hot start would repeat most old rows, or has been refused");
+    r->promotion = (struct promotion){o, &r->run_args, j, .runs = &r->runs};
+    if (j->leader) r->promotion.scratch = scratch_facts_of(r);
     const struct training_options options = {.until = o->until,
                                              .is_restart = o->is_restart,
                                              .json = o->common.json,
-                                             .sequel = promotion_sequel(&r->promotion)};
+                                             .sequel = promotion_sequel(&r->promotion),
+                                             .review = review_rows,
+                                             .review_arg = r};
     enum status st = job_outcome(j, training_run(&options, j, &place, err), err);
     place_leave(&options, j, &place, st, err);
+    r->is_from_scratch |= place.is_skipped;
+    *is_skipped = st == ST_OK && place.is_skipped;
     return st;
+}
+
+/* A hot start that is called off has stored nothing, so the other training takes its run. */
+static enum status train_current(struct retraining *r, struct error *err)
+{
+    bool is_skipped = false;
+    const enum status st = train_once(r, &is_skipped, err);
+    if (!is_skipped) return st;
+    TRY(job_reset(&r->job, ST_OK, err));
+    return train_once(r, &is_skipped, err);
 }
 
 static enum status choose_run(void *retraining, struct error *err)
@@ -140,8 +177,9 @@ static enum status retry_if_due(struct retraining *r, struct error *err)
     p->test = p->comparison = NULL;
     log_file(NULL); /* that run may be removed */
     TRY(job_agree(j, ST_OK, "--runs", err));
-    TRY(job_agree(j, j->leader ? runs_begin_from_scratch(&r->runs, err) : ST_OK, "--runs",
+    TRY(job_agree(j, j->leader ? runs_begin_another(&r->runs, err) : ST_OK, "--runs",
                   err));
+    r->is_from_scratch = true;
     return job_reset(j, train_current(r, err), err);
 }
 

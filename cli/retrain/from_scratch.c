@@ -3,11 +3,24 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/log.h"
 #include "common/config/decisions.h"
 #include "data/prepared/learnt/record.h"
+#include "worker/counters/counted_files.h"
 
 /* A row whose first label was corrected looks like one that is gone. */
 static const double MOST_MISSING = 0.05;
+
+enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
+{
+    /* A second training is a run too, so this gives the nights 2, 5, 8, ... or 4, 7, 10, ... A broken day may cost
+     * two nights: as the test, and as training rows. */
+    const bool is_time = f->is_refused
+                             ? f->n_unpublished % 4 == (f->repeats_some ? 2 : 0)
+                             : f->repeats_most && f->files.reading == READ_ALL_FROM_ZERO;
+    if (!f->n_unpublished || f->follows_scratch || !is_time) return SCRATCH_IS_NEEDLESS;
+    return f->holds_rows && f->files.is_complete ? SCRATCH_IS_DUE : SCRATCH_WOULD_FORGET;
+}
 
 /* Rows are estimated from the samples. */
 struct found_rows {
@@ -82,24 +95,55 @@ static bool can_tell(const struct learnt *l, const char *where)
     return !l->is_incomplete;
 }
 
-enum status from_scratch_judge(const struct session *s, enum scratch_verdict *out,
+/* Compares the prepared rows with the inherited samples of learnt rows. Unread files are learnt and unchanged. */
+static enum status survey_rows(const struct session *s, struct scratch_facts *f,
                                struct error *err)
 {
-    const struct settings *settings = s->spec.settings;
-    const struct decision *skipped = decisions_find(settings, "rows.skipped");
     struct found_rows rows;
-    *out = SCRATCH_IS_NEEDLESS;
-    if (!s->learnt || s->learnt->plan.is_idle || !skipped || settings->data.one_pass)
-        return ST_OK;
-    TRY(find_rows(s, true, &rows, err));
-    /* Files that were left unread are not among the skipped rows. */
-    if (rows.n_found <= fmax((double)skipped->count, MOST_MISSING * rows.n_learnt))
-        return ST_OK;
-    *out = SCRATCH_LOSES_ROWS;
-    if (!can_tell(s->learnt, settings->data.train.where.text)) return ST_OK;
+    f->holds_rows = can_tell(s->learnt, s->spec.settings->data.train.where.text);
+    if (!f->holds_rows || f->files.reading == READ_NEW_FILES) return ST_OK;
     TRY(find_rows(s, false, &rows, err));
-    if (rows.n_found >= (1 - MOST_MISSING) * rows.n_learnt &&
-        !(rows.first_found > rows.first_learnt))
-        *out = SCRATCH_MAY_HELP;
+    f->holds_rows = rows.n_found >= (1 - MOST_MISSING) * rows.n_learnt &&
+                    !(rows.first_found > rows.first_learnt);
+    return ST_OK;
+}
+
+static enum status find_repeats(const struct session *s, struct scratch_facts *f,
+                                struct error *err)
+{
+    const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");
+    const uint64_t n_skipped = decided ? decided->count : 0;
+    struct found_rows rows = {0};
+    if (f->is_refused || dataset_rows(s->train) > n_skipped)
+        TRY(find_rows(s, true, &rows, err));
+    f->repeats_some = rows.n_found > MOST_MISSING * rows.n_learnt;
+    f->repeats_most = f->repeats_some && rows.n_found > (double)n_skipped;
+    return ST_OK;
+}
+
+/* The rows are read only while the answer depends on them. */
+enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
+                                bool *out, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    *out = false;
+    if (!s->learnt || s->learnt->plan.is_idle || settings->data.one_pass) return ST_OK;
+    f.files = counted_files_decision(&settings->data, s->spec.carried);
+    f.repeats_most = f.holds_rows = true;
+    if (f.is_refused || from_scratch_decide(&f) == SCRATCH_IS_DUE)
+        TRY(find_repeats(s, &f, err));
+    if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_rows(s, &f, err));
+    *out = from_scratch_decide(&f) == SCRATCH_IS_DUE;
+    if (*out)
+        log_line(
+            LOG_WARN, "retrain", "%s, so a model is trained from scratch",
+            f.is_refused
+                ? "the hot start is worse than the served model, and the last night was not published either"
+                : "the hot start would learn most old rows a second time, and overfit");
+    else if (f.is_refused && from_scratch_decide(&f) == SCRATCH_WOULD_FORGET)
+        log_line(
+            LOG_WARN, "retrain",
+            "the last night was not published either; a night without --hot may help, "
+            "but forgets the rows that data.train no longer has");
     return ST_OK;
 }

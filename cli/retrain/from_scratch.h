@@ -1,20 +1,36 @@
-/* A hot start that repeats old rows on trained weights overfits, and is refused. Each later night would start
- * from the same run, and do the same. Whatever has caused the repeats, a training from scratch ends that, and
- * costs little more than such a night. */
+/* Decides when `mtps retrain --hot` trains from scratch. Repeating old rows on trained weights overfits, and each night
+ * after a refused one would start from the same run, and do the same. The invariants go on from those of
+ * worker/counters/file_changes.h, whose decision this one uses:
+ *
+ *   6. Nothing that only the checkpoint knows is given up: the files hold the learnt rows, and have lost no count.
+ *   7. Before any refusal, it costs about as much as the hot start would, and surely gives the same counts.
+ *   8. A broken day alone costs no second training, and a long outage costs one in three nights.
+ *   9. A refused training from scratch is followed by a hot start, so neither way can block the other. */
 #ifndef MTPS_CLI_RETRAIN_FROM_SCRATCH_H
 #define MTPS_CLI_RETRAIN_FROM_SCRATCH_H
 
+#include "worker/counters/file_changes.h"
 #include "worker/session/session.h"
 
-enum scratch_verdict {
-    SCRATCH_IS_NEEDLESS, /* the run has skipped most old rows, so they are not why it is worse */
-    SCRATCH_LOSES_ROWS, /* data.train may lack rows that earlier runs have learnt */
-    SCRATCH_MAY_HELP
+struct scratch_facts {
+    uint64_t
+        n_unpublished; /* the runs since the source, with tonight's; 0 if it must stay a hot start */
+    bool
+        follows_scratch; /* the run before tonight's is such a one, and was trained from scratch */
+    bool is_refused; /* otherwise tonight's hot start has not trained yet */
+
+    struct file_decision files;
+    bool repeats_most; /* it trains on more learnt rows than it skips */
+    bool repeats_some; /* it trains on more than a few */
+    bool holds_rows;   /* data.train has the learnt ones */
 };
 
-/* Leader, for the session of a hot start. It reads the prepared rows, and compares them with the samples of
- * learnt rows that the run has inherited. */
-enum status from_scratch_judge(const struct session *s, enum scratch_verdict *out,
-                               struct error *err) MUST_USE;
+enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE };
+enum scratch_verdict from_scratch_decide(const struct scratch_facts *f);
+
+/* Leader, once a hot start has chosen its rows. `f` has its first three members, and the session gives the others.
+ * It tells the user of the verdict. */
+enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
+                                bool *out, struct error *err) MUST_USE;
 
 #endif

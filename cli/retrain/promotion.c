@@ -10,7 +10,6 @@
 #include "cli/job/scoring.h"
 #include "cli/retrain/candidate.h"
 #include "cli/retrain/counted.h"
-#include "cli/retrain/from_scratch.h"
 #include "cli/retrain/reissue.h"
 #include "cli/retrain/survey.h"
 #include "common/base/os/shared_file.h"
@@ -379,22 +378,6 @@ static void warn_of_missing_states(const struct work *w)
             "of data.train; if these lack earlier days, set publish.with_counters: true");
 }
 
-static enum status consider_retry(const struct work *w, struct error *err)
-{
-    enum scratch_verdict verdict;
-    TRY(from_scratch_judge(w->session, &verdict, err));
-    w->p->retries_from_scratch = verdict == SCRATCH_MAY_HELP;
-    if (verdict != SCRATCH_IS_NEEDLESS)
-        log_line(
-            LOG_WARN, "retrain",
-            "%s has learnt most old rows a second time, and is worse than the served model; %s",
-            w->settings->run_dir,
-            verdict == SCRATCH_MAY_HELP
-                ? "a model is now trained from scratch"
-                : "a night without --hot may help, but forgets the rows that data.train no longer has");
-    return ST_OK;
-}
-
 /* Leader. `compared` is the outcome of compare(). */
 static enum status store_verdict(struct work *w, enum status compared, struct error *err)
 {
@@ -413,7 +396,9 @@ static enum status store_verdict(struct work *w, enum status compared, struct er
     if (!findings_are_worse(w->p->comparison)) return ST_OK;
     w->p->outcome = PROMOTION_WORSE;
     keep_for_inspection(w);
-    return w->p->may_retry ? consider_retry(w, err) : ST_OK;
+    w->p->scratch.is_refused = true;
+    return from_scratch_is_due(w->session, w->p->scratch, &w->p->retries_from_scratch,
+                               err);
 }
 
 /* ---- the whole ---- */

@@ -10,6 +10,7 @@
 #define MTPS_CLI_RETRAIN_PROMOTION_H
 
 #include "cli/job/job.h"
+#include "cli/retrain/from_scratch.h"
 #include "cli/retrain/runs.h"
 #include "worker/run.h"
 
@@ -20,8 +21,8 @@ struct promotion {
     const struct retrain_options *options;
     const struct common_args *run_args; /* that gave the job its settings */
     struct job *job;
-    struct run_series *runs; /* open at the leader */
-    bool may_retry;          /* at the leader */
+    struct run_series *runs;      /* open at the leader */
+    struct scratch_facts scratch; /* at the leader */
 
     /* A failure that all workers know of. It does not make the training a failed one. */
     enum status status;

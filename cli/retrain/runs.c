@@ -594,34 +594,27 @@ static enum status remove_old(const struct run_series *r, struct error *err)
     return ST_OK;
 }
 
-static const char *name_source(char out[NOTE_SIZE], const struct run_series *r)
+bool runs_is_from_scratch(const struct run_series *r, uint64_t number)
 {
-    const char *slash = strrchr(r->source, '/');
-    snprintf(out, NOTE_SIZE, "%.70s\n", slash ? slash + 1 : "");
-    return out;
+    char run[PATH_MAX], path[PATH_MAX];
+    json_t *file = json_load_file(
+        runs_path(path, path_of_run(run, r, number), "decisions.json"), 0, NULL);
+    const bool is =
+        json_object_get(json_object_get(file, "decisions"), RUNS_FROM_SCRATCH);
+    json_decref(file);
+    return is;
 }
 
-static bool is_from_scratch(const struct run_series *r, uint64_t number)
+uint64_t runs_since_source(const struct run_series *r)
 {
-    char run[PATH_MAX], note[NOTE_SIZE];
-    return note_begins_with(path_of_run(run, r, number), "from_scratch",
-                            name_source(note, r));
+    const char *dash = strrchr(r->source, '-');
+    const uint64_t of_source = dash ? bundle_version_of(dash + 1) : 0;
+    return r->number > of_source ? r->number - of_source : 0;
 }
 
-bool runs_is_from_scratch(const struct run_series *r)
-{
-    return is_from_scratch(r, r->number);
-}
-
-bool runs_has_tried_from_scratch(const struct run_series *r)
-{
-    return r->follows_scratch || is_from_scratch(r, r->number - 1);
-}
-
-static enum status begin(struct run_series *r, struct error *err)
+enum status runs_begin_another(struct run_series *r, struct error *err)
 {
     r->is_new = true;
-    r->follows_scratch = runs_is_from_scratch(r);
     if (would_remove_stand_in(r)) TRY(verify_source(r, err));
     TRY(remove_old(r, err));
     TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
@@ -639,14 +632,7 @@ enum status runs_begin(struct run_series *r, struct error *err)
         TRY(file_remove_tree(r->current, err));
         r->number--;
     }
-    return begin(r, err);
-}
-
-enum status runs_begin_from_scratch(struct run_series *r, struct error *err)
-{
-    char note[NOTE_SIZE];
-    TRY(begin(r, err));
-    return write_note(r->current, "from_scratch", name_source(note, r), err);
+    return runs_begin_another(r, err);
 }
 
 /* Such a run has failed before its first checkpoint. It must not push a trained one out. */
@@ -664,7 +650,7 @@ static bool has_other_source(const struct run_series *r)
     struct settings *then;
     struct error why;
     const bool is_hot = r->options->hot;
-    if (runs_is_from_scratch(r)) return false;
+    if (runs_is_from_scratch(r, r->number)) return false;
     if (is_hot &&
         (file_is_same(r->current, r->served) || file_is_same(r->current, r->source)))
         return false;
@@ -715,7 +701,7 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
         if (!r->number || !is_abandoned(r)) break;
         TRY(file_remove_tree(r->current, err));
     }
-    TRY(begin(r, err));
+    TRY(runs_begin_another(r, err));
     *is_final = !r->is_unverified;
     return ST_OK;
 }

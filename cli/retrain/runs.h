@@ -8,7 +8,6 @@
  *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
  *     reissues           the numbers of its later versions (reissue.h)
- *     from_scratch       exists if it was trained without a hot start in spite of --hot, and names the source
  *     counted/           the test files that its version has counted (counted.h)
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
@@ -33,7 +32,7 @@
 #define RUNS_UNCOUNTED                                                                   \
     "uncounted" /* in a run, while it is compared: see reissue_without_test() */
 
-/* Callers may read the first five members. */
+/* Callers may read the first five members, and `number`. */
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* likewise; empty if no run has been published */
@@ -55,8 +54,6 @@ struct run_series {
     bool is_rolled_back;    /* the version of the run `served` has been removed */
     const char
         *own_source; /* the model that the configuration names for the first day, or "" */
-    bool
-        follows_scratch; /* see runs_has_tried_from_scratch(); --keep may have removed that run */
     double began;
     struct lock *lock; /* or NULL */
 };
@@ -76,11 +73,14 @@ bool runs_replace_damaged_source(struct run_series *r);
  * training's error in *err. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
 
-/* Begins a run that --hot trains from scratch (from_scratch.h). */
-enum status runs_begin_from_scratch(struct run_series *r, struct error *err) MUST_USE;
-/* Whether the current run is such a one; and whether the run before it was, and has not been published. */
-bool runs_is_from_scratch(const struct run_series *r);
-bool runs_has_tried_from_scratch(const struct run_series *r);
+/* Begins a further run in the same night, which keeps the refused one. */
+enum status runs_begin_another(struct run_series *r, struct error *err) MUST_USE;
+
+/* Whether --hot has trained the run with this number from scratch (from_scratch.h), which its decisions say. */
+#define RUNS_FROM_SCRATCH "retrain.from_scratch"
+bool runs_is_from_scratch(const struct run_series *r, uint64_t number);
+/* The number of runs after the source, with the current one. */
+uint64_t runs_since_source(const struct run_series *r);
 
 /* Whether the served run is whole, and has today's settings. */
 bool runs_served_is_unchanged(const struct run_series *r);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/predict/from_bundle.h"
 #include "common/base/log.h"
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/raw/join/raw_join.h"
@@ -249,4 +250,29 @@ enum status served_tables_make(const struct served_tables_spec *spec,
         if (has_table(spec->served, j, &spec->data->joins[j]))
             TRY(take_table(spec, j, out, err));
     return ST_OK;
+}
+
+bool served_tables_has_shrunk(const char *versions, const struct data_cfg *data,
+                              size_t join)
+{
+    struct mtps_model *served = NULL;
+    struct settings *settings = NULL;
+    struct served_tables_spec spec = {.data = data};
+    struct side_table flat;
+    struct table_work t = {&spec, &data->joins[join], .served = &flat};
+    struct arena arena = {0};
+    struct error why;
+    bool has = from_bundle_open(versions, MTPS_MMAP, &(struct common_args){0}, &served,
+                                &settings, &why) == ST_OK &&
+               has_table(served, join, t.cfg) &&
+               flatten(&served->inputs.joins[join].table, &arena, &flat, &why) == ST_OK &&
+               read_keys(data, t.cfg, &t.listed, &why) == ST_OK;
+    if (has && t.cfg->source.where.text) find_hidden(&t);
+    has = has && has_shrunk(flat.keys.n, raw_join_table(t.listed)->keys.n + t.n_hidden);
+    raw_join_destroy(t.listed);
+    raw_join_destroy(t.unfiltered);
+    arena_close(&arena);
+    settings_destroy(settings);
+    mtps_close(served);
+    return has;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/retrain/broken_tables.h"
 #include "cli/retrain/lost_labels.h"
 #include "common/base/log.h"
 #include "common/base/log_clock.h"
@@ -340,7 +341,7 @@ static enum label_loss find_lost_labels(const struct survey *v, const char *test
     return LABELS_SOUND;
 }
 
-/* A test whose labels are all equal is not remembered, so that a long outage does not become the norm. */
+/* A test with equal labels or a cut table is not remembered, so that a long outage does not become the norm. */
 static enum status check_and_remember(const struct survey *v,
                                       const struct run_series *runs, struct error *err)
 {
@@ -349,8 +350,11 @@ static enum status check_and_remember(const struct survey *v,
     const bool checks = runs->version && !runs->options->force && mode != GUARD_MODE_OFF;
     const enum label_loss loss =
         checks ? find_lost_labels(v, runs->options->test, &why) : LABELS_SOUND;
-    if (loss != LABELS_ALL_EQUAL) TRY(write_tests(v, runs, err));
-    if (loss == LABELS_SOUND) return ST_OK;
+    const enum table_fault fault =
+        checks ? broken_tables_find(v->settings, v->tests, runs->options->publish, &why)
+               : TABLES_SOUND;
+    if (loss != LABELS_ALL_EQUAL && fault != TABLE_IS_CUT) TRY(write_tests(v, runs, err));
+    if (loss == LABELS_SOUND && fault == TABLES_SOUND) return ST_OK;
     if (mode == GUARD_MODE_WARN) {
         log_line(LOG_WARN, "retrain", "%s", why.text);
         return ST_OK;
@@ -373,7 +377,9 @@ enum status survey_test(const struct session *s, const struct run_series *runs,
         v.period = (struct time_span){quantile(&v.test, 0.1), quantile(&v.test, 0.9)};
         out->log_end = find_log_end(&v);
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
-        st = survey_labels(&v, describe_test(&v), out, err);
+        json_t *tonight = describe_test(&v);
+        broken_tables_describe(s->eval, tonight);
+        st = survey_labels(&v, tonight, out, err);
     }
     if (st == ST_OK) st = check_and_remember(&v, runs, err);
     json_decref(v.tests);

@@ -11,7 +11,7 @@
 #include "worker/session/session.h"
 
 /* Leader, while s->eval has the test rows. Adds tonight's test to the file. ST_DATA if the test cannot
- * judge the model, because both have lost a task's labels (lost_labels.h). */
+ * judge the model, because both have lost a task's labels (lost_labels.h), or if a side table looks broken (broken_tables.h). */
 enum status survey_test(const struct session *s, const struct run_series *runs,
                         struct test_facts *out, struct error *err) MUST_USE;
 

@@ -4,17 +4,14 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/base/containers/sets.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
-#include "common/base/os/address.h"
 #include "common/config/config.h"
 #include "data/prepared/identity/log_file.h"
+#include "data/prepared/learnt/file_classes.h"
 #include "data/prepared/learnt/stand_in.h"
-#include "data/raw/io/source_guard.h"
 #include "data/raw/listing/left_out.h"
 #include "worker/counters/fates.h"
-#include "worker/counters/file_changes.h"
 #include "worker/counters/old_files.h"
 
 #define WHAT "the list of counted files"
@@ -22,6 +19,7 @@
 struct comparison {
     const struct settings *s;
     struct arena arena;
+    const char **paths;
     struct file_facts facts;
 };
 
@@ -57,69 +55,51 @@ static enum status read_list(struct comparison *c, struct ckpt *ckpt, struct err
 }
 
 /* The hash of a large file is only of samples, so any write to that file counts as a change. */
-static enum status describe(struct present_file *f, struct error *err)
+static void describe(struct file_facts *c, const struct classified_file *found,
+                     struct present_file *f)
 {
-    struct source_guard state;
-    const struct counted_entry *then = f->then;
-    TRY(source_guard_take(f->path, &state, err));
-    f->now.bytes = state.bytes;
-    f->now.stamp = learnt_stamp(f->path, &state);
-    const bool is_untouched =
-        then && then->bytes == state.bytes && then->stamp == f->now.stamp;
-    if (is_untouched)
-        f->now.hash = then->hash;
-    else if (state.bytes && !address_is(f->path))
-        TRY(log_file_hash_stored(f->path, state.bytes, &f->now.hash, err));
-    f->is_unchanged = is_untouched ||
-                      (then && then->bytes == state.bytes && f->now.hash &&
-                       then->hash == f->now.hash && state.bytes <= LOG_FILE_HASHED_BYTES);
-    if (!f->is_unchanged) return ST_OK;
-    f->now.head = then->head;
-    f->now.n_head = then->n_head;
-    f->now.head_last = then->head_last;
-    f->now.outcomes = then->outcomes;
-    return ST_OK;
-}
-
-static enum status describe_all(struct comparison *c, const char **paths,
-                                struct key_set *names, struct error *err)
-{
-    size_t *places;
-    ARENA_ARRAY(&c->arena, places, c->facts.n_then + 1);
-    ARENA_ARRAY(&c->arena, c->facts.is_named, c->facts.n_then + 1);
-    ARENA_ARRAY(&c->arena, c->facts.is_kept, c->facts.n_then + 1);
-    ARENA_ARRAY(&c->arena, c->facts.files, c->facts.n + 1);
-    TRY(arena_status(&c->arena, WHAT, err));
-    for (size_t i = 0; i < c->facts.n_then; i++) {
-        const uint32_t k = key_set_add(names, c->facts.then[i].name);
-        if (k == SET_NONE) return mem_error(err, WHAT, i);
-        places[k] = i;
-    }
-    for (size_t i = 0; i < c->facts.n; i++) {
-        struct present_file *f = &c->facts.files[i];
-        f->path = paths[i];
-        f->now.name = hash_bytes(f->path, strlen(f->path), 0);
-        const uint32_t k = key_set_find(names, f->now.name);
-        if (k != SET_NONE) f->then = &c->facts.then[places[k]];
-        TRY(describe(f, err));
-        c->facts.n_unchanged += f->is_unchanged;
-        c->facts.n_new += !f->then;
-        if (f->then) c->facts.is_named[places[k]] = true;
-        if (f->then) c->facts.is_kept[places[k]] = f->is_unchanged;
-    }
-    return ST_OK;
+    const struct file_match m = found->match;
+    if (m.relation) f->then = &c->then[m.entry];
+    f->is_unchanged = m.relation == FILE_SAME && m.is_proven;
+    if (f->is_unchanged) f->now = c->then[m.entry];
+    f->now.is_left_out = false;
+    f->now.name = hash_bytes(f->path, strlen(f->path), 0);
+    f->now.bytes = found->state.bytes;
+    f->now.stamp = learnt_stamp(f->path, &found->state);
+    f->now.hash = found->hash;
+    c->n_unchanged += f->is_unchanged;
+    c->n_new += !f->then;
+    if (f->then) c->is_named[m.entry] = true;
 }
 
 static enum status list_files(struct comparison *c, struct error *err)
 {
-    const char **paths;
-    struct key_set names = {0};
-    TRY(raw_expand(&c->s->data.train, &paths, &c->facts.n, err));
-    if (!arena_own(&c->arena, (void *)paths, c->facts.n, sizeof *paths))
-        return arena_status(&c->arena, WHAT, err);
-    enum status st = describe_all(c, paths, &names, err);
-    key_set_close(&names);
-    return st;
+    struct file_facts *f = &c->facts;
+    struct learnt_file *entries;
+    struct file_classes found;
+    uint64_t *names;
+    TRY(raw_expand(&c->s->data.train, &c->paths, &f->n, err));
+    c->paths = arena_own(&c->arena, (void *)c->paths, f->n, sizeof *c->paths);
+    ARENA_ARRAY(&c->arena, entries, f->n_then + 1);
+    ARENA_ARRAY(&c->arena, names, f->n_then + 1);
+    ARENA_ARRAY(&c->arena, f->is_named, f->n_then + 1);
+    ARENA_ARRAY(&c->arena, f->is_kept, f->n_then + 1);
+    ARENA_ARRAY(&c->arena, f->files, f->n + 1);
+    TRY(arena_status(&c->arena, WHAT, err));
+    for (size_t i = 0; i < f->n_then; i++) {
+        const struct counted_entry *e = &f->then[i];
+        entries[i] = (struct learnt_file){e->bytes, e->hash, .stamp = e->stamp};
+        names[i] = e->name;
+    }
+    TRY(file_classes_make((struct file_index){entries, f->n_then, .names = names},
+                          c->paths, f->n, &c->arena, &found, err));
+    for (size_t i = 0; i < f->n_then; i++)
+        f->is_kept[i] = !entries[i].bytes || found.fates[i].closest == FILE_SAME;
+    for (size_t i = 0; i < f->n; i++) {
+        f->files[i].path = c->paths[i];
+        describe(f, &found.files[i], &f->files[i]);
+    }
+    return ST_OK;
 }
 
 /* The list numbers the counters as the checkpoint's configuration does. */
@@ -159,27 +139,6 @@ static enum status read_counters(struct comparison *c, struct ckpt *hot,
     return st;
 }
 
-static bool has_bytes(const struct comparison *c, uint64_t bytes, uint64_t hash)
-{
-    for (size_t i = 0; hash && i < c->facts.n; i++)
-        if (c->facts.files[i].now.bytes == bytes && c->facts.files[i].now.hash == hash)
-            return true;
-    return false;
-}
-
-/* Returns whether some entry has lost both its name and its bytes. */
-static bool find_kept(struct comparison *c)
-{
-    bool is_any_gone = false;
-    for (size_t i = 0; c->facts.was_complete && i < c->facts.n_then; i++) {
-        const struct counted_entry *e = &c->facts.then[i];
-        if (!c->facts.is_kept[i])
-            c->facts.is_kept[i] = !e->bytes || has_bytes(c, e->bytes, e->hash);
-        is_any_gone |= !c->facts.is_kept[i] && !c->facts.is_named[i];
-    }
-    return is_any_gone;
-}
-
 static enum status glance_at_file(const struct comparison *c, struct present_file *f,
                                   bool reads_all, struct error *err)
 {
@@ -204,7 +163,9 @@ static enum status glance_at_file(const struct comparison *c, struct present_fil
 /* Reads the heads of the new and changed files, and all their rows where the decision may depend on them. */
 static enum status glance_at_others(struct comparison *c, struct error *err)
 {
-    const bool is_any_gone = find_kept(c);
+    bool is_any_gone = false;
+    for (size_t i = 0; i < c->facts.n_then; i++)
+        is_any_gone |= !c->facts.is_kept[i] && !c->facts.is_named[i];
     for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++) {
         if (f->is_unchanged || !f->now.bytes) continue;
         TRY(glance_at_file(c, f, file_changes_only_add(&c->facts), err));
@@ -218,15 +179,19 @@ static enum status glance_at_others(struct comparison *c, struct error *err)
 }
 
 /* `mtps train` and releases up to 0.8.0 keep no list, but their record of learnt files can stand in. */
-static enum status has_learnt_files(const struct comparison *c, struct ckpt *hot,
-                                    bool *out, struct error *err)
+static enum status has_learnt_files(struct comparison *c, struct ckpt *hot, bool *out,
+                                    struct error *err)
 {
     struct learnt *l;
+    struct file_classes found;
     TRY(learnt_create(&l, err));
     enum status st = learnt_read(l, hot, LEARNT_ARRAY, err);
+    if (st == ST_OK)
+        st = file_classes_make((struct file_index){.entries = l->files, .n = l->n_files},
+                               c->paths, c->facts.n, &c->arena, &found, err);
     *out = st == ST_OK && l->n_files && !l->is_incomplete;
     for (size_t i = 0; *out && i < l->n_files; i++)
-        *out = has_bytes(c, l->files[i].bytes, l->files[i].hash);
+        *out = found.fates[i].closest == FILE_SAME;
     learnt_destroy(l);
     return st;
 }
@@ -332,11 +297,19 @@ enum status counted_files_recall(const struct settings *s, struct ckpt *resumed,
     return finish(&c, recall(&c, resumed, out, &why), &why, out, err);
 }
 
-bool counted_files_leaves_out(const struct carried *c)
+struct file_decision counted_files_decision(const struct data_cfg *data,
+                                            const struct carried *c)
 {
     struct counted_entry e = {0};
-    for (size_t at = sizeof(uint64_t);
-         c && !e.is_left_out && at + sizeof e <= c->counted.n; at += sizeof e)
+    uint64_t is_complete = true;
+    if (!c || !counters_read_earlier_rows(data))
+        return (struct file_decision){READ_ALL_FROM_ZERO, true};
+    if (c->counted.n >= sizeof is_complete)
+        memcpy(&is_complete, c->counted.s, sizeof is_complete);
+    for (size_t at = sizeof is_complete; !e.is_left_out && at + sizeof e <= c->counted.n;
+         at += sizeof e)
         memcpy(&e, c->counted.s + at, sizeof e);
-    return e.is_left_out;
+    const enum file_reading of_all =
+        c->is_recounted ? READ_ALL_FROM_ZERO : READ_ALL_AND_MERGE;
+    return (struct file_decision){e.is_left_out ? READ_NEW_FILES : of_all, is_complete};
 }

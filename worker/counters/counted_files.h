@@ -5,6 +5,7 @@
 #define MTPS_WORKER_COUNTERS_COUNTED_FILES_H
 
 #include "data/prepared/fit/carried.h"
+#include "worker/counters/file_changes.h"
 
 struct counted_files {
     struct buffer stored; /* for carried_set_counted(); empty if the run keeps no list */
@@ -21,7 +22,8 @@ enum status counted_files_plan(const struct settings *s, struct ckpt *hot,
 /* Gives `left_out` for a resume: the files that the run has left out, unless they have changed since. */
 enum status counted_files_recall(const struct settings *s, struct ckpt *resumed,
                                  struct counted_files *out, struct error *err) MUST_USE;
-/* Whether the run leaves its learnt files unread. `c` may be NULL. */
-bool counted_files_leaves_out(const struct carried *c);
+/* What the run has decided. Without a list, no file is known to be lost. `c` may be NULL. */
+struct file_decision counted_files_decision(const struct data_cfg *data,
+                                            const struct carried *c);
 
 #endif

@@ -11,13 +11,11 @@
 #include "common/config/print/diff.h"
 #include "common/config/seen.h"
 #include "data/prepared/learnt/match.h"
-#include "data/prepared/learnt/means.h"
 #include "data/prepared/learnt/overlap.h"
-#include "data/prepared/learnt/replaced.h"
 #include "data/prepared/learnt/verdict.h"
 #include "worker/counters/counted_files.h"
-#include "worker/learnt/frozen_tasks.h"
 #include "worker/counters/old_files.h"
+#include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
 
 /* ---- what the checkpoint has learnt ---- */
@@ -55,14 +53,11 @@ static bool has_finished(const struct learnt *l, const struct settings *then,
     return progress->step && (then->follow.enabled || progress->epoch >= 1);
 }
 
-static enum status hand_on(struct session *s, const struct settings *then,
-                           bool is_finished, bool keeps_model, uint64_t were_frozen,
-                           struct error *err)
+static void hand_on(struct session *s, const struct settings *then, bool is_finished,
+                    bool keeps_model, uint64_t were_frozen)
 {
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
-    l->skipped_by_sample = l->plan.skips && !l->after.tasks.n;
-    if (l->skipped_by_sample) TRY(learnt_has_replaced_files(l, &l->may_lack_labels, err));
     const bool needs_files = is_finished && keeps_model && !l->after.tasks.n;
     learnt_hand_on_periods(l, is_finished, keeps_model);
     l->was_cut_short = !is_finished && !l->plan.is_idle;
@@ -75,7 +70,6 @@ static enum status hand_on(struct session *s, const struct settings *then,
         if (needs_files && k < 63 && follows_from_file(s->schema, k, old))
             l->tasks_of_files |= learnt_task_bit(k);
     }
-    return ST_OK;
 }
 
 enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err)
@@ -94,9 +88,8 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
     enum status st = settings_keep_model(then, now, &keeps_model, err);
     if (st == ST_OK)
-        st = hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
-                     frozen_tasks(then, from, progress.step * then->train.batch_size),
-                     err);
+        hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
+                frozen_tasks(then, from, progress.step * then->train.batch_size));
     settings_destroy(then);
     return st == ST_OK ? slots_set_tasks(&s->learnt->before, now, err) : st;
 }
@@ -109,7 +102,7 @@ struct choice {
     struct learnt_plan *plan;
     struct learnt_slots before;
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
-    bool may_lack_labels, trusts_sample, lacks_learnt_files;
+    bool lacks_learnt_files;
     struct learnt *files; /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
@@ -125,8 +118,9 @@ static enum status share_record(struct choice *c, struct error *err)
         pack_u64(&c->message, s->learnt->frozen_tasks);
         pack_u64(&c->message, s->learnt->frozen_in_files);
         pack_u64(&c->message, s->learnt->tasks_of_files);
-        pack_u64(&c->message, s->learnt->may_lack_labels);
-        pack_u64(&c->message, counted_files_leaves_out(s->spec.carried));
+        const struct file_decision files =
+            counted_files_decision(&s->spec.settings->data, s->spec.carried);
+        pack_u64(&c->message, files.reading == READ_NEW_FILES);
         slots_pack(&s->learnt->before, &c->message);
     }
     TRY(team_tell(s->team, &c->message, err));
@@ -134,7 +128,6 @@ static enum status share_record(struct choice *c, struct error *err)
     c->frozen_tasks = unpack_u64(&u);
     c->frozen_in_files = unpack_u64(&u);
     c->tasks_of_files = unpack_u64(&u);
-    c->may_lack_labels = unpack_u64(&u) != 0;
     c->lacks_learnt_files = unpack_u64(&u) != 0;
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n)
@@ -191,21 +184,6 @@ static void swap_periods(struct learnt_slots *a, struct learnt_slots *b)
     *b = was;
 }
 
-/* No file of a rolling export is left from the night before, so only the sample knows its rows. Later
- * releases store no sums only if they have read the files in one pass, and their samples are partial. */
-static enum status list_sampled_rows(struct choice *c, struct error *err)
-{
-    struct session *s = c->session;
-    const struct learnt none = {0};
-    const struct learnt *record = c->files->needs_stamps ? &none : c->files;
-    uint64_t steady;
-    TRY(learnt_find_steady_tasks(record, s->hot, s->train, &steady, err));
-    c->trusts_sample = (c->tasks_of_files & steady) != 0;
-    if (c->trusts_sample) c->tasks_of_files &= steady;
-    return c->trusts_sample ? overlap_list_by_samples(record, s->train, &c->listed, err)
-                            : ST_OK;
-}
-
 /* One pass, a followed job and releases up to 0.7.0 store no sums. They are taken now, from those files of
  * that run which are unchanged. */
 static enum status recover_sums(struct choice *c, struct error *err)
@@ -219,9 +197,12 @@ static enum status recover_sums(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
     TRY(list_files(c, c->files, err));
-    if (!c->listed && !s->spec.settings->data.one_pass) TRY(list_sampled_rows(c, err));
-    if (c->may_lack_labels && !c->trusts_sample) c->tasks_of_files = 0;
-    if (!c->tasks_of_files) return ST_OK;
+    /* No file of a rolling export is left, so only the sample of release 0.7.0 knows its rows. Later releases
+     * store no sums only after one pass, and their samples are partial. */
+    const struct learnt none = {0};
+    if (!c->listed && !s->spec.settings->data.one_pass)
+        TRY(overlap_list_by_samples(c->files->needs_stamps ? &none : c->files, s->train,
+                                    &c->listed, err));
     const struct tally spec = {.whole_files = (const bool *)c->message.text,
                                .ignored_tasks = ~c->tasks_of_files,
                                .frozen_throughout = c->frozen_in_files};
@@ -266,13 +247,7 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
     if (team_self(s->team) || !s->learnt) return ST_OK;
     /* The samples also have the rows that such a run never reached. */
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
-    if (s->learnt->skipped_by_sample && !c->tasks_of_files && may_skip &&
-        c->verdict.skipped && o.learnt) {
-        log_line(
-            LOG_WARN, "hot",
-            "hot start: release 0.7.0 may have skipped late labels in this chain, "
-            "so all training rows are learnt this once; later hot starts skip learnt rows again");
-    } else if (!s->spec.settings->data.one_pass || s->repeats_rows) {
+    if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
         warn_of_repeats(s->spec.settings, o.learnt + o.doubtful, n,
                         may_skip ? s->repeats_rows : o.learnt == n);
@@ -285,17 +260,17 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
     return ST_OK;
 }
 
-/* The record of that release cannot prove that it has missed nothing. */
+/* The record of such a release cannot prove that the rows still have the labels that were learnt. */
 static void warn_of_trust(const struct choice *c)
 {
     const struct session *s = c->session;
-    if (!s->learnt || !s->learnt->skipped_by_sample || s->spec.settings->split_by) return;
+    if (!s->learnt || !c->files || c->files->needs_stamps || s->spec.settings->split_by)
+        return;
     if (c->plan->skips || c->plan->is_idle)
         log_line(
             LOG_WARN, "hot",
-            "hot start: the %s of this chain of release 0.7.0 count as learnt; "
-            "if that release had late labels or an added task to learn from old rows, train anew once",
-            c->trusts_sample ? "known rows" : "unchanged files");
+            "hot start: the checkpoint is of release 0.7.0 or earlier, so the rows that it has read count as learnt; "
+            "if their labels have changed, or an added task lacks them, train from scratch once");
 }
 
 static const char *why_skipped(const struct choice *c, bool may_skip)

@@ -328,9 +328,13 @@ static enum status work(const struct training_options *a, struct job *j, struct 
     return st;
 }
 
-static enum status decide(struct job *j, struct place *p, struct error *err)
+static enum status decide(const struct training_options *a, struct job *j,
+                          struct place *p, struct error *err)
 {
     enum status st = decide_steps(j, &p->start, err);
+    if (st == ST_OK && a->review && !p->start.resume)
+        st = a->review(a->review_arg, j, &p->is_skipped, err);
+    if (p->is_skipped) return st;
     if (st == ST_OK) layout_log_lanes(j);
     if (st == ST_OK) st = decide_model(j, &p->start, err);
     return p->start.run && !p->start.resume
@@ -350,7 +354,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
     if (!j->leader) place_open_log(j);
     TRY(job_tell(j, &start->resume, err));
     if (!start->resume && s->pretrain.settings) TRY(pretrain(a, j, p, err));
-    TRY(decide(j, p, err));
+    TRY(decide(a, j, p, err));
     if (p->is_skipped) return ST_OK;
     TRY(job_agree(j, j->leader ? commit(j, p, err) : ST_OK, "run directory", err));
     if (s->holdout) TRY(hold_out(a, j, p, err));

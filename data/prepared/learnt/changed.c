@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "common/base/containers/sets.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/log_file.h"
+#include "data/prepared/learnt/file_classes.h"
 
 static bool reads_join(const struct schema *s, const char *text, size_t join)
 {
@@ -52,102 +52,77 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
     return hash;
 }
 
-struct search {
-    struct learnt *record; /* an entry that has been found gets 0 bytes */
-    struct key_set heads;  /* of the current file */
-    struct buffer newer;   /* of names */
-    size_t n_others;       /* files that are not intact */
-    struct arena *arena;
-    struct own_files *out;
-};
-
-static enum status look_at(struct search *s, const char *path, struct error *err)
-{
-    uint64_t heads[LOG_FILE_HEADS];
-    char pattern[2 * PATH_MAX];
-    struct source_guard state;
-    size_t n;
-    bool is_intact = false, is_same = false;
-    if (!source_guard_of_file(path, &state) || !state.bytes) return ST_OK;
-    TRY(log_file_heads(path, heads, &n, err));
-    key_set_clear(&s->heads);
-    for (size_t i = 0; i < n; i++)
-        if (key_set_add(&s->heads, heads[i]) == SET_NONE)
-            return mem_error(err, path, sizeof heads);
-    for (size_t i = s->record->n_earlier; !is_intact && i < s->record->n_files; i++) {
-        struct learnt_file *e = &s->record->files[i];
-        if (!e->bytes || key_set_find(&s->heads, e->head) == SET_NONE) continue;
-        TRY(learnt_file_continues(e, path, state.bytes, &is_intact, err));
-        is_same = is_intact && e->bytes == state.bytes;
-        if (is_intact) e->bytes = 0;
-    }
-    /* A night may leave out the files of earlier runs, which its states have all the same. */
-    for (size_t i = 0; !is_intact && i < s->record->n_earlier; i++) {
-        const struct learnt_file *e = &s->record->files[i];
-        if (e->bytes != state.bytes) continue;
-        if (key_set_find(&s->heads, e->head) == SET_NONE) continue;
-        TRY(learnt_file_continues(e, path, state.bytes, &is_same, err));
-        if (is_same) return ST_OK;
-    }
-    s->n_others += !is_intact;
-    log_file_pattern(path, pattern);
-    const char *name = arena_strdup(s->arena, pattern);
-    if (!is_same) pack(&s->newer, (const void *)&name, sizeof name);
-    if (is_intact)
-        s->out->intact.v[s->out->intact.n++] = name;
-    else if (!s->out->other)
-        s->out->other = arena_strdup(s->arena, path);
-    return arena_status(s->arena, path, err);
-}
-
 /* Each name is expanded alone, because one that is gone must not hide the others. */
-static enum status look_at_all(struct search *s, const struct source_cfg *source,
-                               struct error *err)
+static enum status list_paths(const struct source_cfg *source, struct arena *arena,
+                              struct buffer *paths, struct error *err)
 {
-    s->out->n = s->record->n_files - s->record->n_earlier;
-    /* A full list may lack some of the run's files. */
-    if (s->out->n >= LEARNT_MOST_FILES) s->out->n = s->record->n_files = 0;
-    ARENA_ARRAY(s->arena, s->out->intact.v, s->out->n + 1);
-    enum status st = arena_status(s->arena, "learnt files", err);
-    for (size_t k = 0; st == ST_OK && k < source->files.n; k++) {
+    for (size_t k = 0; k < source->files.n; k++) {
         struct source_cfg one = *source;
         const char **files;
         size_t n;
         struct error why;
         one.files = (struct list_cfg){source->files.v + k, 1, source->files.at};
-        enum status found = raw_expand(&one, &files, &n, &why);
+        const enum status found = raw_expand(&one, &files, &n, &why);
         if (found == ST_NOINPUT) continue;
         if (found != ST_OK) return error_set(err, found, "%s", why.text);
-        for (size_t i = 0; st == ST_OK && i < n; i++) st = look_at(s, files[i], err);
-        mem_free((void *)files);
+        if (arena_own(arena, (void *)files, n, sizeof *files))
+            pack(paths, (const void *)files, n * sizeof *files);
     }
-    s->out->n_lost = s->out->n - s->out->intact.n;
+    return packed_status(paths, "learnt files", err);
+}
+
+static enum status sort_files(const struct learnt *l, const char *const *paths, size_t n,
+                              struct arena *arena, struct own_files *out,
+                              struct error *err)
+{
+    struct file_classes c;
+    size_t n_others = 0; /* files that are not intact */
+    ARENA_ARRAY(arena, out->intact.v, n + 1);
+    ARENA_ARRAY(arena, out->newer.v, n + 1);
+    TRY(file_classes_make((struct file_index){.entries = l->files, .n = l->n_files},
+                          paths, n, arena, &c, err));
+    const bool lacks_oldest = out->n && !c.fates[l->n_earlier].n_files;
+    for (size_t i = 0; i < n; i++) {
+        char pattern[2 * PATH_MAX];
+        const struct file_match m = c.files[i].match;
+        /* Only the first of two copies is the run's own. */
+        const bool is_intact = m.entry >= l->n_earlier && m.relation >= FILE_GROWN &&
+                               c.fates[m.entry].n_files;
+        /* A night may leave out the files of earlier runs, which its states have all the same. */
+        if (!c.files[i].state.bytes ||
+            (m.entry < l->n_earlier && m.relation == FILE_SAME))
+            continue;
+        log_file_pattern(paths[i], pattern);
+        const char *name = arena_strdup(arena, pattern);
+        if (!is_intact || m.relation != FILE_SAME) out->newer.v[out->newer.n++] = name;
+        if (is_intact) out->intact.v[out->intact.n++] = name;
+        if (is_intact) c.fates[m.entry].n_files = 0;
+        if (!is_intact && !n_others++) out->other = paths[i];
+    }
+    out->n_lost = out->n - out->intact.n;
     /* A window of days loses its oldest file for each that it gains. */
-    s->out->has_deleted =
-        s->out->n_lost > s->n_others ||
-        (s->out->intact.n && s->record->files[s->record->n_earlier].bytes);
-    TRY(st);
-    TRY(packed_status(&s->newer, "learnt files", err));
-    struct list_cfg *newer = &s->out->newer;
-    newer->n = s->newer.n / sizeof *newer->v;
-    ARENA_ARRAY(s->arena, newer->v, newer->n + 1);
-    if (newer->v && newer->n) memcpy((void *)newer->v, s->newer.text, s->newer.n);
-    return arena_status(s->arena, "learnt files", err);
+    out->has_deleted = out->n_lost > n_others || (out->intact.n && lacks_oldest);
+    return arena_status(arena, "learnt files", err);
 }
 
 enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source,
                                   struct arena *arena, struct own_files *out,
                                   struct error *err)
 {
-    struct search s = {.arena = arena, .out = out};
+    struct learnt *l;
+    struct buffer paths = {0};
     *out =
         (struct own_files){.intact.at = source->files.at, .newer.at = source->files.at};
     if (source_is_command(source)) return ST_OK;
-    TRY(learnt_create(&s.record, err));
-    enum status st = learnt_read(s.record, ckpt, LEARNT_ARRAY, err);
-    if (st == ST_OK) st = look_at_all(&s, source, err);
-    learnt_destroy(s.record);
-    key_set_close(&s.heads);
-    buffer_close(&s.newer);
+    TRY(learnt_create(&l, err));
+    enum status st = learnt_read(l, ckpt, LEARNT_ARRAY, err);
+    /* A full list may lack some of the run's files. */
+    if (l->n_files - l->n_earlier >= LEARNT_MOST_FILES) l->n_files = l->n_earlier;
+    out->n = l->n_files - l->n_earlier;
+    if (st == ST_OK) st = list_paths(source, arena, &paths, err);
+    if (st == ST_OK)
+        st = sort_files(l, (void *)paths.text, paths.n / sizeof(char *), arena, out, err);
+    learnt_destroy(l);
+    buffer_close(&paths);
     return st;
 }

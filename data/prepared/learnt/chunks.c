@@ -1,11 +1,11 @@
 /* Finds today's chunks in the record, by the hashes at which they begin. */
 #include "common/base/hash.h"
-#include "data/prepared/learnt/judge.h"
+#include "data/prepared/learnt/row_selection.h"
 
 #define WHAT "the chunks of learnt files"
 
 struct alignment {
-    const struct judge *judge;
+    const struct row_selection *judge;
     size_t n_slots;
     struct key_set anchors; /* of the slots */
     bool *is_taken;         /* by slot: it stands for one chunk only */
@@ -40,10 +40,11 @@ static size_t find_slot(struct alignment *a, struct group *g)
 
 /* Only what lies between unchanged chunks belongs to a recorded period. The rest of the file is new,
  * at whichever end the export grows. */
-static void set_periods(const struct judge *j, struct group *first, struct group *end)
+static void set_periods(const struct row_selection *j, struct group *first,
+                        struct group *end)
 {
-    while (first < end && judge_has_other_rows(j, first)) first++;
-    while (first < end && judge_has_other_rows(j, end - 1)) end--;
+    while (first < end && selection_has_other_rows(j, first)) first++;
+    while (first < end && selection_has_other_rows(j, end - 1)) end--;
     for (struct group *g = first; g < end; g++) {
         g->period = g->slot ? g->slot->period : g[-1].period;
         g->is_fresh = false;
@@ -72,7 +73,7 @@ static void align_files(struct alignment *a, bool are_known)
 }
 
 /* Known files come first, so that another file with the same rows counts as new while they remain. */
-enum status judge_align_chunks(struct judge *j, struct error *err)
+enum status selection_align_chunks(struct row_selection *j, struct error *err)
 {
     struct alignment a = {j, .n_slots = slots_count(j->record, &j->record->chunks)};
     ARENA_ARRAY(&j->arena, a.is_taken, a.n_slots + 1);

@@ -3,7 +3,7 @@
 #include <math.h>
 
 #include "common/math/divergence.h"
-#include "data/prepared/learnt/judge.h"
+#include "data/prepared/learnt/row_selection.h"
 
 /* Chance gives such a difference less often than e^-14. */
 static const double LEAST_EVIDENCE = 14;
@@ -19,7 +19,8 @@ struct labels {
     double n, positive;
 };
 
-static struct labels labels_in(const struct judge *j, const uint64_t *lists, size_t k)
+static struct labels labels_in(const struct row_selection *j, const uint64_t *lists,
+                               size_t k)
 {
     return (struct labels){(double)lists[SLOT_LABELLED * j->width + k],
                            (double)lists[SLOT_POSITIVE * j->width + k]};
@@ -47,7 +48,7 @@ static bool differ_beyond_chance(struct labels part, struct labels other)
 }
 
 /* Those of the training rows that remain if this kind is skipped. */
-static struct labels labels_left(const struct judge *j, const struct group *g,
+static struct labels labels_left(const struct row_selection *j, const struct group *g,
                                  uint8_t skipped, size_t k)
 {
     if (skipped == TALLY_OFFERED) return (struct labels){0};
@@ -59,12 +60,13 @@ static struct labels labels_left(const struct judge *j, const struct group *g,
 
 /* ---- one slot ---- */
 
-static const uint64_t *recorded_lists(const struct judge *j, const struct group *g)
+static const uint64_t *recorded_lists(const struct row_selection *j,
+                                      const struct group *g)
 {
     return g->slot->sums + j->width;
 }
 
-static double distance(const struct judge *j, const struct group *g, size_t k)
+static double distance(const struct row_selection *j, const struct group *g, size_t k)
 {
     const size_t at = SLOT_SKETCH * j->width + k;
     return sketch_distance(g->sums[OFFERED][at], recorded_lists(j, g)[at]);
@@ -77,7 +79,7 @@ static double n_gained(const struct group *g)
 
 /* Whether the slot's rows were learnt for index k, but for a share or for rows that are still held out.
  * The counts of a frozen task are 0. */
-static bool was_learnt(const struct judge *j, const struct group *g, size_t k)
+static bool was_learnt(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
     if (!s || !s->sums[k] || labels_in(j, recorded_lists(j, g), k).n == 0) return false;
@@ -87,73 +89,75 @@ static bool was_learnt(const struct judge *j, const struct group *g, size_t k)
 
 /* Whether a few of the group's rows may be unlearnt, and nothing tells them from the others. With as many
  * rows as before, some have been repaired. */
-static bool differs_little(const struct judge *j, const struct group *g)
+static bool differs_little(const struct row_selection *j, const struct group *g)
 {
-    if (!was_learnt(j, g, 0) || judge_proven_by(j, g, 0)) return false;
+    if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
     if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered)
         return false; /* release 0.8.0 has not counted some of them */
-    if (n_gained(g) == 0 && judge_has_other_rows(j, g)) return false;
+    if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share =
         fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
     return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;
 }
 
-static bool uses_rules_of_0_8(const struct judge *j)
+static bool uses_rules_of_0_8(const struct row_selection *j)
 {
     return j->record->rules == SLOT_RULES_0_8;
 }
 
 /* Today's lists of just the rows that the slot has recorded, or NULL if they cannot be told from others. */
-static const uint64_t *lists_of_old_rows(const struct judge *j, const struct group *g)
+static const uint64_t *lists_of_old_rows(const struct row_selection *j,
+                                         const struct group *g)
 {
     if (!g->slot || j->record->rules != SLOT_RULES_0_10) return NULL;
-    if (!judge_has_other_rows(j, g)) return g->sums[OFFERED];
+    if (!selection_has_other_rows(j, g)) return g->sums[OFFERED];
     return g->sums[LISTED][0] == recorded_lists(j, g)[0] ? g->sums[LISTED] : NULL;
 }
 
 /* Whether task k lacks only a few labels of the old rows: corrected ones, or those that were held out for validation
  * when it was added. Nothing tells these from the others, so the task skips the rows that the model has learnt. */
-static bool lacks_few_labels(const struct judge *j, const struct group *g, size_t k)
+static bool lacks_few_labels(const struct row_selection *j, const struct group *g,
+                             size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
     if (!k || !old || !was_learnt(j, g, k)) return false;
-    return judge_is_of_tasks(k, g->corrected_tasks) ||
+    return selection_is_of_tasks(k, g->corrected_tasks) ||
            (old[k] == recorded_lists(j, g)[k] && g->slot->fraction > 0 &&
             g->slot->fraction < FEW);
 }
 
-static uint8_t learnt_by(const struct judge *j, const struct group *g, size_t k)
+static uint8_t learnt_by(const struct row_selection *j, const struct group *g, size_t k)
 {
-    if (!judge_proven_by(j, g, k) && lacks_few_labels(j, g, k)) k = 0;
-    const uint8_t proven = judge_proven_by(j, g, k);
+    if (!selection_proven_by(j, g, k) && lacks_few_labels(j, g, k)) k = 0;
+    const uint8_t proven = selection_proven_by(j, g, k);
     if (proven || uses_rules_of_0_8(j) || !was_learnt(j, g, k)) return proven;
-    if (!judge_has_other_rows(j, g))
+    if (!selection_has_other_rows(j, g))
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k]
                    ? TALLY_OFFERED
                    : 0;
     if (g->is_spared || g->is_remnant) return TALLY_OFFERED;
     /* A day's file has been deleted, and its late rows remain in the unchanged files of later days. */
-    const bool is_left_over = judge_is_shortened(g) && g->sums[LISTED][0];
+    const bool is_left_over = selection_is_shortened(g) && g->sums[LISTED][0];
     if (!is_left_over) return 0;
     return g->sums[LISTED][0] == g->sums[LISTED_OR_TRAINING][0] ? TALLY_OFFERED
                                                                 : TALLY_LISTED;
 }
 
-static uint8_t find_learnt(const struct judge *j, const struct group *g)
+static uint8_t find_learnt(const struct row_selection *j, const struct group *g)
 {
     uint8_t kind = TALLY_OFFERED;
     for (size_t k = 0; kind && k < j->width; k++)
-        if (judge_counts(j, k) && learnt_by(j, g, k) != TALLY_OFFERED)
+        if (selection_counts(j, k) && learnt_by(j, g, k) != TALLY_OFFERED)
             kind = learnt_by(j, g, k);
     return kind;
 }
 
 /* Whether the slot has all its recorded rows, and their labels are not the learnt ones. */
-static bool has_other_labels(const struct judge *j, const struct group *g)
+static bool has_other_labels(const struct row_selection *j, const struct group *g)
 {
-    if (g->skipped == TALLY_OFFERED || judge_offers_the_same(j, g)) return false;
-    if (!judge_has_other_rows(j, g)) return true;
-    if (uses_rules_of_0_8(j)) return !g->is_fresh && !judge_is_shortened(g);
+    if (g->skipped == TALLY_OFFERED || selection_offers_the_same(j, g)) return false;
+    if (!selection_has_other_rows(j, g)) return true;
+    if (uses_rules_of_0_8(j)) return !g->is_fresh && !selection_is_shortened(g);
     return !g->skipped && g->slot && g->sums[LISTED][0] &&
            g->sums[LISTED][0] == g->slot->sums[0];
 }
@@ -168,7 +172,8 @@ static struct group *end_of_period(struct group *first, const struct group *all_
 }
 
 /* Estimates how many of the old rows have another label. Each is in the sketch's distance twice. */
-static double count_corrected(const struct judge *j, const struct group *g, size_t k)
+static double count_corrected(const struct row_selection *j, const struct group *g,
+                              size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
     if (!old || !old[k] || old[k] == recorded_lists(j, g)[k]) return 0;
@@ -181,7 +186,7 @@ static double count_corrected(const struct judge *j, const struct group *g, size
 
 /* Corrections are few if they are a small share of the period's labels, and also of its positive ones. For a rare
  * label, they may be as many as the standard deviation of that count. */
-static void find_few_corrections(const struct judge *j, struct group *first,
+static void find_few_corrections(const struct row_selection *j, struct group *first,
                                  const struct group *end)
 {
     for (size_t k = 1; k < j->width && k < 64; k++) {
@@ -205,7 +210,7 @@ static void find_few_corrections(const struct judge *j, struct group *first,
 
 /* No sum can prove the labels of spared slots. They count as changed if far more labels than rows differ,
  * or if the rows that came and went do not explain the number of positive ones. */
-static bool hides_labels(const struct judge *j, const struct group *first,
+static bool hides_labels(const struct row_selection *j, const struct group *first,
                          const struct group *end, size_t k)
 {
     static const double LEAST_FACTOR = 3;
@@ -227,26 +232,26 @@ static bool hides_labels(const struct judge *j, const struct group *first,
             excess * excess > LEAST_EVIDENCE * variance);
 }
 
-static bool has_changed(const struct judge *j, const struct group *first,
+static bool has_changed(const struct row_selection *j, const struct group *first,
                         const struct group *end)
 {
     for (const struct group *g = first; g < end; g++)
         if (has_other_labels(j, g)) return true;
     for (size_t k = 1; k < j->width; k++)
-        if (judge_counts(j, k) && hides_labels(j, first, end, k)) return true;
+        if (selection_counts(j, k) && hides_labels(j, first, end, k)) return true;
     return false;
 }
 
 /* When a day's views leave an export, its late likes may stay for another night. The period's shortened slots
  * then have no more positive labels than before, but a far higher share of them. */
-static void find_remnants(const struct judge *j, struct group *first,
+static void find_remnants(const struct row_selection *j, struct group *first,
                           const struct group *end)
 {
     bool is_biased = false;
     for (size_t k = 1; k < j->width; k++) {
         struct labels then = {0}, now = {0};
-        for (const struct group *g = first; judge_counts(j, k) && g < end; g++) {
-            if (!judge_is_shortened(g) || !was_learnt(j, g, k)) continue;
+        for (const struct group *g = first; selection_counts(j, k) && g < end; g++) {
+            if (!selection_is_shortened(g) || !was_learnt(j, g, k)) continue;
             then = sum_of(then, labels_in(j, recorded_lists(j, g), k));
             now = sum_of(now, labels_in(j, g->sums[OFFERED], k));
         }
@@ -254,16 +259,16 @@ static void find_remnants(const struct judge *j, struct group *first,
                      differ_beyond_chance(now, then);
     }
     for (struct group *g = first; is_biased && g < end; g++)
-        g->is_remnant = judge_is_shortened(g);
+        g->is_remnant = selection_is_shortened(g);
 }
 
-static bool has_late_rows(const struct judge *j, const struct group *g)
+static bool has_late_rows(const struct row_selection *j, const struct group *g)
 {
-    return !g->is_fresh && judge_has_other_rows(j, g) &&
+    return !g->is_fresh && selection_has_other_rows(j, g) &&
            learnt_by(j, g, 0) != TALLY_OFFERED;
 }
 
-static bool was_joined(const struct judge *j, const struct group *first,
+static bool was_joined(const struct row_selection *j, const struct group *first,
                        const struct group *end)
 {
     for (const struct group *g = first; g < end; g++)
@@ -275,14 +280,14 @@ static bool was_joined(const struct judge *j, const struct group *first,
 
 /* Slots are repeated for the sake of their late rows if that adds little to the run. They are also repeated
  * if those rows are much of the news, as when the times are dates and the day goes on. */
-static void spare_slots(const struct judge *j, struct group *groups, size_t n)
+static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
     double n_fresh = 0, n_late = 0, n_again = 0;
     for (const struct group *g = groups; g < groups + n; g++) {
         if (differs_little(j, g)) {
             n_again += (double)g->n_offered;
             n_late += fmax(n_gained(g), 0);
-        } else if (g->is_fresh && !judge_proven_by(j, g, 0)) {
+        } else if (g->is_fresh && !selection_proven_by(j, g, 0)) {
             n_fresh += (double)g->n_offered;
         }
     }
@@ -293,7 +298,8 @@ static void spare_slots(const struct judge *j, struct group *groups, size_t n)
 
 /* Late positive rows are harmless if they only make up for those that the new rows still lack. They bias
  * a task if they move its odds in this run away from those of the new rows, and of their whole periods. */
-static bool is_biased(const struct judge *j, struct group *groups, size_t n, size_t k)
+static bool is_biased(const struct row_selection *j, struct group *groups, size_t n,
+                      size_t k)
 {
     static const double MOST_FACTOR = 1.1;
     struct labels fresh = {0}, late = {0}, whole = {0};
@@ -315,7 +321,8 @@ static bool is_biased(const struct judge *j, struct group *groups, size_t n, siz
             fmax(to_whole, to_fresh) < 1 / MOST_FACTOR);
 }
 
-void judge_periods(const struct judge *j, struct group *groups, size_t n)
+void selection_decide_periods(const struct row_selection *j, struct group *groups,
+                              size_t n)
 {
     bool needs_periods = false, has_new_rows = false;
     for (const struct group *g = groups; g < groups + n; g++)
@@ -330,11 +337,11 @@ void judge_periods(const struct judge *j, struct group *groups, size_t n)
     for (struct group *g = groups; g < groups + n; g++) {
         g->skipped = find_learnt(j, g);
         if (uses_rules_of_0_8(j) && g->skipped == TALLY_LISTED && !g->is_fresh &&
-            !judge_offers_the_same(j, g))
+            !selection_offers_the_same(j, g))
             g->skipped = 0;
     }
     for (size_t k = 1; !uses_rules_of_0_8(j) && k < j->width; k++)
-        needs_periods |= judge_counts(j, k) && is_biased(j, groups, n, k);
+        needs_periods |= selection_counts(j, k) && is_biased(j, groups, n, k);
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);
         if (has_changed(j, first, end) || (needs_periods && was_joined(j, first, end)))
@@ -344,7 +351,8 @@ void judge_periods(const struct judge *j, struct group *groups, size_t n)
 
 /* Without times, late conversions look like new traffic. They show in the odds of a positive label, which
  * then differ from those of the file's learnt rows by a large factor, and by more than chance. */
-void judge_known_file(const struct judge *j, struct group *g, bool has_new_rows)
+void selection_decide_known_file(const struct row_selection *j, struct group *g,
+                                 bool has_new_rows)
 {
     static const double LEAST_FACTOR = 2;
     if (has_new_rows) find_few_corrections(j, g, g + 1);
@@ -353,7 +361,7 @@ void judge_known_file(const struct judge *j, struct group *g, bool has_new_rows)
         const struct labels old = labels_in(j, g->sums[LISTED], k);
         const struct labels added = labels_left(j, g, TALLY_LISTED, k);
         const double factor = odds_ratio(added, old);
-        if (judge_counts(j, k) && fmax(factor, 1 / factor) >= LEAST_FACTOR &&
+        if (selection_counts(j, k) && fmax(factor, 1 / factor) >= LEAST_FACTOR &&
             differ_beyond_chance(added, old))
             g->skipped = 0;
     }

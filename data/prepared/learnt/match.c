@@ -1,12 +1,11 @@
-/* The entries are indexed by their heads, so a file is compared only with those that begin like it. */
 #include "data/prepared/learnt/match.h"
 
 #include <assert.h>
 
 #include "common/base/hash.h"
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/changed.h"
+#include "data/prepared/learnt/file_classes.h"
 #include "data/raw/io/source_input.h"
 
 struct matching {
@@ -14,25 +13,20 @@ struct matching {
     const struct dataset *data;
     struct learnt_split split; /* of the data set */
     struct file_place *places;
-    /* Each key has a list of links. Entry i has the link i + 1, and 0 ends a list. */
-    struct key_set keys;
-    uint32_t *first, *next;
+    struct file_index index;
     bool *has_other_sides; /* by split: a side table that it reads has changed */
     struct arena arena;
-    /* It gets the entries that begin like the file, the newest first for each length of the head. */
-    enum status (*compare)(struct matching *m, size_t file, const struct learnt_file *e,
-                           struct error *err);
+    /* It gets each entry that the file relates to. */
+    void (*compare)(struct matching *m, size_t file, const struct learnt_file *e,
+                    enum file_relation relation);
     struct buffer *spans;
     uint64_t best_rank; /* among the current file's entries */
     bool is_uncertain, is_strict;
     bool *is_whole; /* by file */
 };
 
-static enum status make_index(struct matching *m, struct error *err)
+static enum status compare_sides(struct matching *m, struct error *err)
 {
-    size_t n = m->record->n_files;
-    ARENA_ARRAY(&m->arena, m->first, n);
-    ARENA_ARRAY(&m->arena, m->next, n + 1);
     ARENA_ARRAY(&m->arena, m->has_other_sides, m->record->n_splits);
     TRY(arena_status(&m->arena, "learnt files", err));
     for (size_t k = 0; k < m->record->n_splits; k++) {
@@ -40,20 +34,7 @@ static enum status make_index(struct matching *m, struct error *err)
         m->has_other_sides[k] =
             then->sides && then->sides != learnt_hash_sides(m->data->spec.schema, then);
     }
-    for (uint32_t link = 1; link <= n; link++) {
-        const struct learnt_file *e = &m->record->files[link - 1];
-        uint32_t key = key_set_add(&m->keys, e->head);
-        if (key == SET_NONE) return mem_error(err, "learnt files", n * sizeof(uint64_t));
-        m->next[link] = m->first[key];
-        m->first[key] = link;
-    }
     return ST_OK;
-}
-
-static uint32_t first_link(const struct matching *m, uint64_t key)
-{
-    uint32_t index = key_set_find(&m->keys, key);
-    return index == SET_NONE ? 0 : m->first[index];
 }
 
 static bool validates_by_number(const struct learnt_split *s)
@@ -112,49 +93,34 @@ static void add_span(struct matching *m, const struct learnt_file *e,
     pack(m->spans, &span, sizeof span);
 }
 
-static enum status find_span(struct matching *m, size_t file, const struct learnt_file *e,
-                             struct error *err)
+static void find_span(struct matching *m, size_t file, const struct learnt_file *e,
+                      enum file_relation relation)
 {
-    const struct input_file *input = &m->data->inputs.files[file];
-    if (was_held_out(m, e, m->places[file])) return ST_OK;
-    bool continues;
-    TRY(learnt_file_continues(e, input->path, input->guard.bytes, &continues, err));
-    if (continues)
-        add_span(m, e, m->places[file], input->guard.bytes == e->bytes);
+    if (was_held_out(m, e, m->places[file])) return;
+    if (relation >= FILE_GROWN)
+        add_span(m, e, m->places[file], relation == FILE_SAME);
     else if ((e->text_bytes ? e->text_bytes : e->bytes) >= LEARNT_HEAD_BYTES)
-        add_guess(m, e, m->places[file]); /* the file has been edited or shortened */
-    return ST_OK;
-}
-
-static bool is_reliable(const struct matching *m, const struct learnt_file *e,
-                        const struct input_file *f)
-{
-    const int64_t written = m->record->written_ns;
-    const bool is_hashed = e->hash && e->bytes <= LOG_FILE_HASHED_BYTES;
-    if (e->is_void) return false;
-    if (!written || is_hashed) return true;
-    if (m->record->needs_stamps) return e->stamp == learnt_stamp(f->path, &f->guard);
-    return f->guard.modified_ns <= written && f->guard.changed_ns <= written;
+        add_guess(m, e, m->places[file]);
 }
 
 static enum status match_file(struct matching *m, size_t file, struct error *err)
 {
     const struct inputs *in = &m->data->inputs;
-    uint64_t heads[LOG_FILE_HEADS];
-    size_t n_heads;
-    if (!in->files[file].guard.bytes || !m->places[file].n_rows) return ST_OK;
+    const struct input_file *f = &in->files[file];
+    if (!f->guard.bytes || !m->places[file].n_rows) return ST_OK;
     TRY(dataset_check_stop(&m->data->spec, err));
     if (file + SOURCE_FILES_AHEAD < in->n_files)
-        source_expect(in->files[file + SOURCE_FILES_AHEAD].path, 0, SOURCE_PEEK);
-    TRY(log_file_heads(in->files[file].path, heads, &n_heads, err));
+        source_expect(f[SOURCE_FILES_AHEAD].path, 0, SOURCE_PEEK);
+    TRY(file_index_find(&m->index, f->path, &f->guard, &m->arena, err));
     m->best_rank = 0;
-    for (size_t i = 0; i < n_heads; i++)
-        for (uint32_t link = first_link(m, heads[i]); link; link = m->next[link]) {
-            const struct learnt_file *e = &m->record->files[link - 1];
-            if (m->is_strict && !is_reliable(m, e, &in->files[file])) continue;
-            if (m->record->splits[e->split].command == m->split.command)
-                TRY(m->compare(m, file, e, err));
-        }
+    for (size_t i = 0; i < m->index.n_matches; i++) {
+        const struct file_match match = m->index.matches[i];
+        const struct learnt_file *e = &m->record->files[match.entry];
+        if (m->is_strict && (e->is_void || (m->record->needs_stamps && !match.is_proven)))
+            continue;
+        if (m->record->splits[e->split].command == m->split.command)
+            m->compare(m, file, e, match.relation);
+    }
     return ST_OK;
 }
 
@@ -164,11 +130,12 @@ static enum status match_files(struct matching *m, struct error *err)
     const struct dataset *d = m->data;
     if (!m->record->n_files) return ST_OK;
     m->split = learnt_split_of(d->spec.schema->settings, d->spec.source);
-    enum status st = make_index(m, err);
+    m->index = (struct file_index){.entries = m->record->files, .n = m->record->n_files};
+    enum status st = compare_sides(m, err);
     if (st == ST_OK) st = learnt_place_files(d, &m->places, err);
     for (size_t i = 0; st == ST_OK && i < d->inputs.n_files; i++)
         st = match_file(m, i, err);
-    key_set_close(&m->keys);
+    key_set_close(&m->index.keys);
     arena_close(&m->arena);
     return st;
 }
@@ -187,16 +154,13 @@ enum status learnt_match(const struct learnt *l, const struct dataset *d, bool i
     return st == ST_OK ? packed_status(out, "learnt files", err) : st;
 }
 
-static enum status find_whole(struct matching *m, size_t file,
-                              const struct learnt_file *e, struct error *err)
+static void find_whole(struct matching *m, size_t file, const struct learnt_file *e,
+                       enum file_relation relation)
 {
-    const struct input_file *input = &m->data->inputs.files[file];
     const struct learnt_split *then = &m->record->splits[e->split];
-    if (m->is_whole[file] || !e->is_whole || e->bytes != input->guard.bytes) return ST_OK;
-    if (m->has_other_sides[e->split] || strcmp(then->where, m->split.where) != 0)
-        return ST_OK;
-    if (!learnt_validate_alike(then, &m->split)) return ST_OK;
-    return learnt_file_continues(e, input->path, e->bytes, &m->is_whole[file], err);
+    m->is_whole[file] |=
+        relation == FILE_SAME && e->is_whole && !m->has_other_sides[e->split] &&
+        !strcmp(then->where, m->split.where) && learnt_validate_alike(then, &m->split);
 }
 
 enum status learnt_match_whole(const struct learnt *l, const struct dataset *d,
@@ -216,22 +180,18 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d,
 /* ---- the validation split ---- */
 
 /* The newest entry decides. But a resume must find the file's own entry, also among equal files. */
-static enum status find_number(struct matching *m, size_t file,
-                               const struct learnt_file *e, struct error *err)
+static void find_number(struct matching *m, size_t file, const struct learnt_file *e,
+                        enum file_relation relation)
 {
-    const struct input_file *input = &m->data->inputs.files[file];
     struct file_place *place = &m->places[file];
     uint64_t rank = (uint64_t)(e - m->record->files) + 1;
-    if (rank > m->record->n_earlier && e->bytes == input->guard.bytes)
+    if (rank > m->record->n_earlier && relation == FILE_SAME)
         rank += m->record->n_files * (e->number == place->number ? 2 : 1);
-    if (rank < m->best_rank || e->end_row == LEARNT_UNCOUNTED) return ST_OK;
-    if (!learnt_validate_alike(&m->record->splits[e->split], &m->split)) return ST_OK;
-    bool continues;
-    TRY(learnt_file_continues(e, input->path, input->guard.bytes, &continues, err));
-    if (!continues) return ST_OK;
+    if (relation < FILE_GROWN || rank < m->best_rank || e->end_row == LEARNT_UNCOUNTED ||
+        !learnt_validate_alike(&m->record->splits[e->split], &m->split))
+        return;
     m->best_rank = rank;
     place->split_number = e->number;
-    return ST_OK;
 }
 
 static enum status pack_starts(const struct learnt *l, const struct dataset *d,

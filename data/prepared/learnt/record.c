@@ -3,12 +3,10 @@
 
 #include <assert.h>
 #include <math.h>
-#include <stdio.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/os/address.h"
 #include "common/base/parallel.h"
-#include "common/store/ckpt/manifest.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/census.h"
@@ -226,14 +224,8 @@ enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
 
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err)
 {
-    char manifest[PATH_MAX];
-    struct source_guard state;
-    snprintf(manifest, sizeof manifest, "%s/" MANIFEST_NAME, ckpt_path(ckpt));
-    TRY(source_guard_take(manifest, &state, err));
     TRY(learnt_read(l, ckpt, LEARNT_ARRAY, err));
-    /* A followed job may have read a file long before its checkpoint, so that time proves nothing. */
     l->needs_stamps = l->passes || ckpt_find_state(ckpt, LEARNT_PERIODS_ARRAY);
-    l->written_ns = state.modified_ns | 1; /* 0 would mean any time */
     for (size_t i = 0; i < l->n_files; i++) l->files[i].is_void = i < l->n_earlier;
     return ST_OK;
 }
@@ -363,18 +355,6 @@ uint64_t learnt_stamp(const char *path, const struct source_guard *state)
 {
     const int64_t changed = address_is(path) ? 0 : state->changed_ns;
     return hash_pair((uint64_t)state->modified_ns, (uint64_t)changed) | 1;
-}
-
-enum status learnt_file_continues(const struct learnt_file *e, const char *path,
-                                  uint64_t bytes, bool *out, struct error *err)
-{
-    const struct log_file now = {.path = path, .bytes = bytes};
-    const struct log_file then = {.bytes = e->bytes,
-                                  .hash = e->hash,
-                                  .text_bytes = e->text_bytes,
-                                  .text_hash = e->text_hash};
-    *out = bytes == e->bytes;
-    return e->hash ? log_file_continues(&now, &then, out, err) : ST_OK;
 }
 
 struct sampling {

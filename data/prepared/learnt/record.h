@@ -92,12 +92,9 @@ struct learnt {
     /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
      * run before, and the tasks that were frozen in it. */
     uint64_t tasks_of_files, frozen_in_files;
-    bool may_lack_labels;   /* its files prove nothing (replaced.h) */
-    bool was_cut_short;     /* that run did not finish an epoch */
-    bool skipped_by_sample; /* as release 0.7.0 did */
-    /* Set by learnt_read_own_files(). Releases up to 0.7.0 have no stamps, and get a time instead. */
-    bool needs_stamps;
-    int64_t written_ns;
+    bool was_cut_short; /* that run did not finish an epoch */
+    bool
+        needs_stamps; /* set by learnt_read_own_files(); releases up to 0.7.0 have none */
     struct arena texts;
 };
 
@@ -150,10 +147,6 @@ enum { LEARNT_HEAD_BYTES = 64 << 10 };
 
 /* Changes with every write to the file, also if its time of modification is set back. Never 0. */
 uint64_t learnt_stamp(const char *path, const struct source_guard *state);
-
-/* Whether a file with the entry's head begins with all that the entry had. */
-enum status learnt_file_continues(const struct learnt_file *e, const char *path,
-                                  uint64_t bytes, bool *out, struct error *err) MUST_USE;
 
 /* The texts are borrowed from the settings. */
 struct learnt_split learnt_split_of(const struct settings *s,

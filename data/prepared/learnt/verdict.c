@@ -6,7 +6,7 @@
 
 #include "common/base/hash.h"
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/learnt/judge.h"
+#include "data/prepared/learnt/row_selection.h"
 
 #define WHAT "the comparison of learnt periods"
 
@@ -14,7 +14,8 @@
  * runs that freeze the task too, which would otherwise repeat all its rows every night. */
 static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
 
-static void add_entry(const struct judge *j, const struct tally_entry *e, struct group *g)
+static void add_entry(const struct row_selection *j, const struct tally_entry *e,
+                      struct group *g)
 {
     const unsigned kinds[N_SETS] = {TALLY_OFFERED, j->training, TALLY_LISTED,
                                     TALLY_LISTED | j->training};
@@ -27,7 +28,7 @@ static void add_entry(const struct judge *j, const struct tally_entry *e, struct
     }
 }
 
-static enum status open_group(struct judge *j, struct group *g, struct error *err)
+static enum status open_group(struct row_selection *j, struct group *g, struct error *err)
 {
     const size_t length = SLOT_LISTS * j->width;
     uint64_t *sums = arena_take(&j->arena, N_SETS, length * sizeof *sums);
@@ -39,8 +40,8 @@ static enum status open_group(struct judge *j, struct group *g, struct error *er
 }
 
 /* The entries are those of one file. */
-static enum status make_chunks(struct judge *j, size_t i, size_t end, size_t n_files,
-                               struct group *file, struct error *err)
+static enum status make_chunks(struct row_selection *j, size_t i, size_t end,
+                               size_t n_files, struct group *file, struct error *err)
 {
     const struct tally *t = j->tally;
     while (i < end) {
@@ -58,7 +59,7 @@ static enum status make_chunks(struct judge *j, size_t i, size_t end, size_t n_f
 }
 
 /* Only slots with offered rows get a group. */
-static enum status make_groups(struct judge *j, size_t n_files, struct error *err)
+static enum status make_groups(struct row_selection *j, size_t n_files, struct error *err)
 {
     const struct tally *t = j->tally;
     const size_t n = tally_count(t);
@@ -86,23 +87,24 @@ static enum status make_groups(struct judge *j, size_t n_files, struct error *er
 /* ---- one slot ---- */
 
 /* A task without labels in these rows has nothing to learn from them. */
-static bool covers(const struct judge *j, size_t k, uint64_t then, uint64_t now)
+static bool covers(const struct row_selection *j, size_t k, uint64_t then, uint64_t now)
 {
     if (!now || now == then) return true;
-    return judge_is_of_tasks(k, j->frozen_tasks) && now * FROZEN_FACTOR == then;
+    return selection_is_of_tasks(k, j->frozen_tasks) && now * FROZEN_FACTOR == then;
 }
 
-bool judge_offers_the_same(const struct judge *j, const struct group *g)
+bool selection_offers_the_same(const struct row_selection *j, const struct group *g)
 {
     for (size_t k = 0; g->slot && k < j->width; k++)
-        if (judge_counts(j, k) && !judge_is_of_tasks(k, g->corrected_tasks) &&
+        if (selection_counts(j, k) && !selection_is_of_tasks(k, g->corrected_tasks) &&
             !covers(j, k, g->slot->sums[j->width + k], g->sums[OFFERED][k]))
             return false;
     return g->slot != NULL;
 }
 
 /* Tasks may have learnt different rows of a slot, as when one was added on a night with validation. */
-uint8_t judge_proven_by(const struct judge *j, const struct group *g, size_t k)
+uint8_t selection_proven_by(const struct row_selection *j, const struct group *g,
+                            size_t k)
 {
     const struct learnt_slot *s = g->slot;
     if (!s) return 0;
@@ -119,7 +121,8 @@ uint8_t judge_proven_by(const struct judge *j, const struct group *g, size_t k)
                : 0;
 }
 
-static void count_group(const struct judge *j, const struct group *g, bool is_at_end)
+static void count_group(const struct row_selection *j, const struct group *g,
+                        bool is_at_end)
 {
     struct learnt_verdict *v = j->out;
     const uint64_t n = g->n_rows[TRAINING];
@@ -131,24 +134,24 @@ static void count_group(const struct judge *j, const struct group *g, bool is_at
     if (g->skipped == TALLY_LISTED)
         v->n_skipped += n + g->n_rows[LISTED] - g->n_rows[LISTED_OR_TRAINING];
     if (!g->skipped && g->slot && g->slot->sums[0]) v->n_again += n;
-    if (g->skipped && g->is_spared && !judge_is_shortened(g))
+    if (g->skipped && g->is_spared && !selection_is_shortened(g))
         v->n_spared += g->n_offered - g->slot->n_offered;
     if (g->skipped) v->n_corrected += g->n_corrected;
-    if (!g->skipped && is_at_end && judge_is_shortened(g))
+    if (!g->skipped && is_at_end && selection_is_shortened(g))
         v->n_cut += n;
-    else if (!g->skipped || !judge_is_shortened(g))
-        v->has_news |= !judge_offers_the_same(j, g);
+    else if (!g->skipped || !selection_is_shortened(g))
+        v->has_news |= !selection_offers_the_same(j, g);
 }
 
 /* ---- periods of time ---- */
 
-static const struct learnt_slot *timed_slot(const struct judge *j, size_t i)
+static const struct learnt_slot *timed_slot(const struct row_selection *j, size_t i)
 {
     return slots_at(j->record, &j->record->timed, i);
 }
 
 /* The recorded period that has the place, or NaN. */
-static double period_of(const struct judge *j, size_t place)
+static double period_of(const struct row_selection *j, size_t place)
 {
     if (!place || place == 2 * j->n_slots) return NAN;
     const double period = timed_slot(j, place / 2)->period;
@@ -157,7 +160,7 @@ static double period_of(const struct judge *j, size_t place)
 
 /* Deliveries often overlap a little in time. If later rows follow, those that join the record's last
  * hours are the start of the new period, and no late rows of the old one. This finds their first place. */
-static size_t find_seam(const struct judge *j)
+static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;
     if (j->n_slots < 2 || !j->n_timed || j->groups[j->n_timed - 1].place != end)
@@ -168,13 +171,13 @@ static size_t find_seam(const struct judge *j)
         last - fmin(last - timed_slot(j, 0)->first, 86400) * (SLOTS_OVERLAP_S / 86400.0);
     if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* the times are dates */
     const struct group *g = j->groups;
-    while (g->first < from || !judge_has_other_rows(j, g)) g++;
+    while (g->first < from || !selection_has_other_rows(j, g)) g++;
     return g->place;
 }
 
 /* The unread files have just the slot's recorded rows. Without them, the rows that join it would seem to replace it.
  * The sums of a frozen task are not stored as they are, so it learns the slot again when it catches up. */
-static void add_unread_rows(const struct judge *j, struct group *g)
+static void add_unread_rows(const struct row_selection *j, struct group *g)
 {
     g->n_offered += g->slot->n_offered;
     for (size_t set = 0; set < N_SETS; set++)
@@ -182,13 +185,14 @@ static void add_unread_rows(const struct judge *j, struct group *g)
             g->sums[set][i] += g->slot->sums[j->width + i];
 }
 
-static void judge_times(struct judge *j)
+static void judge_times(struct row_selection *j)
 {
     const bool adds_unread =
         j->tally->lacks_learnt_files && j->record->rules == SLOT_RULES_0_10;
     for (struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
         if (g->place % 2) g->slot = timed_slot(j, g->place / 2);
-        if (g->slot && adds_unread && !g->sums[LISTED][0] && judge_has_other_rows(j, g))
+        if (g->slot && adds_unread && !g->sums[LISTED][0] &&
+            selection_has_other_rows(j, g))
             add_unread_rows(j, g);
     }
     j->seam = find_seam(j);
@@ -196,7 +200,7 @@ static void judge_times(struct judge *j)
         g->period = period_of(j, g->place);
         g->is_fresh = g->place >= j->seam || isnan(g->period);
     }
-    judge_periods(j, j->groups, j->n_timed);
+    selection_decide_periods(j, j->groups, j->n_timed);
 }
 
 /* ---- files ---- */
@@ -208,7 +212,8 @@ struct file_index {
     uint32_t *first, *next;
 };
 
-static void judge_file(struct judge *j, const struct file_index *index, struct group *g)
+static void judge_file(struct row_selection *j, const struct file_index *index,
+                       struct group *g)
 {
     for (size_t set = 0; set <= LISTED; set++) {
         const uint32_t key = key_set_find(&index->sums, g->sums[set][0]);
@@ -217,12 +222,12 @@ static void judge_file(struct judge *j, const struct file_index *index, struct g
             j->is_replaced[(link - 1) / 2] = true;
             if (g->skipped) continue;
             g->slot = slots_at(j->record, &j->record->files, (link - 1) / 2);
-            judge_known_file(j, g, false);
+            selection_decide_known_file(j, g, false);
         }
     }
 }
 
-static enum status judge_files(struct judge *j, struct error *err)
+static enum status judge_files(struct row_selection *j, struct error *err)
 {
     const struct learnt_slots *p = j->record;
     const size_t n = slots_count(p, &p->files);
@@ -242,25 +247,26 @@ static enum status judge_files(struct judge *j, struct error *err)
     bool has_new_rows = false;
     for (struct group *g = j->groups + j->n_timed; g < j->groups + j->n_groups; g++) {
         judge_file(j, &index, g);
-        has_new_rows |= judge_has_other_rows(j, g);
+        has_new_rows |= selection_has_other_rows(j, g);
     }
     for (struct group *g = j->groups + j->n_timed; g < j->groups + j->n_groups; g++)
-        if (has_new_rows && g->slot && !g->skipped) judge_known_file(j, g, true);
+        if (has_new_rows && g->slot && !g->skipped)
+            selection_decide_known_file(j, g, true);
     key_set_close(&index.sums);
     return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : ST_OK;
 }
 
 /* Chunks decide about the files that have no slot. Those of the others must not count as late or new. */
-static enum status judge_chunks(struct judge *j, struct error *err)
+static enum status judge_chunks(struct row_selection *j, struct error *err)
 {
     struct group *unknown;
     size_t n = 0;
-    TRY(judge_align_chunks(j, err));
+    TRY(selection_align_chunks(j, err));
     ARENA_ARRAY(&j->arena, unknown, j->n_chunks + 1);
     TRY(arena_status(&j->arena, WHAT, err));
     for (const struct group *g = j->chunks; g < j->chunks + j->n_chunks; g++)
         if (!g->file->slot) unknown[n++] = *g;
-    judge_periods(j, unknown, n);
+    selection_decide_periods(j, unknown, n);
     for (size_t i = 0; i < n; i++) {
         const bool is_first = !i || unknown[i].file != unknown[i - 1].file;
         const bool is_last = i + 1 == n || unknown[i].file != unknown[i + 1].file;
@@ -273,21 +279,23 @@ static enum status judge_chunks(struct judge *j, struct error *err)
 /* ---- the next record ---- */
 
 /* FROZEN_FACTOR if the task has had some of the group's rows only while it was frozen, and else 1. */
-static uint64_t factor_of(const struct judge *j, const struct group *g, size_t k)
+static uint64_t factor_of(const struct row_selection *j, const struct group *g, size_t k)
 {
-    if (!judge_is_of_tasks(k, j->frozen_tasks | j->tally->frozen_throughout)) return 1;
-    struct judge thawed = *j;
+    if (!selection_is_of_tasks(k, j->frozen_tasks | j->tally->frozen_throughout))
+        return 1;
+    struct row_selection thawed = *j;
     thawed.frozen_tasks = 0;
-    const uint8_t proven = judge_proven_by(&thawed, g, k);
+    const uint8_t proven = selection_proven_by(&thawed, g, k);
     if (proven == TALLY_OFFERED) return 1;
-    const bool was_frozen = proven != judge_proven_by(j, g, k);
-    return was_frozen || judge_is_of_tasks(k, j->tally->frozen_throughout) ? FROZEN_FACTOR
-                                                                           : 1;
+    const bool was_frozen = proven != selection_proven_by(j, g, k);
+    return was_frozen || selection_is_of_tasks(k, j->tally->frozen_throughout)
+               ? FROZEN_FACTOR
+               : 1;
 }
 
 /* A sum that covers today's training rows stays, since it may cover more. */
-static void write_slot(const struct judge *j, const struct group *g, double period,
-                       struct buffer *out)
+static void write_slot(const struct row_selection *j, const struct group *g,
+                       double period, struct buffer *out)
 {
     const struct learnt_slot *old = g->slot;
     const bool keeps_times = old && !g->file;
@@ -296,7 +304,7 @@ static void write_slot(const struct judge *j, const struct group *g, double peri
                                      j->fraction, g->n_offered};
     pack(out, &head, sizeof head);
     for (size_t k = 0; k < j->width; k++) {
-        const uint8_t proven = judge_proven_by(j, g, k);
+        const uint8_t proven = selection_proven_by(j, g, k);
         const uint64_t now = g->sums[proven ? LISTED_OR_TRAINING : TRAINING][k];
         pack_u64(out, old && proven == TALLY_OFFERED ? old->sums[k]
                                                      : now * factor_of(j, g, k));
@@ -307,7 +315,7 @@ static void write_slot(const struct judge *j, const struct group *g, double peri
         pack_u64(out, factor_of(j, g, i % j->width) == 1 ? g->sums[OFFERED][i] : 0);
 }
 
-static void write_times(const struct judge *j, struct learnt_slots *after)
+static void write_times(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct group *g = j->groups, *end = g + j->n_timed;
     double own = NAN; /* the period that this run has begun last */
@@ -331,7 +339,7 @@ static void write_times(const struct judge *j, struct learnt_slots *after)
 }
 
 /* The oldest files are forgotten, but none of today's. */
-static void write_files(const struct judge *j, struct learnt_slots *after)
+static void write_files(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;
     const size_t n = slots_count(p, &p->files);
@@ -346,7 +354,7 @@ static void write_files(const struct judge *j, struct learnt_slots *after)
 }
 
 /* Each file's new chunks are a period. */
-static void write_chunks(const struct judge *j, struct learnt_slots *after)
+static void write_chunks(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;
     double unused = 0;
@@ -358,7 +366,7 @@ static void write_chunks(const struct judge *j, struct learnt_slots *after)
     after->chunk_level = j->tally->chunk_level;
 }
 
-static enum status judge_all(struct judge *j, size_t n_files, struct error *err)
+static enum status judge_all(struct row_selection *j, size_t n_files, struct error *err)
 {
     struct learnt_slots *after = &j->out->after;
     TRY(make_groups(j, n_files, err));
@@ -390,15 +398,15 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t,
         tally_place_of_file(t, n_files) + t->chunks.n / sizeof(uint64_t);
     const bool has_fraction =
         !is_unsplit && (!*split.valid_by || t->record->rules == SLOT_RULES_0_10);
-    struct judge j = {.tally = t,
-                      .record = t->record,
-                      .width = slots_width(t->record),
-                      .n_slots = slots_count(t->record, &t->record->timed),
-                      .training = is_unsplit ? TALLY_OFFERED : TALLY_SELECTED,
-                      .fraction = has_fraction ? split.valid_fraction : 0,
-                      .tasks = tasks,
-                      .frozen_tasks = t->frozen_at_first,
-                      .out = out};
+    struct row_selection j = {.tally = t,
+                              .record = t->record,
+                              .width = slots_width(t->record),
+                              .n_slots = slots_count(t->record, &t->record->timed),
+                              .training = is_unsplit ? TALLY_OFFERED : TALLY_SELECTED,
+                              .fraction = has_fraction ? split.valid_fraction : 0,
+                              .tasks = tasks,
+                              .frozen_tasks = t->frozen_at_first,
+                              .out = out};
     *out = (struct learnt_verdict){.skipped = mem_zeroed(n_places, 1)};
     enum status st =
         out->skipped ? judge_all(&j, n_files, err) : mem_error(err, WHAT, n_places);

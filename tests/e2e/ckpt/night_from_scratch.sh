@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A hot night that overfits on repeated rows is trained from scratch, unless that would lose something.
-# Lost labels stop a night, and a retired column does not.
+# A hot night that would overfit on repeated rows is trained from scratch, unless that would lose something.
+# Lost labels and a cut side table stop a night, and a retired column does not.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
 unset MTPS_VERBOSE
@@ -27,6 +27,7 @@ YAML
 night=("$MTPS" retrain -q job.yaml --hot --test test.csv --publish served --runs runs)
 restore() { rm -rf runs served log && cp -a saved/* .; }
 runs_are() { same "$1" "run-$2 run-$3" "$(readlink runs/served runs/current | xargs)"; } # WHAT SERVED CURRENT
+starts_from() { same "$1" "$2" "$("$MTPS" config get runs/current/config.yaml hot_start.from | xargs)"; }
 set_clicks() { day "$1" | awk -F, -v OFS=, "NR > 1 { \$4 = $2 } 1"; }
 
 mkdir log saved
@@ -42,34 +43,45 @@ runs_are "  costs no second training" 1 2
 set_clicks 5 0 >test.csv
 expect_error 65 'task click has 0% positive labels' "  and does not pass if the test is broken too" "${night[@]}"
 
+day 5 >test.csv
+for batch in 58 60 62 62; do expect_exit 1 "  is refused with a batch of $batch" "${night[@]}" --set train.batch_size=$batch; done
+runs_are "  of which only the fourth run is repeated from scratch" 1 6
+starts_from "  without a hot start" null
+
 # A changed model learns all rows again.
 sed -i 's/video]/video, tab]/' job.yaml
 restore && rm log/1.csv
 expect_exit 1 "a night overfits after a small old file was deleted" "${night[@]}"
-runs_are "  and keeps what only the model knows" 1 2
+starts_from "  and keeps what only the model knows" runs/run-1
 restore
 expect_exit 1 "a key under hot_start" "${night[@]}" --set hot_start.relearn=true
-runs_are "  is obeyed" 1 2
-restore && set_clicks 4 0 >log/4.csv
-expect_exit 1 "a night with repeats and a broken day" "${night[@]}"
-expect_exit 1 "  and the same command again" "${night[@]}"
-runs_are "  train from scratch once" 1 3
-mv test.csv log/5.csv && day 6 >test.csv
-expect_exit 1 "  and the next night" "${night[@]}"
-runs_are "  does not" 1 4
+starts_from "  is obeyed" runs/run-1
 
 restore
-expect_exit 0 "a night with repeats and sound files" ranks 3 "${night[@]}" --servers 1
-runs_are "  publishes a second run" 3 3
+expect_exit 75 "a night with repeats and sound files stops" ranks 3 "${night[@]}" --servers 1 --until 5
+check "  and has said how it trains" grep -q 'trained from scratch' "$err"
+expect_exit 0 "  and goes on" "${night[@]/#-q/-v}"
+runs_are "  in the same run" 2 2
+check "  from its checkpoint" grep -q 'resumed from .* at step 5' "$err"
+starts_from "  which has no hot start" null
 printf 'id\nr6001\nr6002\n' >ids.csv
 same "  without the erased id" r6002 "$("$MTPS" ckpt dump runs/served --table request --ids ids.csv 2>/dev/null | grep -o '^r6...')"
 expect_exit 0 "  and the same command again" "${night[@]}" --json
 same "  finds nothing new" unchanged "$(json outcome <"$out")"
 mv test.csv log/5.csv && day 6 >test.csv
 expect_exit 0 "  and the next night" "${night[@]}"
-same "  starts from that run" runs/run-3 "$("$MTPS" config get runs/served/config.yaml hot_start.from | xargs)"
+starts_from "  starts from that run" runs/run-2
 
 sed -i 's/, tab]/]/' job.yaml
 mv test.csv log/6.csv && day 7 | cut -d, -f1-4 >test.csv
 expect_exit 0 "a column leaves the log and the model" "${night[@]}"
+
+videos() { echo video,topic && seq "$@" | awk '{ print "v" $1 ",t" $1 % 3 }'; } # FIRST LAST
+sed -i 's/time: time}/time: time, joins: [{files: videos.csv, key: video}]}/; s/video]/video, topic]/' job.yaml
+rm -r runs served log/[1-5].csv && videos 0 39 >videos.csv
+expect_exit 0 "a model with a side table" "${night[@]}"
+mv test.csv log/7.csv && day 8 >test.csv && videos 0 15 >videos.csv
+expect_error 65 'videos.csv: .* may be cut off' "  is not published with a cut one" "${night[@]}"
+videos 0 19 >videos.csv
+expect_exit 0 "  but without the videos that nobody watches" "${night[@]}" --set guard.tolerance=0.5
 finish

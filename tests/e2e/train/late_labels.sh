@@ -190,18 +190,14 @@ unpack 7-hot
 expect_exit 0 "a released hot start resumes" "$MTPS" train m.yaml --run-dir paused "$(from first)" --set data.train=export.csv
 scores "  to that release's scores" resumed.csv paused first.csv
 trains 200 "a released run knows its own files" first --set 'data.train.files=[first.csv, new.csv]'
-trains 400 "  but one that skipped rows may have lost their labels" paused --set data.train=export.csv
-check "  and the warning names that cause" grep -q 'release 0.7.0 may have skipped' "$err"
 
 # ---- hot starts of release 0.7.0 that have skipped rows. The files 1.csv to 4.csv have 100, 110, 120 and 130 rows.
-# Each began from the first two and added the third. `slid` dropped the first. In `repaired` the first, and in `late`
-# the second, had no likes at first.
+# Each began from the first two and added the third. `slid` dropped the first. In `late`, the second had no likes at first.
 
 unpack 7-chains
 trains 130 "a released chain whose folder has only grown" grown --set 'data.train=?.csv'
-check "  says what it takes for learnt" grep -q 'release 0.7.0 count as learnt' "$err"
 trains 0 "  without a new file" grown --set 'data.train.files=[1.csv, 2.csv, 3.csv]'
 trains 130 "one whose oldest file was deleted" slid --set 'data.train.files=[2.csv, 3.csv, 4.csv]'
-trains 460 "one whose oldest file was rewritten" repaired --set 'data.train=?.csv'
-trains 460 "one whose newest file was rewritten" late --set 'data.train=?.csv'
+trains 130 "one that has missed late labels" late --set 'data.train=?.csv'
+check "  says how to learn them" grep -q 'release 0.7.0 or earlier.* train from scratch once' "$err"
 finish

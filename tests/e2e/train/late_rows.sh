@@ -122,9 +122,7 @@ way=()
 
 unpack 7-hot
 trains 200 200 "an export after a run of release 0.7.0" first --set data.train=export.csv
-awk -F, -v OFS=, 'NR > 1 && NR < 200 && NR % 4 == 0 { $4 = 1 } 1' export.csv >liked.csv
-trains 400 400 "  which has late likes" first --set data.train=liked.csv
-masks click
+check "  says what it takes for learnt" grep -q 'count as learnt' "$err"
 
 # ---- Release 0.8.0 trained `first` on a.csv, and `untimed` without data.time. It paused a hot start that added
 # b.csv, and repeated a day of a.csv for three late rows. resumed.csv has the scores that it reached from there.

@@ -1,6 +1,6 @@
-/* The inside of a verdict (verdict.h). */
-#ifndef MTPS_DATA_PREPARED_LEARNT_JUDGE_H
-#define MTPS_DATA_PREPARED_LEARNT_JUDGE_H
+/* The state in which a verdict (verdict.h) selects the rows that a hot start skips. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_ROW_SELECTION_H
+#define MTPS_DATA_PREPARED_LEARNT_ROW_SELECTION_H
 
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/learnt/verdict.h"
@@ -24,7 +24,7 @@ struct group {
     uint8_t skipped;          /* the kind of rows that are learnt, or 0 */
 };
 
-struct judge {
+struct row_selection {
     const struct tally *tally;
     const struct learnt_slots *record;
     size_t width, n_slots; /* of time */
@@ -41,43 +41,47 @@ struct judge {
     struct arena arena;
 };
 
-static inline bool judge_is_of_tasks(size_t k, uint64_t tasks)
+static inline bool selection_is_of_tasks(size_t k, uint64_t tasks)
 {
     return k && tasks & learnt_task_bit(k - 1);
 }
 
 /* Whether index k of the lists takes part in this verdict. */
-static inline bool judge_counts(const struct judge *j, size_t k)
+static inline bool selection_counts(const struct row_selection *j, size_t k)
 {
-    return !k || judge_is_of_tasks(k, j->tasks);
+    return !k || selection_is_of_tasks(k, j->tasks);
 }
 
-static inline bool judge_has_other_rows(const struct judge *j, const struct group *g)
+static inline bool selection_has_other_rows(const struct row_selection *j,
+                                            const struct group *g)
 {
     return !g->slot || g->sums[OFFERED][0] != g->slot->sums[j->width];
 }
 
-static inline bool judge_is_shortened(const struct group *g)
+static inline bool selection_is_shortened(const struct group *g)
 {
     return g->slot && g->n_offered < g->slot->n_offered;
 }
 
 /* ---- what the sums prove (verdict.c) ---- */
 
-bool judge_offers_the_same(const struct judge *j, const struct group *g);
+bool selection_offers_the_same(const struct row_selection *j, const struct group *g);
 /* The kind of the group's rows that sum k of its slot proves to be learnt, or 0. */
-uint8_t judge_proven_by(const struct judge *j, const struct group *g, size_t k);
+uint8_t selection_proven_by(const struct row_selection *j, const struct group *g,
+                            size_t k);
 
 /* ---- late_rows.c ---- */
 
 /* Sets `skipped` for the slots of time, or for chunks. Those of one period are neighbours. */
-void judge_periods(const struct judge *j, struct group *groups, size_t n);
+void selection_decide_periods(const struct row_selection *j, struct group *groups,
+                              size_t n);
 /* Sets it for a file that has a slot. `has_new_rows` is said of the whole run. */
-void judge_known_file(const struct judge *j, struct group *g, bool has_new_rows);
+void selection_decide_known_file(const struct row_selection *j, struct group *g,
+                                 bool has_new_rows);
 
 /* ---- chunks.c ---- */
 
 /* Gives the chunks their slots and periods. Their files have been judged. */
-enum status judge_align_chunks(struct judge *j, struct error *err) MUST_USE;
+enum status selection_align_chunks(struct row_selection *j, struct error *err) MUST_USE;
 
 #endif

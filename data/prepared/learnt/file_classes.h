@@ -1,0 +1,60 @@
+/* The one answer to "has this file changed?". Training (match.h), counters (changed.h,
+ * worker/counters/counted_files.h) and resuming (cli/job/run_files.h) all compare today's files with a stored list
+ * through it. It reads only samples of a file. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_FILE_CLASSES_H
+#define MTPS_DATA_PREPARED_LEARNT_FILE_CLASSES_H
+
+#include "common/base/containers/sets.h"
+#include "data/prepared/learnt/record.h"
+#include "data/raw/io/source_guard.h"
+
+/* How a file relates to an entry of the list. A later value is a closer relation. */
+enum file_relation {
+    FILE_UNKNOWN,
+    FILE_EDITED, /* it has only the entry's beginning, or its name */
+    FILE_GROWN,  /* it begins with the entry's whole text, perhaps compressed */
+    FILE_SAME
+};
+
+struct file_match {
+    size_t entry;
+    enum file_relation relation;
+    bool is_proven; /* a write between the samples would have been noticed */
+};
+
+/* Set the first three members, which are borrowed, and zero the rest. */
+struct file_index {
+    const struct learnt_file *entries;
+    size_t n;
+    /* NULL, or [n] hashes of the paths. A list with names has no heads, so it cannot tell that a file has grown. */
+    const uint64_t *names;
+
+    struct file_match *matches; /* [n_matches] of the last file */
+    size_t n_matches;
+    uint64_t hash; /* of that file, if the list has names */
+    struct key_set keys;
+    uint32_t *first, *next;
+};
+/* Finds all entries that the file relates to. The arena gets the index, apart from `keys`, which the caller closes. */
+enum status file_index_find(struct file_index *x, const char *path,
+                            const struct source_guard *state, struct arena *arena,
+                            struct error *err) MUST_USE;
+
+struct file_classes {
+    struct classified_file {
+        struct source_guard state; /* zeros if the file is gone */
+        uint64_t hash;
+        /* The entry of its name. Without names, it is the closest entry, and of equal ones the newest that no other file has. */
+        struct file_match match;
+    } * files;
+    struct entry_fate {
+        enum file_relation closest; /* of any file */
+        size_t n_files;             /* that match it, and hold its rows */
+    } * fates;
+};
+/* The arena gets the result. A file that cannot be read is unknown, and its error is returned at the end. */
+enum status file_classes_make(struct file_index index, const char *const *paths, size_t n,
+                              struct arena *arena, struct file_classes *out,
+                              struct error *err) MUST_USE;
+
+#endif
