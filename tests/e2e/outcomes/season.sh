@@ -10,7 +10,7 @@ if [ "${1:-}" = drawn ]; then
     season "a season that the seed draws" 3 --no-tidy
     finish
 fi
-season "late rows and another unit cost no AUC" 1 --only --may-cost 0.005 \
+season "late rows and another unit cost no AUC" 1 --only --no-tidy \
     --with plain hot folder late-rows other-unit log_mse
 season "a feed keeps its counts through late labels, a broken day and an erasure" 2 --only --no-tidy \
     --with feed hot window count-test late-labels inverted-clicks erasure

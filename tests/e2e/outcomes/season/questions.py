@@ -7,12 +7,12 @@ from statistics import NormalDist
 import numpy as np
 import pandas as pd
 from exports import day_of
+from story import NIGHTS
 from team import TWEEDIE_POWER
 
 TASKS = ("click", "like", "share", "watch")
 INPUTS = ["time", "user_id", "video_id", "topic", "duration", "length", "network"]
-PATIENCE = 3  # nights with sound input and no new model, after which a person would step in
-N_LISTS = 12
+N_LISTS, N_SEEDS = 12, 3
 QUANTILES = np.array([NormalDist().inv_cdf((i + 0.5) / 32) for i in range(32)])
 
 
@@ -22,6 +22,7 @@ class Answers:
     faults: list = field(default_factory=list)  # (question, night, details)
     asked: dict = field(default_factory=dict)  # how often each question was asked
     auc: list = field(default_factory=list)  # of each task, after each night
+    gains: list = field(default_factory=list)  # of each task's AUC over training from scratch, in the settled nights
 
     def ask(self, question, night, is_right, details=""):
         self.asked[question] = self.asked.get(question, 0) + 1
@@ -70,27 +71,70 @@ def true_auc(rows, scores, task):
     return float(positives @ (negatives.cumsum() - negatives / 2) / positives.sum() / negatives.sum())
 
 
+def comparison_of(done):
+    return json.loads(done.stdout).get("comparison", {}) if done.stdout.startswith("{") else {}
+
+
 def tomorrow(team, night):
     """The requests describe their videos, because no version has tomorrow's uploads."""
     rows = team.world.rows[team.world.rows["day"] == day_of(night) + 1].merge(team.world.videos, how="left")
     rows["length"] = rows["duration"]
-    rows[["true_watch", "length"]] *= team.exports.unit(day_of(night))
+    rows[["true_watch", "length"]] *= team.exports.unit(night)
+    if team.story.has_begun("retired-column", night):
+        rows["network"] = np.nan
     return rows
 
 
-def ask_verdict(team, night, answers, code, rows, old, new):
+def aucs(rows, scores):
+    return {task: true_auc(rows, scores, task) for task in TASKS if task in scores}
+
+
+def loss_ratios(team, rows, old, new):
     before, after = true_losses(team, rows, old), true_losses(team, rows, new)
-    ratios = {task: round(after[task] / before[task], 4) for task in before}
+    return {task: round(after[task] / before[task], 4) for task in before}
+
+
+def ask_verdict(team, night, answers, done, rows, old, served):
+    """The truth has no order of videos, so it cannot tell whether a feed's recall has fallen."""
+    ratios = loss_ratios(team, rows, old, served)
+    answers.ask("the served model is not 5 % worse than the one before", night, max(ratios.values()) < 1.05, ratios)
+    candidate = team.folder / "runs/current/candidate"
+    is_feed_refused = comparison_of(done).get("tasks", {}).get("next", {}).get("verdict") == "worse"
+    if done.returncode not in (0, 1) or not team.story.is_sound(night) or is_feed_refused:
+        return
+    if done.returncode and candidate.exists():
+        ratios = loss_ratios(team, rows, old, team.table("predict", candidate, rows[INPUTS]))
     if max(ratios.values()) <= 1:
-        answers.ask("a truly better model is published", night, code == 0, ratios)
-    if max(ratios.values()) >= 1.05:
-        answers.ask("a model that is 5 % worse is refused", night, code == 1, ratios)
+        answers.ask("a truly better model is published", night, not done.returncode, ratios)
+
+
+def ask_auc(team, night, answers, rows, may_cost):
+    """If the first seed is ahead, further ones tell how much a training varies by chance."""
+    def gains(attempt):
+        scratch = aucs(rows, team.table("predict", team.from_scratch(night, attempt), rows[INPUTS]))
+        return {task: round(answers.auc[-1].get(task, 0.5) - auc, 4) for task, auc in scratch.items()}
+
+    found = [gains(0)]
+    if min(found[0].values()) < -may_cost:
+        found += [gains(attempt) for attempt in range(1, N_SEEDS)]
+    table = pd.DataFrame(found)
+    answers.gains.append(found[0])
+    answers.ask("the AUC is that of training from scratch", night,
+                (table.mean() + 2 * table.std().fillna(0)).min() >= -may_cost, found)
+
+
+def ask_table(team, night, answers, code, old, served):
+    """A removal changes a few scores. After a lost or withdrawn run, it may also bring back another model."""
+    share = np.isclose(old["click"], served["click"], atol=1e-4).mean()
+    may_differ = any(team.story.has_begun(kind, night) for kind in ("damaged-run", "rollback"))
+    answers.ask("a broken side table is not served", night, code and (share > 0.9 or may_differ),
+                f"exit code {code}, and {1 - share:.0%} of the scores have changed")
 
 
 def counted_rows(team, has_test):
     """A late row may have left a rolling export before any night could read it."""
     exports = team.exports
-    log = exports.present if "anew" in team.story else exports.history[exports.history.index.isin(team.delivered)]
+    log = exports.present if "anew" in team.story else team.delivered
     rows = pd.concat([log, exports.test[: None if has_test else 0]])
     return rows[rows["user_id"] != team.erased]
 
@@ -135,48 +179,48 @@ def ask_removals(team, night, answers, rows):
         distance = (scores.iloc[0] - scores[1:].mean()).abs()
         answers.ask("an erased user is a stranger", night, (distance <= 5 * scores[1:].std() + 1e-6).all(),
                     distance.to_dict())
-    if team.taken_down:
+    if team.taken_down and not team.story.breaks("cut-table", night):  # nothing tells it from the videos that are cut off
         listed = {video for _, video in lists_of(team, ["nobody"], rows["time"].min())}
         answers.ask("a removed video is in no list", night, listed and team.taken_down not in listed)
 
 
-def live_night(team, night, answers, is_asked):
+def live_night(team, night, answers, may_cost):
     team.prepare(night)
-    rows, exports, today = tomorrow(team, night), team.exports, day_of(night)
-    is_asked = is_asked and team.program_of(night) == team.program
-    has_sound_test = not (exports.is_broken(today) and today == exports.mishap_day)
+    rows, story = tomorrow(team, night), team.story
+    is_asked = may_cost is not None and team.program_of(night) == team.program
     old = team.table("predict", "served", rows[INPUTS]) if is_asked and team.version() else None
     done = team.train(night)
     answers.codes.append(done and done.returncode)
     assert team.version(), f"night {night} has published nothing: {done.stderr}"
     scores = team.table("predict", "served", rows[INPUTS])
-    answers.auc.append({task: true_auc(rows, scores, task) for task in TASKS if task in scores})
+    answers.auc.append(aucs(rows, scores))
     if not done or not is_asked:
         return
-    code, is_sound = done.returncode, not exports.is_broken(today)
-    comparison = json.loads(done.stdout).get("comparison", {}) if done.stdout.startswith("{") else {}
-    if is_sound:
-        waits = all(answers.codes[-PATIENCE:]) and not any(exports.is_broken(today - k) for k in range(PATIENCE))
-        answers.ask("a night needs no person", night, code in (0, 1) and not waits, done.stderr.strip()[-400:])
-    # The truth has no order of videos, so it cannot tell whether a feed's recall has fallen.
-    is_feed_refused = comparison.get("tasks", {}).get("next", {}).get("verdict") == "worse"
-    candidate = team.folder / "runs/current/candidate"
-    if old is not None and has_sound_test and not is_feed_refused and (code == 0 or code == 1 and candidate.exists()):
-        new = team.table("predict", candidate, rows[INPUTS]) if code else scores
-        ask_verdict(team, night, answers, code, rows, old, new)
+    code, message = done.returncode, done.stderr.strip()[-400:]
+    if story.is_sound(night):
+        answers.ask("a night with sound input ends without an error", night, code in (0, 1), message)
+    if old is not None and story.is_sound(night) and story.is_sound(night - 1):
+        answers.ask("of two nights with sound input, one is published", night, not all(answers.codes[-2:]), message)
+    if old is not None:
+        ask_verdict(team, night, answers, done, rows, old, scores)
+    if story.breaks("cut-table", night) or story.breaks("blank-table", night):
+        ask_table(team, night, answers, code, old, scores)
     ask_removals(team, night, answers, rows)
-    if code == 0 and is_sound and team.has_counters:
-        counted = counted_rows(team, "count-test" in team.story and not comparison.get("doubted_labels"))
+    if code == 0 and story.is_sound(night) and team.has_counters:
+        counted = counted_rows(team, "count-test" in story and not comparison_of(done).get("doubted_labels"))
         ask_counts(team, night, answers, counted, rows[-1000:].reset_index())
-        if "feed" in team.story:
+        if "feed" in story:
             ask_seen(team, night, answers, counted, rows["time"].min())
+    if "hot" in story and night in story.settled_nights():
+        ask_auc(team, night, answers, rows, may_cost)
 
 
-def live(team, n_nights, is_asked=True):
+def live(team, may_cost=None):
+    """Without may_cost, no question is asked."""
     answers = Answers()
     try:
-        for night in range(1, n_nights + 1):
-            live_night(team, night, answers, is_asked)
+        for night in range(1, NIGHTS + 1):
+            live_night(team, night, answers, may_cost)
     except AssertionError as error:
         answers.ask("every other command succeeds", len(answers.auc) + 1, False, str(error).strip()[-600:])
     return answers

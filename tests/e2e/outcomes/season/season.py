@@ -6,8 +6,8 @@ Each seed draws a world and a story of these kinds:
 
 {kinds}
 
-The same model also runs on a tidy log, whose AUC the untidy one must reach. The exit code is 1 if a question gets a
-wrong answer. With --keep, FOLDER/SEED/untidy/commands.txt has each command and its messages.
+The same model also runs without any event, which gives the processor time of a tidy night. The exit code is 1 if a question
+gets a wrong answer; times are only reported. With --keep, FOLDER/SEED/untidy/commands.txt has each command and its messages.
 """
 
 import argparse
@@ -17,17 +17,17 @@ import shutil
 import sys
 import tempfile
 from collections import Counter
-from dataclasses import replace
 from pathlib import Path
 
 import pandas as pd
 import story as stories
 import world as worlds
 from exports import day_of
-from questions import INPUTS, TASKS, live, tomorrow, true_auc
+from questions import TASKS, live
+from story import NIGHTS
 from team import Team
 
-NIGHTS, DAY_ROWS = 7, 5000
+DAY_ROWS, MOST_TIME = 3000, 1.3
 
 
 def parser_of_options(description):
@@ -39,10 +39,9 @@ def parser_of_options(description):
     parser.add_argument("--with", dest="wanted", **names, help="every season has these kinds")
     parser.add_argument("--without", dest="unwanted", **names, help="no season has these")
     parser.add_argument("--only", action="store_true", help="draw no everyday fault, mishap, change or option")
-    parser.add_argument("--no-tidy", action="store_true", help="leave out the tidy chain, which takes half of the time")
-    parser.add_argument("--may-cost", type=float, default=0.02, metavar="AUC",
-                        help="how far one season may fall behind the tidy chain, also by chance (default: 0.02)")
-    parser.add_argument("--anew", action="store_true", help="compare the tidy chain with training anew")
+    parser.add_argument("--no-tidy", action="store_true", help="leave out the tidy nights, and so the times")
+    parser.add_argument("--may-cost", type=float, default=0.005, metavar="AUC",
+                        help="how far a hot start may fall behind training from scratch (default: 0.005)")
     parser.add_argument("--old", nargs="+", default=[], type=os.path.abspath, metavar="MTPS",
                         help="earlier releases, which begin the seasons with an upgrade")
     parser.add_argument("--against-old", action="store_true", help="also run each whole season with those releases")
@@ -60,12 +59,15 @@ def gains(auc, reference):
     return {task: auc[task] - reference[task] for task in auc if task in reference}
 
 
-def trained_anew(team):
-    team.prepare(NIGHTS)
-    team.train(NIGHTS)
-    rows = tomorrow(team, NIGHTS)
-    scores = team.table("predict", "served", rows[INPUTS])
-    return {task: true_auc(rows, scores, task) for task in TASKS if task in scores}
+def time_ratios(untidy, tidy):
+    """The first night trains from scratch, and the second may learn its validation rows, so the third is a usual one."""
+    last = untidy.story.settled_nights()[-1]
+    if "draft" in tidy.story:
+        shutil.copy(untidy.folder / "m.yaml", tidy.folder)
+    for night in range(last - 2, last + 1):
+        tidy.prepare(night)
+        tidy.train(night)
+    return [round(untidy.seconds[last] / tidy.seconds[last], 2)]
 
 
 def one_season(world, story, folder, args):
@@ -75,24 +77,18 @@ def one_season(world, story, folder, args):
         made.sets = args.set
         return made
 
-    answers, against = live(team("untidy", story), NIGHTS), {}
-    is_whole = len(answers.auc) == NIGHTS
-    if is_whole and not args.no_tidy:
-        tidy = answers if story.tidy() == story else live(team("tidy", story.tidy()), NIGHTS, is_asked=False)
-        answers.ask("the tidy chain runs", NIGHTS, len(tidy.auc) == NIGHTS, tidy.faults)
-        against["tidy"] = gains(answers.final_auc(), tidy.final_auc())
-        is_near = min(against["tidy"].values(), default=0) > -args.may_cost
-        answers.ask("the AUC is near the tidy chain's", NIGHTS, is_near,
-                    {task: round(gain, 4) for task, gain in against["tidy"].items()})
-        if args.anew and "hot" in story and "draft" not in story:
-            anew = replace(story.tidy(), kinds=story.tidy().kinds - {"hot"} | {"anew"})
-            against["tidy over anew"] = gains(tidy.auc[-1], trained_anew(team("anew", anew)))
+    untidy = team("untidy", story)
+    answers = live(untidy, args.may_cost)
+    is_whole, against = len(answers.auc) == NIGHTS, {}
+    if answers.gains:
+        against["training from scratch"] = pd.DataFrame(answers.gains).mean().to_dict()
+    times = time_ratios(untidy, team("tidy", story.tidy())) if is_whole and not args.no_tidy else []
     for k, old in enumerate(args.old if args.against_old and is_whole else []):
-        earlier = live(team(f"old-{k}", story, old), NIGHTS, is_asked=False)
+        earlier = live(team(f"old-{k}", story, old))
         if len(earlier.auc) == NIGHTS:
             against[f"old release {k + 1}"] = gains(answers.final_auc(), earlier.final_auc())
-    return {"seed": story.seed, "kinds": str(story).split(), "codes": answers.codes, "asked": answers.asked,
-            "faults": answers.faults, "against": against}
+    return {"seed": story.seed, "kinds": sorted(story.kinds), "codes": answers.codes, "asked": answers.asked,
+            "faults": answers.faults, "against": against, "times": times}
 
 
 def report(seasons):
@@ -102,6 +98,9 @@ def report(seasons):
     print(f"\n{len(seasons)} seasons")
     for question, n in sorted(asked.items()):
         print(f"  {question}: {n - wrong[question]} of {n}")
+    if len(times := pd.Series([ratio for season in seasons for ratio in season["times"]], dtype=float)):
+        print(f"  a night takes at most {MOST_TIME} times as long as a tidy one: {(times <= MOST_TIME).sum()} of {len(times)}"
+              f" (median {times.median():.2f}, most {times.max():.2f})")
     table = pd.DataFrame([{"reference": reference, "kind": kind, **auc} for season in seasons
                           for reference, auc in season["against"].items() for kind in ["all", *season["kinds"]]])
     order = ["all", *sum(stories.KINDS.values(), ())]
@@ -127,7 +126,8 @@ def run(args, world_of_seed):
             folder = Path(args.keep or scratch).resolve() / str(seed)
             shutil.rmtree(folder, ignore_errors=True)
             seasons.append(one_season(world_of_seed(seed), story, folder, args))
-        print(f"season {seed}: {story}; exit codes", *("-" if c is None else c for c in seasons[-1]["codes"]), flush=True)
+        print(f"season {seed}: {story}; exit codes", *("-" if c is None else c for c in seasons[-1]["codes"]),
+              *(f"(time {ratio})" for ratio in seasons[-1]["times"]), flush=True)
         for question, night, details in seasons[-1]["faults"]:
             print(f"  WRONG in night {night}: {question}: {details}", flush=True)
         if args.results:

@@ -1,13 +1,15 @@
 """Operates mtps for a season: writes the model's file, runs the same command every night, and lives through the story."""
 
 import json
+import math
 import os
+import resource
 import shutil
 import subprocess
 from pathlib import Path
 
 import pandas as pd
-from exports import LIKE_WAIT, Exports, day_of
+from exports import LIKE_WAIT, NEW_COLUMNS, Exports, day_of
 
 COUNTERS = [
     {"name": "video_views", "of": "video_id"},
@@ -27,6 +29,10 @@ def retrain_command(program):
     return ["env", f"MTPS={program}", next(script for script in scripts if script.exists())]
 
 
+def children_seconds():
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+
 class Team:
     def __init__(self, world, story, folder, program, old=None):
         folder.mkdir(parents=True)
@@ -35,7 +41,9 @@ class Team:
         self.old = old if "upgrade" in story else None
         self.exports = Exports(world, story, folder)
         self.first_unlearnt = {}  # for each version, the first day that its chain lacks
-        self.delivered = pd.Index([])  # the rows that were in the files of a published night
+        self.first_owed = math.inf  # the first day that must be delivered again, after a repair or a lost run
+        self.delivered = None  # each row as the last published night had it
+        self.seconds = {}  # of the processor, for each night
         self.erased = self.taken_down = self.published_day = None
         self.loss, self.huber_delta = story.of("loss"), HUBER_DELTA
         self.has_counters = "counters" in story or "feed" in story
@@ -61,9 +69,6 @@ class Team:
 
     # ---- the model
 
-    def has_changed(self, night, *kinds):
-        return night >= self.story.change_night and self.story.of("change") in kinds
-
     def data_keys(self):
         data = {"train": "log", "user": "user_id", "joins": [{"files": "videos.csv", "key": "video_id"}]}
         if "untimed-export" not in self.story:
@@ -84,13 +89,14 @@ class Team:
             "completion": {"duration": "length"}}.get(self.loss, {})
         config = {"version": 2, "data": self.data_keys(), "features": features,
                   "tasks": {"click": {"label": "click"}, "like": {"label": "like"}, "watch": watch},
-                  "model": {"type": "share_bottom", "bottom": {"layers": [32]}, "towers": {"layers": [16]}}}
+                  "model": {"type": "share_bottom", "bottom": {"layers": [32]}, "towers": {"layers": [16]}},
+                  "train": {"batch_size": 128}}
         if self.has_counters:
             config["publish"] = {"with_counters": "always"}
             features.append({"names": [c["name"] for c in COUNTERS[:3]], "kind": "dense",
                              "transform": ["log1p", "standardize"]})
             features.append({"names": [c["name"] for c in COUNTERS[3:]], "kind": "dense", "transform": ["standardize"]})
-        if self.has_changed(night, "new-column"):
+        if story.has_begun("new-column", night) or ("retired-column" in story and not story.has_begun("retired-column", night)):
             features.append({"name": "network", "kind": "id"})
         if "funnel" in story:
             config["model"]["funnel"] = ["click", "like"]
@@ -108,13 +114,14 @@ class Team:
             for key in ("loss", "huber_delta"))
 
     def settings(self, night):
-        sets = ["cluster.threads=1", "model.members=1", f"seed={self.story.seed}", *self.sets]
-        if "sampled-negatives" in self.story:
+        story = self.story
+        sets = ["cluster.threads=1", "model.members=1", f"seed={story.seed}", *self.sets]
+        if "sampled-negatives" in story:
             sets += ["data.negatives={keep: 0.5, tasks: [click, like]}"]
-        if self.has_changed(night, "new-task", "new-task-with-history"):
+        if story.has_begun("new-task", night) or story.has_begun("new-task-with-history", night):
             sets.append("tasks.share={label: share}")
-        if self.has_changed(night, "new-task", "new-column") and self.exports.lacks_columns():
-            sets.append(f"data.optional_columns=[{self.exports.young_columns()[0]}]")
+        if lacking := [name for kind, name in NEW_COLUMNS.items() if story.has_begun(kind, night) and self.exports.lacks(name)]:
+            sets.append(f"data.optional_columns=[{', '.join(lacking)}]")
         return [word for setting in sets for word in ("--set", setting)]
 
     # ---- the night
@@ -129,49 +136,65 @@ class Team:
     def act(self, night):
         """What happens during the day before this night."""
         story, today = self.story, day_of(night)
-        if night == story.mishap_night + 1 and "rollback" in story and self.version() > 1:
+        if story.begins("rollback", night) and self.version() > 1:
             shutil.rmtree(self.folder / f"served/{self.version()}")
-        if night == story.change_night and "erasure" in story:
+        if story.begins("erasure", night):
             self.erased = self.busiest("user_id", today)
             run = "followed" if "followed" in story else "runs/served"
             self.run(self.program_of(night), "forget", run, "--id", f"user_id={self.erased}")
-        if night == story.change_night and "take-down" in story:
+        if story.begins("take-down", night):
             self.taken_down = self.busiest("video_id", today)
             self.exports.videos = self.exports.videos[self.exports.videos["video_id"] != self.taken_down]
-        if night == story.mishap_night + 1 and "damaged-run" in story:
+        if story.begins("damaged-run", night):
             newest = max(self.folder.glob("runs/served/checkpoints/step-*"))
             os.truncate(max(newest.rglob("*.h5"), key=lambda path: path.stat().st_size), 1000)
+            self.first_owed = 0
+        for kind in ("lost-clicks", "inverted-clicks", "lost-likes"):
+            self.first_owed = min([self.first_owed, *self.exports.broken_days(kind, night)])
 
     def program_of(self, night):
-        return self.old if self.old and night <= self.story.mishap_night else self.program
+        return self.old if self.old and not self.story.has_begun("upgrade", night - 1) else self.program
 
     def prepare(self, night):
         self.act(night)
-        lags = 2 * ("damaged-run" in self.story and night == self.story.mishap_night + 1)
-        lags += 1 * (self.exports.is_broken(day_of(night) - 1) and not self.exports.is_broken(day_of(night)))
-        self.exports.export(day_of(night), self.first_unlearnt.get(self.version(), 0) - lags)
+        self.exports.export(night, min(self.first_unlearnt.get(self.version(), 0), self.first_owed))
         if "draft" not in self.story:
             (self.folder / "m.yaml").write_text(json.dumps(self.written_model(night), indent=1))
-        elif night == 1:
+        elif not (self.folder / "m.yaml").exists():
             self.draft(self.program_of(night))
+
+    def retrain(self, night, runs, served, *options):
+        counts = ["--count-test"] * ("count-test" in self.story)
+        return self.run(*self.commands[self.program_of(night)], "-c", "m.yaml", "--test", "test.csv", "--runs", runs,
+                        "--publish", served, *counts, *self.settings(night), *options, must=False)
+
+    def from_scratch(self, night, attempt):
+        """Publishes what tonight's files give without a hot start, with another seed in each attempt. Returns the folder."""
+        folder = f"scratch-{night}-{attempt}"
+        done = self.retrain(night, f"{folder}/runs", f"{folder}/served", "--set", f"seed={self.story.seed + 1000 * attempt}")
+        assert not done.returncode, f"a training from scratch ends with {done.returncode}: {done.stderr}"
+        return f"{folder}/served"
 
     def train(self, night):
         """Returns the finished command, or None in a missed night."""
-        if night == self.story.mishap_night and "missed-night" in self.story:
+        if self.story.begins("missed-night", night):
             return None
+        before, began = self.version(), children_seconds()
         if "followed" in self.story:
-            words = [self.program, "train", "-q", "--follow", "--run-dir", "followed", "--set", "follow.complete=rename",
-                     "--set", "follow.stop_when_idle=0"]
+            done = self.run(self.program, "train", "-q", "--follow", "--run-dir", "followed", "--set", "follow.complete=rename",
+                            "--set", "follow.stop_when_idle=0", "-c", "m.yaml", "--publish", "served", *self.settings(night),
+                            must=False)
         else:
-            words = [*self.commands[self.program_of(night)], "--test", "test.csv", "--runs", "runs"]
-            words += [f"--{kind}" for kind in ("hot", "count-test") if kind in self.story]
             # Earlier releases refuse a first test that has late positives.
-            words += ["--force"] * (night == 1 and self.program_of(night) == self.old)
-        before = self.version()
-        done = self.run(*words, "-c", "m.yaml", "--publish", "served", *self.settings(night), must=False)
+            forces = night == 1 and self.program_of(night) == self.old
+            done = self.retrain(night, "runs", "served", *["--hot"] * ("hot" in self.story), *["--force"] * forces)
+        self.seconds[night] = children_seconds() - began
         if not done.returncode:
             self.published_day = day_of(night)
-            self.delivered = self.delivered.union(self.exports.present.index)
+            rows = pd.concat([self.delivered, self.exports.present])
+            self.delivered = rows[~rows.index.duplicated(keep="last")]
+            if self.story.is_sound(night):
+                self.first_owed = math.inf
         if self.version() > before:
             earlier = self.first_unlearnt.get(before, 0)
             self.first_unlearnt[self.version()] = earlier if done.returncode else day_of(night)
