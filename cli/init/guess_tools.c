@@ -194,5 +194,5 @@ double guess_task_weight(const struct guess *g, const struct guess_task *t)
     double own = binary_spread(t), most = own;
     for (size_t k = 0; k < g->n_tasks; k++)
         most = fmax(most, binary_spread(&g->tasks[k]));
-    return task_boost_beside(own, most);
+    return task_boost_as_weight(own, most);
 }

@@ -9,7 +9,7 @@
 #include "data/feature/label_rules.h"
 
 /* Tasks within the first factor learn well together. Beyond the second, a few positives add mostly noise. */
-enum { LEAST_BOOST = 2, MOST_BOOST = 20 };
+enum { LEAST_BOOST = 2, MOST_BOOST = 20, MOST_WEIGHT = 10 };
 
 double task_boost_slope(double rate)
 {
@@ -21,6 +21,11 @@ double task_boost_beside(double own, double largest)
 {
     if (!(own > 0) || largest < LEAST_BOOST * own) return 1;
     return fmin(MOST_BOOST, round(largest / own));
+}
+
+double task_boost_as_weight(double own, double largest)
+{
+    return own > 0 ? fmin(MOST_WEIGHT, floor(largest / own)) : 1;
 }
 
 /* `uncertainty` learns its weights, and a written formula may have one built in. With SGD, a weight would

@@ -12,6 +12,8 @@
 double task_boost_slope(double rate);
 /* The boost of a binary task with the slope `own`, beside one with the slope `largest`. */
 double task_boost_beside(double own, double largest);
+/* The same as a written weight. That holds in every epoch, so it is rounded down, and at most 10. */
+double task_boost_as_weight(double own, double largest);
 
 /* Sets all boosts from the statistics of the labels, after label_rules_decide(). */
 void task_boost_decide(struct fit *f);

@@ -353,6 +353,9 @@ static enum status try_schedule(struct search *t, struct error *err)
     struct recipe r = t->best;
     r.is_steady = !r.is_steady;
     if (!t->g->plan.interactions.n || t->sampled < ROWS_FOR_VALID) return ST_OK;
+    /* The decay goes with restarts of the embeddings, which take a second epoch to gain. */
+    while (!r.is_steady && r.length < 1 && epochs_of(t, &r) == 1) r.length *= 2;
+    if (epochs_of(t, &r) == 1) r.length = t->best.length;
     return attempt(t, &r, r.is_steady ? "no decay or restarts" : "cosine decay", err);
 }
 

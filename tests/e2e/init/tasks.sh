@@ -9,7 +9,7 @@ awk 'BEGIN { srand(1); print "time,user_id,item_id,click,like"
     for (n = 0; n < 25000; n++) { u = int(n / 40 + 20 * rand()); i = int(50 * rand())
         printf "%d,u%d,i%d,%d,%d\n", 1700000000 + 1200 * n, u, i, rand() < i / 50, rand() < 0.003 + 0.3 * keen[u] } }' >log.csv
 init() { "$MTPS" init --force -o draft.yaml --label click like "$@"; }
-weight=$(awk -F, 'NR > 1 { p += $5 / 25000 } END { print int(0.5 + 0.5 / sqrt(p * (1 - p))) }' log.csv)
+weight=$(awk -F, 'NR > 1 { p += $5 / 25000 } END { print int(0.5 / sqrt(p * (1 - p))) }' log.csv)
 
 expect_exit 0 "a draft by rules" init --data log.csv --quick
 check "  favours the rare task" grep -q "like: {label: like, weight: $weight, own_dim: 1}" draft.yaml
