@@ -36,6 +36,14 @@ static bool may_boost(const struct settings *s, size_t task)
            !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
 }
 
+/* Loaded embeddings barely move, and such a task learns its ids without them. So a boost would only disturb
+ * the other tasks. */
+static bool learns_by_itself(const struct settings *s, size_t task)
+{
+    return s->hot_start.from && s->hot_start.mode != HOT_COLD &&
+           s->tasks[task].own_dim > 1 && s->model.balance.kind != BALANCE_MGDA;
+}
+
 static bool is_learnt_binary(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -72,6 +80,7 @@ void task_boost_decide(struct fit *f)
         if (may_boost(s, k)) f->boosts[k] = task_boost_beside(own_slope(f, k), largest);
         weakest = fmin(weakest,
                        s->tasks[k].weight * f->boosts[k] * task_boost_slope(f->base[k]));
+        if (learns_by_itself(s, k)) f->boosts[k] = 1;
     }
     /* A regression task was scaled down to the rarest task, so it rises with that one. */
     for (size_t k = 0; k < s->n_tasks; k++)

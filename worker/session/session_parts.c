@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/config/decisions.h"
 #include "model/assemble/assemble.h"
 #include "model/layer1/layer1_forms.h"
 #include "worker/hot/plan/hot_changes.h"
@@ -186,9 +187,27 @@ enum status load_rates(struct run_parts *state, struct ckpt *from, struct error 
     return rates_read(from, &m, &state->session->rates, err);
 }
 
+static void record_new_layers(const struct settings *s, double factor)
+{
+    const struct decision d = {"hot_start.new_task.lr_scale", DECIDED_NUMBER(factor),
+                               .key = "hot_start.lr_scale"};
+    decisions_put(s, d, "an epoch has too few steps for the layers of an added task");
+    log_line(
+        LOG_INFO, "hot",
+        "an epoch has few steps, so the added task's layers learn at %g times the rate",
+        factor);
+}
+
 enum status inherit_rates(struct run_parts *state, UNUSED struct ckpt *from,
                           struct error *err)
 {
-    const struct rates_model m = rates_model_of(state->session);
-    return state->plan ? rates_make(state->plan, &m, &state->session->rates, err) : ST_OK;
+    struct session *s = state->session;
+    const struct settings *settings = s->spec.settings;
+    struct rates_model m = rates_model_of(s);
+    if (!state->plan) return ST_OK;
+    if (!settings->follow.enabled && !settings->data.one_pass && !s->is_idle)
+        m.epoch_rows = dataset_expected_rows(s->train);
+    const double factor = rates_of_new_layers(state->plan, m.epoch_rows);
+    if (factor > 1 && !team_self(s->team)) record_new_layers(settings, factor);
+    return rates_make(state->plan, &m, &s->rates, err);
 }

@@ -40,6 +40,17 @@ for mode in sparse all; do
     near like "$mode" later-like 0.01
     near click "$mode" old 0.002
 done
+check "  and leaves an added task to its own embeddings" test -z "$(grep 'is rare' "$err")"
+
+few_steps=("$later" hot_start.from=old train.batch_size=1024)
+train hurried "${few_steps[@]}"
+check "  and names the rate of the new layers" grep -q "layers learn at 3 times the rate" "$err"
+train unhurried "${few_steps[@]}" 'hot_start.lr_scale={tower/like/*: 1}'
+check "  with which like gains 0.01" awk "BEGIN { exit !($(auc hurried like) > ($(auc unhurried like)) + 0.01) }"
+near click hurried unhurried 0.002
+expect_exit 75 "such a run pauses" "$MTPS" train m.yaml --run-dir paused "${few_steps[@]/#/--set=}" --until 10
+train paused "${few_steps[@]}"
+same "  and keeps that rate" "$(digest hurried)" "$(digest paused)"
 
 for key in train.epochs=2 'tasks.like.present=is_click == 1'; do
     rm -rf beside alone

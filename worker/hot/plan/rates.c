@@ -121,6 +121,26 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
     return rate;
 }
 
+static bool is_new_layer(const struct hot_plan *plan, const struct hot_target *t)
+{
+    return t->tensor && t->action == HOT_INITIALISED && t->task < plan->settings->n_ranking_tasks &&
+           plan->new_task[t->task];
+}
+
+double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows)
+{
+    enum { MOST_FACTOR = 4, ENOUGH_STEPS = 200 };
+    const double highest_rate = 0.004;
+    const struct settings *s = plan->settings;
+    bool has_old_task = false, has_new_layer = false;
+    for (size_t k = 0; k < s->n_tasks; k++) has_old_task |= !plan->new_task[k];
+    for (size_t i = 0; i < plan->n; i++) has_new_layer |= is_new_layer(plan, &plan->targets[i]);
+    if (!epoch_rows || !has_old_task || !has_new_layer || s->hot_start.mode == HOT_COLD) return 1;
+    if (s->hot_start.lr_scale.n || s->train.optimizer.kind != OPT_ADAM || s->train.optimizer.lr == 0) return 1;
+    const double missing = ENOUGH_STEPS * (double)shape_of(s).base / (double)epoch_rows;
+    return fmax(1, floor(fmin(MOST_FACTOR, fmin(missing, highest_rate / s->train.optimizer.lr))));
+}
+
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table)
 {
     const struct settings *s = plan->settings;
@@ -193,9 +213,10 @@ static struct wire_rate opening_of(const struct old_rates *old, const uint8_t *p
 
 static enum status mark_tensor(struct rates *r, const struct hot_target *t,
                                const struct model_tensor *m, const struct hot_plan *plan,
-                               const struct old_rates *old, struct error *err)
+                               const struct old_rates *old, double of_new_layers, struct error *err)
 {
-    const struct wire_rate rate = rate_of(plan, t);
+    struct wire_rate rate = rate_of(plan, t);
+    if (is_new_layer(plan, t)) rate.scale *= of_new_layers;
     const uint8_t *places;
     uint8_t place = 0;
     TRY(place_of(r, rate, &place, err));
@@ -221,8 +242,9 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
     TRY(read_old(plan->ckpt, &old, err));
     for (size_t i = 0; i < m->n_tables; i++)
         TRY(place_of(r, table_rate(plan, &plan->targets[i]), &r->tables[i], err));
+    const double of_new_layers = rates_of_new_layers(plan, m->epoch_rows);
     for (size_t i = 0; i < m->n_tensors; i++)
-        TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, err));
+        TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, of_new_layers, err));
     for (struct wire_rate *v = r->v + 1; v < r->v + r->n; v++)
         if (v->from != UINT64_MAX) v->from += plan->first_step;
     r->ramp_from = plan->first_step + plan->only_new;

@@ -39,10 +39,15 @@ struct rates_model {
     const struct model_tensor *tensors;
     size_t n_tensors, n_params;
     const struct settings *settings;
+    uint64_t epoch_rows; /* 0: unknown, or the run has no epochs */
 };
 
 /* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or without epochs, too. */
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table);
+
+/* The factor on the learning rate of the layers that only an added task has. It is above 1 if an epoch has
+ * too few steps to train them from their random start. */
+double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows);
 
 /* *out NULL when everything learns plainly. */
 enum status rates_make(const struct hot_plan *plan, const struct rates_model *m,
