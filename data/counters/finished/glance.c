@@ -1,12 +1,14 @@
 #include "data/counters/finished/glance.h"
 
 #include <math.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/parallel.h"
 #include "data/counters/arithmetic/rows.h"
-#include "data/raw/raw.h"
+#include "data/raw/raw_range.h"
 
 struct glancing {
     struct data_cfg data; /* without counters, which the raw reader would compute */
@@ -61,44 +63,122 @@ static enum status open_rows(struct glancing *g, const struct data_cfg *data,
                     err);
 }
 
-static void find_outcomes(struct glancing *g, uint32_t *found)
+static void find_outcomes(const struct glancing *g, struct counter_reading *reading,
+                          uint32_t *found)
 {
     for (size_t i = g->n; i < g->n_all; i++) {
         struct counter_row row;
         struct error ignored;
         if (*found & glance_bit(g->which[i])) continue;
-        if (counter_read_query(g->reading, i, &row, &ignored) == ST_OK && row.key &&
-            counter_read_event(g->reading, i, &row, &ignored) == ST_OK &&
-            !row.lacks_outcome)
+        if (counter_read_query(reading, i, &row, &ignored) == ST_OK && row.key &&
+            counter_read_event(reading, i, &row, &ignored) == ST_OK && !row.lacks_outcome)
             *found |= glance_bit(g->which[i]);
     }
 }
 
-static void add_row(struct glancing *g, struct glance *out)
+/* Returns the row's time, or NaN if it has none and is left out. Continues *hash, unless that is NULL. */
+static double add_row(const struct glancing *g, struct counter_reading *reading,
+                      uint64_t *hash, struct glance_rows *out)
 {
-    uint64_t hash = out->heads[out->n_head];
     double time = NAN;
     for (size_t i = 0; i < g->n; i++) {
         struct counter_row row;
         struct error ignored;
-        if (counter_read_query(g->reading, i, &row, &ignored) != ST_OK || !row.key)
-            continue;
+        if (counter_read_query(reading, i, &row, &ignored) != ST_OK || !row.key) continue;
         time = fmin(time, row.event.time);
-        hash = hash_bytes(&row.event.time, sizeof row.event.time, hash);
-        hash = hash_bytes(row.parts,
-                          g->data.counters[g->which[i]].of.n * sizeof *row.parts, hash);
+        if (!hash) continue;
+        *hash = hash_bytes(&row.event.time, sizeof row.event.time, *hash);
+        *hash = hash_bytes(row.parts,
+                           g->data.counters[g->which[i]].of.n * sizeof *row.parts, *hash);
     }
-    if (isnan(time)) return;
-    out->rows.n++;
-    out->rows.n_earlier += time < g->spec.from;
-    out->rows.n_later += time >= g->spec.until;
-    out->rows.first = fmin(out->rows.first, time);
-    out->rows.last = fmax(out->rows.last, time);
-    find_outcomes(g, &out->rows.outcomes);
-    if (out->n_head == GLANCE_HEAD_ROWS) return;
-    g->times[out->n_head++] = time;
-    out->heads[out->n_head] = hash;
+    if (isnan(time)) return time;
+    out->n++;
+    out->n_earlier += time < g->spec.from;
+    out->n_later += time >= g->spec.until;
+    out->first = fmin(out->first, time);
+    out->last = fmax(out->last, time);
+    find_outcomes(g, reading, &out->outcomes);
+    return time;
 }
+
+/* ---- all rows ---- */
+
+static enum status add_rest(const struct glancing *g, struct raw *raw,
+                            struct counter_reading *reading, struct glance_rows *out,
+                            struct error *err)
+{
+    for (;;) {
+        const struct raw_row *row;
+        TRY(raw_next(raw, &row, err));
+        if (!row) return ST_OK;
+        counter_reading_begin(reading, row->fields, NULL);
+        add_row(g, reading, NULL, out);
+    }
+}
+
+struct sharing {
+    const struct glancing *glancing;
+    struct raw_ranges ranges;
+    pthread_mutex_t lock; /* of the next two */
+    struct glance_rows rows;
+    bool is_cut;
+};
+
+static void add_range(struct sharing *s, const struct glance_rows *rows, bool is_cut)
+{
+    pthread_mutex_lock(&s->lock);
+    s->rows.n += rows->n;
+    s->rows.n_earlier += rows->n_earlier;
+    s->rows.n_later += rows->n_later;
+    s->rows.first = fmin(s->rows.first, rows->first);
+    s->rows.last = fmax(s->rows.last, rows->last);
+    s->rows.outcomes |= rows->outcomes;
+    s->is_cut |= is_cut;
+    pthread_mutex_unlock(&s->lock);
+}
+
+static enum status read_range(void *sharing, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    struct sharing *s = sharing;
+    const struct glancing *g = s->glancing;
+    struct raw_range range = s->ranges.v[i];
+    struct bad_rows ignored = {.max = INFINITY};
+    struct glance_rows rows = {.first = NAN, .last = NAN};
+    struct raw_range_end end;
+    struct counter_reading *reading;
+    struct raw *raw = NULL;
+    range.unhashed = true;
+    TRY(counter_reading_create(g->reader, &reading, err));
+    enum status st = raw_share(g->raw, &ignored, &raw, err);
+    if (st == ST_OK) st = raw_take_range(raw, s->ranges.files[range.file], &range, err);
+    if (st == ST_OK) st = add_rest(g, raw, reading, &rows, err);
+    if (st == ST_OK) st = raw_range_finish(raw, &end, err);
+    if (st == ST_OK) add_range(s, &rows, end.cut);
+    raw_close(raw);
+    counter_reading_destroy(reading);
+    return st;
+}
+
+/* `out` has the head. The reader of the head goes on alone if the file cannot be split. */
+static enum status read_all(const struct glancing *g, struct glance_rows *out,
+                            struct error *err)
+{
+    struct sharing s = {.glancing = g, .lock = PTHREAD_MUTEX_INITIALIZER};
+    const size_t threads = g->source.settings ? g->source.settings->cluster.threads : 0;
+    s.rows =
+        (struct glance_rows){.head_middle = out->head_middle, .first = NAN, .last = NAN};
+    TRY(raw_ranges_list(&g->source, 0, &s.ranges, err));
+    const size_t n = s.ranges.n;
+    const enum status st = n > 1 ? parallel_for(threads, n, read_range, &s, err) : ST_OK;
+    raw_ranges_close(&s.ranges);
+    TRY(st);
+    if (n <= 1 || s.is_cut) return add_rest(g, g->raw, g->reading, out, err);
+    *out = s.rows;
+    return ST_OK;
+}
+
+/* ---- the head ---- */
 
 static int compare_times(const void *a, const void *b)
 {
@@ -106,14 +186,18 @@ static int compare_times(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
-static enum status read_rows(struct glancing *g, struct glance *out, struct error *err)
+static enum status read_head(struct glancing *g, struct glance *out, struct error *err)
 {
-    while (g->spec.reads_all || out->n_head < GLANCE_HEAD_ROWS) {
+    while (out->n_head < GLANCE_HEAD_ROWS) {
         const struct raw_row *row;
         TRY(raw_next(g->raw, &row, err));
         if (!row) break;
         counter_reading_begin(g->reading, row->fields, NULL);
-        add_row(g, out);
+        uint64_t hash = out->heads[out->n_head];
+        const double time = add_row(g, g->reading, &hash, &out->rows);
+        if (isnan(time)) continue;
+        g->times[out->n_head++] = time;
+        out->heads[out->n_head] = hash;
     }
     if (!out->n_head) return ST_OK;
     qsort(g->times, out->n_head, sizeof *g->times, compare_times);
@@ -132,7 +216,9 @@ enum status glance_at(const struct data_cfg *data, struct glance_spec spec,
     g.data.n_counters = 0;
     g.source.files = (struct list_cfg){&spec.path, 1, data->train.files.at};
     enum status st = open_rows(&g, data, err);
-    if (st == ST_OK) st = read_rows(&g, out, err);
+    if (st == ST_OK) st = read_head(&g, out, err);
+    if (st == ST_OK && spec.reads_all && out->n_head == GLANCE_HEAD_ROWS)
+        st = read_all(&g, &out->rows, err);
     raw_close(g.raw);
     counter_reading_destroy(g.reading);
     counter_reader_destroy(g.reader);

@@ -1,4 +1,4 @@
-/* Reads the groups and times of one file's rows, in one thread, to decide how the file should be counted. */
+/* Reads the groups and times of one file's rows, to decide how the file should be counted. Threads share a large file. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_GLANCE_H
 #define MTPS_DATA_COUNTERS_FINISHED_GLANCE_H
 
