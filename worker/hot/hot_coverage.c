@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdatomic.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/parallel.h"
@@ -107,7 +108,12 @@ static enum status read_data(struct covering *c, struct error *err)
     struct dataset *train = c->s->train;
     uint64_t rows = dataset_rows(train);
     TRY(data_keys_create(c->s, &c->keys, err));
-    if (rows <= SAMPLE_PARTS * PART_ROWS) return data_keys_add(c->keys, train, (struct range){0, rows}, err);
+    if (rows <= SAMPLE_PARTS * PART_ROWS) {
+        const enum cpu_use before = cpu_account_switch(CPU_CAPPED);
+        const enum status st = data_keys_add(c->keys, train, (struct range){0, rows}, err);
+        cpu_account_switch(before);
+        return st;
+    }
     c->out->sampled = SAMPLE_PARTS * PART_ROWS;
     for (size_t i = 0; i < SAMPLE_PARTS; i++) {
         uint64_t first = partition_part(rows, i, SAMPLE_PARTS).first;

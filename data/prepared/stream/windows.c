@@ -8,6 +8,7 @@
 
 #include "common/base/background.h"
 #include "common/base/clock.h"
+#include "common/base/cpu_account.h"
 #include "common/base/parallel.h"
 #include "common/config/lists.h"
 #include "data/prepared/read/loader.h"
@@ -206,6 +207,20 @@ static enum status shuffle_lane(void *window, UNUSED size_t thread, size_t lane,
     return shuffle_order(&rows, &r, w->order + w->first[lane], err);
 }
 
+/* Even on one thread, this is work that more cores would share. */
+static enum status load_window(struct windows *s, struct window *w, struct error *err)
+{
+    const enum cpu_use before = cpu_account_switch(CPU_POOLED);
+    enum status st = ST_OK;
+    if (!s->all)
+        st = loader_load_ranges(s->loader, &s->order, w->positions, s->n_lanes, w->store,
+                                err);
+    else if (!s->all->n)
+        st = loader_load(s->loader, NULL, 0, dataset_rows(s->d), s->all, err);
+    cpu_account_switch(before);
+    return st;
+}
+
 /* Loads and shuffles the windows that have this step. */
 static enum status read_window(struct windows *s, uint64_t step, struct window *w,
                                struct error *err)
@@ -219,11 +234,7 @@ static enum status read_window(struct windows *s, uint64_t step, struct window *
         w->first[i + 1] = w->first[i] + w->positions[i].end - w->positions[i].first;
     }
     TRY(make_sequence(s, &w->part, err));
-    if (!s->all)
-        TRY(loader_load_ranges(s->loader, &s->order, w->positions, s->n_lanes, w->store,
-                               err));
-    else if (!s->all->n)
-        TRY(loader_load(s->loader, NULL, 0, dataset_rows(s->d), s->all, err));
+    TRY(load_window(s, w, err));
     size_t n_threads = smaller(s->n_threads, 1 + w->first[s->n_lanes] / ROWS_PER_THREAD);
     return parallel_for(n_threads, s->n_lanes, shuffle_lane, w, err);
 }
