@@ -1,5 +1,6 @@
-# The job for the log of week.py: a draft of `mtps init` with 20 counters, to which the three ids are added. Its network is
-# smaller than the draft's, so that the steps do not hide the other phases.
+# The job for the log of week.py: the 15 counters that `mtps init` drafts, and five for pairs of a user with a video or an
+# author. Each line that names one of these five can be deleted alone. The network is smaller than the draft's, so that the
+# steps do not hide the other phases.
 version: 2
 data:
   format: csv
@@ -40,8 +41,7 @@ data:
        prior: 0.2, smooth: 10}
     - {name: user_rate_like, of: user_id, mean: like, gap: 30 d, delay: 5 min,
        prior: 0.042, smooth: 24}
-    - {name: user_rate_author_id, of: [user_id, author_id], mean: click, gap: 30 d, delay: 5 min,
-       prior: 0.37, smooth: 10}
+    - {name: user_rate_author_id, of: [user_id, author_id], mean: click, gap: 30 d, delay: 5 min, prior: 0.37, smooth: 10}
     - {name: user_rate_category_id, of: [user_id, category_id], mean: click, gap: 30 d, delay: 5 min,
        prior: 0.37, smooth: 10}
 features:

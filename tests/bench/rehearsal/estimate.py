@@ -14,7 +14,7 @@ from pathlib import Path
 
 from figures import carried, work_of
 
-STAGES = {"week": "the week", "night": "a night", "task": "an added task"}
+STAGES = {"week": "the week", "night": "a night", "counted": "with `--count-test`", "task": "an added task"}
 
 
 def read(folder):
@@ -31,8 +31,7 @@ def on_hosts(stage, hosts):
     disk = {name: carried(kind) for name, kind in stage["disk"].items()}
     for name in "the log", "prepared rows":  # Any host may read a row, but states stay with their worker.
         disk[name] += stage["disk"][name]["read"] * (strangers - 1)
-    for name in "the side table", "versions":  # Each host writes or reads every byte.
-        disk[name] *= everyone
+    disk["the side table"] *= everyone  # Each host reads every byte. Large versions are read only once.
     return dict(work, disk=disk, disk_bytes=sum(disk.values()))
 
 
@@ -47,8 +46,8 @@ def parse():
     parser.add_argument("--bandwidth", type=float, default=25, help="Gbit/s of a host")
     args = parser.parse_args()
     small, large = read(args.small), read(args.large)
-    if small["hosts"] != large["hosts"] or 2 * small["rows"] > large["rows"]:
-        parser.error("expected equally many hosts, and at least twice the rows in the second rehearsal")
+    if any(small[key] != large[key] for key in ("hosts", "counters")) or 2 * small["rows"] > large["rows"]:
+        parser.error("expected equally many hosts and counters, and at least twice the rows in the second rehearsal")
     if args.hosts < large["hosts"]:
         parser.error(f"expected at least the {large['hosts']} hosts of the rehearsals in --hosts")
     return args, small, large

@@ -91,8 +91,9 @@ def main():
     elif command == "spilled":
         print(json.loads(path.read_text())["stages"]["week"]["disk"]["unnamed files"]["asked"])
     elif command == "begin":
-        rows, hosts, disk = map(int, words)
-        path.write_text(json.dumps(dict(rows=rows, hosts=hosts, disk_bytes_per_s=disk * 1e6, stages={})))
+        rows, hosts, disk, counters = map(int, words)
+        path.write_text(json.dumps(dict(rows=rows, hosts=hosts, counters=counters, disk_bytes_per_s=disk * 1e6,
+                                        stages={})))
     elif command == "add":
         figures, profile = json.loads(path.read_text()), Path(words[1])
         figures["stages"][words[0]] = dict(

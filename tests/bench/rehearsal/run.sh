@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Rehearses the first days of a job of a billion rows on emulated hosts: the week, a lost host and the
-# resume, a night on the grown folder, and an added task. Memory limits and deadlines are scaled down,
-# the shared disk is slow, and one user has a tenth of the rows.
+# resume, a night on the grown folder with and without --count-test, and an added task. Memory limits and
+# deadlines are scaled down, the shared disk is slow, and one user has a tenth of the rows.
 #
-#   tests/bench/rehearsal/run.sh FOLDER [--rows 17000000] [--hosts 8] [--disk MB/S] [--deadline SECONDS] [-- OPTION...]
+#   tests/bench/rehearsal/run.sh FOLDER [--counters 15|20] [--rows 17000000] [--hosts 8] [--disk MB/S] [--deadline SECONDS] [-- OPTION...]
 #
+# 15 counters are those that `mtps init` drafts, and 20 add the pairs of week.yaml.
 # It checks the results, and that the job took the paths of large jobs. A path that needs more rows is
 # reported as skipped. FOLDER gets each stage's output, and figures.json for estimate.py. The OPTIONs go
 # to every job. BUILD names a build with the tests, and PYTHON a Python with numpy. It needs root, iproute2 and h5dump.
@@ -13,14 +14,14 @@ BUILD=$(realpath "${BUILD:-$TOP/build/release}")
 export MTPS=$BUILD/bin/mtps
 usage() { sed -n '6s/^# */usage: /p' "$TOP/tests/bench/rehearsal/run.sh" >&2 && exit 64; }
 [[ ${1:--} != -* ]] || usage
-results=$(realpath -m "$1") rows=17000000 hosts=8 disk=100 deadline=10
+results=$(realpath -m "$1") counters=15 rows=17000000 hosts=8 disk=100 deadline=10
 shift
 while [ $# != 0 ] && [ "$1" != -- ]; do
-    [[ $1 =~ ^--(rows|hosts|disk|deadline)$ && ${2:-} =~ ^[1-9][0-9]*$ ]] || usage
+    [[ $1 =~ ^--(counters|rows|hosts|disk|deadline)$ && ${2:-} =~ ^[1-9][0-9]*$ ]] || usage
     declare "${1#--}=$2"
     shift 2
 done
-[ "$hosts" -ge 2 ] || usage
+[[ $hosts -ge 2 && $counters =~ ^(15|20)$ ]] || usage
 . "$TOP/tests/e2e/lib.sh"
 . "$TOP/tests/lib/hosts.sh"
 need h5dump
@@ -39,9 +40,10 @@ job=(week.yaml --set 'data.join_memory=35 MiB' --set "train.batch_size=$(((rows 
 job+=(--set data.valid=null --set calibration=null --set 'data.train.where=time_ms > 0' "${@:2}")
 
 mkdir -p "$results" shared/log
-figures begin "$rows" "$hosts" "$disk"
+figures begin "$rows" "$hosts" "$disk" "$counters"
 "$python" "$TOP/tests/bench/week.py" shared --rows "$rows" --frequent 0.1
 cp "$TOP/tests/bench/week.yaml" shared
+[ "$counters" = 20 ] || sed -i -E '/name: (pair_|user_rate_author_id)/d' shared/week.yaml
 mv shared/days/0[1-7].csv shared/log
 hosts_up "$hosts"
 cd shared
@@ -87,9 +89,9 @@ cat runs/week/logs/* >"$results/week.log"
 large_path $((2097152 * hosts)) "a worker sorts the values of over 2,097,152 rows in two passes" \
     has_line week 'sorting the values of counters'
 h5dump -d /state/counters_after -b -o "$work/states" "runs/week/checkpoints/$(<runs/week/checkpoints/LATEST)/train_state.h5" >"$out"
-# The limit of 2,097,152 is for all 20 counters together, and is met in steps of ten minutes.
+# The limit of 2,097,152 is for all counters together, and is met in steps of ten minutes.
 marks=$(figures fingerprints "$work/states")
-large_path 120000 "only the latest events keep fingerprints ($marks)" test "$marks" -gt 1600000 -a "$marks" -lt 2300000
+large_path $((2400000 / counters)) "only the latest events keep fingerprints ($marks)" test "$marks" -gt 1600000 -a "$marks" -lt 2300000
 
 # ---- the first version, whose job loses a host after its first checkpoint
 
@@ -106,13 +108,23 @@ same "a job that loses a host ends well" 0 "$code"
 check "  by a resume" has_line restart 'resum.* step'
 same "  with the model of the week" "$(digest runs/week)" "$(digest runs/retrain/run-1)"
 rm -rf runs/week
-large_path 100000 "the version has packed states" grep -q '"needs": .*"packed_counters"' <(head -c 50000 served/1/model.mtps)
+large_path $((counters == 20 ? 100000 : 1000000)) "the version has packed states" grep -q '"needs": .*"packed_counters"' <(head -c 50000 served/1/model.mtps)
 
 # ---- the night
 
 check "the plan is made" wait "$planner"
 mv days/08.csv log
-expect_exit 0 "the night learns the new day, and publishes" launch night "${nightly[@]}" --hot --test days/09.csv
+# A large test is compared in hundreds of ranges, but a single thread would take this file as one piece of work.
+mkdir days/test
+awk 'NR == 1 { head = $0; next } { f = sprintf("days/test/%02d.csv", (NR - 2) * 32 / rows) }
+    f != last { print head >f; last = f } { print >f }' rows="$(wc -l <days/09.csv)" days/09.csv
+mkdir "$work/evening"
+cp -a runs served cache "$work/evening"
+expect_exit 0 "a night that also counts its test" launch counted "${nightly[@]}" --hot --test days/test --count-test
+check "  keeps those rows" test -d runs/retrain/served/counted
+rm -r runs served cache
+mv "$work/evening"/* .
+expect_exit 0 "the night learns the new day, and publishes" launch night "${nightly[@]}" --hot --test days/test
 check "  and reads only the new file" has_line night '7 of the 8 training files are learnt and counted'
 
 # The day's first request sees no row of that day, so the version and its run must agree.
