@@ -87,7 +87,7 @@ static struct state_writer *empty_writer(void)
     if (!writer.folder)
         FUZZ_CHECK(state_writer_open(state_files_temporary_folder(&(struct data_cfg){0}),
                                      false, &writer, NULL) == ST_OK);
-    writer.bytes = 0;
+    writer.sum = (struct file_sum){0};
     return &writer;
 }
 
@@ -97,7 +97,7 @@ static bool use_past(const struct data_cfg *data, struct text past,
 {
     const struct counter_cfg *cfg = data->counters;
     const uint64_t part = KEY;
-    struct state_file file = {.bytes = writer->bytes, .fd = writer->file.fd};
+    struct state_file file = {.bytes = writer->sum.bytes, .fd = writer->file.fd};
     const struct state_files files = {&file, 1, 1};
     const struct counter_snapshots found = counter_past_find(past, cfg);
     const struct past_erasure erasure = {data, past, &files, {"user", &part, 1}};
