@@ -4,7 +4,7 @@
 #
 #   tests/bench/models_speed.sh [ROUNDS]
 #
-# Prints the rates of tests/bench/README.md with their ratios. Nothing else should run.
+# Prints the rates with their ratios. Nothing else should run.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
