@@ -15,7 +15,7 @@ features:
 
 tables:
   default: {dim: 8, optimizer: {adagrad: {lr: 0.03}}}
-  # Rare ids would overfit in a second epoch, so their embeddings start anew in each.
+  # Rare ids would overfit in a second epoch, so their embeddings restart in each.
   user_id: {evict: {each_epoch: true}}
   video_id: {evict: {each_epoch: true}}
   author_id: {evict: {each_epoch: true}}

@@ -1,10 +1,10 @@
 # Retrains every night on Kubernetes 1.31 or newer, using the image from launch/Dockerfile:
 #
 #   kubectl apply -f launch/cronjob.yaml
-#   kubectl create job --from=cronjob/mtps-retrain mtps-retrain-now     # one night, at once
+#   kubectl create job --from=cronjob/mtps-retrain mtps-retrain-now     # retrains at once
 #
 # The claim `shared` holds job.yaml, the log, the folder `newest` with the test rows, the runs and the versions.
-# Each night is a job like that of indexed-job.yaml. It fails if the new model is worse than the served one.
+# Each retraining is a job like that of indexed-job.yaml. It fails if the new model is worse than the served one.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -12,7 +12,7 @@ metadata:
 spec:
   schedule: "0 4 * * *"
   timeZone: Etc/UTC
-  concurrencyPolicy: Forbid # A night goes on from the one before it.
+  concurrencyPolicy: Forbid # A retraining goes on from the one before it.
   startingDeadlineSeconds: 21600 # A start that was missed is made up for within six hours.
   failedJobsHistoryLimit: 3
   jobTemplate:
@@ -22,7 +22,7 @@ spec:
       parallelism: 4
       successPolicy: {rules: [{succeededIndexes: "0"}]}
       backoffLimit: 6
-      # A night ends after 23 hours, or a pod that stays pending would block all later nights.
+      # A retraining ends after 23 hours, or a pod that stays pending would block all later ones.
       activeDeadlineSeconds: 82800
       podFailurePolicy:
         rules:

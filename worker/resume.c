@@ -38,8 +38,8 @@ static enum status none_usable(const char *dir, size_t n, struct error *err)
         error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
     return error_hint(
         err, ST_NOINPUT,
-        "restore a checkpoint from a backup, or add --fresh to start "
-        "anew and move the old run aside (--run-dir NEW leaves it in place)");
+        "restore a checkpoint from a backup, or add --fresh to train from scratch "
+        "and move the old run aside (--run-dir NEW leaves it in place)");
 }
 
 enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
@@ -147,7 +147,7 @@ static void warn_of_hot_start(const struct hot_start_cfg *had,
     if (has_other_source && n == 1) return;
     log_line(LOG_WARN, "train",
              "the run keeps the start that it had, so this change has no effect: %s; "
-             "add --fresh to start anew with it",
+             "add --fresh to start a new run with it",
              n ? diff : "hot_start.relearn");
 }
 

@@ -60,7 +60,7 @@ static const struct cli_option options[] = {
     {"f", AS_ALIAS},
     {"fresh", AS_FLAG(run.fresh),
      .help =
-         "start anew, and move the run that is in the run directory to RUN.1, RUN.2 and so on"},
+         "start a new run, and move the run that is in the run directory to RUN.1, RUN.2 and so on"},
     {"launch-id", 0, "ID", AS_TEXT(run.fresh_id)}, /* for mtps launch */
     {"replay", 0, "RUN", AS_TEXT(run.replay), .sets = "follow.enabled=true",
      .help =

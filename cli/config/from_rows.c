@@ -114,7 +114,7 @@ static enum status settle_loss(const struct settling *x, const struct task_cfg *
         log_line(LOG_WARN, "config", "%s", r.warning);
     else if (x->tells && r.kind == PLAIN_NUMBER)
         log_line(LOG_INFO, "config",
-                 "the label of task %s is an amount, so a new task gets %s", t->name,
+                 "task %s has a numeric label, so a new regression task gets %s", t->name,
                  r.keys);
     return open_keys_note_task(x->s, t->name, r.keys, r.reason, err);
 }

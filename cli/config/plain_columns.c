@@ -155,7 +155,7 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
                         : as_id("the slot holds several ids");
     if (possible_separator(c)) return read_possible_list(g, c, possible_separator(c));
     struct plain_reading r =
-        as_id(guess_is_number(p) ? "nothing shows that its numbers are amounts"
+        as_id(guess_is_number(p) ? "nothing shows that its numbers are quantities"
               : p->present       ? "the sampled values are texts"
                                  : "it is empty in the sampled rows");
     r.warning = text_warning(g, c);
@@ -204,7 +204,7 @@ static const char *two_values_warning(struct guess *g, const struct guess_column
     return guess_print(
         g,
         "label '%s' has only the values %g and %g; set tasks.%s.label to \"%s > %g\" for two classes, "
-        "or tasks.%s.loss to mse for an amount",
+        "or tasks.%s.loss to mse for a regression task",
         c->name, p->low, p->high, task, c->name, (p->low + p->high) / 2, task);
 }
 
@@ -228,7 +228,7 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
             .reason = "many sampled labels cannot be read as numbers",
             .warning = guess_print(
                 g,
-                "label '%s' seems to be an amount, but many of its values cannot be read; "
+                "label '%s' seems to be numeric, but many of its values cannot be read; "
                 "set data.decimal for numbers with a comma, or data.missing for words",
                 c->name)};
     /* Beside two classes, -1 may stand for a missing label. Training refuses it and explains. */
@@ -240,7 +240,7 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
     struct plain_reading r = {
         .kind = PLAIN_NUMBER,
         .keys = "{loss: mse, standardize: true}",
-        .reason = guess_print(g, "the sampled labels are amounts from %g to %g", p->low,
+        .reason = guess_print(g, "the sampled labels are numbers from %g to %g", p->low,
                               p->high)};
     const bool has_few_amounts =
         100 * count_beyond_probabilities(p) < p->numbers - p->tally.n_more;
@@ -250,8 +250,8 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
     } else if (has_few_amounts) {
         r.warning = guess_print(
             g,
-            "label '%s' is read as an amount, but over 99%% of its values are from 0 to 1; "
-            "set tasks.%s.loss to mse for an amount, or to bce if the other values are mistakes",
+            "label '%s' gets a regression task, but over 99%% of its values are from 0 to 1; "
+            "set tasks.%s.loss to mse to confirm this, or to bce if the other values are mistakes",
             c->name, task);
     }
     return r;

@@ -70,7 +70,7 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     if (st != ST_MISMATCH) return st;
     return error_hint(
         err, st,
-        "%s, or add --fresh to start anew and move the old run aside; for a hot "
+        "%s, or add --fresh to train from scratch and move the old run aside; for a hot "
         "start from it, give this job its own checkpoint.mirror, and set "
         "hot_start.from to this one",
         may_change ? "add --set hot_start.mode=all to continue the mirrored job "

@@ -238,7 +238,7 @@ enum status earlier_run_hint(struct error *err, enum status st, const char *reme
 {
     return error_hint(
         err, st,
-        "%s, or add --fresh to start anew and move the old run aside "
+        "%s, or add --fresh to train from scratch and move the old run aside "
         "(--run-dir NEW leaves it in place); "
         "for a hot start from its embeddings, add --fresh --set hot_start.from=%s",
         remedy, run_dir);

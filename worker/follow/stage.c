@@ -446,7 +446,7 @@ static enum status check_refusal(const struct planning *p, struct error *err)
         return error_hint(
             err, ST_MISMATCH,
             "add --set hot_start.mode=all to continue with the change by a hot start, "
-            "or add --fresh to start anew and move the old run aside, or undo the change");
+            "or add --fresh to train from scratch and move the old run aside, or undo the change");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH,
                   "%s already has a journal, but that journal has no pass to replay",

@@ -35,7 +35,7 @@ const char *log_why_unfit(const struct log_reading *l, const struct event_column
         return guess_print(l->g, "it has only %zu values", c->keys.n);
     if (name_says(name, role)) return NULL;
     if (guess_hints(name) & (HINT_NUMBER | HINT_AMOUNT))
-        return "its name is that of an amount";
+        return "its name is that of a quantity";
     if (name_tells_context(name))
         return "its name is that of a place, a device or a group";
     if (role == ROLE_ITEM && name_says(name, ROLE_SESSION))

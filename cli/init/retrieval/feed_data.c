@@ -140,7 +140,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
     if (r->order) write_time(g, b);
     if (g->feed->is_short_lived) buffer_puts(b, "  shuffle_window: 1M\n");
     if (r->is_real_time)
-        text_comment(b, 2, "A user who stays away for longer than `gap` starts anew.");
+        text_comment(b, 2, "A user who stays away for longer than `gap` is forgotten.");
     buffer_puts(b, "  counters:\n");
     write_histories(g, b);
     if (g->feed->has_pause) {

@@ -50,7 +50,7 @@ static enum status check_periods(const struct counter_cfg *c, struct error *err)
                       "write one counter for each of them", err);
     if (period > 0 && (c->kind == COUNTER_LIST || c->gives != COUNTER_ROWS))
         return refuse(c, "'window' and 'half_life' apply only to counts, sums and means",
-                      "use 'gap' to start anew after a pause", err);
+                      "use 'gap' to start again after a pause", err);
     if (c->once_per.text && (c->kind != COUNTER_COUNT || c->half_life == 0))
         return refuse(c, "'once_per' applies only to a count with a 'half_life'",
                       "for example of: item, once_per: user, half_life: 1 d", err);

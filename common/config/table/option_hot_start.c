@@ -30,7 +30,7 @@ static const struct option row_rows[] = {
     {"max_age", OPTION_COUNT, .def = "0", UP_TO_ANY, .unit = "steps",
      AT(hot_start_cfg, rows.max_age),
      .help = "Loads only the embedding rows that were used at most this many steps before the "
-             "checkpoint. The count includes the steps of earlier runs in a chain of hot starts. "
+             "checkpoint. In incremental training, the steps of earlier runs count too. "
              "0: no limit."},
 };
 static const struct option_group rows = {ROWS(row_rows)};

@@ -296,8 +296,11 @@ static const struct option model_rows[] = {
      .help =
          "Id features whose embeddings are multiplied, such as [user_id, video_id]. "
          "The dot product of each pair is added to every task's logit, with a learned "
-         "weight for each pair and task. A pair of different dims uses the smaller. A pattern "
-         "such as \"*\" matches only id features."},
+         "weight for each pair and task. It takes 2 to 362 features, which may be lists. "
+         "A pair of different dims uses the first columns of the larger. A pattern "
+         "such as \"*\" matches only id features. A name that is no id feature is left out with a warning. "
+         "But it is refused as misspelt if it is no column of the data, and resembles a "
+         "feature that the list lacks."},
     {"cross", OPTION_GROUP, .group = &cross, .models = DEEP,
      .help = "DCN-v2 cross layers, applied to the inputs before all other layers. "
              "Each tower of two_tower has its own."},
@@ -379,7 +382,7 @@ static const struct option task_rows[] = {
      FLAG(task_cfg, standardize_is_auto), .shapes = SHAPES_TRAINING, .since = "0.7.0",
      .unhashed = UNHASHED_ALWAYS,
      .help =
-         "Scales the loss of an amount, so that it does not drown the other tasks, and lets "
+         "Scales the loss of a regression task, so that it does not drown the other tasks, and lets "
          "mse and huber learn large or small labels in standard units. Predictions keep the "
          "label's unit. With false, `weight` multiplies the raw loss. With true, the weight of mse "
          "or huber multiplies the scaled loss. Otherwise a weight below 1 is taken to be meant "

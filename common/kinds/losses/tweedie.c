@@ -32,7 +32,7 @@ static double unit(double power, double mean)
 
 const struct loss_entry loss_entry_tweedie = {
     .help = "Half the Tweedie deviance with `tweedie_power`. It predicts the mean of "
-            "amounts with many zeros and a long tail, such as watch time or revenue.",
+            "labels with many zeros and a long tail, such as watch time or revenue.",
     .labels = LABELS_AMOUNTS,
     .link = LINK_EXP,
     .value = value,

@@ -124,7 +124,7 @@ static enum status unusable(const struct segment_reader *r, const char *why,
                             struct error *err)
 {
     error_set(err, ST_NOINPUT, "%s: the prepared data %s", r->path, why);
-    return error_hint(err, ST_NOINPUT, "run the command again to prepare it anew");
+    return error_hint(err, ST_NOINPUT, "run the command again to rebuild it");
 }
 
 static enum status damaged(const struct segment_reader *r, struct error *err)

@@ -47,7 +47,7 @@ def train(
     set: overrides of configuration keys, such as {"train.epochs": 3}
     run_dir: the run directory. The default is the first of runs/NAME, runs/NAME-2, ... that is unused
         or has a run with the same settings. Such a run is resumed, or returned if it has finished.
-    fresh: start anew, and move the run that is in that directory to RUN.1, RUN.2, ...
+    fresh: start a new run, and move the run that is in that directory to RUN.1, RUN.2, ...
     progress: False shows only warnings"""
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
     words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh]

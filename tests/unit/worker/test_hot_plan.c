@@ -547,7 +547,7 @@ static void buckets_keep_their_boundaries_or_lose_their_rows(void **state)
         bool same = !memcmp(boundaries_of_age(&p.old), boundaries_of_age(&p.new), 7 * sizeof(float));
         assert_int_equal(same, drifts[i].stay);
         assert_int_equal(find(&p, "table/age")->action, same ? HOT_LOADED : HOT_INITIALISED);
-        if (!same) says(&p, "feature/age", "refitted", "rows start anew");
+        if (!same) says(&p, "feature/age", "refitted", "rows restart");
         pair_close(&p);
     }
 }

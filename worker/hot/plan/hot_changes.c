@@ -192,7 +192,7 @@ static void say_carried(struct comparing *g, struct hot_note *note,
             k->unfounded);
     else if (k->other_buckets)
         say(g, note, "refitted", true,
-            "its bucket boundaries have moved, so its embedding rows start anew; to keep "
+            "its bucket boundaries have moved, so its embedding rows restart; to keep "
             "both, set hot_start.statistics=keep");
     else if (k->full_levels)
         say(g, note, "mapped", true,
@@ -395,7 +395,7 @@ static void carry_scale(struct comparing *g, size_t k, struct hot_task *t)
         fmax(fitted.spread / kept, kept / fitted.spread) > MOVED_SPREAD)
         say(g, &t->note, "kept", true,
             "its labels vary by %.3g, but its loaded output is made for about %.3g, and may "
-            "learn little; to start that anew, add %s to hot_start.exclude for one run",
+            "learn little; to restart that output, add %s to hot_start.exclude for one run",
             fitted.spread, kept, t->note.name);
 }
 
