@@ -138,12 +138,12 @@ enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
         log_line(
             LOG_WARN, "retrain", "%s, so a model is trained from scratch",
             f.is_refused
-                ? "the hot start is worse than the served model, and the last night was not published either"
+                ? "the hot start is worse than the served model, and the last retraining was not published either"
                 : "the hot start would learn most old rows a second time, and overfit");
     else if (f.is_refused && from_scratch_decide(&f) == SCRATCH_WOULD_FORGET)
         log_line(
             LOG_WARN, "retrain",
-            "the last night was not published either; a night without --hot may help, "
+            "the last retraining was not published either; one without --hot may help, "
             "but forgets the rows that data.train no longer has");
     return ST_OK;
 }

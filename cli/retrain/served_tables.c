@@ -152,7 +152,7 @@ static void warn_of_kept_rows(const struct table_work *t)
     log_line(
         LOG_WARN, "retrain",
         "%s: the erasure may be incomplete: this table looks broken or cut off, so the served version keeps "
-        "%zu keys that it lacks, even those with an erased id; repair the table, or publish a night with --force",
+        "%zu keys that it lacks, even those with an erased id; repair the table, or retrain with --force",
         t->cfg->source.files.v[0], n);
 }
 

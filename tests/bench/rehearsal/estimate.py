@@ -14,7 +14,7 @@ from pathlib import Path
 
 from figures import carried, work_of
 
-STAGES = {"week": "the week", "night": "a night", "counted": "with `--count-test`", "task": "an added task"}
+STAGES = {"week": "the week", "night": "a retraining", "counted": "with `--count-test`", "task": "an added task"}
 
 
 def read(folder):
