@@ -88,12 +88,9 @@ class Estimator:
             Without y, X has the labels, and may also be a path.
         sample_weight: how many times each row counts, in all tasks
         run_dir: keeps the run there, with its report; by default it is temporary"""
-        rows = inputs.training_rows(X, y)
-        names_columns = self.config is not None or any(
-            (self.user, self.item, self.group, self.time, *self.ids, self.join)
-        )
-        if y is not None and not names_columns:  # an array and a frame of that array then give the same model
-            rows = inputs.table(rows, inputs.array_names(rows) or ())
+        rows = given = inputs.training_rows(X, y)
+        if y is not None and inputs.is_frame_of_array(X) and not self._may_name_columns():
+            rows = inputs.table(rows, inputs.array_names(len(rows.columns)))  # it gets the model of its array
         labelled, weights, configured = rows, inputs.weights(sample_weight, rows), self._configured_tasks()
         tasks = {} if y is not None or self.label is None or self.config is None else hot.tasks_of(self.label)
         classes: Classes = {}
@@ -116,6 +113,8 @@ class Estimator:
         weighted, weight_column = _with_weights(labelled, weights)
         self._train(config, weighted, weight_column, changes, classes, run_dir)
         self._remember_columns(rows)
+        if rows is not given:
+            self.feature_names_in_[:] = given.columns
         if self.config is None:
             self._warn_of_dropped(config, drafted["tasks"], labelled)
         return self
@@ -300,6 +299,11 @@ class Estimator:
             name: task.get("label") for name, task in self._written({}).get("tasks", {}).items() if name != _ANY_TASK
         }
 
+    def _may_name_columns(self) -> bool:
+        if self.config is not None or any((self.user, self.item, self.group, self.time, *self.ids, self.join)):
+            return True
+        return any(key.split(".")[0] not in ("train", "cluster", "seed") for key in self.set or {})
+
     def _seed(self) -> dict[str, int]:
         state = self.random_state
         if state is None:
@@ -332,7 +336,8 @@ class Estimator:
 
         names = rows.columns if isinstance(rows, Table) else self.model_.inputs
         self._columns: list[str] = list(before._columns if before else names)
-        self.feature_names_in_, self.n_features_in_ = np.array(self._columns, dtype=object), len(self._columns)
+        self.feature_names_in_: numpy.ndarray = np.array(before.feature_names_in_ if before else names, dtype=object)
+        self.n_features_in_ = len(self._columns)
         self._id_types: dict[str, type] = dict(before._id_types) if before else {}
         if isinstance(rows, Table):
             self._warn_of_rounded_ids(self._inputs(rows))

@@ -7,7 +7,7 @@ import os
 import uuid
 import warnings
 from collections.abc import Sequence
-from typing import Any, Optional
+from typing import Any
 
 from mtps import tables
 from mtps.config import Data, paths
@@ -25,9 +25,11 @@ def table(X: Data, names: Sequence[str] = ()) -> Table:
     X = tables.as_table(X)
     if tables.is_table(X):
         own = tables.columns_of(X)
-        if list(names) == array_names(own):
-            return Table({name: own[str(i)] for i, name in enumerate(names)})
-        return own
+        if list(names) != array_names(len(names)):
+            return own
+        # The numbered columns of a frame stand for those of an array, in any order.
+        lacking = {name[1:]: name for name in names if name not in own.columns}
+        return Table({lacking.get(name, name): own[name] for name in own.columns}) if lacking else own
     if hasattr(X, "toarray"):
         raise TypeError("X must be a table, rows or a dense array, not a sparse one; pass ids as they are, not one-hot")
     if isinstance(X, (str, os.PathLike)):
@@ -44,15 +46,16 @@ def table(X: Data, names: Sequence[str] = ()) -> Table:
     if not array.shape[1]:
         raise ValueError(f"X has 0 feature(s) (shape={array.shape}) while a minimum of 1 is required.")
     series = import_pandas().Series
-    return Table(
-        {name: series(array[:, i]) for i, name in enumerate(names or [f"x{i}" for i in range(array.shape[1])])}
-    )
+    return Table({name: series(array[:, i]) for i, name in enumerate(names or array_names(array.shape[1]))})
 
 
-def array_names(rows: Table) -> Optional[list[str]]:
-    """x0, x1, ... if the columns are only numbered, as those of pandas.DataFrame(array) are."""
-    numbers = range(len(rows.columns))
-    return [f"x{i}" for i in numbers] if rows.columns == list(map(str, numbers)) else None
+def array_names(n: int) -> list[str]:
+    return [f"x{i}" for i in range(n)]
+
+
+def is_frame_of_array(X: Data) -> bool:
+    """Whether its columns have only numbers for names, as those of pandas.DataFrame(array) do."""
+    return hasattr(X, "iloc") and X.ndim == 2 and list(X.columns) == list(range(X.shape[1]))
 
 
 def training_rows(X: Data, y: Any, names: Sequence[str] = ()) -> Data:

@@ -140,6 +140,19 @@ def test_a_draft_of_ordinary_frames():
     assert "batch_size: 50" in model.config_.text
 
 
+def test_numbered_columns_keep_their_names():
+    rows = day(0, 20, 600)
+    X = pd.DataFrame(np.column_stack([rows.video, rows.video % 3]))
+    model = mtps.Estimator(quick=True, set=QUICK).fit(X, rows.click)
+    assert list(model.feature_names_in_) == ["0", "1"]
+    scores = model.predict_proba(X)
+    for form in X.to_numpy(), X[[1, 0]], X.assign(click=rows.click), X.rename(columns=str).to_dict("records"):
+        assert (model.predict_proba(form) == scores).all()
+    assert list(model.add_task(X[[1, 0]], rows.finish).feature_names_in_) == ["0", "1"]
+    for form, keys in (X.rename(columns=str), {}), (X, {"features": [{"names": ["0", "1"]}]}):
+        assert list(mtps.Estimator(quick=True, set={**QUICK, **keys}).fit(form, rows.click).model_.inputs) == ["0", "1"]
+
+
 def test_a_regressor_keeps_two_values():
     rows = day(0, 20)
     model = mtps.Regressor(quick=True, set=QUICK).fit(rows[["video"]], 10 + 10 * rows.click)
@@ -174,5 +187,6 @@ test_it_learns_the_next_day_as_the_command_does()
 test_todays_side_tables()
 test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
+test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()
 test_counters_that_go_on()
