@@ -382,7 +382,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));
     if (r->spec->held_out) add_held_out(r, scored, *result);
-    old_tasks_add_json(r->settings, validation_of_result(r, scored), *result);
+    /* The old model was measured on data.valid without its calibration too. */
+    old_tasks_add_json(r->settings, r->valid_step == scored ? r->valid : NULL, *result);
     if (!r->settings->split_by) old_tasks_log(*result);
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));

@@ -312,18 +312,11 @@ enum status validation_compare(struct train_run *r, struct error *err)
     return calibrator_evaluate(&scorer, "data.valid", r->results, &r->calibrated, err);
 }
 
-const struct metric_result *validation_of_result(const struct train_run *r, uint64_t step)
-{
-    const struct session *s = r->spec->session;
-    if (!s->valid || r->valid_step != step) return NULL;
-    return s->calibration && !s->eval ? r->results : r->valid;
-}
-
 void validation_warn(const struct train_run *r, uint64_t step)
 {
     const struct session *s = r->spec->session;
-    const struct metric_result *results = validation_of_result(r, step);
-    if (!results || s->eval) return;
+    if (!s->valid || s->eval || r->valid_step != step) return;
+    const struct metric_result *results = s->calibration ? r->results : r->valid;
     if (s->calibration)
         loss_warn_calibrated(s, r->valid, results, step);
     else

@@ -38,12 +38,8 @@ enum status validation_load_calibration(struct train_run *r, struct error *err) 
  * calibrated metrics. Otherwise validation_measure() gives these on data.eval. */
 enum status validation_compare(struct train_run *r, struct error *err) MUST_USE;
 
-/* The following are for the leader, after validation_compare(). `step` is that of the run's result. */
-
-/* The result's metrics on data.valid, or NULL if it was not measured there. */
-const struct metric_result *validation_of_result(const struct train_run *r,
-                                                 uint64_t step);
-/* Gives the warnings about these metrics, unless data.eval has given its own. */
+/* Leader, after validation_compare(). Gives the warnings about the metrics on data.valid, unless data.eval has given
+ * its own. `step` is that of the run's result. */
 void validation_warn(const struct train_run *r, uint64_t step);
 
 #endif

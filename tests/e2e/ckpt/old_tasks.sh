@@ -35,6 +35,10 @@ run "${hot[@]}" --run-dir held --set data.eval=null --set 'data.holdout=day > 16
 same "the rows may be those of data.holdout" "$expected" "$(before held)"
 run "${hot[@]}" --run-dir valid --set data.eval=null --set 'data.valid={where: day > 16}'
 same "  or of data.valid" "$expected" "$(before valid)"
+run "${hot[@]}" --run-dir frozen --set data.eval=null --set 'data.valid={where: day > 16}' --set hot_start.mode=all \
+    --set hot_start.new_task.only_new=100000 --set 'calibration={by: item, min_rows: 2}'
+same "a calibration does not pass for a change of a frozen task" true \
+    "$(jq '.old_tasks[0] as $t | $t.after == $t.before and $t.after != .calibrated.tasks.click.after.auc' frozen/result.json)"
 
 cut -d, -f1-4,6- test.csv >no-price.csv
 expect_exit 0 "test rows that the old model cannot read are no error" "${hot[@]}" --run-dir fewer \
