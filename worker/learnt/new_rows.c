@@ -354,14 +354,33 @@ static void log_choice(const struct learnt_plan *plan, const struct learnt_verdi
 
 /* ---- choosing ---- */
 
+static bool has_old_labels(const struct choice *c)
+{
+    const size_t width = slots_width(&c->before);
+    for (size_t i = 0; i < tally_count(&c->tally); i++) {
+        const uint64_t *labelled = tally_at(&c->tally, i)->sums + SLOT_LABELLED * width;
+        for (size_t k = 1; k < width; k++)
+            if (labelled[k] && !(c->plan->new_tasks & learnt_task_bit(k - 1)))
+                return true;
+    }
+    return false;
+}
+
+/* If all features come from side tables, the sums of rows without times and old labels only count those rows. */
+static bool can_recognise_rows(const struct choice *c)
+{
+    return c->listed || c->before.features[0] ||
+           seen_clock(&c->session->spec.settings->data) || has_old_labels(c);
+}
+
 static enum status find_repeats(struct choice *c, struct error *err)
 {
     TRY(judge(c, ~c->plan->new_tasks, &c->partial, err));
-    c->session->repeats_rows =
-        c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
+    const bool sums_agree = c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
+    c->session->repeats_rows = sums_agree && can_recognise_rows(c);
     /* If added tasks are the only news, the plan of the hot start decides about the old ones. */
-    c->may_mask = !c->session->spec.settings->data.one_pass &&
-                  (!c->session->repeats_rows || c->partial.has_news);
+    c->may_mask =
+        !c->session->spec.settings->data.one_pass && (!sums_agree || c->partial.has_news);
     return ST_OK;
 }
 

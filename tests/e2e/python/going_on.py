@@ -2,6 +2,7 @@
 
 import enum
 import os
+import pathlib
 import pickle
 import shutil
 import subprocess
@@ -47,6 +48,10 @@ def program(*words):
     subprocess.run([os.environ["MTPS_PROGRAM"], *words], check=True, stdout=subprocess.DEVNULL)
 
 
+def warns_of_repeats(run):
+    return any("training rows is new" in log.read_text() for log in pathlib.Path(run, "logs").iterdir())
+
+
 def test_it_learns_the_next_day_as_the_command_does():
     days = [day(first, first + 20) for first in (0, 20)]
     words = [rows.click.map({0: "no", 1: "yes"}) for rows in days]
@@ -84,8 +89,11 @@ def test_todays_side_tables():
     assert not knows_new_videos(model)
     today = moved(model).set_params(config=joined(videos))
     assert auc(new.finish, today.predict_proba(new, continue_counters=True)[:, 1]) > 0.7
-    wider = today.add_task(later[["video"]], later.click)
+    wider = today.add_task(later[["video"]], later.click, run_dir="wider")
     assert knows_new_videos(wider)
+    assert not warns_of_repeats("wider"), "these rows are only as many as the learnt ones"
+    today.add_task(old[["video"]], old[["finish", "click"]], run_dir="again")
+    assert warns_of_repeats("again")
     model = moved(moved(model).partial_fit(later[["video"]], later.finish.to_numpy(), join={"video": videos}))
     assert knows_new_videos(model)
     later.to_csv("later.csv", index=False)
