@@ -21,7 +21,7 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* of the current run */
     struct promotion promotion;
-    bool is_new;          /* the chosen run */
+    bool is_final;        /* the choice of the run; see runs_choose() */
     bool is_from_scratch; /* in spite of --hot */
     uint64_t reissue;     /* the version, or 0 */
 };
@@ -145,7 +145,7 @@ static enum status choose_run(void *retraining, struct error *err)
 {
     struct retraining *r = retraining;
     TRY(runs_open(&r->runs, &r->config, err));
-    return runs_choose(&r->runs, &r->is_new, err);
+    return runs_choose(&r->runs, &r->is_final, err);
 }
 
 /* The last run resumes, unless it refuses today's files. */
@@ -153,9 +153,9 @@ static enum status train(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
     TRY(job_lead(j, choose_run, r, "--runs", err));
-    TRY(job_tell_flag(j, &r->is_new, err));
+    TRY(job_tell_flag(j, &r->is_final, err));
     enum status st = train_current(r, err);
-    if (st != ST_MISMATCH || r->is_new || j->serving) return st;
+    if (st != ST_MISMATCH || r->is_final || j->serving) return st;
     if (j->leader)
         log_line(LOG_DETAIL, "retrain", "%s does not resume: %s", r->runs.current,
                  err->text);

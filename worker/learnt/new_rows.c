@@ -424,13 +424,15 @@ static enum status record_frozen(struct choice *c, struct error *err)
     return judge(c, UINT64_MAX, &c->verdict, err);
 }
 
-/* In a funnel, the label of a step depends on those of the others. */
+/* The label of a funnel's step is the product of the labels up to it. Later steps have no part in it. */
 static uint64_t tasks_tied_to(const struct settings *s, size_t task)
 {
     uint64_t steps = 0;
-    for (size_t i = 0; i < s->model.steps.n; i++)
+    for (size_t i = 0; i < s->model.steps.n; i++) {
         steps |= learnt_task_bit(s->model.steps.v[i]);
-    return steps & learnt_task_bit(task) ? steps : learnt_task_bit(task);
+        if (s->model.steps.v[i] == task) return steps;
+    }
+    return learnt_task_bit(task);
 }
 
 /* A task would overfit if it learnt a period again for the sake of another task (tests/bench/studies.md).

@@ -146,6 +146,18 @@ mv next swapped
 log 0 $all >log/a.csv
 trains $day "the swap is undone" swapped
 
+# ---- a funnel
+
+funnel='--set=model.funnel=[click, like]'
+log 0 $old >log/a.csv
+train "a funnel" funnel "$funnel"
+log 0 $all 'if (n >= 9000 && n < 12000) like = click' >log/a.csv
+trains $((2 * day)) "  gets late likes" funnel "$funnel"
+decided rows.masked.click $day
+log 0 $all 'if (n >= 9000 && n < 12000) click = 0' >log/a.csv
+trains $((2 * day)) "  or loses clicks, and so their likes" funnel "$funnel"
+same "  which both steps learn" 0 "$(grep -c rows.masked next/decisions.json)"
+
 # ---- runs without checksums, and a repair in bytes that the file's hash leaves out
 
 log 0 $old >log/a.csv
