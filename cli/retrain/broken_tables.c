@@ -48,8 +48,8 @@ static struct series find_fall(const json_t *tests, const char *kind, const char
     return earlier;
 }
 
-enum table_fault broken_tables_find(const struct settings *s, const json_t *tests,
-                                    const char *versions, struct error *why)
+bool broken_tables_find(const struct settings *s, const json_t *tests,
+                        const char *versions, struct error *why)
 {
     const struct data_cfg *data = &s->data;
     struct reading r = {.rule = RULE_FILLED};
@@ -64,7 +64,7 @@ enum table_fault broken_tables_find(const struct settings *s, const json_t *test
             "%.3g%% of the test rows, so it may be cut off",
             table->files.v[0], 100 * (double)r.point.value);
         error_hint(why, ST_DATA, HINT);
-        return TABLE_IS_CUT;
+        return true;
     }
     const json_t *tonight = json_array_get(tests, json_array_size(tests) - 1), *share;
     json_object_foreach (json_object_get(tonight, "filled"), r.name, share) {
@@ -75,7 +75,7 @@ enum table_fault broken_tables_find(const struct settings *s, const json_t *test
         rule_explain(&r, f, text, sizeof text);
         error_set(why, ST_DATA, "--test: %s, so its side table may be broken", text);
         error_hint(why, ST_DATA, HINT);
-        return TABLE_HAS_EMPTY_FEATURE;
+        return true;
     }
-    return TABLES_SOUND;
+    return false;
 }

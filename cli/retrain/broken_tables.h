@@ -1,6 +1,7 @@
 /* A side table that is cut off or has lost a column may harm the model too little for the comparison, and would then
  * be served. So a night makes the checks of a followed job: that of a table's size (side_watch.h), and the guard's rule
- * `empty_feature`. Both apply only if tonight's test rows find clearly less in the table than the last test's did. */
+ * `empty_feature`. Both apply only if tonight's test rows find clearly less in the table than the last test's did.
+ * So a lasting change costs one night, and is then left to the comparison. */
 #ifndef MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 #define MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 
@@ -8,12 +9,10 @@
 
 #include "data/prepared/dataset.h"
 
-enum table_fault { TABLES_SOUND, TABLE_HAS_EMPTY_FEATURE, TABLE_IS_CUT };
-
 /* Adds to a test's description (survey.h) which shares of its rows the side tables have matched and filled. */
 void broken_tables_describe(const struct dataset *test, json_t *description);
 /* Tonight's description is the last of `tests`, and `versions` is the served folder. *why describes a fault. */
-enum table_fault broken_tables_find(const struct settings *s, const json_t *tests,
-                                    const char *versions, struct error *why);
+bool broken_tables_find(const struct settings *s, const json_t *tests,
+                        const char *versions, struct error *why);
 
 #endif

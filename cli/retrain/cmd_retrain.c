@@ -75,8 +75,9 @@ static struct scratch_facts scratch_facts_of(const struct retraining *r)
         return (struct scratch_facts){0};
     const uint64_t n = runs_since_source(&r->runs);
     return (struct scratch_facts){
-        n,
-        .follows_scratch = n > 1 && runs_is_from_scratch(&r->runs, r->runs.number - 1)};
+        n, .follows_scratch = n > 1 &&
+                              runs_is_from_scratch(&r->runs, r->runs.number - 1) &&
+                              runs_was_compared(&r->runs, r->runs.number - 1)};
 }
 
 static enum status review_rows(void *retraining, struct job *j, bool *is_skipped,

@@ -25,14 +25,17 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 /* Rows are estimated from the samples. */
 struct found_rows {
     double n_learnt, n_found;
+    double n_unknown;                 /* rows from the learnt time that are not learnt */
+    uint64_t labelled_tasks;          /* see learnt_task_bit() */
     double first_learnt, first_found; /* times, or NaN */
 };
 
 struct search {
     struct cursor *cursor;
     struct fingerprinter *fingerprinter;
+    const struct learnt_sample_head *head;
     struct key_set learnt, found;
-    double first;
+    struct found_rows *out;
 };
 
 static enum status search_slice(void *search, const struct page_slice *rows,
@@ -41,9 +44,18 @@ static enum status search_slice(void *search, const struct page_slice *rows,
     struct search *s = search;
     const struct fingerprints *f;
     TRY(fingerprinter_run(s->fingerprinter, s->cursor, rows, &f, err));
+    const struct layout *l = rows->page->layout;
     for (size_t i = 0; i < rows->n; i++) {
-        s->first = fmin(s->first, f->times[i]);
-        if (key_set_find(&s->learnt, f->v[i]) == SET_NONE) continue;
+        s->out->first_found = fmin(s->out->first_found, f->times[i]);
+        for (size_t k = 0; k < l->weights - l->labels; k++)
+            if (!isnan(column_number(&rows->page->columns[l->labels + k], rows->rows[i])))
+                s->out->labelled_tasks |= learnt_task_bit(k);
+        if (key_set_find(&s->learnt, f->v[i]) == SET_NONE) {
+            if (fingerprint_is_sampled(f->v[i], s->head->rate) &&
+                !(f->times[i] > s->head->usual_last))
+                s->out->n_unknown += 1 / (double)s->head->rate;
+            continue;
+        }
         if (key_set_add(&s->found, f->v[i]) == SET_NONE)
             return mem_error(err, "learnt rows", s->found.n * sizeof *f->v);
     }
@@ -71,12 +83,11 @@ static enum status find_rows(const struct session *session, bool only_trained,
     *out = (struct found_rows){.first_learnt = NAN, .first_found = NAN};
     for (size_t i = 0; st == ST_OK && i < session->learnt->n_earlier_samples; i++) {
         const struct learnt_sample *sample = &session->learnt->samples[i];
-        struct search s = {.first = out->first_found};
+        struct search s = {.head = &sample->head, .out = out};
         st = search_rows(&s, sample, session->train, only_trained, err);
         out->n_learnt += (double)s.learnt.n / (double)sample->head.rate;
         out->n_found += (double)s.found.n / (double)sample->head.rate;
         out->first_learnt = fmin(out->first_learnt, sample->head.first);
-        out->first_found = s.first;
         cursor_close(s.cursor);
         fingerprinter_destroy(s.fingerprinter);
         key_set_close(&s.learnt);
@@ -95,16 +106,34 @@ static bool can_tell(const struct learnt *l, const char *where)
     return !l->is_incomplete;
 }
 
+/* A frozen part would stay as it is initialised. Only a side table's vectors need no training. */
+static bool trains_all_parts(const struct schema *s)
+{
+    for (size_t k = 0; k < s->settings->n_tasks; k++)
+        if (s->settings->tasks[k].weight == 0) return false;
+    for (size_t i = 0; i < s->n_tables; i++)
+        if (s->tables[i]->optimizer.lr == 0 && !s->tables[i]->vectors.text) return false;
+    return s->settings->train.optimizer.lr != 0;
+}
+
 /* Compares the prepared rows with the inherited samples of learnt rows. Unread files are learnt and unchanged. */
 static enum status survey_rows(const struct session *s, struct scratch_facts *f,
                                struct error *err)
 {
+    const struct settings *settings = s->spec.settings;
     struct found_rows rows;
-    f->holds_rows = can_tell(s->learnt, s->spec.settings->data.train.where.text);
+    f->holds_rows = can_tell(s->learnt, settings->data.train.where.text) &&
+                    trains_all_parts(s->schema);
     if (!f->holds_rows || f->files.reading == READ_NEW_FILES) return ST_OK;
     TRY(find_rows(s, false, &rows, err));
-    f->holds_rows = rows.n_found >= (1 - MOST_MISSING) * rows.n_learnt &&
+    /* A corrected row comes back as an unknown one, and a deleted row does not. The factor allows for the sample's
+     * noise. Once nights are refused, a few deleted rows no longer stand in the way. */
+    const double n_missing = rows.n_learnt - rows.n_found;
+    f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt &&
+                    (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
                     !(rows.first_found > rows.first_learnt);
+    for (size_t k = 0; rows.n_learnt > 0 && k < settings->n_ranking_tasks; k++)
+        f->holds_rows &= (rows.labelled_tasks & learnt_task_bit(k)) != 0;
     return ST_OK;
 }
 

@@ -3,6 +3,7 @@
  * worker/counters/file_changes.h, whose decision this one uses:
  *
  *   6. Nothing that only the checkpoint knows is given up: the files hold the learnt rows, and have lost no count.
+ *      Every task has labels, and no part is frozen.
  *   7. Before any refusal, it costs about as much as the hot start would, and surely gives the same counts.
  *   8. A broken day alone costs no second training, and a long outage costs one in three nights.
  *   9. A refused training from scratch is followed by a hot start, so neither way can block the other. */
@@ -16,13 +17,13 @@ struct scratch_facts {
     uint64_t
         n_unpublished; /* the runs since the source, with tonight's; 0 if it must stay a hot start */
     bool
-        follows_scratch; /* the run before tonight's is such a one, and was trained from scratch */
+        follows_scratch; /* the run before tonight's is such a one, was trained from scratch, and was compared */
     bool is_refused; /* otherwise tonight's hot start has not trained yet */
 
     struct file_decision files;
     bool repeats_most; /* it trains on more learnt rows than it skips */
     bool repeats_some; /* it trains on more than a few */
-    bool holds_rows;   /* data.train has the learnt ones */
+    bool holds_rows;   /* data.train has the learnt ones, and all parts would learn */
 };
 
 enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE };

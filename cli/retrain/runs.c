@@ -605,6 +605,12 @@ bool runs_is_from_scratch(const struct run_series *r, uint64_t number)
     return is;
 }
 
+bool runs_was_compared(const struct run_series *r, uint64_t number)
+{
+    char run[PATH_MAX], path[PATH_MAX];
+    return file_exists(runs_path(path, path_of_run(run, r, number), "comparison.txt"));
+}
+
 uint64_t runs_since_source(const struct run_series *r)
 {
     const char *dash = strrchr(r->source, '-');

@@ -341,7 +341,7 @@ static enum label_loss find_lost_labels(const struct survey *v, const char *test
     return LABELS_SOUND;
 }
 
-/* A test with equal labels or a cut table is not remembered, so that a long outage does not become the norm. */
+/* A test with equal labels is not remembered, so that a long outage does not become the norm. */
 static enum status check_and_remember(const struct survey *v,
                                       const struct run_series *runs, struct error *err)
 {
@@ -350,11 +350,10 @@ static enum status check_and_remember(const struct survey *v,
     const bool checks = runs->version && !runs->options->force && mode != GUARD_MODE_OFF;
     const enum label_loss loss =
         checks ? find_lost_labels(v, runs->options->test, &why) : LABELS_SOUND;
-    const enum table_fault fault =
-        checks ? broken_tables_find(v->settings, v->tests, runs->options->publish, &why)
-               : TABLES_SOUND;
-    if (loss != LABELS_ALL_EQUAL && fault != TABLE_IS_CUT) TRY(write_tests(v, runs, err));
-    if (loss == LABELS_SOUND && fault == TABLES_SOUND) return ST_OK;
+    const bool has_broken_table =
+        checks && broken_tables_find(v->settings, v->tests, runs->options->publish, &why);
+    if (loss != LABELS_ALL_EQUAL) TRY(write_tests(v, runs, err));
+    if (loss == LABELS_SOUND && !has_broken_table) return ST_OK;
     if (mode == GUARD_MODE_WARN) {
         log_line(LOG_WARN, "retrain", "%s", why.text);
         return ST_OK;

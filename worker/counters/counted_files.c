@@ -254,6 +254,11 @@ static enum status plan(struct comparison *c, struct ckpt *hot, bool keeps_setti
     if (d.reading == READ_NEW_FILES) leave_out_unchanged(c);
     out->starts_at_zero = d.reading == READ_ALL_FROM_ZERO;
     if (!d.is_complete) warn_of_folded_rows(c);
+    if (!d.is_complete && c->facts.was_complete)
+        log_line(
+            LOG_INFO, "hot",
+            "hot start: data.train seems to lack rows that were counted, so the counters keep them, "
+            "and no later repair takes rows back; to count only the present files, train once without --hot");
     return write_lists(c, d.is_complete, out, err);
 }
 

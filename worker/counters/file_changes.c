@@ -1,5 +1,7 @@
 #include "worker/counters/file_changes.h"
 
+#include <math.h>
+
 /* So few rows of a file may lie outside its period. */
 enum { STRAY_ONE_IN = 100 };
 /* Repairing a time zone moves a file by at most this, and a daily export moves further. */
@@ -41,6 +43,16 @@ static bool may_replace(const struct present_file *f)
     return !f->then && has_only_old_rows(f);
 }
 
+/* With its time zone repaired, the last period may reach beyond the counted time. But it still begins within it. */
+static bool is_shifted(const struct file_facts *c, const struct present_file *f,
+                       const struct counted_entry *gone)
+{
+    return !f->then && f->is_read_whole && f->now.head_last <= c->latest &&
+           f->rows.last <= c->latest + ZONE_S &&
+           fabs(f->rows.head_middle - gone->head_last) <= ZONE_S &&
+           gone->bytes <= MOST_SHRINKING * f->now.bytes;
+}
+
 /* The times prove nothing if all rows have one date, and little if the log was a single file. */
 static bool begins_log(const struct file_facts *c, const struct present_file *f,
                        const struct counted_entry *gone)
@@ -50,13 +62,15 @@ static bool begins_log(const struct file_facts *c, const struct present_file *f,
 }
 
 /* The list knows the time of one row of the file, which a replacement must span. */
-static bool is_replaced(const struct file_facts *c, const struct counted_entry *gone)
+static bool is_replaced(const struct file_facts *c, const struct counted_entry *gone,
+                        uint64_t *gone_bytes)
 {
-    bool is_spanned = false, has_start = false;
+    bool is_spanned = false, has_moved = false, has_start = false;
     uint32_t outcomes = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
         /* Retention deletes the oldest days, whose late rows may remain in the files of later ones. */
         has_start |= f->then && f->then->head_last < gone->head_last;
+        has_moved |= is_shifted(c, f, gone) && !(gone->outcomes & ~f->rows.outcomes);
         if (!may_replace(f)) continue;
         has_start |= begins_log(c, f, gone);
         if (f->rows.first <= gone->head_last && gone->head_last <= f->rows.last) {
@@ -64,7 +78,9 @@ static bool is_replaced(const struct file_facts *c, const struct counted_entry *
             outcomes |= f->rows.outcomes;
         }
     }
-    return is_spanned && has_start && !(gone->outcomes & ~outcomes);
+    is_spanned &= !(gone->outcomes & ~outcomes);
+    if (is_spanned) *gone_bytes += gone->bytes;
+    return has_start && (is_spanned || has_moved);
 }
 
 static bool holds_all_rows(const struct file_facts *c)
@@ -76,11 +92,10 @@ static bool holds_all_rows(const struct file_facts *c)
             return false;
         if (may_replace(f)) replacing_bytes += f->now.bytes;
     }
-    for (size_t i = 0; i < c->n_then; i++) {
-        if (c->is_named[i] || c->is_kept[i]) continue;
-        if (!is_replaced(c, &c->then[i])) return false;
-        gone_bytes += c->then[i].bytes;
-    }
+    for (size_t i = 0; i < c->n_then; i++)
+        if (!c->is_named[i] && !c->is_kept[i] &&
+            !is_replaced(c, &c->then[i], &gone_bytes))
+            return false;
     return gone_bytes <= MOST_SHRINKING * replacing_bytes;
 }
 

@@ -43,13 +43,12 @@ static enum status find_by_name(struct file_index *x, const char *path, uint64_t
 {
     add_matches(x, hash_bytes(path, strlen(path), 0), stamp);
     const struct learnt_file *e = x->n_matches ? &x->entries[x->matches->entry] : NULL;
-    if (e && e->bytes == bytes && e->stamp == stamp) {
-        x->matches->relation = FILE_SAME;
+    if (e && e->bytes == bytes && e->stamp == stamp)
         x->hash = e->hash;
+    else if (bytes && !address_is(path))
+        TRY(log_file_hash_stored(path, bytes, &x->hash, err));
+    else
         return ST_OK;
-    }
-    if (!bytes || address_is(path)) return ST_OK;
-    TRY(log_file_hash_stored(path, bytes, &x->hash, err));
     add_matches(x, x->hash, stamp);
     for (struct file_match *m = x->matches; m < x->matches + x->n_matches; m++)
         if (x->entries[m->entry].hash == x->hash) m->relation = FILE_SAME;

@@ -58,6 +58,19 @@ serves "a late conversion is a further row" < <(day 1 | unliked && own_likes && 
 night "that file is delivered again, with a further day"
 serves "the conversions replace no row of the day that has left" < <(day 1 | unliked && own_likes && day 2 && day 3)
 
+# ---- repairs that change the names of files
+begin
+day 1 | put log/1.csv && day 2 | put log/2.csv && cp log/2.csv log/2-copy.csv
+night "a day is delivered twice"
+rm log/2-copy.csv
+whole_day() { day 3 | awk -F, -v OFS=, -v hours="$1" '{ $1 = 1700265600 + 140 * NR + 3600 * hours } 1'; }
+whole_day -8 | put log/3.csv
+night "its copy is deleted"
+serves "which takes its counts back" < <(day 1 && day 2 && whole_day -8)
+rm log/3.csv && whole_day 0 | put log/3-repaired.csv
+night "a time zone is repaired under another name"
+serves "and that day counts once" < <(day 1 && day 2 && whole_day 0)
+
 # ---- a growing folder, with more events than the states keep apart
 begin
 day 1 30000 | put log/1.csv

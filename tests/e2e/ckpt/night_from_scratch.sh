@@ -53,6 +53,20 @@ sed -i 's/video]/video, tab]/' job.yaml
 restore && rm log/1.csv
 expect_exit 1 "a night overfits after a small old file was deleted" "${night[@]}"
 starts_from "  and keeps what only the model knows" runs/run-1
+restore && sed -i 100,199d log/2.csv
+run "${night[@]}"
+starts_from "  as it does if a few later rows are gone" runs/run-1
+restore && sed -i '100,199s/,0,t/,1,t/' log/2.csv
+run "${night[@]}"
+starts_from "  but not if they are corrected" null
+restore
+run "${night[@]}" --set 'tables.video.optimizer={adam: {lr: 0}}'
+starts_from "a frozen table needs the hot start" runs/run-1
+restore && day 5 | sed -n 1p >test.csv
+expect_exit 65 "a training from scratch has an empty test" "${night[@]}"
+day 5 >log/5.csv && day 6 >test.csv
+run "${night[@]}"
+starts_from "  so the next night has another" null
 restore
 expect_exit 1 "a key under hot_start" "${night[@]}" --set hot_start.relearn=true
 starts_from "  is obeyed" runs/run-1
@@ -76,12 +90,31 @@ sed -i 's/, tab]/]/' job.yaml
 mv test.csv log/6.csv && day 7 | cut -d, -f1-4 >test.csv
 expect_exit 0 "a column leaves the log and the model" "${night[@]}"
 
+second=(--set 'model={type: share_bottom, bottom: {layers: [8]}, towers: {layers: [2]}}' --set 'tasks.tap={label: tap}' --runs two --publish two-served)
+mkdir taps && for d in 1 2; do day $d | sed '1s/$/,tap/; 2,$s/$/,0/; 2~3s/0$/1/' >taps/$d.csv; done
+day 3 | sed '1s/$/,tap/; 2,$s/$/,/' >untapped.csv
+second+=(--set data.train=taps --test untapped.csv)
+expect_exit 0 "a model with a second task" "${night[@]:0:5}" "${second[@]}"
+cp -a two two-served saved
+for lack in weight labels; do
+    rm -r two two-served && cp -a saved/two* .
+    weight=$([[ $lack == weight ]] && echo 0 || echo 1)
+    [[ $lack == labels ]] && sed -i '2,$s/,.$/,/' taps/*
+    run "${night[@]:0:5}" "${second[@]}" --set seed=5 --set "tasks.tap.weight=$weight"
+    same "  is not trained from scratch without its $lack" two/run-1 \
+        "$("$MTPS" config get two/current/config.yaml hot_start.from | xargs)"
+done
+
 videos() { echo video,topic && seq "$@" | awk '{ print "v" $1 ",t" $1 % 3 }'; } # FIRST LAST
 sed -i 's/time: time}/time: time, joins: [{files: videos.csv, key: video}]}/; s/video]/video, topic]/' job.yaml
 rm -r runs served log/[1-5].csv && videos 0 39 >videos.csv
 expect_exit 0 "a model with a side table" "${night[@]}"
 mv test.csv log/7.csv && day 8 >test.csv && videos 0 15 >videos.csv
 expect_error 65 'videos.csv: .* may be cut off' "  is not published with a cut one" "${night[@]}"
-videos 0 19 >videos.csv
+expect_error 65 'may be cut off' "  also at a second attempt" "${night[@]}" --set guard.tolerance=0.5
+rm -r saved/* && cp -a runs served log test.csv saved
+mv test.csv log/8.csv && day 9 >test.csv
+expect_exit 0 "  unless it stays so for another day" "${night[@]}" --set guard.tolerance=0.5
+restore && videos 0 19 >videos.csv
 expect_exit 0 "  but without the videos that nobody watches" "${night[@]}" --set guard.tolerance=0.5
 finish

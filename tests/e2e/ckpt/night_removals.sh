@@ -232,6 +232,9 @@ done
 sed -i '/^u8,/d; 150,$d' towns.csv
 run clicks "${tables[@]}" --test none.csv
 check "  but warns if such a table is cut off" grep -q 'towns.csv: the erasure may be incomplete' "$err"
+sed '1s/$/,video/; 2,$s/$/,v1/; /^u[78],/d' sound/towns.csv >towns.csv
+run clicks "${tables[@]}" --test none.csv
+same "  and removes the row once the table is whole" "6 9" "$(towns)"
 
 restore && rm -r runs served
 run night --set tasks.next.retrieve.catalogue=log

@@ -87,13 +87,13 @@ static void an_empty_column_costs_one_night(UNUSED void **state)
         const char *story;
         size_t n;
         double filled[4];
-        enum table_fault expected;
-    } nights[] = {{"the first night", 1, {0}, TABLES_SOUND},
-                  {"the second night", 2, {1, 0}, TABLE_HAS_EMPTY_FEATURE},
-                  {"a later night", 4, {0.9, 0.92, 0.9, 0.1}, TABLE_HAS_EMPTY_FEATURE},
-                  {"many new users", 4, {0.9, 0.92, 0.9, 0.7}, TABLES_SOUND},
-                  {"a retired column", 4, {1, 1, 0, 0}, TABLES_SOUND},
-                  {"its repair", 4, {1, 1, 0, 1}, TABLES_SOUND}};
+        bool expected;
+    } nights[] = {{"the first night", 1, {0}, false},
+                  {"the second night", 2, {1, 0}, true},
+                  {"a later night", 4, {0.9, 0.92, 0.9, 0.1}, true},
+                  {"many new users", 4, {0.9, 0.92, 0.9, 0.7}, false},
+                  {"a retired column", 4, {1, 1, 0, 0}, false},
+                  {"its repair", 4, {1, 1, 0, 1}, false}};
     static const struct settings without_joins;
     for (size_t i = 0; i < sizeof nights / sizeof *nights; i++) {
         json_t *tests = json_array();
