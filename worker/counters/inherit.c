@@ -3,7 +3,6 @@
 #include "worker/counters/inherit.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/log.h"
@@ -13,7 +12,6 @@
 #include "data/counters/stored/rewrite.h"
 #include "worker/counters/fates.h"
 #include "common/config/same_meaning.h"
-#include "common/store/ckpt/manifest.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/carried_team.h"
 #include "data/prepared/fit/lists.h"
@@ -115,36 +113,18 @@ static enum status read_job(struct inheriting *g, struct error *err)
 
 /* ---- a finished run of an earlier release, whose checkpoint may have no states ---- */
 
-/* If the checkpoint lists no files, only their times can tell. */
-static enum status warn_of_newer_files(struct ckpt *ckpt, const struct source_cfg *source,
-                                       struct error *err)
-{
-    char manifest[PATH_MAX];
-    struct source_guard saved, file;
-    struct raw_ranges all;
-    snprintf(manifest, sizeof manifest, "%s/" MANIFEST_NAME, ckpt_path(ckpt));
-    if (!source_guard_of_file(manifest, &saved)) return ST_OK;
-    TRY(raw_ranges_list(source, UINT64_MAX, &all, err));
-    for (size_t i = 0; i < all.n_files; i++) {
-        if (!source_guard_of_file(all.files[i], &file)) continue;
-        if (file.modified_ns <= saved.modified_ns) continue;
-        log_line(
-            LOG_WARN, "hot",
-            "hot start: the states of counters are counted from the earlier run's files, "
-            "but %s is newer than the checkpoint; they lack any rows that it has lost",
-            all.files[i]);
-        break;
-    }
-    raw_ranges_close(&all);
-    return ST_OK;
-}
-
 static enum status select_intact_files(struct inheriting *g, struct error *err)
 {
     struct source_cfg *train = &g->fates.then->data.train;
     struct own_files own;
     TRY(learnt_find_own_files(g->ckpt, train, g->fates.then->arena, &own, err));
-    if (!own.n) return warn_of_newer_files(g->ckpt, train, err);
+    if (!own.n) {
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: the states of counters are counted from the earlier run's files; "
+            "its checkpoint does not list them, so changes to them go unnoticed");
+        return ST_OK;
+    }
     if (!own.intact.n)
         return error_set(err, ST_NOINPUT, "%s has changed or is gone", train->files.v[0]);
     if (own.n_lost)

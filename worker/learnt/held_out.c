@@ -9,15 +9,12 @@
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/passes.h"
-#include "data/raw/raw.h"
 #include "worker/erase/old_rows.h"
 #include "worker/learnt/new_rows.h"
 #include "worker/state/part_functions.h"
 
 struct finding {
     const char *name; /* of the rows */
-    bool
-        is_suspected; /* a checkpoint without a record names their files as its training data */
     bool is_checked;
     struct learnt_overlap overlap;
     char note[256];
@@ -57,35 +54,6 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
     return ST_OK;
 }
 
-static bool shares_files(const struct source_cfg *a, const struct source_cfg *b)
-{
-    size_t n;
-    return a->files.n && b->files.n && raw_common_files(a, b, &n, NULL) == ST_OK && n > 0;
-}
-
-/* Releases up to 0.5.0 stored no record, so only the names of their files can be compared. With a
- * `where`, a shared file is most likely split on purpose. */
-static enum status suspect_by_names(struct session *s, struct ckpt *ckpt,
-                                    struct error *err)
-{
-    const struct data_cfg *now = &s->spec.settings->data;
-    struct settings *then;
-    if (ckpt_find_state(ckpt, LEARNT_ARRAY) || !ckpt_meta(ckpt)->step) return ST_OK;
-    enum status st =
-        settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err);
-    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
-    const struct source_cfg *train = &then->data.train;
-    const struct source_cfg *valid =
-        now->valid.source.files.n ? &now->valid.source : &now->train;
-    if (!train->where.text) {
-        s->held_out->eval.is_suspected = shares_files(train, &now->eval);
-        s->held_out->valid.is_suspected =
-            s->valid && !then->data.valid.given && shares_files(train, valid);
-    }
-    settings_destroy(then);
-    return ST_OK;
-}
-
 /* `from` is NULL for a model that has learnt nothing. */
 static enum status begin(struct session *s, struct ckpt *from, struct error *err)
 {
@@ -96,9 +64,7 @@ static enum status begin(struct session *s, struct ckpt *from, struct error *err
     s->held_out->eval.name = s->spec.settings->split_by ? "data.holdout" : "data.eval";
     if (!leads(s)) return ST_OK;
     TRY(learnt_create(&s->learnt, err));
-    if (!from) return ST_OK;
-    TRY(read_record(from, s->learnt, err));
-    return suspect_by_names(s, from, err);
+    return from ? read_record(from, s->learnt, err) : ST_OK;
 }
 
 /* Collective. A training without earlier runs has had these very files. */
@@ -160,7 +126,6 @@ static enum status check(struct session *s, struct dataset *d, struct finding *f
     if (is_training(s) && is_split_off) record = learnt_earlier(s->learnt);
     TRY(overlap_find(&record, d, true, &f->overlap, err));
     if (!leads(s)) return ST_OK;
-    f->overlap.is_uncertain |= f->is_suspected;
     write_note(f);
     if (*f->note)
         log_line(LOG_WARN, "data", "%s%s", f->note, advice(s, f));
