@@ -39,6 +39,11 @@ run "${hot[@]}" --run-dir frozen --set data.eval=null --set 'data.valid={where: 
     --set hot_start.new_task.only_new=100000 --set 'calibration={by: item, min_rows: 2}'
 same "a calibration does not pass for a change of a frozen task" true \
     "$(jq '.old_tasks[0] as $t | $t.after == $t.before and $t.after != .calibrated.tasks.click.after.auc' frozen/result.json)"
+fm=(--set 'model={type: fm}' --set 'features=[{names: [user, item]}]' --set tasks.finish=null)
+run "${base[@]}" "${fm[@]}" --run-dir single --set tasks.like=null
+run "${hot[@]}" "${fm[@]}" --run-dir second --set 'hot_start={from: single, mode: all, new_task: {only_new: 100000}}'
+same "the only task of a factorisation machine stays frozen beside a second one" true \
+    "$(jq '.old_tasks[0] | .after - .before | fabs < 1e-6' second/result.json)"
 
 cut -d, -f1-4,6- test.csv >no-price.csv
 expect_exit 0 "test rows that the old model cannot read are no error" "${hot[@]}" --run-dir fewer \

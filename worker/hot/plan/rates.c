@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "common/config/shape.h"
 #include "model/assemble/tables.h"
+#include "model/blocks/graph.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/state/train_state.h"
 
@@ -101,6 +102,15 @@ static enum status place_of(struct rates *r, struct wire_rate rate, uint8_t *out
     return ST_OK;
 }
 
+/* An fm block leaves out the weights of its only task, which are 1. Beside a second task they appear, and
+ * count as loaded. */
+static bool was_implied(const struct hot_plan *plan, const struct hot_target *t)
+{
+    return !t->source && t->block && t->block->kind->flags & BLOCK_ALL_TASKS && t->tensor->init == TENSOR_CONSTANT &&
+           t->task != SIZE_MAX && !plan->new_task[t->task] && plan->then && plan->then->n_ranking_tasks == 1 &&
+           plan->settings->hot_start.mode >= HOT_SPARSE_SHARED;
+}
+
 /* What the patterns say of a target; what was loaded waits for the new parts. */
 static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_target *t)
 {
@@ -117,7 +127,7 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
                 rate.from = shape_steps(&s->train, h->freeze[i].until);
     /* A gate that a new task has copied must learn at some time. */
     if (plan->only_new == UINT64_MAX && t->task != SIZE_MAX && plan->new_task[t->task]) return rate;
-    if (t->action == HOT_LOADED && rate.from < plan->only_new) rate.from = plan->only_new;
+    if ((t->action == HOT_LOADED || was_implied(plan, t)) && rate.from < plan->only_new) rate.from = plan->only_new;
     return rate;
 }
 
@@ -135,7 +145,8 @@ double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows)
     bool has_old_task = false, has_new_layer = false;
     for (size_t k = 0; k < s->n_tasks; k++) has_old_task |= !plan->new_task[k];
     for (size_t i = 0; i < plan->n; i++) has_new_layer |= is_new_layer(plan, &plan->targets[i]);
-    if (!epoch_rows || !has_old_task || !has_new_layer || s->hot_start.mode == HOT_COLD) return 1;
+    if (!epoch_rows || !has_old_task || !has_new_layer) return 1;
+    if (s->hot_start.mode == HOT_COLD || s->pretrain.given) return 1;
     if (s->hot_start.lr_scale.n || s->train.optimizer.kind != OPT_ADAM || s->train.optimizer.lr == 0) return 1;
     const double missing = ENOUGH_STEPS * (double)shape_of(s).base / (double)epoch_rows;
     return fmax(1, floor(fmin(MOST_FACTOR, fmin(missing, highest_rate / s->train.optimizer.lr))));
