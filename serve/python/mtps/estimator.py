@@ -95,7 +95,7 @@ class Estimator:
         tasks = {} if y is not None or self.label is None or self.config is None else hot.tasks_of(self.label)
         classes: Classes = {}
         if y is not None:
-            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of)
+            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, self.set)
         config: ConfigLike
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
@@ -181,7 +181,7 @@ class Estimator:
         else:
             if label is None and labels.split(y)[0] is None:
                 raise Error("add_task: y has no name", "name the new task, as in label='like'")
-            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of)
+            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of, set)
             tasks = {name: column for name, column in tasks.items() if name not in old}
         added = self._hot_start(rows, labelled, inputs.weights(sample_weight, rows), tasks, classes, join, set, run_dir)
         if self.label is not None:
@@ -200,7 +200,7 @@ class Estimator:
         run_dir: Optional[Folder],
     ) -> Estimator:
         """A new estimator that has learnt the labelled rows, and has these further tasks unless they are None."""
-        later, keys = type(self)(**self.get_params()), self._todays_keys(join)
+        later, keys = type(self)(**self.get_params()), self._todays_keys(join, follows_set=tasks is None)
         labelled, weight_column = _with_weights(labelled, weights)
         with _files.scratch() as start:
             _files.write(start, self._checkpoint)
@@ -213,6 +213,8 @@ class Estimator:
             order = [*self.tasks_, *(tasks or ())]
             later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
         later._remember_columns(rows, self)
+        if tasks is not None:
+            later._trained_set = self._trained_set
         return later
 
     def _train(
@@ -258,9 +260,11 @@ class Estimator:
         # A pickle needs the side tables that no parameter holds, because it may be loaded in another folder.
         self._tables = sides.read_tables([side for side in used if side not in declared])
 
-    def _todays_keys(self, join: Joins = ()) -> dict[str, Any]:
+    def _todays_keys(self, join: Joins = (), follows_set: bool = True) -> dict[str, Any]:
         """The keys that config_ needs for other rows: the side tables and the entries of `set` that have changed,
-        and no sample_weight. It also puts all tables back into the cache, which may have been deleted."""
+        and no sample_weight. It also puts all tables back into the cache, which may have been deleted.
+
+        follows_set: False for add_task(), which since release 0.9.0 keeps the keys of the fitted model"""
         settings = settings_of(self.config_)
         sides.restore_tables(self._tables)
         with_files(self.config)
@@ -268,7 +272,7 @@ class Estimator:
         keys = {f"tasks.{name}.row_weight": own for name, own in self._row_weights.items()}
         keys.update(sides.replace(settings, self._declared_sides() if known or self.join else [], known))
         for key, value in (self.set or {}).items():
-            if assign(key, value) != assign(key, self._trained_set.get(key)):
+            if follows_set and assign(key, value) != assign(key, self._trained_set.get(key)):
                 keys[key] = value
         return {**keys, **sides.replace(settings, sides.of_join(join))}
 

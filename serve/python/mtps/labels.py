@@ -51,11 +51,22 @@ def task_name(column: str) -> str:
     return f"{name}_task" if name in _RESERVED else name
 
 
+def _released_name(column: str) -> str:
+    """Release 0.9.0 wrote "_" for each letter beyond ASCII, so several columns may have had the same name there."""
+    return re.sub(r"[^\w-]", "_", column, flags=re.ASCII)
+
+
+def _new_task_name(column: str, overrides: Optional[Mapping[str, Any]]) -> str:
+    """A script of release 0.9.0 may use that release's name in its overrides."""
+    old = _released_name(column)
+    is_used = not column.isascii() and old in re.findall(r"[\w-]+", str(overrides))
+    return old if is_used else task_name(column)
+
+
 def task_of(name: str, labels: Labels, names: Sequence[str]) -> Optional[str]:
     """The existing task that a column of y stands for. `names` are all columns of y."""
     by_label = [task for task, label in labels.items() if label == name]
-    # Release 0.9.0 wrote "_" for each letter beyond ASCII, so several columns may have had the same name there.
-    old = {other: re.sub(r"[^\w-]", "_", other, flags=re.ASCII) for other in names}
+    old = {other: _released_name(other) for other in names}
     released = [old[name]] if list(old.values()).count(old[name]) == 1 else []
     return next((task for task in (name, *by_label, task_name(name), *released) if task in labels), None)
 
@@ -131,6 +142,7 @@ def attach(
     configured: Labels,
     known: Classes,
     choose: Callable[[str, Sequence[Any]], Optional[list[Any]]],
+    overrides: Optional[Mapping[str, Any]],
 ) -> tuple[Table, dict[str, str], Classes]:
     """The rows with a column for each label, the column of each task, and its classes.
 
@@ -140,7 +152,7 @@ def attach(
     tasks, encoded = {}, {}
     classes: Classes = {}
     for name, values in zip(names, columns):  # noqa: B905 (Python 3.9)
-        task = task_of(name, configured, names) or task_name(name)
+        task = task_of(name, configured, names) or _new_task_name(name, overrides)
         if task in tasks:
             raise ValueError(f"y has several labels for the task {task}; rename one of them")
         # Counters may read the configured column too.

@@ -148,6 +148,14 @@ def test_a_draft_of_ordinary_frames():
     assert "batch_size: 50" in model.config_.text
 
 
+def test_calls_that_worked_in_the_last_release():
+    rows = day(0, 20, 600)
+    model = mtps.Estimator(config(["video"]), set={"tasks.gr__e.weight": 2}).fit(rows[["video"]], {"größe": rows.click})
+    assert model.tasks_ == ["gr__e"]
+    added = model.set_params(set={"model.bottom.layers": [8]}).add_task(rows[["video"]], {"finish": rows.finish})
+    assert added.tasks_ == ["gr__e", "finish"]
+
+
 def test_numbered_columns_keep_their_names():
     rows = day(0, 20, 600)
     X = pd.DataFrame(np.column_stack([rows.video, rows.video % 3]))
@@ -195,6 +203,7 @@ test_it_learns_the_next_day_as_the_command_does()
 test_todays_side_tables()
 test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
+test_calls_that_worked_in_the_last_release()
 test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()
 test_counters_that_go_on()
