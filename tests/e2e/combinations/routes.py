@@ -21,6 +21,8 @@ def check_published(t, want):
     if "follow" in t.config and t.config.get("guard", {}).get("models", "enforce") == "enforce":
         return  # the guard may have held back the last model, or one of its tasks
     keys = t.config.get("publish", {})
+    if t.states and not keys.get("with_counters"):
+        return  # the version lacks a list that no file has, and `predict` says so
     options = [f"--{key.replace('_', '-')}={keys[key]}" for key in ("rows", "min_count", "max_age") if key in keys]
     if "shared" in keys:
         options += ["--shared", ",".join(keys["shared"])]
