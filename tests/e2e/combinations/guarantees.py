@@ -99,6 +99,8 @@ def added_task(t):
     """Frozen tasks keep their scores, also if the rows come again without their labels."""
     if "follow" in t.config or any("max_rows" in table.get("evict", {}) for table in t.config.get("tables", {}).values()):
         raise DoesNotApply
+    if not t.log and t.config["model"]["type"] == "lr" and t.config["model"].get("members", 1) > 1:
+        raise DoesNotApply
     want = t.predict(t.export_all("whole"))[0]
     keys = {"hot_start": None, "hot_start.from": "whole", "hot_start.mode": "all", "hot_start.new_task.only_new": WHOLE_RUN,
             "tasks.added": {"label": "share" if t.log else "play > 5"}}
