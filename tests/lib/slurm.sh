@@ -68,12 +68,15 @@ CONF
 }
 
 # crashed_in_mpi_init FILE: in these messages of a job, Open MPI reports crashes, and each of them is a
-# segmentation fault below MPI_Init_thread.
+# segmentation fault below MPI_Init_thread. A rank may also die without that report; the other ranks must
+# then still have been waiting for it in MPI_Init.
 crashed_in_mpi_init() {
     awk '/\*\*\* Process received signal/ { crashes++ }
         /Signal: Segmentation fault/ { faults++ }
         /\(P?MPI_Init_thread\+/ { in_init++ }
-        END { exit !(crashes && faults == crashes && in_init == crashes) }' "$1"
+        /^srun: error: .*Segmentation fault/ { died++ }
+        /not all ranks initialised MPI/ { waiting++ }
+        END { exit !(crashes ? faults == crashes && in_init == crashes : died && waiting) }' "$1"
 }
 
 # direct_srun ARGUMENT...: srun on the first node. After Open MPI's rare crash (docs/troubleshooting.md), it
