@@ -5,6 +5,7 @@
 
 #include "common/base/mem.h"
 #include "common/config/shape.h"
+#include "common/kinds/optimizer.h"
 #include "model/assemble/tables.h"
 #include "model/blocks/graph.h"
 #include "worker/hot/plan/hot_names.h"
@@ -147,7 +148,8 @@ double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows)
     for (size_t i = 0; i < plan->n; i++) has_new_layer |= is_new_layer(plan, &plan->targets[i]);
     if (!epoch_rows || !has_old_task || !has_new_layer) return 1;
     if (s->hot_start.mode == HOT_COLD || s->pretrain.given) return 1;
-    if (s->hot_start.lr_scale.n || s->train.optimizer.kind != OPT_ADAM || s->train.optimizer.lr == 0) return 1;
+    if (!optimizer_entry(&s->train.optimizer)->raises_rate) return 1;
+    if (s->hot_start.lr_scale.n || s->train.optimizer.lr == 0) return 1;
     const double missing = ENOUGH_STEPS * (double)shape_of(s).base / (double)epoch_rows;
     return fmax(1, floor(fmin(MOST_FACTOR, fmin(missing, highest_rate / s->train.optimizer.lr))));
 }
