@@ -150,8 +150,9 @@ enum status chunk_repeat_list(struct chunk *c, size_t place,
     size_t n = list->n;
     if (!chunk_ids_room(ids, c->n_rows * n))
         return mem_error(err, "keys", c->n_rows * n * sizeof *list->keys);
-    for (size_t row = 0; n > 0 && row < c->n_rows; row++, ids->n += n) {
-        ids->off[row] = (uint32_t)ids->n;
+    for (size_t row = 0; row < c->n_rows; row++, ids->n += n) {
+        ids->off[row] = (uint32_t)ids->n; /* blank rows still have an earlier request's */
+        if (n == 0) continue;
         memcpy(ids->keys + ids->n, list->keys, n * sizeof *list->keys);
         if (ids->weighted)
             memcpy(ids->factor + ids->n, list->factor, n * sizeof *list->factor);

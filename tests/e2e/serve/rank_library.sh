@@ -39,4 +39,16 @@ done
 expect_exit 0 "all bundles rank as they score" env MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" \
     "$python" -B "$TOP/tests/e2e/serve/rank_library.py" bundles/*
 report_skips
+
+# Without crosses and named scores, no column is parsed for a candidate whose item is cached.
+bundle alone attention.yaml ranking=null 'features=[user, item, {name: seen, split: " ", weight_split: ":", table: item, pool: {attention: {target: item}}}]'
+expect_exit 0 "attention over an empty history reads nothing of the request before" \
+    env MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" "$python" -B -c '
+import mtps_infer
+items = [{"item": f"i{i}"} for i in range(40)]
+with mtps_infer.Model("bundles/alone") as model:
+    want = model.score([{"user": "u5"} | item for item in items])
+    model.rank({"user": "u4"}, items, by="click")
+    for entry in model.rank({"user": "u5"}, items, by="click"):
+        assert abs(entry["scores"]["click"] - want[entry["index"]]["click"]) < 1e-6, entry'
 finish
