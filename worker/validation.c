@@ -324,6 +324,5 @@ void validation_warn(const struct train_run *r, uint64_t step)
     if (!held_out_is_spoilt(s, s->valid))
         recall_warn(r->settings, r->valid, "data.valid");
     if (r->spec->held_out) return; /* the first training has said the rest */
-    warn_class_weights(r->settings, results, "data.valid");
     hint_at_group(r->settings);
 }

@@ -111,6 +111,7 @@ static void warn(const struct scorer_spec *scorer, const struct measure_spec *sp
         recall_warn(s->spec.settings, results, spec->what);
     unseen_warn(scorer->unseen, spec->what);
     warn_results(s->spec.settings, results, spec->what);
+    warn_class_weights(s->spec.settings, results, spec->what);
     loss_warn_held_out(s, spec->data, spec->what, results, spec->step);
 }
 

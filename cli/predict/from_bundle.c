@@ -279,12 +279,11 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
             "a bundle does not list its training files, so it is unknown whether these "
             "rows are held out; `mtps eval RUN FILE` checks that");
     /* Rows that are only scored may well have labels that are all the same. */
-    if (spec->file) {
+    if (spec->file)
         warn_ungrouped(s, results, spec->what);
-        warn_class_weights(s, results, spec->what);
-    } else {
+    else
         warn_results(s, results, spec->what);
-    }
+    warn_class_weights(s, results, spec->what);
     loss_warn_bundle(s, spec->what, results, spec->model->info.step);
     return ST_OK;
 }

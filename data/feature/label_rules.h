@@ -15,6 +15,12 @@
 
 #include "data/feature/fit.h"
 
+/* What a task's row_weight does to its mean label. */
+struct weighted_labels {
+    double rows, sum, variance; /* without the weight; all 0 if the task has none */
+    double weighted_mean;
+};
+
 /* What the training rows showed. Checkpoints do not store it, so loaded statistics have zeros. */
 struct label_facts {
     /* The mean and the deviation of the targets, whether or not the output gets this scale. It is
@@ -31,6 +37,7 @@ struct label_facts {
     uint64_t n_placeholders;
     /* On how many labels the mean rests: (sum y)^2 / sum y^2. It is about 1 if one label dwarfs all others. */
     double n_effective;
+    struct weighted_labels weighted;
 };
 const struct label_facts *label_rules_facts(const struct fit *f, size_t task);
 

@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/kinds/loss.h"
+#include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
 #include "data/raw/join/join_warnings.h"
 
@@ -63,6 +64,30 @@ static void warn_funnel(const struct fit *fit, const struct settings *settings)
     }
 }
 
+/* The ratio of two means says little if one of them is mostly noise. */
+static bool has_steady_mean(const struct task_cfg *t, const struct weighted_labels *l)
+{
+    enum { MIN_POSITIVES = 10 };
+    if (loss_is_binary(t->loss)) return l->sum >= MIN_POSITIVES;
+    return l->weighted_mean > 0 && l->sum > 3 * sqrt(l->variance * l->rows);
+}
+
+/* sampling: by this factor, something other than row_weight may have lowered the weighted mean */
+static void warn_moved_mean(const struct task_cfg *t, const struct weighted_labels *l,
+                            double sampling, const char *what)
+{
+    static const double tolerated = 1.25;
+    if (!t->row_weight.text || !(l->rows > 0) || !has_steady_mean(t, l)) return;
+    const double plain = l->sum / l->rows, ratio = l->weighted_mean / plain;
+    if (ratio < tolerated && ratio * sampling > 1 / tolerated) return;
+    log_line(LOG_WARN, "data",
+             "%s: task %s: row_weight moves the mean label from %.3g to %.3g, so the "
+             "scores aim at %.3g times the rows' own mean, which neither pcoc nor a "
+             "calibration notices; that is right if the weights undo a sampling, but "
+             "to stress a task, set its `weight` instead",
+             what, t->name, plain, l->weighted_mean, ratio);
+}
+
 void warn_labels(const struct fit *fit, const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
@@ -86,6 +111,9 @@ void warn_labels(const struct fit *fit, const struct settings *s)
                 labels == FIT_LABELS_ABSENT ? "no training row has a label"
                                             : "all training rows have the same label");
     }
+    for (size_t k = 0; k < s->n_ranking_tasks; k++)
+        warn_moved_mean(&s->tasks[k], &label_rules_facts(fit, k)->weighted, 1,
+                        "data.train");
     warn_funnel(fit, s);
 }
 
@@ -130,34 +158,16 @@ void warn_ungrouped(const struct settings *s, const struct metric_result *result
              s->data.group.text);
 }
 
-/* The ratio of two means says little if one of them is mostly noise. */
-static bool has_steady_mean(const struct task_cfg *t, const struct metric_result *r)
-{
-    enum { MIN_POSITIVES = 10 };
-    if (loss_is_binary(t->loss)) return r->positives >= MIN_POSITIVES;
-    return r->label_mean > 0 &&
-           r->positives > 3 * sqrt(r->label_variance * (double)r->rows);
-}
-
 void warn_class_weights(const struct settings *s, const struct metric_result *results,
                         const char *what)
 {
-    static const double tolerated = 1.25;
     /* data.negatives.sampled lowers the weighted mean by up to this factor, and rightly so. */
     const double sampling = (double)negatives_file_weight(&s->data.negatives);
     for (size_t k = 0; k < s->n_ranking_tasks; k++) {
-        const struct task_cfg *t = &s->tasks[k];
         const struct metric_result *r = &results[k];
-        if (!t->row_weight.text || !r->rows || !has_steady_mean(t, r)) continue;
-        const double plain = r->positives / (double)r->rows;
-        const double ratio = r->label_mean / plain;
-        if (ratio < tolerated && ratio * sampling > 1 / tolerated) continue;
-        log_line(LOG_WARN, "data",
-                 "%s: task %s: row_weight moves the mean label from %.3g to %.3g, so the "
-                 "scores aim at %.3g times the rows' own mean, which neither pcoc nor a "
-                 "calibration notices; that is right if the weights undo a sampling, but "
-                 "to stress a task, set its `weight` instead",
-                 what, t->name, plain, r->label_mean, ratio);
+        const struct weighted_labels labels = {(double)r->rows, r->positives,
+                                               r->label_variance, r->label_mean};
+        warn_moved_mean(&s->tasks[k], &labels, sampling, what);
     }
 }
 
@@ -174,7 +184,6 @@ void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what)
 {
     warn_ungrouped(s, results, what);
-    warn_class_weights(s, results, what);
     hint_at_group(s);
     for (size_t i = 0; i < s->n_scores; i++) {
         const struct metric_result *r = &results[i];

@@ -13,8 +13,8 @@ void warn_bad_rows(const struct bad_rows *b);
  * its key. `what` names the data, such as "data.train". */
 void warn_empty(const struct dataset *d, const char *what);
 
-/* Reports tasks whose training rows give no base rate, and labels that contradict the
- * funnel. */
+/* Reports tasks whose training rows give no base rate, a row_weight that goes with the
+ * label, and labels that contradict the funnel. */
 void warn_labels(const struct fit *fit, const struct settings *s);
 
 /* Reports features whose `standardize` rests on a few extreme values. */
@@ -25,7 +25,8 @@ void warn_ungrouped(const struct settings *s, const struct metric_result *result
                     const char *what);
 
 /* Reports tasks whose row_weight goes with the label. Training, metrics and calibration all use the
- * weight, so no figure shows that the scores miss the rows' own rate. */
+ * weight, so no figure shows that the scores miss the rows' own rate. A training needs no such call,
+ * because warn_labels() has checked its own rows. */
 void warn_class_weights(const struct settings *s, const struct metric_result *results,
                         const char *what);
 
@@ -33,7 +34,8 @@ void warn_class_weights(const struct settings *s, const struct metric_result *re
 void hint_at_group(const struct settings *s);
 
 /* Warns about metrics that mean nothing: those of a binary task whose evaluated rows have
- * no labels or only one class. It also gives the messages of the three functions above. */
+ * no labels or only one class. It also gives the messages of warn_ungrouped() and
+ * hint_at_group(). */
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what);
 

@@ -266,6 +266,16 @@ static double labelled_share(const struct fitting *g, size_t k, const struct lab
     return sum / squares * sum / (double)dataset_rows(g->d);
 }
 
+static struct weighted_labels weighted_labels(const struct label_summary *l)
+{
+    const double rows = exact_sum_value(&l->plain.rows), sum = exact_sum_value(&l->plain.sum);
+    if (!(rows > 0)) return (struct weighted_labels){0};
+    const double variance = exact_sum_value(&l->plain.squares) / rows - sum / rows * sum / rows;
+    return (struct weighted_labels){
+        rows, sum, fmax(variance, 0),
+        exact_sum_value(&l->plain.weighted) / exact_sum_value(&l->weight)};
+}
+
 static void fit_unit(struct fitting *g, size_t k, const struct label_summary *l)
 {
     const struct task_cfg *t = &g->schema->settings->tasks[k];
@@ -276,7 +286,8 @@ static void fit_unit(struct fitting *g, size_t k, const struct label_summary *l)
         .low = l->low,
         .high = l->high,
         .n_placeholders = l->n_placeholders,
-        .n_effective = effective_labels(l)};
+        .n_effective = effective_labels(l),
+        .weighted = weighted_labels(l)};
     label_rules_decide(g->fit, k, NULL, NULL);
 }
 

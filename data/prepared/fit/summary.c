@@ -123,6 +123,14 @@ static bool count_levels(struct summary *s, const struct page_slice *slice, size
     return true;
 }
 
+static void count_plain(struct plain_labels *p, double y, double factor, double weight)
+{
+    exact_sum_add(&p->rows, factor, 1);
+    exact_sum_add(&p->sum, factor * y, 1);
+    exact_sum_add(&p->squares, factor * y * y, 1);
+    exact_sum_add(&p->weighted, weight * y, 1);
+}
+
 static void count_labels(struct summary *s, const struct page *p, size_t row)
 {
     const struct schema *schema = schema_of(s);
@@ -154,6 +162,8 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
         if (y > t->high) t->high = y;
         if (fabsf(y) > s->request->clip[k]) y = copysignf(s->request->clip[k], y);
         exact_sum_add(&t->weight, weight, 1);
+        if (settings->tasks[k].row_weight.text && weight > 0)
+            count_plain(&t->plain, y, factor, weight);
         const double target = target_of_label(settings->tasks[k].loss, y, duration);
         exact_sum_add(&t->target, weight * target, 1);
         if (!label_rules_apply_to(&settings->tasks[k])) continue;
@@ -206,6 +216,10 @@ static void merge_labels(struct label_summary *t, const struct label_summary *mo
     t->n_placeholders += more->n_placeholders;
     exact_sum_merge(&t->squares, &more->squares);
     exact_sum_merge(&t->weight_squares, &more->weight_squares);
+    exact_sum_merge(&t->plain.rows, &more->plain.rows);
+    exact_sum_merge(&t->plain.sum, &more->plain.sum);
+    exact_sum_merge(&t->plain.squares, &more->plain.squares);
+    exact_sum_merge(&t->plain.weighted, &more->plain.weighted);
     magnitudes_merge(&t->labels, &more->labels);
     magnitudes_merge(&t->weights, &more->weights);
     t->funnel.violations += more->funnel.violations;

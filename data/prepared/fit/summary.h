@@ -36,11 +36,18 @@ struct number_summary {
     struct exact_sum sum, squares; /* at the requested stage */
 };
 
+/* The labels of the rows whose row_weight is above 0. Each counts with its weight as a sampled
+ * negative, and only `weighted` has the row_weight too. */
+struct plain_labels {
+    struct exact_sum rows, sum, squares, weighted;
+};
+
 struct label_summary {
     struct exact_sum weight, target; /* of row weights, and of weighted targets */
     struct exact_sum squares;        /* of targets, weighted */
     struct exact_sum weight_squares; /* only of an amount with weighted rows */
     double low, high;                /* INFINITY and -INFINITY without a label */
+    struct plain_labels plain;       /* only of a task with a row_weight */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
     struct magnitudes labels, weights; /* empty where no value can be extreme */

@@ -40,11 +40,21 @@ says 1 'before calibration: task click: log loss .* no better than' "a calibrati
 # Weighing an eighth of the rows sevenfold makes them half.
 train class tasks.click.list_weight=0 'tasks.click.row_weight=if(click, 7, 1)'
 moved='task click: row_weight moves the mean label from 0.125 to 0.5, so the scores aim at 4 times'
-says 1 "data.valid: $moved" "a class weight is reported"
+says 1 "$moved" "a class weight is reported once"
 expect_exit 0 "its run is calibrated" "$MTPS" calibrate class -o class-calibrated
 says 1 "$moved" "with the same warning"
 expect_exit 0 "and evaluated" "$MTPS" eval class-calibrated log.csv
 says 1 "$moved" "with it too"
+weighted=(tasks.click.list_weight=0 'tasks.click.row_weight=if(click, 7, 1)' data.valid=null)
+train unmeasured "${weighted[@]}"
+says 1 "data.train: $moved" "also without held-out rows"
+train tested "${weighted[@]}" data.eval.files=log.csv
+says 1 "$moved" "and once with test rows"
+mkdir log && cp log.csv log/1.csv
+train followed "${weighted[@]}" data.train.files=log follow.enabled=true follow.complete=rename follow.stop_when_idle=0s train.epochs=null
+says 1 "data.train: $moved" "and by a job that follows a log"
+train sampled tasks.click.list_weight=0 'tasks.click.row_weight=if(coin, 7, 1)' 'data.negatives={keep: 0.5, sampled: 0.2}'
+says 0 'row_weight' "the weights of sampled negatives are not blamed on row_weight"
 train other tasks.click.list_weight=0 'tasks.click.row_weight=if(coin, 7, 1)' data.group=null data.user=user
 says 0 'row_weight' "a weight that is independent of the label is not"
 says 1 'no GAUC.*data.group: user' "a user without a group gets a hint"
