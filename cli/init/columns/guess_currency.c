@@ -5,37 +5,66 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static struct text from(struct text t, size_t at)
+{
+    return (struct text){t.s + at, t.n - at};
+}
+
 /* Any way of grouping digits will do, because the value is not needed. */
 static bool looks_like_number(struct text t)
 {
-    size_t digits = 0;
+    for (t = values_trim(t); t.n; t = values_trim(from(t, 1)))
+        if (!is_digit(t.s[0]) && (!t.s[0] || !strchr(".,'", t.s[0]))) return false;
+    return true;
+}
+
+/* A symbol after at most two capitals, as in $ and HK$. */
+static bool is_currency_symbol(struct text t)
+{
+    for (int i = 0; i < 2 && t.n && t.s[0] >= 'A' && t.s[0] <= 'Z'; i++) t = from(t, 1);
+    const unsigned char *u = (const unsigned char *)t.s;
+    if (t.n == 1) return u[0] == '$';
+    if (t.n == 2) return u[0] == 0xc2 && u[1] >= 0xa2 && u[1] <= 0xa5; /* from ¢ to ¥ */
+    /* Unicode's block of currency symbols begins at U+20A0. */
+    return t.n == 3 && u[0] == 0xe2 && u[1] == 0x82 && u[2] >= 0xa0;
+}
+
+static bool is_sign(struct text t)
+{
+    static const char *const words[] = {
+        "%",   "％",  "￥",  "＄",  "฿",    "元",  "円",  "원",  "zł",  "Kč",  "kr",
+        "kr.", "Ft",  "lei", "руб", "руб.", "грн", "Rp",  "Rs",  "Rs.", "USD", "EUR",
+        "GBP", "CNY", "RMB", "JPY", "INR",  "CHF", "CAD", "AUD", "NZD", "HKD", "SGD",
+        "TWD", "KRW", "BRL", "MXN", "RUB",  "UAH", "PLN", "CZK", "HUF", "SEK", "NOK",
+        "DKK", "TRY", "ZAR", "IDR", "THB",  "VND", "AED", "SAR", "ILS"};
     t = values_trim(t);
-    for (size_t i = 0; i < t.n; i++) {
-        if (t.s[i] >= '0' && t.s[i] <= '9')
-            digits++;
-        else if (!t.s[i] || !strchr(i ? ".,' " : ".+-", t.s[i]))
-            return false;
-    }
-    return digits > 0;
+    if (!t.n) return false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (words[i][0] == t.s[0] && strlen(words[i]) == t.n &&
+            !memcmp(t.s, words[i], t.n))
+            return true;
+    return is_currency_symbol(t);
 }
 
 bool guess_has_currency(struct text t)
 {
-    static const char *const signs[] = {
-        "$",  "%",  "€",  "£",   "¥",   "￥",  "₹",   "₩",   "₽", "元",  "円", "US$",
-        "R$", "C$", "A$", "HK$", "USD", "EUR", "GBP", "CNY", "RMB", "JPY", "INR"};
-    if (t.n && t.s[0] == '-') t = (struct text){t.s + 1, t.n - 1};
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
-        const size_t n = strlen(signs[i]);
-        if (t.n <= n) continue;
-        if (!memcmp(t.s, signs[i], n) &&
-            looks_like_number((struct text){t.s + n, t.n - n}))
-            return true;
-        if (!memcmp(t.s + t.n - n, signs[i], n) &&
-            looks_like_number((struct text){t.s, t.n - n}))
-            return true;
-    }
-    return false;
+    if (t.n && (t.s[0] == '-' || t.s[0] == '+')) t = from(t, 1);
+    size_t first = 0, end = t.n;
+    while (first < end && !is_digit(t.s[first])) first++;
+    while (first < end && !is_digit(t.s[end - 1])) end--;
+    if (first == end) return false;
+    struct text before = {t.s, first};
+    const struct text after = from(t, end);
+    /* As in $-5 and $.50. */
+    while (before.n && before.s[before.n - 1] && strchr(".+-", before.s[before.n - 1]))
+        before.n--;
+    return (before.n ? !after.n && is_sign(before) : is_sign(after)) &&
+           looks_like_number((struct text){t.s + first, end - first});
 }
 
 static const char *find_example(const struct guess_profile *p)

@@ -108,7 +108,8 @@ table 1500 'r(999) / 10 "%"' >log.csv
 same "percentages get advice" "id 1" "$(short_kind) $(grep -c "'x'.*remove the sign" "$err")"
 table 1500 'r(40)' | sed '1s/,x,/,item,/' >log.csv
 # shellcheck disable=SC2016 # the dollar is a currency
-for price in '"$" i % 9 ".99"' '"$1," 100 + i ".00"' '(i % 3 ? "" : "$") i ".5"' 'i ",50 EUR"'; do
+for price in '"$" i % 9 ".99"' '"$1," 100 + i ".00"' '(i % 3 ? "" : "$") i ".5"' 'i ",50 EUR"' 'i ",50 zł"' '"CHF " i ".50"' \
+    '"₺" i ".50"' '"NT$" i ".50"' '"1\302\240" 100 + i ",50\302\240€"'; do
     awk "BEGIN { print \"item,x\"; for (i = 1; i <= 40; i++) print i \",\\\"\" $price \"\\\"\" }" >items.csv
     short_kind --set 'data.joins=[{files: items.csv, key: item}]' >/dev/null
     same "a side table's prices $price get advice" 1 "$(grep -c "'x' of a side table.*remove the sign" "$err")"
