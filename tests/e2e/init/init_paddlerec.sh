@@ -79,8 +79,12 @@ mkdir -p models/gru4rec
 printf 'runner: {train_data_dir: away}\nhyper_parameters: {vocab_size: 9, hid_size: 4}\n' >models/gru4rec/config.yaml
 expect_error 64 'cannot import this kind of model: it predicts the next item' "a model of another kind" "$MTPS" init --from-paddlerec models/gru4rec/config.yaml
 model esmm '  sparse_feature_dim: 12\n  ctr_fc_sizes: [256, 64]\n  cvr_fc_sizes: [256, 64]\n' 'funnel: \[click, buy\]'
+expect_exit 0 "a model that mtps has whole" "$MTPS" init --from-paddlerec models/esmm/config.yaml
+check "loses nothing" bash -c "! grep -q 'not imported' '$err'"
 model escm2 '  feature_size: 276\n  ctr_fc_sizes: [256, 64]\n  cvr_fc_sizes: [256, 64]\n  expert_size: 16\n' 'type: esmm'
 has "and says what is lost" escm2 '^#   model.py +the counterfactual loss'
+expect_exit 0 "its import" "$MTPS" init --from-paddlerec models/escm2/config.yaml
+check "says so on the terminal too" grep -q '^warning: not imported: model.py (the counterfactual loss' "$err"
 model aitm "  dims: [64, 32]\n  drop_prob: [0.1, 0.3]\n  feature_vocabulary: [['101', 9], ['121', 9]]\n" 'type: aitm'
 model din '  item_emb_size: 64\n  cat_emb_size: 64\n' 'attention: \{target: item'
 lacks "equal dimensions are taken over" din '^#   .*emb_size'
