@@ -45,9 +45,11 @@ static enum status check_range(const struct reading *r, const struct node *value
     bool low = (o->flags & OPTION_ABOVE_MIN) ? x <= o->min : x < o->min;
     if (!low && x <= o->max) return ST_OK;
     char range[80];
+    option_range_text(o, range, sizeof range);
+    /* That text leaves out a huge upper limit. */
+    if (!low && o->max >= 1e15) snprintf(range, sizeof range, "at most %.15g", o->max);
     config_fail(r->err, value->at, "%s: %s is out of range: expected %s%s%s", r->path, value->text,
-                option_range_text(o, range, sizeof range), o->unit ? " " : "",
-                o->unit ? o->unit : "");
+                range, o->unit ? " " : "", o->unit ? o->unit : "");
     return error_hint(r->err, ST_USAGE, "see 'mtps config explain %s'", r->path);
 }
 

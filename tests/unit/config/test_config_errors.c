@@ -81,6 +81,9 @@ static void values_out_of_range_are_errors(void **state)
     config_more_refused("train: {staleness: 65}\n",
                         "c.yaml:5:20: train.staleness: 65 is out of range: expected 0 to 64 "
                         "updates", NULL);
+    config_more_refused("seed: 5000000000000000000\n",
+                        "c.yaml:5:7: seed: 5000000000000000000 is out of range: expected at most 4e+18",
+                        NULL);
     config_more_refused("version: 3\n", "c.yaml:5:10: version: only 1 and 2 are supported, not '3'", NULL);
 }
 
