@@ -10,8 +10,8 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional, Union
 
-from mtps import frames, tables
-from mtps.program import Error, absolute, call
+from mtps import advice, frames, tables
+from mtps.program import Error, Reword, absolute, call
 from mtps_infer import _foreign
 
 _FOLDER = os.path.join(".cache", "mtps", "configs")
@@ -81,6 +81,26 @@ def init(
     each_class: make one task for each class of a multi-class label
     dates: "day_first" or "month_first", for dates such as 05/03/2026; by default the values decide
     progress: False shows only warnings"""
+    named: dict[str, Any] = dict(user=user, item=item, group=group, time=time, session=session, event=event, goal=goal)
+    named.update(rows=rows, dates=dates, ids=ids, columns=columns, join=join, quick=quick, each_class=each_class)
+    return draft(data, label, advice.for_init, progress, eval=eval, **named)
+
+
+def draft(
+    data: Data,
+    label: Optional[Label],
+    reword: Reword,
+    progress: Optional[bool],
+    *,
+    eval: Optional[Data] = None,
+    ids: Texts = (),
+    columns: Texts = (),
+    join: Joins = (),
+    quick: bool = False,
+    each_class: bool = False,
+    **named: Any,
+) -> Config:
+    """init(), with messages in the terms of its caller."""
     data, sides = tables.as_table(data), joined(join)
     words = ["init", *(f"--data={path}" for path in paths(data))]
     if eval is not None:
@@ -92,11 +112,10 @@ def init(
     for table in filter(tables.is_table, [data, *(table for table, _ in sides)]):
         words += [f"--ids={listed([name])}" for name in frames.categories(table) if name not in labels]
     words += [f"--join={text}" for _, text in sides]
-    named = dict(user=user, item=item, group=group, time=time, session=session, event=event, goal=goal, rows=rows, dates=dates)
     named.update(ids=listed(texts(ids)) or None, columns=listed(texts(columns)) or None)
     words += [f"--{name}={value}" for name, value in named.items() if value is not None]
     words += ["--quick"] * quick + ["--each-class"] * each_class
-    return Config(call(words, progress))
+    return Config(call(words, progress, reword=reword))
 
 
 def joined(join: Joins) -> list[tuple[Data, str]]:
@@ -109,12 +128,19 @@ def joined(join: Joins) -> list[tuple[Data, str]]:
             continue
         if not isinstance(entry, (tuple, list)) or len(entry) != 2 or not isinstance(entry[1], str):
             raise TypeError('join: a side table needs its key, as in join={"item_id": items}')
-        table = tables.as_table(entry[0])
+        table = _with_key_columns(tables.as_table(entry[0]), entry[1])
         files = paths(table)
         if len(files) != 1:
             raise ValueError(f"join: the side table of {entry[1]} must be one table or path, but has {len(files)}")
         sides.append((table, f"{files[0]}:{entry[1]}"))
     return sides
+
+
+def _with_key_columns(table: Data, key: str) -> Data:
+    """A side table of pandas often has its key as the index."""
+    levels = getattr(getattr(table, "index", None), "names", ())
+    names = [name for name in key.split(",") if name in levels and name not in tables.names_of(table)]
+    return table.reset_index(names) if names else table
 
 
 def texts(value: Texts) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import json
 import operator
@@ -9,12 +10,12 @@ import os
 import re
 import sys
 import uuid
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import drafts, hot, inputs, labels, models, saving, sides, tables
+from mtps import advice, drafts, hot, inputs, labels, models, saving, sides, tables
 from mtps.config import ConfigLike, Data, Joins, Label, Texts
-from mtps.config import arguments, assign, find, init, joined, settings_of, with_files
+from mtps.config import arguments, assign, draft, find, joined, settings_of, with_files
 from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas
 from mtps.run import scores_of, train
@@ -99,7 +100,7 @@ class Estimator:
         config: ConfigLike
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
-            config = init(labelled, tasks or self.label, progress=self.progress, **self._params(_DRAFTING))
+            config = draft(labelled, tasks or self.label, advice.for_estimator, self.progress, **self._params(_DRAFTING))
             drafted = settings_of(config)
             numbers = {name: tasks[name] for name in classes if classes[name] is None}
             changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
@@ -202,7 +203,7 @@ class Estimator:
         """A new estimator that has learnt the labelled rows, and has these further tasks unless they are None."""
         later, keys = type(self)(**self.get_params()), self._todays_keys(join, follows_set=tasks is None)
         labelled, weight_column = _with_weights(labelled, weights)
-        with _files.scratch() as start:
+        with _files.scratch() as start, self._naming_absent_inputs(rows):
             _files.write(start, self._checkpoint)
             if tasks is None:
                 changes = hot.with_new_rows(self.config_, start, labelled, keys)
@@ -347,13 +348,13 @@ class Estimator:
             self._warn_of_rounded_ids(self._inputs(rows))
             self._id_types.update({name: inputs.id_type(rows[name]) for name in self.model_.inputs if name in names})
 
-    def _warn_of_dropped(self, draft: Any, tasks: Keys, rows: Data) -> None:
+    def _warn_of_dropped(self, config: Any, tasks: Keys, rows: Data) -> None:
         given = [rows, *(table for table, _ in joined(self.join))]
         columns = [str(name) for table in given if tables.is_table(table) for name in tables.names_of(table)]
         roles = [name for name in (self.user, self.item, self.group, self.time) if name]
         keys = [key for key, _ in self._trained_sides or ()]
         drafts.warn_of_dropped(
-            draft, tasks, columns, [*self.model_.inputs, *self.model_.optional_inputs, *roles, *keys]
+            config, tasks, columns, [*self.model_.inputs, *self.model_.optional_inputs, *roles, *keys]
         )
 
     # ---- leaving Python ----
@@ -459,10 +460,7 @@ class Estimator:
         rows: Any = self._inputs(table)
         # A dict may leave out an input, but beside an unknown name that input is probably misspelt.
         if not tables.are_rows(X) or {*table.columns} - {*self._columns, *self.tasks_, *rows.columns}:
-            for name in self.model_.inputs:
-                if not any(inputs.holds(column, name) for column in rows.columns):
-                    hint = "check the spelling, or add it with missing values"
-                    raise Error(f"X has no column '{name}', which the model reads", hint, 65)
+            inputs.require(rows, self.model_.inputs)
         self._warn_of_rounded_ids(rows)
         if not rows.columns:
             rows = [{}] * (1 if tables.is_row(X) else len(X))
@@ -477,10 +475,20 @@ class Estimator:
         keys = {key: x for key, x in self._todays_keys().items() if re.match(r"data\.joins\.|.*\.row_weight$", key)}
         keys["data.eval_counters"] = "continued"
         options = [word for key, value in keys.items() for word in assign(key, value)]
-        with _files.scratch() as checkpoint:
+        with _files.scratch() as checkpoint, self._naming_absent_inputs(table):
             _files.write(checkpoint, self._checkpoint)
             scores = scores_of(checkpoint, self._with_labels(table, given), *options, progress=bool(self.progress))
         return scores[self.tasks_].to_numpy("float32").astype(float)  # the digits that the library gives
+
+    @contextlib.contextmanager
+    def _naming_absent_inputs(self, rows: Data) -> Iterator[None]:
+        """The program decides which columns may be absent, but its error names files that the caller has never seen."""
+        try:
+            yield
+        except Error as error:
+            if isinstance(rows, Table):
+                inputs.require(rows, [x for x in self.model_.inputs if f'"{x}" is not in the data' in error.text])
+            raise
 
     def _inputs(self, table: Table) -> Table:
         """The columns that the model reads."""
@@ -539,6 +547,15 @@ class Estimator:
             )
         vars(self).update(params)
         return self
+
+    def get_metadata_routing(self) -> Any:
+        """With enable_metadata_routing, scikit-learn passes on only the arguments that an estimator asks for."""
+        from sklearn.utils.metadata_routing import MetadataRequest
+
+        request = MetadataRequest(owner=type(self).__name__)
+        for method in request.fit, request.partial_fit, request.score:
+            method.add_request(param="sample_weight", alias=True)
+        return request
 
     def __repr__(self) -> str:
         changed = {

@@ -11,7 +11,7 @@ from typing import Any
 
 from mtps import tables
 from mtps.config import Data, paths
-from mtps.program import import_pandas
+from mtps.program import Error, import_pandas
 from mtps.tables import Table
 from mtps_infer import _foreign
 
@@ -95,6 +95,14 @@ def weights(sample_weight: Any, rows: Data) -> Any:
 def holds(column: str, name: str) -> bool:
     """The column `user` may be a struct with the input `user.age`."""
     return name == column or name.startswith(column + ".")
+
+
+def require(rows: Table, names: Sequence[str]) -> None:
+    """Raises an error unless the rows have these inputs of a model."""
+    for name in names:
+        if not any(holds(column, name) for column in rows.columns):
+            hint = "check the spelling, or add it with missing values"
+            raise Error(f"X has no column '{name}', which the model reads", hint, 65) from None
 
 
 def id_type(column: Any) -> type:

@@ -86,6 +86,8 @@ def classes_of(name: str, values: Sequence[Any]) -> Optional[list[Any]]:
         return [False, True] if all(isinstance(value, bool) for value in found) else [0, 1]
     if all(isinstance(value, numbers.Number) for value in found):
         return sorted(found) if len(found) == 2 and all(value % 1 == 0 for value in found) else None
+    if len(found) == 1:
+        raise ValueError(f"y: the label {name} has only one class, {found.pop()!r}; fit on rows that have both")
     if len(found) != 2:
         raise ValueError(
             f"y: the label {name} must have two classes or be a number, but has {len(found)} classes;"

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import IO, Any, Optional
 
 from mtps.progress import Progress, open_progress
@@ -18,6 +18,8 @@ from mtps.progress import Progress, open_progress
 _STOP_S = 60  # time for a stopped run to save its checkpoint
 _STOPPED = 75  # exit code: the last message says so, and is not marked as an error
 PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
+
+Reword = Callable[[str], Optional[str]]  # None leaves the line out
 
 
 class Error(Exception):
@@ -66,11 +68,14 @@ def program_environment() -> dict[str, str]:
     return {**os.environ, "MTPS_PYTHON": os.environ.get("MTPS_PYTHON") or sys.executable or "python3"}
 
 
-def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[str] = None) -> str:
+def call(
+    words: Sequence[str], progress: Optional[bool] = False, home: Optional[str] = None, reword: Reword = str
+) -> str:
     """Runs `mtps WORDS` and returns its standard output.
 
     progress: True or None shows the log; False shows only warnings
     home: the working directory; by default the current one
+    reword: changes each line of the log and of the error
 
     An interrupt (Ctrl-C, the stop button) sends SIGTERM: the program saves a checkpoint, from
     which the same call later resumes. A second interrupt kills it."""
@@ -91,7 +96,7 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
         )
         assert child.stderr
         try:
-            messages = _read_log(child.stderr, shown)
+            messages = _read_log(child.stderr, shown, reword)
             code = child.wait()
         except BaseException:
             _stop(child)
@@ -114,12 +119,14 @@ def _share(line: str) -> Optional[float]:
         return None
 
 
-def _read_log(stderr: IO[bytes], shown: Progress) -> list[str]:
+def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> list[str]:
     """Shows the log, and returns the lines without a timestamp, which include the error and its hint."""
     messages = []
     announced: Optional[float] = None  # the share of the work that the next line reports
     for raw in stderr:
-        line = raw.decode("utf-8", "replace").rstrip("\n")
+        line = reword(raw.decode("utf-8", "replace").rstrip("\n"))
+        if line is None:
+            continue
         share, announced = announced, _share(line)
         if announced is not None:
             continue

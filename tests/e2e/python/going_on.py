@@ -1,6 +1,8 @@
 """The cases of going_on.sh."""
 
+import contextlib
 import enum
+import io
 import os
 import pathlib
 import pickle
@@ -94,7 +96,8 @@ def test_todays_side_tables():
     assert not warns_of_repeats("wider"), "these rows are only as many as the learnt ones"
     today.add_task(old[["video"]], old[["finish", "click"]], run_dir="again")
     assert warns_of_repeats("again")
-    model = moved(moved(model).partial_fit(later[["video"]], later.finish.to_numpy(), join={"video": videos}))
+    indexed = {"video": videos.set_index("video")}
+    model = moved(moved(model).partial_fit(later[["video"]], later.finish.to_numpy(), join=indexed))
     assert knows_new_videos(model)
     later.to_csv("later.csv", index=False)
     path = model.save_checkpoint("joined", "later.csv", set={"hot_start.relearn": True})
@@ -146,6 +149,35 @@ def test_a_draft_of_ordinary_frames():
     model.partial_fit(X.assign(video=new.video), {"完播": new.finish})
     assert model.model_.features([{"video": 599}])[0]["length"]["missing"] is False
     assert "batch_size: 50" in model.config_.text
+
+
+def test_advice_fits_the_caller():
+    rows = day(0, 20, 100)
+    X = rows[["video"]].assign(copy=rows.click)
+
+    def said_by(call, *arguments, **options):
+        with contextlib.redirect_stderr(io.StringIO()) as said, warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            call(*arguments, **options)
+        assert "--" not in said.getvalue(), said.getvalue()
+        return said.getvalue()
+
+    assert "pass eval=FILE" in said_by(mtps.init, rows, "click", quick=True, progress=False)
+    said = said_by(mtps.Estimator(quick=True, set=QUICK).fit, X, rows.click)
+    assert "eval" not in said and "ids=... keeps it" in said, said
+    genres = rows.assign(click=[f"g{video % 3}" for video in rows.video])
+    refuses(mtps.Error, "use each_class=True for", mtps.init, genres, "click")
+    refuses(mtps.Error, "use mtps.init(each_class=True) for", mtps.Estimator(label="click").fit, genres)
+    refuses(mtps.Error, "ids: the data has no column '--ids'", mtps.init, rows, "click", ids="--ids")
+
+    model = mtps.Estimator(config(["video", "finish"]))
+    words = rows.click.map({0: "no", 1: "yes"})[rows.click == 0]
+    refuses(ValueError, "only one class", model.partial_fit, rows[rows.click == 0], words, ["no", "yes"])
+    model.fit(rows[["video", "finish"]], rows.click)
+    lacking = "X has no column 'finish'"
+    refuses(mtps.Error, lacking, model.partial_fit, X, rows.click)
+    refuses(mtps.Error, lacking, model.add_task, X, {"like": rows.click})
+    refuses(mtps.Error, lacking, model.predict, X, continue_counters=True)
 
 
 def test_calls_that_worked_in_the_last_release():
@@ -203,6 +235,7 @@ test_it_learns_the_next_day_as_the_command_does()
 test_todays_side_tables()
 test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
+test_advice_fits_the_caller()
 test_calls_that_worked_in_the_last_release()
 test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()

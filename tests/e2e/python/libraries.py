@@ -8,9 +8,11 @@ import sys
 import mtps
 import numpy as np
 import polars
+import sklearn
 from sklearn.base import clone, is_classifier
 from sklearn.metrics import r2_score, roc_auc_score
 from sklearn.model_selection import KFold, cross_val_predict, cross_val_score
+from sklearn.pipeline import make_pipeline
 
 page = runpy.run_path("page.py")
 model, X, y, later = (page[name] for name in ("model", "X", "y", "later"))
@@ -42,9 +44,19 @@ def test_scikit_learn():
     assert cross_val_score(mtps.Regressor(SMALL, set={"train.epochs": 5}), known, cents, cv=2).min() > 0.5
 
 
+def test_metadata_routing():
+    weights = 1 + 4 * (X.index.to_numpy() % 2)
+    want = mtps.Estimator(SMALL).fit(X, y.click, weights)
+    with sklearn.config_context(enable_metadata_routing=True):
+        pipeline = make_pipeline(mtps.Estimator(SMALL)).fit(X, y.click, sample_weight=weights)
+        assert pipeline.score(X, y.click) == want.score(X, y.click)
+        assert pipeline.score(X, y.click, sample_weight=weights) == want.score(X, y.click, weights)
+
+
 def test_saved_models():
     assert (page["loaded"].predict(X) == scores).all(), "MLflow"
     assert page["wider"].tasks_ == ["click", "buy", "share"]
+    assert abs(page["wider"].predict_proba(X)[:, :2] - scores).max() > 0.01, "the old tasks have learnt too"
     shutil.rmtree(".cache")
     code = "import joblib, numpy, pandas; numpy.save('there', joblib.load('model.joblib').predict_proba(pandas.read_csv('log.csv')))"
     subprocess.run([sys.executable, "-c", code], check=True)
@@ -75,6 +87,7 @@ def test_polars():
 
 
 test_scikit_learn()
+test_metadata_routing()
 test_saved_models()
 test_shap()
 test_polars()
