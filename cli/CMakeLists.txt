@@ -33,8 +33,8 @@ mtps_library(eval
 # All of `mtps retrain` but its training.
 mtps_library(retrain
   SOURCES retrain/broken_tables.c retrain/candidate.c retrain/counted.c retrain/from_scratch.c retrain/lost_labels.c
-    retrain/older_run.c retrain/promotion.c retrain/reissue.c retrain/retrain_options.c retrain/runs.c
-    retrain/served_tables.c retrain/survey.c
+    retrain/misplaced_labels.c retrain/older_run.c retrain/promotion.c retrain/reissue.c retrain/retrain_options.c
+    retrain/runs.c retrain/served_tables.c retrain/survey.c
   PUBLIC mtps::eval
   PRIVATE mtps::publish)
 add_dependencies(mtps_retrain mtps_build_id)

@@ -107,7 +107,8 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
                                      served_task};
     TRY(agree(c, assemble_loss(&c->arena, cfg, &judged.formula, err), err));
     TRY(paired_losses_sum(&pair, &c->slices, &j, err));
-    *out = (struct task_finding){.has_served = j.has_served, .evidence = j.evidence};
+    *out = (struct task_finding){
+        .has_served = j.has_served, .evidence = j.evidence, .signal = j.signal};
     const double arrived = task < FACTS_TASKS ? c->facts->arrived[task] : 1;
     if (arrived > 0 && arrived < 1 && judge_predicts_mean(&judged) &&
         loss_entries[judged.loss]->link != LINK_EXPM1) {
@@ -453,6 +454,9 @@ enum status against_compare(const struct against_spec *spec, json_t **result,
                                            c.candidate.outcomes.rows.all};
         *result = findings_result(spec->candidate.settings, c.findings, &rows);
         if (!*result) st = mem_error(err, "the comparison", sizeof c);
+        for (size_t k = 0; k < spec->candidate.settings->n_tasks && k < FACTS_TASKS; k++)
+            if (spec->signals && c.findings[k].has_served)
+                spec->signals[k] = c.findings[k].signal;
     }
     arena_close(&c.arena);
     outcomes_close(&c.candidate.outcomes);

@@ -32,6 +32,8 @@ struct against_spec {
     unsigned open_flags; /* of mtps_open(), for its newest version */
     const struct team
         *team; /* whose members share the scoring; the result does not depend on it */
+    /* NULL, or [FACTS_TASKS]. The leader gets those of the tasks that both models have. */
+    struct label_signal *signals;
 };
 
 /* Collective. The leader's *result is that of findings.h. If no version is served yet, nothing

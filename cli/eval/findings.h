@@ -12,6 +12,7 @@ struct task_finding {
     char metric[48];               /* "": the task was not measured */
     bool has_served;               /* otherwise it is new, and is held to a constant */
     struct task_evidence evidence; /* of both models as they are served */
+    struct label_signal signal;    /* likewise */
     /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
     double arrived;
     struct task_evidence scaled;

@@ -17,7 +17,11 @@ struct label_rates {
     struct point newest; /* the end of the log, as large as the test */
 };
 
-enum label_loss { LABELS_SOUND, LABELS_COLLAPSED, LABELS_ALL_EQUAL };
+/* A rate that has fallen, but not collapsed, only gets a warning. */
+enum label_loss { LABELS_SOUND, LABELS_FALLEN, LABELS_COLLAPSED, LABELS_ALL_EQUAL };
+
+#define LOST_LABELS_HINT                                                                 \
+    "repair these rows; if they are right, use --force, or add the task to guard.ignore"
 
 /* Unless the labels are sound, *usual gets their earlier rate. */
 enum label_loss lost_labels_find(const struct label_rates *r, double *usual);

@@ -314,7 +314,7 @@ static struct label_rates rates_of(const struct survey *v, size_t task)
     return r;
 }
 
-/* Describes the loss in *why. */
+/* Describes the loss in *why, and warns of rates that have only fallen. */
 static enum label_loss find_lost_labels(const struct survey *v, const char *test,
                                         struct error *why)
 {
@@ -330,36 +330,46 @@ static enum label_loss find_lost_labels(const struct survey *v, const char *test
         error_set(
             why, ST_DATA,
             "%s: task %s has %.3g%% positive labels here and %.3g%% in the newest training rows, "
-            "but %.3g%% is usual, so this test cannot judge the new model",
+            "but %.3g%% is usual, so %s",
             test, name, 100 * (double)r.tonight.value, 100 * (double)r.newest.value,
-            100 * usual);
-        error_hint(
-            why, ST_DATA,
-            "repair these rows; if they are right, use --force, or add the task to guard.ignore");
-        return loss;
+            100 * usual,
+            loss == LABELS_FALLEN
+                ? "the new model learns a lower rate; check whether labels are lost"
+                : "this test cannot judge the new model");
+        if (loss != LABELS_FALLEN) {
+            error_hint(why, ST_DATA, "%s", LOST_LABELS_HINT);
+            return loss;
+        }
+        log_line(LOG_WARN, "retrain", "%s", why->text);
     }
     return LABELS_SOUND;
+}
+
+enum status survey_refuse(const struct settings *s, const struct error *why,
+                          struct error *err)
+{
+    if (s->guard.passes == GUARD_MODE_WARN) {
+        log_line(LOG_WARN, "retrain", "%s", why->text);
+        return ST_OK;
+    }
+    *err = *why;
+    return ST_DATA;
 }
 
 /* A test with equal labels is not remembered, so that a long outage does not become the norm. */
 static enum status check_and_remember(const struct survey *v,
                                       const struct run_series *runs, struct error *err)
 {
-    const enum guard_mode mode = v->settings->guard.passes;
     struct error why = {0};
-    const bool checks = runs->version && !runs->options->force && mode != GUARD_MODE_OFF;
+    const bool checks = runs->version && !runs->options->force &&
+                        v->settings->guard.passes != GUARD_MODE_OFF;
     const enum label_loss loss =
         checks ? find_lost_labels(v, runs->options->test, &why) : LABELS_SOUND;
     const bool has_broken_table =
         checks && broken_tables_find(v->settings, v->tests, runs->options->publish, &why);
     if (loss != LABELS_ALL_EQUAL) TRY(write_tests(v, runs, err));
     if (loss == LABELS_SOUND && !has_broken_table) return ST_OK;
-    if (mode == GUARD_MODE_WARN) {
-        log_line(LOG_WARN, "retrain", "%s", why.text);
-        return ST_OK;
-    }
-    *err = why;
-    return ST_DATA;
+    return survey_refuse(v->settings, &why, err);
 }
 
 /* ---- the whole ---- */

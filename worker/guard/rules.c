@@ -69,8 +69,13 @@ static int beyond(double change, double limit)
  * the negatives can halve. */
 static int rate_change(double value, double usual)
 {
-    if (value > 1.35 * usual || 1 - usual > 2 * (1 - value)) return 1;
-    return -(usual > 1.35 * value || 1 - value > 2 * (1 - usual));
+    if (value > RULE_RATE_FACTOR * usual || 1 - usual > 2 * (1 - value)) return 1;
+    return -(usual > RULE_RATE_FACTOR * value || 1 - value > 2 * (1 - usual));
+}
+
+bool rule_signal_is_lost(double value, double usual)
+{
+    return value < 0.25 * usual && usual >= RULE_LEAST_SIGNAL;
 }
 
 /* The direction of a change from `usual` that is large enough to matter, or 0. */
@@ -100,7 +105,7 @@ static int large_change(const struct reading *r, const struct series *history,
     case RULE_SIZE:
         return beyond(value - usual, 0.58); /* a factor of 1.5 */
     case RULE_SIGNAL:
-        return -(value < 0.25 * usual && usual >= 0.1);
+        return -rule_signal_is_lost(value, usual);
     default:
         return 0;
     }

@@ -79,6 +79,12 @@ struct finding rule_check(const struct reading *r, const struct series *history,
 struct finding rule_check_pending(const struct reading *r, const struct series *history,
                                   const struct series *changed, int direction);
 
+#define RULE_RATE_FACTOR 1.35 /* by which RULE_RATE must change */
+
+/* Whether RULE_SIGNAL has fallen far enough to matter. The caller must rule out noise. */
+#define RULE_LEAST_SIGNAL 0.1
+bool rule_signal_is_lost(double value, double usual);
+
 /* The finding for users: "task click has 21% positive labels, but 44% is usual". */
 void rule_explain(const struct reading *r, struct finding f, char *out, size_t size);
 

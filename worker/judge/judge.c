@@ -32,6 +32,9 @@ enum {
     LOGIT_SQUARES,
     TARGET_SQUARES,
     PRODUCTS,
+    SERVED_LOGITS,
+    SERVED_SQUARES,
+    SERVED_PRODUCTS,
     N_SUMS
 };
 static_assert((int)N_SUMS <= (int)JUDGE_SUMS, "a tally has room for each visit");
@@ -153,6 +156,10 @@ static void add_losses(const struct judging *j, const struct scored_row *r, doub
     add(t, LOGIT_SQUARES, z * z);
     add(t, TARGET_SQUARES, y * y);
     add(t, PRODUCTS, z * y);
+    const double served = (double)r->before - j->mean_logit;
+    add(t, SERVED_LOGITS, served);
+    add(t, SERVED_SQUARES, served * served);
+    add(t, SERVED_PRODUCTS, served * y);
     if (!j->has_levels) return;
     struct task_evidence level = {0};
     task_evidence_add_level(&level, j->task, r);
@@ -174,6 +181,18 @@ static void take_losses(struct task_evidence *e, const struct judge_tally *t)
     e->before = total(t, LEVEL_BEFORE);
     e->after = total(t, LEVEL_AFTER);
     e->variance = total(t, LEVEL_VARIANCE);
+}
+
+/* Without a signal, 2 AUC - 1 has the variance 1 / (3 n p (1 - p)), and a correlation has 1 / n. */
+static void take_signal(struct judging *j, const struct judge_tally *t)
+{
+    const double n = j->evidence.worth.rows, targets = total(t, TARGET_SQUARES);
+    if (!loss_is_binary(j->task->loss) || !(targets > 0)) return;
+    const double sum = total(t, SERVED_LOGITS), error = 1 / sqrt(3 * targets);
+    const double spreads = (total(t, SERVED_SQUARES) - sum * sum / n) * targets;
+    const double served = spreads > 0 ? total(t, SERVED_PRODUCTS) * sqrt(n / spreads) : 0;
+    j->signal =
+        (struct label_signal){j->evidence.agreement * error, served * error, error};
 }
 
 /* ---- visits ---- */
@@ -229,6 +248,7 @@ bool judge_end_visit(struct judging *j, const struct judge_tally *all)
         return true;
     default:
         take_losses(&j->evidence, all);
+        take_signal(j, all);
         return false;
     }
 }

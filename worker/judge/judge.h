@@ -30,12 +30,17 @@ struct judged_row {
     float stands_for;              /* so many rows: 1, or more in a sample (sample.h) */
 };
 
-enum { JUDGE_SUMS = 20, JUDGE_MAGNITUDES = 256 };
+enum { JUDGE_SUMS = 22, JUDGE_MAGNITUDES = 256 };
 
 /* Plain data, which may be sent. A zeroed struct has no rows. */
 struct judge_tally {
     uint64_t magnitudes[JUDGE_MAGNITUDES];
     struct exact_sum sums[JUDGE_SUMS];
+};
+
+/* How well each model orders the labels of a binary task, as an estimate of 2 AUC - 1. All are 0 if that is unknown. */
+struct label_signal {
+    double candidate, served, standard_error;
 };
 
 struct judging {
@@ -45,6 +50,7 @@ struct judging {
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
     double arrived;
     struct task_evidence evidence; /* the result */
+    struct label_signal signal;    /* likewise */
     /* What the earlier visits have found. */
     size_t visit;
     double odd_loss, constant, most_harm, mean_logit, mean_target;

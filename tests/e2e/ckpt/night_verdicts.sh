@@ -84,6 +84,22 @@ young 3 >log/3.csv && young 3 | sed -n 2,60p >>test.csv
 expect_exit 0 "  and a test may repeat a few learnt rows" night --hot --json
 same "  which are left out" 3000 "$(sed 's/.*"comparison"//' "$out" | json pairs)"
 
+# ---- labels stay wrong, in the new days and in their tests
+wrong_for_days() { # WORDS EDIT
+    begin && day 2 >log/2.csv
+    run night --hot
+    for d in 3 4; do day $d | edit "$2" >log/$d.csv; done && day 5 | edit "$2" >test.csv
+    expect_error 65 "task click seem to be $1" "a model that has learnt labels that are $1 is not published" night --hot
+    check "  and the first version stays" test -e served/1 -a ! -e served/2
+}
+wrong_for_days inverted '$4 = 1 - $4'
+for d in 3 4; do day $d >log/$d.csv; done && day 5 >test.csv
+expect_exit 0 "  until they are repaired" night --hot
+wrong_for_days 'on the wrong rows' 'own = $4; $4 = before + 0; before = own'
+expect_exit 0 "  or forced" night --hot --force
+mv test.csv log/5.csv && day 6 | edit '$4 = NR % 2' >test.csv
+expect_exit 0 "  after which they are the norm" night --hot
+
 # ---- a label changes its unit for good
 both='tasks={click: {label: click}, watch: {label: seconds, loss: mse}}'
 begin "$both" && day 2 >log/2.csv
