@@ -13,6 +13,8 @@ enum {
     WIDEST_GAP = 24,
     ROBUST_GAP = 6
 };
+/* The narrow gap also suffices for a marker from here on. Among milliseconds, 2147483647 has no wide gap below it. */
+static const float HUGE_LABEL = 0x1p29f;
 
 void magnitudes_add(struct magnitudes *m, float x)
 {
@@ -66,8 +68,9 @@ static float end_of_gap(const struct magnitudes *m, uint64_t one_in, int gap)
 
 float extremes_label_limit(const struct magnitudes *labels)
 {
-    return fminf(end_of_gap(labels, STRAY, NARROW_GAP),
-                 end_of_gap(labels, MARKED, WIDE_GAP));
+    const float of_any_size = fminf(end_of_gap(labels, STRAY, NARROW_GAP),
+                                    end_of_gap(labels, MARKED, WIDE_GAP));
+    return fminf(of_any_size, fmaxf(end_of_gap(labels, MARKED, NARROW_GAP), HUGE_LABEL));
 }
 
 /* Weights that balance a rare class also lie beyond a gap. But none of them outweighs all the

@@ -84,9 +84,10 @@ check "  and the task is learnt" grep -Eq '^like .*auc +0\.[89]' "$out"
 
 # ---- extreme values ----
 
-extreme() { # SENTENCE CONDITION COLUMN VALUE LOSS
-    rows 4 | put "$2" "$3" '' >without.csv
-    rows 4 | put "$2" "$3" "$4" >with.csv
+extreme() { # SENTENCE CONDITION COLUMN VALUE LOSS [UNITS-PER-SECOND]
+    rows 4 | awk -F, -v OFS=, -v unit="${6:-1}" 'NR > 1 { $4 *= unit } 1' >plain.csv
+    put "$2" "$3" '' <plain.csv >without.csv
+    put "$2" "$3" "$4" <plain.csv >with.csv
     task=(--set "tasks.watch={label: seconds, row_weight: w, loss: $5}")
     alike "$1" without.csv with.csv "${task[@]}"
     check "  with a warning" grep -q 'task watch: .* an extreme' "$err"
@@ -95,6 +96,7 @@ extreme "one huge label of huber" 'NR == 9' 4 2147483647 huber
 extreme "one negative label of mse" 'NR == 9' 4 -99999 mse
 extreme "a timestamp in place of a duration" 'NR == 9' 4 1700000000 mse
 extreme "one huge weight" 'NR == 9' 5 2147483647 huber
+extreme "several markers among milliseconds" 'NR % 100 == 0' 4 2147483647 tweedie 5000
 extreme "a marker in each tenth row" 'NR % 10 == 0' 4 4294967295 weighted_logistic
 stopped=("$MTPS" train -c m.yaml --run-dir stopped --set data.train=with.csv "${task[@]}")
 expect_exit 75 "a run stops" "${stopped[@]}" --until 3
