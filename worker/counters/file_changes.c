@@ -5,7 +5,7 @@
 /* So few rows of a file may lie outside its period. */
 enum { STRAY_ONE_IN = 100 };
 /* Repairing a time zone moves a file by at most this, and a daily export moves further. */
-enum { ZONE_S = 15 * 3600 };
+enum { ZONE_S = 15 * 3600, DAY_S = 24 * 3600 };
 /* Removing duplicates may shrink a period by this factor. Its late rows alone are fewer still. */
 enum { MOST_SHRINKING = 4 };
 
@@ -53,12 +53,21 @@ static bool is_shifted(const struct file_facts *c, const struct present_file *f,
            gone->bytes <= MOST_SHRINKING * f->now.bytes;
 }
 
+/* Whether the earliest row is known by its time alone. Later files may also have a wrong clock's time, or a mere date. */
+static bool is_origin_exact(const struct file_facts *c)
+{
+    for (const struct counted_entry *e = c->then; e < c->then + c->n_then; e++)
+        if (c->origin < e->head_last && e->head_last < c->origin + DAY_S) return true;
+    return false;
+}
+
 /* The times prove nothing if all rows have one date, and little if the log was a single file. */
 static bool begins_log(const struct file_facts *c, const struct present_file *f,
                        const struct counted_entry *gone)
 {
     if (c->n_then < 2 || c->origin == c->latest) return f->now.head == gone->head;
-    return f->rows.first == c->origin && f->rows.head_middle <= gone->head_last + ZONE_S;
+    return f->rows.first == c->origin &&
+           (f->rows.head_middle <= gone->head_last + ZONE_S || is_origin_exact(c));
 }
 
 /* The list knows the time of one row of the file, which a replacement must span. */

@@ -186,6 +186,15 @@ static int compare_times(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
+/* The latest of the sorted times, apart from a few that follow a gap of more than a day. */
+static double last_without_strays(const double *times, size_t n)
+{
+    enum { STRAY_ONE_IN = 16, GAP_S = 86400 };
+    size_t last = n - 1 - n / STRAY_ONE_IN;
+    while (last + 1 < n && times[last + 1] - times[last] <= GAP_S) last++;
+    return times[last];
+}
+
 static enum status read_head(struct glancing *g, struct glance *out, struct error *err)
 {
     while (out->n_head < GLANCE_HEAD_ROWS) {
@@ -202,7 +211,7 @@ static enum status read_head(struct glancing *g, struct glance *out, struct erro
     if (!out->n_head) return ST_OK;
     qsort(g->times, out->n_head, sizeof *g->times, compare_times);
     out->rows.head_middle = g->times[out->n_head / 2];
-    out->head_last = g->times[out->n_head - 1];
+    out->head_last = last_without_strays(g->times, out->n_head);
     return ST_OK;
 }
 

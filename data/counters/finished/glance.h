@@ -24,7 +24,7 @@ struct glance {
     /* [n_head + 1] hashes of so many first rows, without their labels */
     uint64_t heads[GLANCE_HEAD_ROWS + 1];
     size_t n_head;
-    double head_last; /* the latest time of the head */
+    double head_last; /* the latest time of the head, without clocks that are far ahead */
     struct glance_rows rows;
 };
 

@@ -15,7 +15,7 @@ struct written_file {
     char name;
     double first, last; /* hours */
     uint64_t n_rows, n_late;
-    bool lacks_label;
+    bool lacks_label, is_unsorted;
 };
 
 static const struct change {
@@ -65,6 +65,14 @@ static const struct change {
      {ROWS('n', 0, 12, 200), ROWS('n', 12, 24, 200)},
      READ_ALL_FROM_ZERO},
     {"a compaction", "", {ROWS('n', 0, 72, 3000)}, READ_ALL_FROM_ZERO},
+    {"a compaction that sorts by user",
+     "",
+     {ROWS('n', 0, 72, 3000, .is_unsorted = true)},
+     READ_ALL_FROM_ZERO},
+    {"the same without the first day",
+     "",
+     {ROWS('n', 24, 72, 2000, .is_unsorted = true)},
+     READ_ALL_AND_MERGE},
     {"a compaction that cuts the first day",
      "",
      {ROWS('n', 1, 72, 3000)},
@@ -83,11 +91,12 @@ static const struct change {
 static struct present_file present(const struct written_file *w,
                                    const struct file_facts *c)
 {
+    const double head = w->is_unsorted ? w->last - w->first : 2;
     return (struct present_file){
-        .now = {.bytes = w->n_rows, .head_last = (w->first + 2) * HOUR},
+        .now = {.bytes = w->n_rows, .head_last = (w->first + head) * HOUR},
         .then = w->name == 'n' ? NULL : &c->then[w->name - 'A'],
         .is_read_whole = true,
-        .rows = {.head_middle = (w->first + 1) * HOUR,
+        .rows = {.head_middle = (w->first + head / 2) * HOUR,
                  .first = w->first * HOUR,
                  .last = w->last * HOUR,
                  .n = w->n_rows,
