@@ -28,7 +28,6 @@
 
 #define RUNS_CURRENT "current"
 #define RUNS_COPIES "copies"
-#define RUNS_TEST "test.json"      /* in a run: its metrics on the test rows */
 #define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
 #define RUNS_UNCOUNTED                                                                   \
     "uncounted" /* in a run, while it is compared: see reissue_without_test() */

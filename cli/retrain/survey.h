@@ -15,8 +15,4 @@
 enum status survey_test(const struct session *s, const struct run_series *runs,
                         struct test_facts *out, struct error *err) MUST_USE;
 
-/* For a failed check of the input: gives ST_DATA and that error, or only warns if guard.passes says so. */
-enum status survey_refuse(const struct settings *s, const struct error *why,
-                          struct error *err) MUST_USE;
-
 #endif

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import inspect
 import json
 import operator
@@ -552,10 +553,27 @@ class Estimator:
         """With enable_metadata_routing, scikit-learn passes on only the arguments that an estimator asks for."""
         from sklearn.utils.metadata_routing import MetadataRequest
 
+        if "_metadata_request" in vars(self):
+            return copy.deepcopy(self._metadata_request)
         request = MetadataRequest(owner=type(self).__name__)
         for method in request.fit, request.partial_fit, request.score:
-            method.add_request(param="sample_weight", alias=True)
+            method.add_request(param="sample_weight", alias=None)
         return request
+
+    def _request_weights(self, method: str, alias: bool | str | None) -> Estimator:
+        request = self.get_metadata_routing()
+        getattr(request, method).add_request(param="sample_weight", alias=alias)
+        self._metadata_request: Any = request  # sklearn.clone() copies this name
+        return self
+
+    def set_fit_request(self, *, sample_weight: bool | str | None) -> Estimator:
+        return self._request_weights("fit", sample_weight)
+
+    def set_partial_fit_request(self, *, sample_weight: bool | str | None) -> Estimator:
+        return self._request_weights("partial_fit", sample_weight)
+
+    def set_score_request(self, *, sample_weight: bool | str | None) -> Estimator:
+        return self._request_weights("score", sample_weight)
 
     def __repr__(self) -> str:
         changed = {

@@ -48,7 +48,10 @@ def test_metadata_routing():
     weights = 1 + 4 * (X.index.to_numpy() % 2)
     want = mtps.Estimator(SMALL).fit(X, y.click, weights)
     with sklearn.config_context(enable_metadata_routing=True):
-        pipeline = make_pipeline(mtps.Estimator(SMALL)).fit(X, y.click, sample_weight=weights)
+        plain = make_pipeline(mtps.Estimator(SMALL)).fit(X, y.click)
+        assert plain.score(X, y.click) != want.score(X, y.click)
+        asking = mtps.Estimator(SMALL).set_fit_request(sample_weight=True).set_score_request(sample_weight=True)
+        pipeline = make_pipeline(sklearn.clone(asking)).fit(X, y.click, sample_weight=weights)
         assert pipeline.score(X, y.click) == want.score(X, y.click)
         assert pipeline.score(X, y.click, sample_weight=weights) == want.score(X, y.click, weights)
 
