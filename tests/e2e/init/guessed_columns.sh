@@ -106,6 +106,8 @@ table 1500 'i % 50 ? rand() : "<1.0"' >log.csv
 same "so does a rare word" "number 1" "$(short_kind) $(grep -c "'x'.*data.missing" "$err")"
 table 1500 'r(999) / 10 "%"' >log.csv
 same "percentages get advice" "id 1" "$(short_kind) $(grep -c "'x'.*remove the sign" "$err")"
+table 1500 '"AUD" r(40)' >log.csv
+same "ids that begin like a currency get none" "id 0" "$(short_kind) $(grep -c "remove the sign" "$err")"
 table 1500 'r(40)' | sed '1s/,x,/,item,/' >log.csv
 # shellcheck disable=SC2016 # the dollar is a currency
 for price in '"$" i % 9 ".99"' '"$1," 100 + i ".00"' '(i % 3 ? "" : "$") i ".5"' 'i ",50 EUR"' 'i ",50 zł"' '"CHF " i ".50"' \
