@@ -90,6 +90,7 @@ static enum status list_files(struct comparison *c, struct error *err)
         const struct counted_entry *e = &f->then[i];
         entries[i] = (struct learnt_file){e->bytes, e->hash, .stamp = e->stamp};
         names[i] = e->name;
+        if (e->n_head) f->opening = fmin(f->opening, e->head_last);
     }
     TRY(file_classes_make((struct file_index){entries, f->n_then, .names = names},
                           c->paths, f->n, &c->arena, &found, err));
@@ -145,9 +146,12 @@ static enum status glance_at_file(const struct comparison *c, struct present_fil
     char pattern[2 * PATH_MAX];
     struct glance g;
     log_file_pattern(f->path, pattern);
-    const struct glance_spec spec = {pattern, reads_all, c->facts.can_recount,
+    const struct glance_spec spec = {pattern,
+                                     reads_all,
+                                     c->facts.can_recount,
                                      c->facts.latest - SLOTS_OVERLAP_S,
-                                     c->facts.latest + SLOTS_OVERLAP_S};
+                                     c->facts.latest + SLOTS_OVERLAP_S,
+                                     c->facts.opening};
     TRY(glance_at(&c->s->data, spec, &g, err));
     f->now.head = g.heads[g.n_head];
     f->now.n_head = g.n_head;
@@ -276,8 +280,8 @@ enum status counted_files_plan(const struct settings *s, struct ckpt *hot,
                                bool keeps_settings, struct counted_files *out,
                                struct error *err)
 {
-    struct comparison c = {.s = s,
-                           .facts = {.origin = NAN, .latest = NAN, .folded = NAN}};
+    struct comparison c = {
+        .s = s, .facts = {.origin = NAN, .latest = NAN, .folded = NAN, .opening = NAN}};
     struct error why = {0};
     if (!keeps_list(&s->data)) return ST_OK;
     return finish(&c, plan(&c, hot, keeps_settings, out, &why), &why, out, err);

@@ -53,12 +53,15 @@ static bool is_shifted(const struct file_facts *c, const struct present_file *f,
            gone->bytes <= MOST_SHRINKING * f->now.bytes;
 }
 
-/* Whether the earliest row is known by its time alone. Later files may also have a wrong clock's time, or a mere date. */
-static bool is_origin_exact(const struct file_facts *c)
+/* For files in any order. Later files may have late rows with the earliest time, but not most of the oldest head.
+ * A mere date, or a wrong clock's time, proves nothing. */
+static bool has_oldest_head(const struct file_facts *c)
 {
-    for (const struct counted_entry *e = c->then; e < c->then + c->n_then; e++)
-        if (c->origin < e->head_last && e->head_last < c->origin + DAY_S) return true;
-    return false;
+    uint64_t n = 0;
+    for (const struct present_file *f = c->files; f < c->files + c->n; f++)
+        n += may_replace(f) ? f->rows.n_opening : 0;
+    return 2 * n > GLANCE_HEAD_ROWS && c->origin < c->opening &&
+           c->opening < c->origin + DAY_S;
 }
 
 /* The times prove nothing if all rows have one date, and little if the log was a single file. */
@@ -67,7 +70,7 @@ static bool begins_log(const struct file_facts *c, const struct present_file *f,
 {
     if (c->n_then < 2 || c->origin == c->latest) return f->now.head == gone->head;
     return f->rows.first == c->origin &&
-           (f->rows.head_middle <= gone->head_last + ZONE_S || is_origin_exact(c));
+           (f->rows.head_middle <= gone->head_last + ZONE_S || has_oldest_head(c));
 }
 
 /* The list knows the time of one row of the file, which a replacement must span. */

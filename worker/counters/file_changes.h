@@ -44,6 +44,7 @@ struct file_facts {
     size_t n, n_unchanged, n_new;
     bool was_complete;
     double origin, latest, folded; /* as in struct snapshot_times, over all counters */
+    double opening;                /* the earliest head_last of `then` */
     bool can_skip, can_recount;    /* from worker/counters/old_files.h */
 };
 

@@ -95,6 +95,7 @@ static double add_row(const struct glancing *g, struct counter_reading *reading,
     out->n++;
     out->n_earlier += time < g->spec.from;
     out->n_later += time >= g->spec.until;
+    out->n_opening += time <= g->spec.opening;
     out->first = fmin(out->first, time);
     out->last = fmax(out->last, time);
     find_outcomes(g, reading, &out->outcomes);
@@ -130,6 +131,7 @@ static void add_range(struct sharing *s, const struct glance_rows *rows, bool is
     s->rows.n += rows->n;
     s->rows.n_earlier += rows->n_earlier;
     s->rows.n_later += rows->n_later;
+    s->rows.n_opening += rows->n_opening;
     s->rows.first = fmin(s->rows.first, rows->first);
     s->rows.last = fmax(s->rows.last, rows->last);
     s->rows.outcomes |= rows->outcomes;

@@ -11,6 +11,7 @@ struct glance_rows {
     double head_middle; /* the median time of the head */
     double first, last;
     uint64_t n, n_earlier, n_later; /* all, and those outside the times of the spec */
+    uint64_t n_opening;             /* up to the spec's `opening` */
     uint32_t
         outcomes; /* glance_bit() of each counter whose `where` and value some row has */
 };
@@ -32,7 +33,7 @@ struct glance_spec {
     const char *path; /* the pattern of one file of data.train */
     bool reads_all;   /* and not only the head */
     bool finds_outcomes;
-    double from, until;
+    double from, until, opening;
 };
 
 /* Only the counters with times take part. Bad rows are passed over. */

@@ -15,7 +15,7 @@ struct written_file {
     char name;
     double first, last; /* hours */
     uint64_t n_rows, n_late;
-    bool lacks_label, is_unsorted;
+    bool lacks_label, is_unsorted, lacks_opening;
 };
 
 static const struct change {
@@ -73,6 +73,10 @@ static const struct change {
      "",
      {ROWS('n', 24, 72, 2000, .is_unsorted = true)},
      READ_ALL_AND_MERGE},
+    {"the same with late rows of that day",
+     "",
+     {ROWS('n', 0, 72, 2000, .is_unsorted = true, .lacks_opening = true)},
+     READ_ALL_AND_MERGE},
     {"a compaction that cuts the first day",
      "",
      {ROWS('n', 1, 72, 3000)},
@@ -102,6 +106,9 @@ static struct present_file present(const struct written_file *w,
                  .n = w->n_rows,
                  .n_earlier = w->n_late,
                  .n_later = w->last * HOUR > c->latest ? w->n_rows / 2 : 0,
+                 .n_opening = w->first > 0       ? 0
+                              : w->lacks_opening ? 3
+                                                 : GLANCE_HEAD_ROWS,
                  .outcomes = !w->lacks_label}};
 }
 
@@ -119,6 +126,7 @@ static struct file_decision decide(const struct change *change, bool was_complet
                            .was_complete = was_complete,
                            .latest = 72 * HOUR,
                            .folded = 40 * HOUR,
+                           .opening = 2 * HOUR,
                            .can_skip = can_skip,
                            .can_recount = can_recount};
     for (int i = 0; i < N_DAYS; i++)
