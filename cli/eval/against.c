@@ -332,11 +332,12 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     return team_self(c->team) ? ST_OK : check_judged(c, err);
 }
 
-/* Any first model is better than none, so it gets no verdicts. Its test labels may still be doubted. */
+/* Any first model is better than none, so it gets no verdicts. Its test labels may still be doubted, and
+ * have a signal. */
 static enum status measure_first(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
-    for (size_t k = 0; s->data.n_counters && k < s->n_ranking_tasks; k++) {
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
         TRY(compare_scores(c, k, SIZE_MAX, &c->findings[k], err));
         c->findings[k].metric[0] = '\0';
     }
@@ -455,8 +456,7 @@ enum status against_compare(const struct against_spec *spec, json_t **result,
         *result = findings_result(spec->candidate.settings, c.findings, &rows);
         if (!*result) st = mem_error(err, "the comparison", sizeof c);
         for (size_t k = 0; k < spec->candidate.settings->n_tasks && k < FACTS_TASKS; k++)
-            if (spec->signals && c.findings[k].has_served)
-                spec->signals[k] = c.findings[k].signal;
+            if (spec->signals) spec->signals[k] = c.findings[k].signal;
     }
     arena_close(&c.arena);
     outcomes_close(&c.candidate.outcomes);

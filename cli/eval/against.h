@@ -32,7 +32,7 @@ struct against_spec {
     unsigned open_flags; /* of mtps_open(), for its newest version */
     const struct team
         *team; /* whose members share the scoring; the result does not depend on it */
-    /* NULL, or [FACTS_TASKS]. The leader gets those of the tasks that both models have. */
+    /* NULL, or [FACTS_TASKS]. The leader gets one for each task of the candidate. */
     struct label_signal *signals;
 };
 

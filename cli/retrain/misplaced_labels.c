@@ -5,52 +5,58 @@
 #include "cli/retrain/lost_labels.h"
 #include "worker/guard/rules.h"
 
-bool misplaced_labels_show(struct label_signal tonight, double usual, double size)
+bool misplaced_labels_show(struct label_signal tonight, double usual)
 {
     const double noise = CERTAIN_ALWAYS * tonight.standard_error;
-    const bool is_beyond_noise =
-        noise > 0 && usual - tonight.served > noise * sqrt(1 + 1 / fmin(size, 1));
+    const bool is_beyond_noise = noise > 0 && usual - tonight.served > noise;
     if (!is_beyond_noise || !rule_signal_is_lost(tonight.served, usual)) return false;
     const bool is_upside_down =
         -tonight.served > noise && !rule_signal_is_lost(-tonight.served, usual);
-    return is_upside_down || (tonight.candidate < RULE_LEAST_SIGNAL &&
-                              rule_signal_is_lost(tonight.candidate, usual));
+    return is_upside_down ||
+           tonight.candidate < CERTAIN_FOR_PROOF * tonight.standard_error;
 }
 
-/* 0 if the test lacks it. */
-static double metric_of(const json_t *test, const char *task, const char *name)
+/* A small test may have been lucky, so only a lower bound is kept. */
+json_t *misplaced_labels_describe(const struct settings *s,
+                                  const struct label_signal *signals)
 {
-    const json_t *metrics = json_object_get(json_object_get(test, "eval"), task);
-    return json_number_value(json_object_get(metrics, name));
+    json_t *bounds = json_object();
+    for (size_t k = 0; k < s->n_ranking_tasks && k < FACTS_TASKS; k++)
+        json_object_set_new(bounds, s->tasks[k].name,
+                            json_real(signals[k].candidate -
+                                      CERTAIN_FOR_PROOF * signals[k].standard_error));
+    return bounds;
 }
 
-/* Other settings may have retired a task's best feature, or have given its label another meaning. */
-bool misplaced_labels_find(const struct settings *s, const struct run_series *runs,
-                           const json_t *test, const struct label_signal *signals,
-                           struct error *why)
+/* NaN if no test has signals. One that lacks the task counts as 0. */
+static double least_signal(const json_t *tests, const char *task)
 {
-    char path[PATH_MAX];
-    if (!*runs->live || !runs_served_is_unchanged(runs)) return false;
-    json_t *own = json_load_file(runs_path(path, runs->live, RUNS_TEST), 0, NULL);
-    bool is_found = false;
-    for (size_t k = 0; !is_found && k < s->n_ranking_tasks && k < FACTS_TASKS; k++) {
+    double least = NAN;
+    for (size_t i = 0; i < json_array_size(tests); i++) {
+        const json_t *bounds =
+            json_object_get(json_array_get(tests, i), MISPLACED_LABELS_KEY);
+        if (bounds) least = fmin(least, json_number_value(json_object_get(bounds, task)));
+    }
+    return least;
+}
+
+bool misplaced_labels_find(const struct settings *s, const json_t *tests,
+                           const struct label_signal *signals, struct error *why)
+{
+    for (size_t k = 0; k < s->n_ranking_tasks && k < FACTS_TASKS; k++) {
         const char *name = s->tasks[k].name;
-        const double auc = metric_of(own, name, "auc");
-        if (s->tasks[k].weight == 0 || settings_names_fit(&s->guard.ignore, name))
+        const double usual = least_signal(tests, name);
+        if (s->tasks[k].weight == 0 || settings_names_fit(&s->guard.ignore, name) ||
+            !misplaced_labels_show(signals[k], usual))
             continue;
-        is_found = misplaced_labels_show(signals[k], 2 * auc - 1,
-                                         metric_of(own, name, "rows") /
-                                             metric_of(test, name, "rows"));
-        if (!is_found) continue;
         error_set(
             why, ST_DATA,
-            "%s: the labels of task %s seem to be %s, so this test cannot judge the new model: "
-            "the served one has an AUC of about %.2f here, but had %.2f on its own test",
-            runs->options->test, name,
-            signals[k].served < -RULE_LEAST_SIGNAL ? "inverted" : "on the wrong rows",
-            fmax((1 + signals[k].served) / 2, 0), auc);
+            "--test: the labels of task %s seem to be %s, so this test cannot judge the new model: "
+            "the served one has an AUC of about %.2f here, but at least %.2f is usual",
+            name, signals[k].served < -usual / 4 ? "inverted" : "on the wrong rows",
+            fmax((1 + signals[k].served) / 2, 0), fmin((1 + usual) / 2, 1));
         error_hint(why, ST_DATA, "%s", LOST_LABELS_HINT);
+        return true;
     }
-    json_decref(own);
-    return is_found;
+    return false;
 }

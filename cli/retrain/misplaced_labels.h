@@ -1,21 +1,26 @@
 /* If labels sit on the wrong rows, or are inverted, in both the test and the newest training rows, the model that has
- * learnt the fault wins the comparison. The guard's rule `label_signal` (worker/guard/rules.h) shows that: the served
- * model ordered the labels of its own test, but cannot order tonight's.
+ * learnt the fault wins the comparison. The guard's rule `label_signal` (worker/guard/rules.h) shows that: each recent
+ * test had labels that its new model could order, but the served model cannot order tonight's.
  *
  * New ids or a repaired leak have the same effect on the served model. So the labels are doubted only if the new model
- * cannot order them either, or if the served one orders them upside down. */
+ * cannot order them either, or if the served one orders them upside down. A refused test adds no signal to the
+ * recent ones, so a change is believed once it has outlasted them. */
 #ifndef MTPS_CLI_RETRAIN_MISPLACED_LABELS_H
 #define MTPS_CLI_RETRAIN_MISPLACED_LABELS_H
 
 #include "cli/eval/against.h"
-#include "cli/retrain/runs.h"
 
-/* `usual` is 2 AUC - 1 on the served model's own test, and `size` is the number of its rows over tonight's. */
-bool misplaced_labels_show(struct label_signal tonight, double usual, double size);
+#define MISPLACED_LABELS_KEY "signal" /* in the description of a test (survey.h) */
 
-/* Leader. `test` is tonight's test.json, and signals[FACTS_TASKS] are from the comparison. Describes the fault in *why. */
-bool misplaced_labels_find(const struct settings *s, const struct run_series *runs,
-                           const json_t *test, const struct label_signal *signals,
-                           struct error *why);
+/* `usual` is the least signal of the recent tests. */
+bool misplaced_labels_show(struct label_signal tonight, double usual);
+
+/* signals[FACTS_TASKS] are from the comparison. Gives the value of that key, or NULL without memory. */
+json_t *misplaced_labels_describe(const struct settings *s,
+                                  const struct label_signal *signals);
+
+/* Describes the fault in *why. */
+bool misplaced_labels_find(const struct settings *s, const json_t *tests,
+                           const struct label_signal *signals, struct error *why);
 
 #endif

@@ -10,7 +10,6 @@
 #include "cli/job/scoring.h"
 #include "cli/retrain/candidate.h"
 #include "cli/retrain/counted.h"
-#include "cli/retrain/misplaced_labels.h"
 #include "cli/retrain/reissue.h"
 #include "cli/retrain/survey.h"
 #include "common/base/os/shared_file.h"
@@ -129,10 +128,10 @@ static enum status store_test(struct work *w, struct error *err)
 {
     struct buffer line = {0};
     char *text = json_dumps(w->p->test, JSON_COMPACT | JSON_REAL_PRECISION(12));
-    if (!text) return mem_error(err, RUNS_TEST, 0);
+    if (!text) return mem_error(err, "test.json", 0);
     buffer_printf(&line, "%s\n", text);
     free(text);
-    TRY(write_file(w, RUNS_TEST, &line, err));
+    TRY(write_file(w, "test.json", &line, err));
     w->facts.rows = dataset_rows(w->session->eval);
     w->facts.has_learnt_rows = has_learnt_few(w->p->test);
     if (w->p->options->force || w->facts.has_learnt_rows ||
@@ -381,22 +380,12 @@ static void warn_of_missing_states(const struct work *w)
             "of data.train; if these lack earlier days, set publish.with_counters: true");
 }
 
-/* A model that is worse is refused in any case. */
-static enum status check_labels(const struct work *w, struct error *err)
-{
-    struct error why = {0};
-    if (w->settings->guard.passes == GUARD_MODE_OFF ||
-        findings_are_worse(w->p->comparison) ||
-        !misplaced_labels_find(w->settings, w->p->runs, w->p->test, w->signals, &why))
-        return ST_OK;
-    return survey_refuse(w->settings, &why, err);
-}
-
 /* Leader. `compared` is the outcome of compare(). */
 static enum status store_verdict(struct work *w, enum status compared, struct error *err)
 {
     struct buffer text = {0};
-    if (compared == ST_OK) compared = check_labels(w, err);
+    if (compared == ST_OK && !findings_are_worse(w->p->comparison))
+        compared = survey_signals(w->settings, w->p->runs, w->signals, err);
     if (compared == ST_DATA || compared == ST_MISMATCH) keep_for_inspection(w);
     const bool served_is_damaged =
         !w->p->version && bundle_newest_version(w->p->options->publish);

@@ -6,6 +6,7 @@
 
 #include "cli/retrain/broken_tables.h"
 #include "cli/retrain/lost_labels.h"
+#include "cli/retrain/misplaced_labels.h"
 #include "common/base/log.h"
 #include "common/base/log_clock.h"
 #include "common/base/os/file.h"
@@ -345,7 +346,7 @@ static enum label_loss find_lost_labels(const struct survey *v, const char *test
     return LABELS_SOUND;
 }
 
-enum status survey_refuse(const struct settings *s, const struct error *why,
+static enum status refuse(const struct settings *s, const struct error *why,
                           struct error *err)
 {
     if (s->guard.passes == GUARD_MODE_WARN) {
@@ -369,7 +370,7 @@ static enum status check_and_remember(const struct survey *v,
         checks && broken_tables_find(v->settings, v->tests, runs->options->publish, &why);
     if (loss != LABELS_ALL_EQUAL) TRY(write_tests(v, runs, err));
     if (loss == LABELS_SOUND && !has_broken_table) return ST_OK;
-    return survey_refuse(v->settings, &why, err);
+    return refuse(v->settings, &why, err);
 }
 
 /* ---- the whole ---- */
@@ -388,10 +389,31 @@ enum status survey_test(const struct session *s, const struct run_series *runs,
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
         json_t *tonight = describe_test(&v);
         broken_tables_describe(s->eval, tonight);
+        /* Whatever the user forces is the norm from now on. */
+        if (runs->options->force)
+            json_object_set_new(tonight, MISPLACED_LABELS_KEY, json_object());
         st = survey_labels(&v, tonight, out, err);
     }
     if (st == ST_OK) st = check_and_remember(&v, runs, err);
     json_decref(v.tests);
     arena_close(&arena);
+    return st;
+}
+
+/* Other settings may have retired a task's best feature, or have given its label another meaning. */
+enum status survey_signals(const struct settings *s, const struct run_series *runs,
+                           const struct label_signal *signals, struct error *err)
+{
+    const struct survey v = {.tests = read_tests(runs)};
+    json_t *tonight = json_array_get(v.tests, json_array_size(v.tests) - 1);
+    struct error why = {0};
+    enum status st = ST_OK;
+    if (s->guard.passes != GUARD_MODE_OFF && runs_served_is_unchanged(runs) &&
+        misplaced_labels_find(s, v.tests, signals, &why))
+        st = refuse(s, &why, err);
+    if (st == ST_OK && !json_object_set_new(tonight, MISPLACED_LABELS_KEY,
+                                            misplaced_labels_describe(s, signals)))
+        st = write_tests(&v, runs, err);
+    json_decref(v.tests);
     return st;
 }

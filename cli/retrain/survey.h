@@ -15,4 +15,10 @@
 enum status survey_test(const struct session *s, const struct run_series *runs,
                         struct test_facts *out, struct error *err) MUST_USE;
 
+/* Leader, once the new model has passed the comparison, which gave signals[FACTS_TASKS]. Adds them to tonight's test.
+ * ST_DATA if the labels seem to be on the wrong rows (misplaced_labels.h). */
+enum status survey_signals(const struct settings *s, const struct run_series *runs,
+                           const struct label_signal *signals,
+                           struct error *err) MUST_USE;
+
 #endif

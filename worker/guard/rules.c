@@ -75,7 +75,7 @@ static int rate_change(double value, double usual)
 
 bool rule_signal_is_lost(double value, double usual)
 {
-    return value < 0.25 * usual && usual >= RULE_LEAST_SIGNAL;
+    return value < 0.25 * usual && usual >= 0.1;
 }
 
 /* The direction of a change from `usual` that is large enough to matter, or 0. */

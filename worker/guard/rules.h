@@ -82,7 +82,6 @@ struct finding rule_check_pending(const struct reading *r, const struct series *
 #define RULE_RATE_FACTOR 1.35 /* by which RULE_RATE must change */
 
 /* Whether RULE_SIGNAL has fallen far enough to matter. The caller must rule out noise. */
-#define RULE_LEAST_SIGNAL 0.1
 bool rule_signal_is_lost(double value, double usual);
 
 /* The finding for users: "task click has 21% positive labels, but 44% is usual". */

@@ -99,6 +99,12 @@ wrong_for_days 'on the wrong rows' 'own = $4; $4 = before + 0; before = own'
 expect_exit 0 "  or forced" night --hot --force
 mv test.csv log/5.csv && day 6 | edit '$4 = NR % 2' >test.csv
 expect_exit 0 "  after which they are the norm" night --hot
+begin 'data.counters=[{name: rate, of: video, mean: click, prior: 0.4}]' 'features=[{name: rate, kind: dense}]' \
+    publish.with_counters=true
+for d in 1 2 3; do
+    day $d 100 >log/$d.csv && day $((d + 1)) 100 >test.csv
+    expect_exit 0 "counters that know none of the test's videos are no such fault on day $d" night --hot --count-test --set guard.tolerance=1
+done
 
 # ---- a label changes its unit for good
 both='tasks={click: {label: click}, watch: {label: seconds, loss: mse}}'
