@@ -10,7 +10,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 7, /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 8, /* raise this when the same rows give another summary */
     LEAST_LEVELS =
         1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
