@@ -1,6 +1,7 @@
 /* Reads a sample from all over a data set, counts its values, and scores it. */
 #include "worker/skew_meter.h"
 
+#include "common/base/cpu_account.h"
 #include "common/base/partition.h"
 #include "common/math/fmath.h"
 #include "common/store/ckpt/ckpt.h"
@@ -229,6 +230,7 @@ enum status skew_measure_run(struct skew_profile *p, const struct scorer_spec *s
 {
     struct dataset *held_out = held_out_rows(scorer->session);
     struct meter *learnt = NULL, *held = NULL;
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     enum status st = meter_create(scorer, scorer->session->train, RUN_ROWS, &learnt, err);
     if (st == ST_OK && held_out)
         st = meter_create(scorer, held_out, RUN_ROWS, &held, err);
@@ -241,6 +243,7 @@ enum status skew_measure_run(struct skew_profile *p, const struct scorer_spec *s
         }
     meter_destroy(learnt);
     meter_destroy(held);
+    cpu_account_mark(before);
     return st;
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/clock.h"
+#include "common/base/cpu_account.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/control_group.h"
@@ -197,7 +198,13 @@ static enum status score_slices(struct testing *s, struct error *err)
     out->slices = mem_zeroed(s->slices->n, sizeof *out->slices);
     if (!out->slices) return mem_error(err, WHAT, s->slices->n * sizeof *out->slices);
     out->n_slices = s->slices->n;
-    return parallel_for(s->slices->n_threads, out->n_slices, score_slice, s, err);
+    /* A retraining scores all rows only of a small test. */
+    const enum cpu_growth before =
+        cpu_account_mark(s->limits.rows == ROWS_ALL ? CPU_CAPPED : CPU_DIVIDED);
+    const enum status st =
+        parallel_for(s->slices->n_threads, out->n_slices, score_slice, s, err);
+    cpu_account_mark(before);
+    return st;
 }
 
 static enum status score_own_rows(struct testing *s, struct bad_rows *bad,

@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/parallel.h"
 
 struct visiting {
@@ -59,7 +60,9 @@ enum status paired_losses_sum(const struct paired_task *task,
     ARENA_ARRAY(&arena, v.of_slice, slices->n + 1);
     enum status st =
         team_agree(slices->team, arena_status(&arena, "rows to compare", err), err);
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     if (st == ST_OK) st = visit_all(&v, err);
+    cpu_account_mark(before);
     arena_close(&arena);
     return st;
 }

@@ -133,9 +133,10 @@ enum status whole_job_measure(struct whole_job *w, struct session *run, size_t h
     w->temporary_bytes = scratch_peak_bytes();
     TRY(measure_earlier(s->holdout, s, hosts, &w->holdout, err));
     TRY(measure_earlier(s->pretrain.settings, NULL, hosts, &w->pretrain, err));
-    const double serial_before = w->prepare_cpu.serial_s;
+    const double serial_before = w->prepare_cpu.serial_s + w->prepare_cpu.capped_s;
     w->prepare_cpu = cpu_account_read();
-    w->prepare_cpu.serial_s = fmax(w->prepare_cpu.serial_s - serial_before, 0);
+    w->prepare_cpu.serial_s =
+        fmax(w->prepare_cpu.serial_s + w->prepare_cpu.capped_s - serial_before, 0);
     measure_files(w, &s->data);
     w->prepare_memory = memory_use_peak();
     w->kept_memory = memory_use_resident("", getpid());

@@ -12,6 +12,7 @@
 #include "cli/retrain/counted.h"
 #include "cli/retrain/reissue.h"
 #include "cli/retrain/survey.h"
+#include "common/base/cpu_account.h"
 #include "common/base/os/shared_file.h"
 #include "common/config/config.h"
 #include "data/prepared/items/collect.h"
@@ -124,6 +125,14 @@ static bool has_learnt_few(const json_t *test)
 }
 
 /* Leader. */
+static enum status survey(struct work *w, struct error *err)
+{
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
+    const enum status st = survey_test(w->session, w->p->runs, &w->facts, err);
+    cpu_account_mark(before);
+    return st;
+}
+
 static enum status store_test(struct work *w, struct error *err)
 {
     struct buffer line = {0};
@@ -136,7 +145,7 @@ static enum status store_test(struct work *w, struct error *err)
     w->facts.has_learnt_rows = has_learnt_few(w->p->test);
     if (w->p->options->force || w->facts.has_learnt_rows ||
         !held_out_note(w->session, w->session->eval))
-        return survey_test(w->session, w->p->runs, &w->facts, err);
+        return survey(w, err);
     error_set(err, ST_DATA, "%s: the new model has learnt some of these rows",
               w->test_file);
     return error_hint(err, ST_DATA, "keep them out of data.train until the next day");

@@ -48,6 +48,7 @@ struct threads {
     void (*work)(void *, size_t);
     void *arg;
     const char *phase;
+    enum cpu_growth growth; /* of the caller */
     struct threads_account *account;
     _Atomic size_t next_index;
     struct event started, passed;          /* runs, and barriers */
@@ -177,8 +178,10 @@ static void *helper_main(void *arg)
     for (uint64_t seen = 0;; seen++) {
         await(p, &p->started, seen, 0);
         if (p->quit) break;
+        cpu_account_mark(p->growth);
         take_part(p, index);
     }
+    cpu_account_mark(CPU_DIVIDED);
     cpu_account_switch(CPU_SERIAL);
     return NULL;
 }
@@ -189,6 +192,7 @@ void threads_run(struct threads *p, const char *phase, void (*work)(void *, size
     p->phase = phase;
     p->work = work;
     p->arg = arg;
+    p->growth = cpu_account_growth();
     announce(p, &p->started);
     take_part(p, 0);
     begin_phase(p, 0); /* the serial time begins */

@@ -107,8 +107,11 @@ void step_profile_end_process(const char *command)
     fprintf(file,
             "{\"command\": \"%s\", \"serial_s\": %.4f, \"pooled_s\": %.4f, "
             "\"capped_s\": %.4f, \"waiting_s\": %.4f, \"longest_s\": %.4f, "
-            "\"peak_bytes\": %llu}\n",
+            "\"local_serial_s\": %.4f, \"repeated_serial_s\": %.4f, "
+            "\"repeated_pooled_s\": %.4f, \"capped_pooled_s\": %.4f, "
+            "\"unbounded_s\": %.4f, \"bounded_s\": %.4f, \"peak_bytes\": %llu}\n",
             command, a.serial_s, a.pooled_s, a.capped_s, a.waiting_s, a.longest_s,
-            (unsigned long long)memory_use_peak());
+            a.local_serial_s, a.repeated_serial_s, a.repeated_pooled_s, a.capped_pooled_s,
+            a.unbounded_s, a.bounded_s, (unsigned long long)memory_use_peak());
     (void)fclose(file);
 }

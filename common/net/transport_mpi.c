@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/cpu_account.h"
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/net/identity.h"
@@ -306,7 +307,9 @@ enum status transport_mpi_open(double deadline, struct transport **out, struct e
     struct long_wait start = {0};
     if (launcher_rank() < 2) /* one of the two may be the late one */
         long_wait_begin(&start, "all ranks to start MPI and reach each other");
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     enum status st = open_world(m, err);
+    cpu_account_mark(before);
     long_wait_end(&start);
     alarm(0);
     if (st != ST_OK) {

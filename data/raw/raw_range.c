@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/cpu_account.h"
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "data/raw/format/raw_text_rows.h"
@@ -37,6 +38,12 @@ static uint64_t default_range_bytes(uint64_t file_bytes)
 {
     uint64_t bytes = file_bytes / RANGES_OF_FILE;
     return bytes < MIN_RANGE ? MIN_RANGE : bytes > MAX_RANGE ? MAX_RANGE : bytes;
+}
+
+void raw_range_bound_piece(const struct raw_range *range)
+{
+    if (range->bytes < MAX_RANGE)
+        cpu_account_bound_piece((double)range->bytes / MAX_RANGE);
 }
 
 void raw_range_expect(const char *path, const struct raw_range *range, uint64_t bytes)

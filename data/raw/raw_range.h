@@ -32,6 +32,10 @@ enum status raw_ranges_list(const struct source_cfg *source, uint64_t range_byte
                             struct raw_ranges *out, struct error *err) MUST_USE;
 void raw_ranges_close(struct raw_ranges *r);
 
+/* Tells common/base/cpu_account.h that the current piece of work is this range, which is at most 128 MiB in a
+ * larger file. */
+void raw_range_bound_piece(const struct raw_range *range);
+
 /* Says that the first `bytes` of a range will soon be read. For an object they are fetched from
  * now on; for a file it does nothing. */
 void raw_range_expect(const char *path, const struct raw_range *range, uint64_t bytes);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/cpu_account.h"
 #include "common/base/mem.h"
 #include "common/config/config.h"
 #include "data/feature/expr/expr.h"
@@ -349,7 +350,10 @@ enum status row_sample_read(const struct data_cfg *data, struct row_sample *s,
     struct sampler x = {.s = s, .bad_sides = {.max = INFINITY}, .bad = {.max = INFINITY}};
     *s->first_bad = '\0';
     enum status st = open_source(&x, data, err);
+    const enum cpu_growth before =
+        cpu_account_mark(s->most_rows == ROW_SAMPLE_ALL ? CPU_REPEATED : CPU_CAPPED);
     if (st == ST_OK) st = take_sample(&x, err);
+    cpu_account_mark(before);
     raw_close(x.reader);
     raw_close(x.source);
     expr_scratch_destroy(x.filter.scratch);

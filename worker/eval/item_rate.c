@@ -293,9 +293,9 @@ void item_rate_compare(const struct session *s, const char *what,
     struct baseline b = {
         .settings = settings, .what = what, .delay = label_delay(&settings->data)};
     struct error err;
-    const enum cpu_use before = cpu_account_switch(CPU_CAPPED);
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     if (compare(s, &b, results, &err) != ST_OK)
         log_line(LOG_WARN, "baseline", "item_rate is not measured: %s", err.text);
     shown_rows_close(&b.shown);
-    cpu_account_switch(before);
+    cpu_account_mark(before);
 }

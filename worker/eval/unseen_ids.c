@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/kinds/optimizer.h"
@@ -81,8 +82,10 @@ void unseen_add(struct unseen *u, const struct batch *b, const float *const *row
     if (u->rows >= UNSEEN_ROWS) return;
     u->rows += b->n_rows;
     const struct schema *schema = u->session->schema;
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     for (size_t i = 0; i < schema->n_features; i++)
         if (schema->features[i].kind == FEATURE_ID) add_feature(u, i, b, rows);
+    cpu_account_mark(before);
 }
 
 struct unseen_count unseen_of(const struct unseen *u, size_t feature)

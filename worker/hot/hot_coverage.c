@@ -109,9 +109,9 @@ static enum status read_data(struct covering *c, struct error *err)
     uint64_t rows = dataset_rows(train);
     TRY(data_keys_create(c->s, &c->keys, err));
     if (rows <= SAMPLE_PARTS * PART_ROWS) {
-        const enum cpu_use before = cpu_account_switch(CPU_CAPPED);
+        const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
         const enum status st = data_keys_add(c->keys, train, (struct range){0, rows}, err);
-        cpu_account_switch(before);
+        cpu_account_mark(before);
         return st;
     }
     c->out->sampled = SAMPLE_PARTS * PART_ROWS;

@@ -1,4 +1,5 @@
 /* Making a checkpoint durable and visible: temp folder, manifest, rename. */
+#include "common/base/cpu_account.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <errno.h>
@@ -406,7 +407,9 @@ enum status ckpt_commit(struct ckpt_save *s, const struct ckpt_meta *meta,
     struct manifest m = {
         .meta = *meta, .n_tables = n_tables, .n_files = n_files + s->n_attached, .n_sparse = n_files - 2};
     enum status st = arena_create(&m.arena, err);
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     if (st == ST_OK) st = fill_manifest(s, &m, tables, files, err);
+    cpu_account_mark(before);
     if (st == ST_OK) st = publish(s, final, &m, still_ours, arg, err);
     manifest_close(&m);
     if (st != ST_OK) {

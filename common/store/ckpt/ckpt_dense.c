@@ -1,4 +1,5 @@
 /* Writing the dense and the state file of a checkpoint. */
+#include "common/base/cpu_account.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <stdio.h>
@@ -130,9 +131,12 @@ enum status ckpt_dense_write(const char *temp, const struct named_array *tensors
     TRY(manifest_path(temp, "dense.h5", path, sizeof path, err));
     TRY(h5_create(path, &f, err));
     struct text_set groups = {0};
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     enum status st = write_dense(f, tensors, n, slots, n_slots, &groups, &info->digest, err);
     text_set_close(&groups);
-    return close_and_seal(f, st, path, "dense.h5", info, err);
+    st = close_and_seal(f, st, path, "dense.h5", info, err);
+    cpu_account_mark(before);
+    return st;
 }
 
 static enum status write_state(struct h5 *f, const struct named_array *arrays, size_t n,

@@ -1,5 +1,6 @@
 /* An open checkpoint: manifest, tensors and state. */
 #include "common/base/containers/array.h"
+#include "common/base/cpu_account.h"
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_internal.h"
@@ -369,17 +370,23 @@ static enum status read_dense(struct ckpt *c, struct h5 *f, struct error *err)
     return st;
 }
 
+static enum status read_dense_file(struct ckpt *c, struct error *err)
+{
+    struct h5 *f;
+    TRY(open_small(c, "dense.h5", "mtps-dense", &f, err));
+    enum status st = read_dense(c, f, err);
+    enum status closed = h5_close(f, st == ST_OK ? err : NULL);
+    return st != ST_OK ? st : closed;
+}
+
 enum status ckpt_read_dense(struct ckpt *c, const struct named_array **tensors, size_t *n,
                             struct error *err)
 {
-    if (!c->has_dense) {
-        struct h5 *f;
-        TRY(open_small(c, "dense.h5", "mtps-dense", &f, err));
-        enum status st = read_dense(c, f, err);
-        enum status closed = h5_close(f, st == ST_OK ? err : NULL);
-        if (st != ST_OK || closed != ST_OK) return st != ST_OK ? st : closed;
-        c->has_dense = true;
-    }
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
+    const enum status st = c->has_dense ? ST_OK : read_dense_file(c, err);
+    cpu_account_mark(before);
+    TRY(st);
+    c->has_dense = true;
     if (tensors) *tensors = c->tensors.v;
     if (n) *n = c->tensors.n;
     return ST_OK;

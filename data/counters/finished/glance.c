@@ -151,6 +151,7 @@ static enum status read_range(void *sharing, UNUSED size_t thread, size_t i,
     struct counter_reading *reading;
     struct raw *raw = NULL;
     range.unhashed = true;
+    raw_range_bound_piece(&range);
     TRY(counter_reading_create(g->reader, &reading, err));
     enum status st = raw_share(g->raw, &ignored, &raw, err);
     if (st == ST_OK) st = raw_take_range(raw, s->ranges.files[range.file], &range, err);

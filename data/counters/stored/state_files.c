@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/cpu_account.h"
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
 #include "common/base/os/full_io.h"
@@ -113,12 +114,17 @@ static uint64_t take_place(struct state_writer *w, struct text bytes)
 {
     struct state_watcher *watcher = w->watcher;
     pthread_mutex_lock(&w->lock);
+    /* The threads take turns here, so more cores would not help. */
+    const enum cpu_use use = cpu_account_switch(CPU_SERIAL);
+    const enum cpu_growth growth = cpu_account_mark(CPU_LOCAL);
     const uint64_t offset = w->sum.bytes;
     file_sum_add(&w->sum, bytes.s, bytes.n);
     if (watcher) {
         watcher->id = 0;
         watcher->see(watcher->arg, offset, bytes);
     }
+    cpu_account_mark(growth);
+    cpu_account_switch(use);
     pthread_mutex_unlock(&w->lock);
     return offset;
 }

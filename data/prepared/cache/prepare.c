@@ -234,6 +234,7 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
     struct buffer report = {0};
     if (p->own[i] > p->abandoned) return ST_OK;
     TRY(begin_range(p, i, &j, err));
+    raw_range_bound_piece(j.range);
     for (size_t k = i; k < p->n_own && k <= i + p->spec->threads + RANGES_AHEAD; k++)
         inputs_expect(p->in, p->own[k], EXPECTED_BYTES);
     TRY(inputs_parse(p->in, p->parsers, j.index, &parser, err));

@@ -7,6 +7,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/key_sort.h"
+#include "common/base/cpu_account.h"
 #include "common/base/hash.h"
 #include "common/config/seen.h"
 #include "data/counters/finished/timeline.h"
@@ -69,9 +70,11 @@ static enum status add_fingerprints(struct learnt_sample *s, const uint64_t *v, 
     if (!s->n) return ST_OK;
     uint64_t *scratch = mem_array(s->n, sizeof *scratch);
     if (!scratch) return mem_error(err, WHAT, s->n * sizeof *scratch);
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     sort_fingerprints(s->v, scratch, s->n);
     mem_free(scratch);
     for (thin(s); s->n > LEARNT_SAMPLE_MOST; thin(s)) s->head.rate /= 2;
+    cpu_account_mark(before);
     return ST_OK;
 }
 
@@ -224,8 +227,10 @@ static enum status take_kind(const struct dataset *d, struct fingerprint_kind ki
         d->spec.one_pass &&
         (dataset_expected_rows(d) > dataset_rows(d) || negatives_are_dropped(negatives));
     enum status st = fingerprints_visit(d, kind, add_slice, &s, err);
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
     if (st == ST_OK) st = exchange(&s, d->spec.team, err);
     if (st == ST_OK) st = team_agree(d->spec.team, sum_up(&s, out, err), err);
+    cpu_account_mark(before);
     key_set_close(&s.keys);
     mem_free(s.rows);
     return st;

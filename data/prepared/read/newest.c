@@ -6,6 +6,7 @@
 
 #include "common/base/containers/key_sort.h"
 #include "common/base/containers/sets.h"
+#include "common/base/cpu_account.h"
 #include "common/base/log.h"
 #include "common/base/order.h"
 #include "common/base/text/raw_text.h"
@@ -117,6 +118,7 @@ static enum status collect(struct resolver *r, const char *text, uint64_t one_in
     TRY(team_agree(team, text ? ST_OK : mem_error(err, "newest()", 0), err));
     enum status st =
         survey_run(r->rows, &(struct survey){NULL, read_segment, add_segment, &c}, err);
+    const enum cpu_growth before = cpu_account_mark(one_in ? CPU_CAPPED : CPU_REPEATED);
     if (st == ST_OK) st = team_concatenate(team, &c.values, err);
     out->n = c.values.n / sizeof *out->v;
     out->v = arena_take(&r->arena, out->n + 1, sizeof *out->v);
@@ -125,6 +127,7 @@ static enum status collect(struct resolver *r, const char *text, uint64_t one_in
         sort_by_value(out->v, c.values.text, out->n);
     }
     buffer_close(&c.values);
+    cpu_account_mark(before);
     TRY(st);
     return team_agree(team, arena_status(&r->arena, "times of rows", err), err);
 }

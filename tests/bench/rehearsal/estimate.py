@@ -1,16 +1,20 @@
 #!/usr/bin/env python3
-"""Estimates a large job from two rehearsals (run.sh) of different sizes on equally many hosts.
+"""Estimates a large job from rehearsals (run.sh) of two sizes on equally many hosts.
 
 Each kind of work is extended along the line through the two sizes, so that fixed costs do not grow.
+Several rehearsals of one size give their median. Work that a large job skips or samples is left out.
 The busiest host's cores share its work in pools. Nothing shares its serial work or its longest single
 piece of work, and all hosts share the disk. The parts are added, as if none went on beside another.
 
-If the job has more hosts than the rehearsals, they share only the work that every host had. A larger
-part of the rows then comes from another host or from the disk, which is most of a host's serial work.
+If the job has more hosts than the rehearsals, they share only the work that every host had, and not
+that which each repeats. A larger part of the rows then comes from another host or from the disk,
+which is most of a host's serial work.
 """
 import argparse
 import json
+import math
 from pathlib import Path
+from statistics import median
 
 from figures import carried, work_of
 
@@ -21,67 +25,109 @@ def read(folder):
     return json.loads((folder / "figures.json").read_text())
 
 
-def on_hosts(stage, hosts):
-    """Returns the work of a stage, and the disk's bytes for each kind of file, as so many hosts would have them."""
-    tried = len(stage["hosts"])
-    strangers, everyone = (1 - 1 / hosts) / (1 - 1 / tried), hosts / tried
-    work = work_of(stage)
-    for use, share in ("pooled_s", 1 / everyone), ("serial_s", strangers / everyone):
-        work[use] -= min(host[use] for host in stage["hosts"].values()) * (1 - share)
-    disk = {name: carried(kind) for name, kind in stage["disk"].items()}
-    for name in "the log", "prepared rows":  # Any host may read a row, but states stay with their worker.
-        disk[name] += stage["disk"][name]["read"] * (strangers - 1)
-    disk["the side table"] *= everyone  # Each host reads every byte. Large versions are read only once.
-    return dict(work, disk=disk, disk_bytes=sum(disk.values()))
+def strangers(tried, hosts):
+    """The factor by which the rows grow that belong to another host."""
+    return (1 - 1 / hosts) / (1 - 1 / tried)
+
+
+def seconds_on(hosts, use, stage):
+    """The busiest host's "serial_s" or "pooled_s", as so many hosts would have them."""
+    tried = stage["hosts"].values()
+    growing = [host[use] - host.get(f"capped_{use}", 0) for host in tried]
+    divided = min(own - host[f"repeated_{use}"] for own, host in zip(growing, tried, strict=True))
+    moving = divided - min(host["local_serial_s"] for host in tried) if use == "serial_s" else 0
+    more = moving * (strangers(len(tried), hosts) - 1)
+    return max(growing) - divided + (divided + more) * len(tried) / hosts
+
+
+def reads_again(ratio, tried, hosts):
+    """How often further hosts read a byte, if they did so `ratio` times in the rehearsal.
+
+    In each pass over the bytes, any host may get a byte. The ratio tells the number of such passes."""
+    if ratio <= 1 - 1 / tried:
+        return ratio * strangers(tried, hosts)
+    if ratio >= tried - 1:
+        return hosts - 1
+    passes = math.log(1 - ratio / (tried - 1), 1 - 1 / tried)
+    return (hosts - 1) * (1 - (1 - 1 / hosts) ** passes)
+
+
+class Line:
+    """Extends the figures of one stage to the job."""
+
+    def __init__(self, args, small, large, stage):
+        self.args, self.tried = args, large[0]["hosts"]
+        self.sizes = [[run["stages"][stage] for run in runs] for runs in (small, large)]
+        self.steps = (args.rows - large[0]["rows"]) / (large[0]["rows"] - small[0]["rows"])
+
+    def extend(self, measure):
+        a, b = (median(map(measure, runs)) for runs in self.sizes)
+        return b + max(b - a, 0) * self.steps
+
+    def disk_bytes(self, kind):
+        if kind == "the side table":  # Each host reads every byte.
+            return self.extend(lambda s: carried(s["disk"][kind])) * self.args.hosts / self.tried
+        again = self.extend(lambda s: s["disk"][kind]["again"])
+        first = self.extend(lambda s: carried(s["disk"][kind]) - s["disk"][kind]["again"])
+        ratio = again / first if first else 0
+        if kind == "the log":  # One host hashes a file and one parses it. Only samples are read by all.
+            ratio = min(ratio, 1 - 1 / self.tried)
+        return first * (1 + reads_again(ratio, self.tried, self.args.hosts))
+
+    def gigabytes(self):
+        return {kind: self.disk_bytes(kind) / 1e9 for kind in self.sizes[1][0]["disk"]}
+
+    def minutes(self):
+        args = self.args
+        bounded = median(work_of(s)["bounded_s"] for s in self.sizes[1])
+        seconds = {"work in pools": self.extend(lambda s: seconds_on(args.hosts, "pooled_s", s)) / args.cores,
+                   "serial work": self.extend(lambda s: seconds_on(args.hosts, "serial_s", s)),
+                   "the longest single piece": max(self.extend(lambda s: work_of(s)["unbounded_s"]), bounded),
+                   "the network": self.extend(lambda s: s["link_bytes"]) * 8 / (args.bandwidth * 1e9),
+                   "the shared disk": sum(self.gigabytes().values()) * 1e3 / args.disk}
+        seconds["**in all**"] = sum(seconds.values())
+        return {name: value / 60 for name, value in seconds.items()}
+
+    def uncached_bytes(self):
+        return self.extend(lambda s: sum(k["asked"] + k["written"] + k["mapped"] for k in s["disk"].values()))
 
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("small", type=Path, help="the folder of the smaller rehearsal")
-    parser.add_argument("large", type=Path)
+    parser.add_argument("folders", type=Path, nargs="+", metavar="FOLDER", help="of a rehearsal")
     parser.add_argument("--rows", type=float, default=1e9, help="of the week")
     parser.add_argument("--hosts", type=int, default=8)
     parser.add_argument("--cores", type=int, default=32, help="of a host")
     parser.add_argument("--disk", type=float, default=1000, help="MB/s of the shared disk")
     parser.add_argument("--bandwidth", type=float, default=25, help="Gbit/s of a host")
     args = parser.parse_args()
-    small, large = read(args.small), read(args.large)
-    if any(small[key] != large[key] for key in ("hosts", "counters")) or 2 * small["rows"] > large["rows"]:
-        parser.error("expected equally many hosts and counters, and at least twice the rows in the second rehearsal")
-    if args.hosts < large["hosts"]:
-        parser.error(f"expected at least the {large['hosts']} hosts of the rehearsals in --hosts")
+    runs = sorted(map(read, args.folders), key=lambda run: run["rows"])
+    small, large = ([run for run in runs if run["rows"] == end["rows"]] for end in (runs[0], runs[-1]))
+    if len({(run["hosts"], run["counters"]) for run in runs}) > 1:
+        parser.error("expected equally many hosts and counters in all rehearsals")
+    if len(small) + len(large) != len(runs) or 2 * runs[0]["rows"] > runs[-1]["rows"]:
+        parser.error("expected rehearsals of two sizes, of which the larger has at least twice the rows")
+    if args.hosts < runs[0]["hosts"]:
+        parser.error(f"expected at least the {runs[0]['hosts']} hosts of the rehearsals in --hosts")
     return args, small, large
+
+
+def table(title, columns):
+    print(f"\n| {title} | {' | '.join(map(STAGES.get, columns))} |\n" + "| --- " * (1 + len(columns)) + "|")
+    for name in next(iter(columns.values())):
+        values = (column[name] for column in columns.values())
+        print(f"| {name} | {' | '.join(format(v, '.1f' if v < 100 else ',.0f') for v in values)} |")
 
 
 def main():
     args, small, large = parse()
-    stages = [stage for stage in STAGES if stage in small["stages"] and stage in large["stages"]]
-    steps = (args.rows - large["rows"]) / (large["rows"] - small["rows"])
-
-    def extend(measure, stage):
-        a, b = measure(small["stages"][stage]), measure(large["stages"][stage])
-        return b + max(b - a, 0) * steps
-
-    def table(title, rows):
-        print(f"\n| {title} | {' | '.join(map(STAGES.get, stages))} |\n" + "| --- " * (1 + len(stages)) + "|")
-        for name, values in rows.items():
-            print(f"| {name} | {' | '.join(format(v, '.1f' if v < 100 else ',.0f') for v in values)} |")
-
-    parts = {"work in pools": ("pooled_s", args.cores), "serial work": ("serial_s", 1),
-             "the longest single piece": ("longest_s", 1), "the network": ("link_bytes", args.bandwidth * 1e9 / 8),
-             "the shared disk": ("disk_bytes", args.disk * 1e6)}
-    minutes = {name: [extend(lambda s, key=key: on_hosts(s, args.hosts)[key], stage) / rate / 60 for stage in stages]
-               for name, (key, rate) in parts.items()}
-    minutes["**in all**"] = [sum(column) for column in zip(*minutes.values(), strict=True)]
-    table(f"minutes for {args.rows:,.0f} rows on {args.hosts} hosts of {args.cores} cores", minutes)
-
-    gigabytes = {kind: [extend(lambda s, kind=kind: on_hosts(s, args.hosts)["disk"][kind], stage) / 1e9
-                        for stage in stages]
-                 for kind in large["stages"]["week"]["disk"]}
-    gigabytes["all, if hosts cached no reads"] = [
-        extend(lambda s: sum(k["asked"] + k["written"] + k["mapped"] for k in s["disk"].values()), stage) / 1e9
-        for stage in stages]
-    table("GB to and from the shared disk", gigabytes)
+    lines = {stage: Line(args, small, large, stage) for stage in STAGES
+             if all(stage in run["stages"] for run in small + large)}
+    table(f"minutes for {args.rows:,.0f} rows on {args.hosts} hosts of {args.cores} cores",
+          {stage: line.minutes() for stage, line in lines.items()})
+    table("GB to and from the shared disk",
+          {stage: line.gigabytes() | {"all, if hosts cached no reads": line.uncached_bytes() / 1e9}
+           for stage, line in lines.items()})
 
 
 if __name__ == "__main__":

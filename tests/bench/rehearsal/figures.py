@@ -13,14 +13,16 @@ KINDS = {"(deleted)": "unnamed files", "log/": "the log", "days/": "the log", "v
          "counters-": "states", "states": "states", "cache/": "prepared rows", "model.mtps": "versions",
          "served/": "versions", "packed": "versions", "checkpoints/": "checkpoints"}
 USES = "serial_s", "pooled_s", "capped_s", "waiting_s"
-WAYS = "read", "written", "mapped", "asked"
+PARTS = "local_serial_s", "repeated_serial_s", "repeated_pooled_s", "capped_pooled_s"
+PIECES = "unbounded_s", "bounded_s"
+WAYS = "read", "written", "mapped", "asked", "again"
 
 
 def disk_bytes(state):
     """Returns {kind: {way: bytes}} from struct state."""
     with open(state, "rb") as file:
-        head = file.read(8 + 32 * (len(KINDS) + 1))
-    counts = struct.iter_unpack("4Q", head[8:])
+        head = file.read(8 + 8 * len(WAYS) * (len(KINDS) + 1))
+    counts = struct.iter_unpack(f"{len(WAYS)}Q", head[8:])
     kinds = {}
     for kind, row in zip([*KINDS.values(), "other"], counts, strict=True):
         for way, n in zip(WAYS, row, strict=True):
@@ -30,8 +32,8 @@ def disk_bytes(state):
 
 def host_figures(file):
     ranks = [p for p in map(json.loads, file.read_text().splitlines()) if p["command"] != "launch"]
-    sums = {key: sum(p[key] for p in ranks) for key in (*USES, "peak_bytes")}
-    return dict(sums, longest_s=max((p["longest_s"] for p in ranks), default=0))
+    sums = {key: sum(p[key] for p in ranks) for key in (*USES, *PARTS, "peak_bytes")}
+    return sums | {key: max((p[key] for p in ranks), default=0) for key in PIECES}
 
 
 def carried(kind):
@@ -41,7 +43,7 @@ def carried(kind):
 def work_of(stage):
     """The job waits for its busiest host, and for the disk that all hosts share."""
     work = {key: max(host[key] for host in stage["hosts"].values())
-            for key in ("pooled_s", "serial_s", "longest_s", "peak_bytes")}
+            for key in ("pooled_s", "serial_s", *PIECES, "peak_bytes")}
     return dict(work, link_bytes=stage["link_bytes"], disk_bytes=sum(map(carried, stage["disk"].values())))
 
 

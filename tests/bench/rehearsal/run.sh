@@ -114,17 +114,13 @@ large_path $((counters == 20 ? 100000 : 1000000)) "the version has packed states
 
 check "the plan is made" wait "$planner"
 mv days/08.csv log
-# A large test is compared in hundreds of ranges, but a single thread would take this file as one piece of work.
-mkdir days/test
-awk 'NR == 1 { head = $0; next } { f = sprintf("days/test/%02d.csv", (NR - 2) * 32 / rows) }
-    f != last { print head >f; last = f } { print >f }' rows="$(wc -l <days/09.csv)" days/09.csv
 mkdir "$work/evening"
 cp -a runs served cache "$work/evening"
-expect_exit 0 "a night that also counts its test" launch counted "${nightly[@]}" --hot --test days/test --count-test
+expect_exit 0 "a night that also counts its test" launch counted "${nightly[@]}" --hot --test days/09.csv --count-test
 check "  keeps those rows" test -d runs/retrain/served/counted
 rm -r runs served cache
 mv "$work/evening"/* .
-expect_exit 0 "the night learns the new day, and publishes" launch night "${nightly[@]}" --hot --test days/test
+expect_exit 0 "the night learns the new day, and publishes" launch night "${nightly[@]}" --hot --test days/09.csv
 check "  and reads only the new file" has_line night '7 of the 8 training files are learnt and counted'
 
 # The day's first request sees no row of that day, so the version and its run must agree.

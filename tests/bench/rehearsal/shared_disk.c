@@ -29,7 +29,14 @@
 
 enum { MOST_KINDS = 32, MOST_MAPPINGS = 256, SLICE_BYTES = 1 << 20, NOT_SHARED = -1 };
 enum { PAGE = 4096, CACHE_BITS = 1 << 30 };
-enum way { READ, WRITTEN, MAPPED, ASKED /* by reads, with what the cache had */, WAYS };
+enum way {
+    READ,
+    WRITTEN,
+    MAPPED,
+    ASKED, /* by reads, with what the cache had */
+    AGAIN, /* the part of READ and MAPPED that another host had read or written before */
+    WAYS
+};
 
 /* figures.py reads this. The kind after the last word stands for all other files. */
 static struct state {
@@ -46,7 +53,8 @@ static double ns_per_byte;
 static uint64_t host;
 
 struct file {
-    uint64_t id; /* a hash of the file and the host */
+    uint64_t id;        /* a hash of the file and the host */
+    uint64_t common_id; /* of the file alone, for the pages that any host has */
     int kind;
 };
 
@@ -115,21 +123,31 @@ static struct file file_of(int fd)
     if (!state || fd < 0 || statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &s) ||
         !S_ISREG(s.stx_mode))
         return (struct file){.kind = NOT_SHARED};
-    const uint64_t id =
-        mix(mix(mix(host, s.stx_ino), (uint64_t)s.stx_btime.tv_sec), s.stx_btime.tv_nsec);
+    const uint64_t common_id =
+        mix(mix(mix(0, s.stx_ino), (uint64_t)s.stx_btime.tv_sec), s.stx_btime.tv_nsec);
+    const uint64_t id = mix(mix(common_id, host), 0);
     struct file *f = &known[fd % REMEMBERED];
-    if (f->id != id) *f = (struct file){id, kind_of(fd)};
+    if (f->id != id) *f = (struct file){id, common_id, kind_of(fd)};
     return *f;
 }
 
-/* Puts the pages into this host's cache, and returns the bytes of those that were not there. */
-static uint64_t keep(struct file f, uint64_t offset, uint64_t bytes)
+/* Returns whether the bit was set before. */
+static bool set_cached(uint64_t page)
 {
-    uint64_t missing = 0;
+    const uint64_t at = page % CACHE_BITS, bit = UINT64_C(1) << at % 64;
+    return atomic_fetch_or(&state->cached[at / 64], bit) & bit;
+}
+
+/* Puts the pages into this host's cache, and returns the bytes of those that were not there. */
+static uint64_t keep(struct file f, enum way way, uint64_t offset, uint64_t bytes)
+{
+    uint64_t missing = 0, again = 0;
     for (uint64_t page = offset / PAGE; page * PAGE < offset + bytes; page++) {
-        const uint64_t at = (f.id + page) % CACHE_BITS, bit = UINT64_C(1) << at % 64;
-        missing += !(atomic_fetch_or(&state->cached[at / 64], bit) & bit);
+        if (set_cached(f.id + page)) continue;
+        missing++;
+        again += set_cached(f.common_id + page);
     }
+    if (way != WRITTEN) state->bytes[f.kind][AGAIN] += again * PAGE;
     return missing * PAGE;
 }
 
@@ -162,7 +180,7 @@ static ssize_t moved(int fd, enum way way, off_t offset, ssize_t n)
     const struct file f = file_of(n > 0 ? fd : -1);
     if (f.kind != NOT_SHARED) {
         if (offset < 0) offset = lseek(fd, 0, SEEK_CUR) - n;
-        const uint64_t missing = keep(f, (uint64_t)offset, (uint64_t)n);
+        const uint64_t missing = keep(f, way, (uint64_t)offset, (uint64_t)n);
         if (way == READ) state->bytes[f.kind][ASKED] += (uint64_t)n;
         carry(f.kind, way, way == READ ? missing : (uint64_t)n);
     }
@@ -215,7 +233,7 @@ static void charge_touched(const struct mapping *m)
         const bool is_known = pread(fd, entries, 8 * n, (off_t)(8 * (first + at))) > 0;
         for (size_t i = 0; i < n; i++)
             if (!is_known || entries[i] >> PRESENT_BIT)
-                missing += keep(m->file, m->offset + (at + i) * page, page);
+                missing += keep(m->file, MAPPED, m->offset + (at + i) * page, page);
     }
     close(fd);
     carry(m->file.kind, MAPPED, missing);
