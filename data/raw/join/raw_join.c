@@ -4,19 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "data/counters/arithmetic/key.h"
-#include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/join/dropped_keys.h"
 #include "data/raw/join/replace_rule.h"
 #include "data/raw/join/side_index.h"
-#include "data/raw/join/stored_stats.h"
-#include "data/raw/raw_reader.h"
-#include "data/raw/join/list_stats.h"
+#include "data/raw/join/side_reader.h"
+#include "data/raw/raw_names.h"
 
-enum { FIRST_ROWS = 1024, FIRST_BYTES = 64 * 1024, WORD_BITS = 64 };
+enum { FIRST_ROWS = 1024, FIRST_BYTES = 64 * 1024, WORD_BITS = 64, ROWS_AHEAD = 8 };
 
 struct origin_of_row {
     uint32_t file;
@@ -103,52 +101,34 @@ const char *raw_join_place(const struct raw_join *j, uint32_t row, uint64_t *lin
 
 /* ---- reading ---- */
 
-/* What no two rows may share. The time is 0 in a table that is not dated. */
-struct identity {
-    struct side_row_key key;
-    double time;
-};
+size_t raw_join_threads(const struct join_cfg *cfg)
+{
+    return cfg->source.settings ? cfg->source.settings->cluster.threads : 0;
+}
 
 /* A place in the open addressing over the rows that have been read. It exists only so that
  * a duplicate is met at its line, before the table has its index. */
 struct seen_key {
     uint32_t row; /* + 1; 0 = free */
-    uint32_t tag; /* high half of its hash */
+    uint32_t tag; /* of its key and time, which no two rows may share; it decides the place */
 };
 
-/* What is read: the key's columns, the wanted columns, then the inputs of `where` and of `as_of`. */
 struct loader {
-    struct arena arena; /* owns the arrays */
     struct raw_join *join;
     const struct raw_join_spec *spec;
-    struct bad_rows *bad;
-    struct raw_reader *reader; /* NULL: the table is a kept one */
-    struct list_stats *tally; /* rows with the same key are one; NULL: they are an error */
-    const char **names; /* [n] */
-    const struct list_cfg **missing;
-    size_t n;
-    struct expr *where; /* NULL: all rows */
-    struct expr *as_of; /* NULL: the table is not dated */
-    struct expr_scratch *scratch;
-    struct text *inputs;
-    bool first_only; /* read no further than the first row */
     size_t capacity, capacity_bytes; /* rows and text that the table has room for */
     struct seen_key *seen;           /* [2 * capacity] */
     struct dropped_keys dropped;
     bool is_dated;
     double *times; /* [capacity] of the rows, if the table is dated */
+
+    /* The row that is being added. */
+    const struct side_batch *batch;
+    const struct side_row *row;
+    size_t first_cell;
+    const char *last_file; /* that a row of the table came from ... */
+    size_t last_file_index; /* ... and its place in the table's `files` */
 };
-
-static const char *file_of(const struct loader *l)
-{
-    return l->reader ? raw_reader_file(l->reader) : l->spec->cfg->source.files.v[0];
-}
-
-/* Statistics are of no one line. */
-static uint64_t line_of(const struct loader *l)
-{
-    return l->spec->cfg->source.items.given ? 0 : raw_reader_line(l->reader);
-}
 
 /* Counts a block that grows from `less` to `more` bytes. Both must fit: that is the peak. */
 static enum status count_growth(struct loader *l, uint64_t less, uint64_t more,
@@ -160,7 +140,7 @@ static enum status count_growth(struct loader *l, uint64_t less, uint64_t more,
             err, ST_NOMEM,
             "side table %s (key %s): needs more than data.join_memory: all side tables "
             "would take %llu bytes after %zu rows of this one, and the limit is %llu",
-            file_of(l), spec->cfg->key.text, (unsigned long long)(*spec->used + more),
+            l->row->file, spec->cfg->key.text, (unsigned long long)(*spec->used + more),
             l->join->rows, (unsigned long long)spec->limit);
         return error_hint(err, ST_NOMEM,
                           "raise data.join_memory, or use fewer columns of the table");
@@ -182,35 +162,57 @@ static double time_of(const struct loader *l, uint32_t row)
     return l->is_dated ? l->times[row] : 0;
 }
 
-static uint64_t hash_identity(const struct loader *l, const struct identity *id)
+static uint32_t tag_of(const struct side_row *row)
 {
-    uint64_t hash = side_row_key_hash(&id->key);
-    return l->is_dated ? hash_bytes(&id->time, sizeof id->time, hash) : hash;
+    return (uint32_t)(hash_mix(row->hash) >> 32);
 }
 
-/* The row that has been read with this identity, or RAW_NO_MATCH. */
-static uint32_t find_seen(const struct loader *l, const struct identity *id)
+/* The places follow the order of the tags, so that a larger table is filled from its front to its end. */
+static size_t home_of(const struct loader *l, uint32_t tag)
+{
+    return (size_t)((uint64_t)tag * (2 * l->capacity) >> 32);
+}
+
+static struct side_row_key key_of_new_row(const struct loader *l)
+{
+    struct side_row_key key = {.n = n_key_columns(l->join)};
+    for (size_t k = 0; k < key.n; k++)
+        key.columns[k] = side_batch_cell(l->batch, l->first_cell + l->join->table.n_cells + k);
+    return key;
+}
+
+/* The row that has been read with the new row's key and time, or RAW_NO_MATCH. */
+static uint32_t find_seen(const struct loader *l)
 {
     if (!l->seen) return RAW_NO_MATCH;
-    uint64_t hash = hash_identity(l, id);
-    size_t mask = 2 * l->capacity - 1;
-    for (size_t i = (size_t)hash & mask; l->seen[i].row; i = (i + 1) & mask) {
-        if (l->seen[i].tag != (uint32_t)(hash >> 32)) continue;
-        uint32_t row = l->seen[i].row - 1;
-        if (time_of(l, row) == id->time && side_row_has_key(&l->join->table, row, &id->key)) return row;
+    const uint32_t tag = tag_of(l->row);
+    const size_t mask = 2 * l->capacity - 1;
+    for (size_t i = home_of(l, tag); l->seen[i].row; i = (i + 1) & mask) {
+        if (l->seen[i].tag != tag) continue;
+        const uint32_t row = l->seen[i].row - 1;
+        const struct side_row_key key = key_of_new_row(l);
+        if (time_of(l, row) == l->row->time && side_row_has_key(&l->join->table, row, &key)) return row;
     }
     return RAW_NO_MATCH;
 }
 
-static void note_key(struct loader *l, uint32_t row)
+static void note_key(struct loader *l, struct seen_key key)
 {
-    struct identity id;
-    id.time = time_of(l, row);
-    side_row_key_of(&l->join->table, row, &id.key);
-    uint64_t hash = hash_identity(l, &id);
-    size_t mask = 2 * l->capacity - 1, i = (size_t)hash & mask;
+    size_t mask = 2 * l->capacity - 1, i = home_of(l, key.tag);
     while (l->seen[i].row) i = (i + 1) & mask;
-    l->seen[i] = (struct seen_key){row + 1, (uint32_t)(hash >> 32)};
+    l->seen[i] = key;
+}
+
+/* Follows a change of the capacity. */
+static enum status spread_seen(struct loader *l, size_t old_capacity, struct error *err)
+{
+    struct seen_key *old = l->seen, *larger = mem_hot(2 * l->capacity, sizeof *larger);
+    if (!larger) return mem_error(err, "side table", 2 * l->capacity * sizeof *larger);
+    l->seen = larger;
+    for (size_t i = 0; i < 2 * old_capacity; i++)
+        if (old[i].row) note_key(l, old[i]);
+    mem_free(old);
+    return ST_OK;
 }
 
 static enum status resize_offsets(struct raw_join *j, size_t rows, bool narrow,
@@ -265,19 +267,16 @@ static enum status grow_rows(struct loader *l, struct error *err)
     if (n >= RAW_NO_MATCH / 2)
         return error_set(err, ST_DATA,
                          "side table %s: has more than %zu rows, which is the limit",
-                         file_of(l), old);
+                         l->row->file, old);
     TRY(count_rows(l, n, err));
     size_t words = n * j->table.n_cells / WORD_BITS + 1;
     TRY(resize((void **)&j->missing, words, sizeof *j->missing, err));
     TRY(resize_offsets(j, n, j->table.is_narrow, err));
     TRY(resize((void **)&j->origin, n, sizeof *j->origin, err));
-    TRY(resize((void **)&l->seen, 2 * n, sizeof *l->seen, err));
     if (l->is_dated) TRY(resize((void **)&l->times, n, sizeof *l->times, err));
     l->capacity = n;
     set_offset(j, 0, 0);
-    memset(l->seen, 0, 2 * n * sizeof *l->seen);
-    for (uint32_t row = 0; row < j->rows; row++) note_key(l, row);
-    return ST_OK;
+    return spread_seen(l, old, err);
 }
 
 static enum status reserve_bytes(struct loader *l, size_t n, struct error *err)
@@ -307,19 +306,19 @@ static void print_key(const struct side_row_key *key, char *out, size_t size)
 static bool is_of_other_file(const struct loader *l, uint32_t row)
 {
     uint64_t line;
-    return strcmp(raw_join_place(l->join, row, &line), file_of(l)) != 0;
+    return strcmp(raw_join_place(l->join, row, &line), l->row->file) != 0;
 }
 
-static enum status twice(struct loader *l, const struct side_row_key *key, uint32_t row,
-                         struct error *err)
+static enum status twice(struct loader *l, uint32_t row, struct error *err)
 {
+    const struct side_row_key key = key_of_new_row(l);
     uint64_t line;
     const char *file = raw_join_place(l->join, row, &line);
     char shown[400] = "";
-    print_key(key, shown, sizeof shown);
+    print_key(&key, shown, sizeof shown);
     error_set(err, ST_DATA,
               "%s:%llu: key %s %s appears twice in the side table%s: first at %s:%llu",
-              file_of(l), (unsigned long long)line_of(l),
+              l->row->file, (unsigned long long)l->row->line,
               l->spec->cfg->key.text, shown, l->is_dated ? " with the same time" : "", file,
               (unsigned long long)line);
     if (l->is_dated)
@@ -341,262 +340,132 @@ static enum status twice(struct loader *l, const struct side_row_key *key, uint3
 }
 
 /* Ali-CCP keeps the common features of training and test rows in two files, and some in both. */
-static bool is_repeat(const struct loader *l, const struct raw_field *fields, uint32_t row)
+static bool is_repeat(const struct loader *l, uint32_t row)
 {
     const struct raw_join *j = l->join;
     if (l->spec->cfg->source.format != SOURCE_ALICCP) return false;
-    for (size_t i = 0; i < j->table.n_cells; i++) {
-        struct text there = side_table_cell(&j->table, row, i);
-        bool missing = is_missing(j, row, i);
-        const struct raw_field *f = &fields[n_key_columns(j) + i];
-        if (missing != !f->n || (f->n && !raw_text_equal(there, f->v[0]))) return false;
-    }
+    for (size_t i = 0, cell = l->first_cell; i < j->table.n_cells; i++, cell++)
+        if (is_missing(j, row, i) != l->batch->cells[cell].is_missing ||
+            !raw_text_equal(side_table_cell(&j->table, row, i), side_batch_cell(l->batch, cell)))
+            return false;
     return true;
 }
 
-static void append_cell(struct raw_join *j, size_t cell, struct text t)
-{
-    memcpy(j->bytes + j->table.n_bytes, t.s, t.n);
-    j->table.n_bytes += t.n;
-    set_offset(j, j->rows * j->table.stride + cell + 1, j->table.n_bytes);
-}
-
-/* The fields are the key's columns, and then the wanted ones. A row that `where` does not want only
- * replaces those of earlier files. */
-static enum status add_row(struct loader *l, const struct raw_field *fields, double time,
-                           bool wanted, struct error *err)
+static enum status append_cells(struct loader *l, struct error *err)
 {
     struct raw_join *j = l->join;
-    char buf[JOIN_MAX_KEYS][VALUES_ID];
-    struct identity id = {.key.n = n_key_columns(j), .time = time};
-    size_t n = j->table.n_cells, bytes = 0;
-    for (size_t k = 0; k < id.key.n; k++) {
-        id.key.columns[k] = side_key(j->values, fields[k].v[0], buf[k]);
-        bytes += id.key.columns[k].n;
-    }
-    if (!wanted) return dropped_keys_add(&l->dropped, file_of(l), hash_identity(l, &id), err);
-    if (l->dropped.hashes.n && dropped_keys_hide(&l->dropped, file_of(l), hash_identity(l, &id)))
-        return ST_OK;
-    uint32_t there = find_seen(l, &id);
-    if (there != RAW_NO_MATCH && l->spec->cfg->replaces && is_of_other_file(l, there)) return ST_OK;
-    if (there != RAW_NO_MATCH)
-        return is_repeat(l, fields, there) ? ST_OK : twice(l, &id.key, there, err);
-    if (j->rows == l->capacity) TRY(grow_rows(l, err));
-    const struct raw_field *cells = fields + id.key.n;
-    for (size_t i = 0; i < n; i++) bytes += cells[i].n ? cells[i].v[0].n : 0;
+    const struct side_cell *cells = l->batch->cells + l->first_cell;
+    const size_t stride = j->table.stride, begin = side_batch_begin(l->batch, l->first_cell);
+    const size_t bytes = cells[stride - 1].end - begin;
     TRY(reserve_bytes(l, bytes, err));
-    for (size_t i = 0; i < n; i++) {
-        append_cell(j, i, cells[i].n ? cells[i].v[0] : (struct text){"", 0});
-        set_missing(j, j->rows, i, !cells[i].n);
-    }
-    for (size_t k = 0; k < id.key.n; k++) append_cell(j, n + k, id.key.columns[k]);
-    size_t file;
-    TRY(raw_names_add(&j->files, raw_text_of(file_of(l)), &file, err));
-    uint64_t line = line_of(l);
+    memcpy(j->bytes + j->table.n_bytes, l->batch->text.text + begin, bytes);
+    for (size_t i = 0; i < stride; i++)
+        set_offset(j, j->rows * stride + i + 1, j->table.n_bytes + cells[i].end - begin);
+    for (size_t i = 0; i < j->table.n_cells; i++) set_missing(j, j->rows, i, cells[i].is_missing);
+    j->table.n_bytes += bytes;
+    return ST_OK;
+}
+
+/* A row that `where` does not want only replaces those of earlier files. */
+static enum status add_row(struct loader *l, struct error *err)
+{
+    struct raw_join *j = l->join;
+    const struct side_row *row = l->row;
+    if (!row->is_wanted) return dropped_keys_add(&l->dropped, row->file, row->hash, err);
+    if (l->dropped.hashes.n && dropped_keys_hide(&l->dropped, row->file, row->hash)) return ST_OK;
+    uint32_t there = find_seen(l);
+    if (there != RAW_NO_MATCH && l->spec->cfg->replaces && is_of_other_file(l, there)) return ST_OK;
+    if (there != RAW_NO_MATCH) return is_repeat(l, there) ? ST_OK : twice(l, there, err);
+    if (j->rows == l->capacity) TRY(grow_rows(l, err));
+    TRY(append_cells(l, err));
+    if (row->file != l->last_file)
+        TRY(raw_names_add(&j->files, raw_text_of(row->file), &l->last_file_index, err));
+    l->last_file = row->file;
     j->origin[j->rows] = (struct origin_of_row){
-        (uint32_t)file, line < UINT32_MAX ? (uint32_t)line : UINT32_MAX};
-    if (l->is_dated) l->times[j->rows] = time;
-    note_key(l, (uint32_t)j->rows++);
+        (uint32_t)l->last_file_index, row->line < UINT32_MAX ? (uint32_t)row->line : UINT32_MAX};
+    if (l->is_dated) l->times[j->rows] = row->time;
+    note_key(l, (struct seen_key){(uint32_t)++j->rows, tag_of(row)});
     return ST_OK;
 }
 
-static enum status reject_row(struct loader *l, const char *why, struct error *err)
+static enum status add_batch(struct loader *l, const struct side_batch *b, struct error *err)
 {
-    bad_rows_add(l->bad, file_of(l), raw_reader_line(l->reader), 0, why, (struct text){"", 0});
-    return bad_rows_check(l->bad, false, err);
-}
-
-/* The inputs of the expression begin at this field. */
-static enum status evaluate(struct loader *l, const struct expr *e, const struct raw_field *fields,
-                            struct value *out, struct error *err)
-{
-    for (size_t i = 0; i < expr_n_columns(e); i++)
-        l->inputs[i] = fields[i].n ? fields[i].v[0] : (struct text){NULL, 0};
-    return expr_eval(e, l->inputs, l->scratch, out, err);
-}
-
-/* A row without a time is a bad one, since nothing says from when on it was known. */
-static enum status add_dated_row(struct loader *l, const struct raw_field *fields,
-                                 bool wanted, struct error *err)
-{
-    struct value v;
-    struct error why;
-    double time;
-    enum status st = evaluate(l, l->as_of, fields + l->n - expr_n_columns(l->as_of), &v, &why);
-    if (st == ST_OK) st = counter_time(l->join->values, &v, &time, &why);
-    if (st == ST_OK && isnan(time)) st = error_set(&why, ST_DATA, "the row has no time");
-    if (st == ST_OK) return add_row(l, fields, time, wanted, err);
-    if (st == ST_DATA && !wanted) return ST_OK;
-    error_wrap(&why, st, "as_of");
-    return st == ST_DATA ? reject_row(l, why.text, err) : error_set(err, st, "%s", why.text);
-}
-
-/* Does `where` hold? A row on which it cannot be worked out is a bad one. */
-static enum status is_wanted(struct loader *l, const struct raw_field *fields,
-                             bool *wanted, struct error *err)
-{
-    *wanted = true;
-    if (!l->where) return ST_OK;
-    struct value v;
-    struct error why;
-    enum status st = evaluate(l, l->where, fields + n_key_columns(l->join) + l->spec->n, &v, &why);
-    if (st == ST_OK) st = values_condition(l->join->values, &v, wanted, &why);
-    *wanted &= st == ST_OK;
-    if (st == ST_OK) return ST_OK;
-    if (st != ST_DATA) return error_set(err, st, "%s", why.text);
-    return reject_row(l, why.text, err);
-}
-
-static bool has_whole_key(const struct raw_join *j, const struct raw_field *fields)
-{
-    for (size_t k = 0; k < n_key_columns(j); k++)
-        if (!fields[k].n) return false;
-    return true;
-}
-
-static enum status load(struct loader *l, struct error *err)
-{
-    for (;;) {
-        bool got, wanted;
-        TRY(raw_reader_next(l->reader, &got, err));
-        if (!got) break;
-        const struct raw_field *fields = raw_reader_fields(l->reader);
-        TRY(is_wanted(l, fields, &wanted, err));
-        /* A row without a key can never be asked for. */
-        if (!has_whole_key(l->join, fields)) continue;
-        if (!wanted && (l->tally || !l->spec->cfg->replaces)) continue;
-        TRY(l->tally      ? list_stats_add(l->tally, fields, err)
-            : l->is_dated ? add_dated_row(l, fields, wanted, err)
-                          : add_row(l, fields, 0, wanted, err));
-        if (l->first_only && (l->tally || l->join->rows)) break;
-    }
-    for (size_t i = 0; l->tally && i < list_stats_rows(l->tally); i++)
-        TRY(add_row(l, list_stats_row(l->tally, i), 0, true, err));
-    return ST_OK;
-}
-
-/* *out stays NULL if the text is not given. */
-static enum status parse_expression(struct loader *l, const struct text_cfg *text, struct expr **out,
-                                    struct error *err)
-{
-    if (!text->text) return ST_OK;
-    struct raw_wanted want = {.source = &l->spec->cfg->source};
-    struct raw_names known = {0};
-    enum status st = raw_reader_names(&want, &known, err);
-    if (st == ST_OK) st = raw_columns_add_paths(want.source, &known, err);
-    if (st == ST_OK) st = expr_parse(text, known.v ? known.v : (const char *[]){NULL}, known.n, out, err);
-    raw_names_close(&known);
-    return st == ST_OK && !l->scratch ? expr_scratch_create(&l->scratch, err) : st;
-}
-
-static enum status list_columns(struct loader *l, struct error *err)
-{
-    static const struct list_cfg nothing; /* statistics are the same whoever reads them */
-    const struct raw_join_spec *spec = l->spec;
-    size_t n_keys = spec->cfg->keys.n, n_where = l->where ? expr_n_columns(l->where) : 0;
-    size_t n_as_of = l->as_of ? expr_n_columns(l->as_of) : 0, n = n_keys + spec->n + n_where + n_as_of;
-    ARENA_ARRAY(&l->arena, l->inputs, n);
-    ARENA_ARRAY(&l->arena, l->names, n);
-    ARENA_ARRAY(&l->arena, l->missing, n);
-    TRY(arena_status(&l->arena, "side table", err));
-    l->n = n;
-    for (size_t k = 0; k < n_keys; k++) l->names[k] = spec->cfg->keys.v[k];
-    const struct items_cfg *items = &spec->cfg->source.items;
-    if (items->given) TRY(list_stats_create(&spec->cfg->source, spec->names, spec->n, &l->tally, err));
-    for (size_t i = 0; i < spec->n; i++) {
-        bool counts = items->count && !strcmp(items->count, spec->names[i]);
-        l->names[n_keys + i] = counts ? l->names[0] : spec->names[i]; /* a row counts by its key */
-        l->missing[n_keys + i] = items->given ? &nothing : spec->missing[i];
-    }
-    for (size_t i = 0; i < n_where; i++)
-        l->names[n_keys + spec->n + i] = expr_column(l->where, i);
-    for (size_t i = 0; i < n_as_of; i++) l->names[n - n_as_of + i] = expr_column(l->as_of, i);
-    return ST_OK;
-}
-
-static enum status read_table(struct loader *l, struct error *err)
-{
-    TRY(parse_expression(l, &l->spec->cfg->source.where, &l->where, err));
-    TRY(parse_expression(l, &l->spec->cfg->as_of, &l->as_of, err));
-    TRY(list_columns(l, err));
-    struct raw_wanted want = {.source = &l->spec->cfg->source,
-                              .names = l->names,
-                              .missing = l->missing,
-                              .n = l->n,
-                              .last_file_first = l->spec->cfg->replaces};
-    TRY(raw_reader_open(&want, l->bad, &l->reader, err));
-    TRY(replace_rule_count_harmless(l->spec->cfg, &l->dropped.n_harmless, err));
-    return load(l, err);
-}
-
-static enum status read_kept(struct loader *l, struct error *err)
-{
-    struct stored_stats kept;
-    size_t n = 1 + l->spec->n;
-    TRY(stored_stats_open(l->spec->cfg, &kept, err));
-    ARENA_ARRAY(&l->arena, l->names, n);
-    ARENA_ARRAY(&l->arena, l->inputs, n);
-    struct raw_field *fields;
-    ARENA_ARRAY(&l->arena, fields, n);
-    TRY(arena_status(&l->arena, "side table", err));
-    for (size_t i = 0; i < n; i++) {
-        l->names[i] = i ? l->spec->names[i - 1] : l->spec->cfg->key.text;
-        fields[i] = (struct raw_field){.v = &l->inputs[i], .n = 1};
-    }
-    for (size_t r = 0; r < kept.n_rows; r++) {
-        stored_stats_row(&kept, l->names, n, l->inputs);
-        TRY(add_row(l, fields, 0, true, err));
-        if (l->first_only) break;
+    l->batch = b;
+    for (size_t i = 0; i < b->n; i++) {
+        if (l->seen && i + ROWS_AHEAD < b->n)
+            __builtin_prefetch(&l->seen[home_of(l, tag_of(&b->rows[i + ROWS_AHEAD]))], 1);
+        l->row = &b->rows[i];
+        l->first_cell = i * b->stride;
+        TRY(add_row(l, err));
     }
     return ST_OK;
 }
 
-static void close_loader(struct loader *l)
+static enum status load(struct loader *l, struct side_reader *reader, bool first_only,
+                        struct error *err)
 {
-    raw_reader_close(l->reader);
-    list_stats_destroy(l->tally);
-    expr_destroy(l->where);
-    expr_destroy(l->as_of);
-    expr_scratch_destroy(l->scratch);
-    mem_free(l->seen);
-    key_set_close(&l->dropped.hashes);
-    arena_close(&l->arena);
+    const struct join_cfg *cfg = l->spec->cfg;
+    if (!cfg->kept) TRY(replace_rule_count_harmless(cfg, &l->dropped.n_harmless, err));
+    while (!first_only || !l->join->rows) {
+        const struct side_batch *batch;
+        TRY(side_reader_next(reader, &batch, err));
+        if (!batch) break;
+        TRY(add_batch(l, batch, err));
+    }
+    return ST_OK;
 }
 
-static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad, bool first_only,
-                          struct raw_join **out, struct error *err)
+/* *out stays as it is if the threads give up. */
+static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad,
+                          enum side_reading how, struct raw_join **out, struct error *err)
 {
     struct raw_join *j = mem_zeroed(1, sizeof *j);
     if (!j) return mem_error(err, "side table", sizeof *j);
     j->table =
         (struct side_table){.n_cells = spec->n, .stride = spec->n + spec->cfg->keys.n, .is_narrow = true};
     j->values = spec->cfg->source.values;
-    struct loader l = {.join = j, .spec = spec, .bad = bad, .first_only = first_only};
-    l.is_dated = spec->cfg->as_of.text != NULL;
-    enum status st = spec->cfg->kept ? read_kept(&l, err) : read_table(&l, err);
-    close_loader(&l);
-    const struct side_rows rows = {j->rows, l.times, l.is_dated, spec->cfg->key.text};
-    if (st == ST_OK) st = side_index_make(&j->table, &rows, &j->index, err);
+    struct loader l = {.join = j, .spec = spec, .is_dated = spec->cfg->as_of.text != NULL};
+    struct side_reader *reader;
+    enum status st = side_reader_open(spec, bad, how, &reader, err);
+    if (st == ST_OK) st = load(&l, reader, how == SIDE_ROW_BY_ROW, err);
+    const bool is_whole = st == ST_OK && !side_reader_gave_up(reader);
+    side_reader_close(reader);
+    mem_free(l.seen);
+    key_set_close(&l.dropped.hashes);
+    const struct side_rows rows = {j->rows, l.times, l.is_dated, spec->cfg->key.text,
+                                   raw_join_threads(spec->cfg)};
+    if (is_whole) st = side_index_make(&j->table, &rows, &j->index, err);
     mem_free(l.times);
-    if (st != ST_OK) {
+    if (is_whole && st == ST_OK)
+        *out = j;
+    else
         raw_join_destroy(j);
-        return st;
-    }
-    *out = j;
-    return ST_OK;
+    return st;
 }
 
 enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
                             struct raw_join **out, struct error *err)
 {
-    return create(spec, bad, false, out, err);
+    const struct bad_rows bad_before = *bad;
+    const uint64_t used_before = *spec->used;
+    const enum cpu_growth before = cpu_account_mark(CPU_REPEATED);
+    struct raw_join *j = NULL;
+    enum status st = create(spec, bad, SIDE_IN_THREADS, &j, err);
+    if (st == ST_OK && !j) {
+        *bad = bad_before;
+        *spec->used = used_before;
+        st = create(spec, bad, SIDE_IN_ORDER, &j, err);
+    }
+    cpu_account_mark(before);
+    if (st == ST_OK) *out = j;
+    return st;
 }
 
 enum status raw_join_check(const struct raw_join_spec *spec, struct bad_rows *bad,
                            struct error *err)
 {
     struct raw_join *j = NULL;
-    TRY(create(spec, bad, true, &j, err));
+    TRY(create(spec, bad, SIDE_ROW_BY_ROW, &j, err));
     raw_join_destroy(j);
     return ST_OK;
 }
@@ -608,7 +477,7 @@ bool raw_join_is_empty(const struct join_cfg *cfg)
     struct bad_rows ignored = {.max = INFINITY};
     struct raw_join *j = NULL;
     struct error unused;
-    bool empty = create(&spec, &ignored, true, &j, &unused) == ST_OK && j->rows == 0;
+    bool empty = create(&spec, &ignored, SIDE_ROW_BY_ROW, &j, &unused) == ST_OK && j->rows == 0;
     raw_join_destroy(j);
     return empty;
 }

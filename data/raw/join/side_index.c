@@ -3,7 +3,13 @@
 #include "data/raw/join/side_index.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
+
+#include "common/base/parallel.h"
+#include "common/base/partition.h"
+
+enum { SLICE_ROWS = 1 << 14 }; /* that a thread takes at once */
 
 void side_row_key_of(const struct side_table *t, size_t row, struct side_row_key *out)
 {
@@ -75,33 +81,77 @@ static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
     }
 }
 
-/* A counting sort: each entry of the directory first tells where its keys end, and moves
- * back to their beginning as they are placed. */
+/* A counting sort: each entry of the directory first tells where its keys end, and moves back to their
+ * beginning as they are placed. The threads place the keys of an entry in any order, which the last step sorts. */
+struct indexing {
+    const struct side_table *table;
+    const struct side_rows *read;
+    size_t n_slices, n_entries;
+    unsigned bits;
+    _Atomic uint32_t *directory;
+    uint64_t *hashes;
+    uint32_t *rows;
+};
+
+static enum status count_slice(void *indexing, UNUSED size_t thread, size_t i,
+                               UNUSED struct error *err)
+{
+    const struct indexing *x = indexing;
+    const struct range rows = partition_part(x->read->n, i, x->n_slices);
+    for (size_t row = rows.first; row < rows.end; row++) {
+        const size_t entry = lookup_entry(hash_mix(hash_of(x->table, row)), x->bits);
+        atomic_fetch_add_explicit(&x->directory[entry], 1, memory_order_relaxed);
+    }
+    return ST_OK;
+}
+
+static enum status place_slice(void *indexing, UNUSED size_t thread, size_t i,
+                               UNUSED struct error *err)
+{
+    const struct indexing *x = indexing;
+    const struct range rows = partition_part(x->read->n, i, x->n_slices);
+    for (size_t row = rows.first; row < rows.end; row++) {
+        const uint64_t hash = hash_of(x->table, row);
+        _Atomic uint32_t *entry = &x->directory[lookup_entry(hash_mix(hash), x->bits)];
+        const uint32_t place =
+            atomic_fetch_sub_explicit(entry, 1, memory_order_relaxed) - 1;
+        x->hashes[place] = hash;
+        x->rows[place] = (uint32_t)row;
+    }
+    return ST_OK;
+}
+
+static enum status sort_slice(void *indexing, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    const struct indexing *x = indexing;
+    const struct range entries = partition_part(x->n_entries - 1, i, x->n_slices);
+    const size_t first = x->directory[entries.first], end = x->directory[entries.end];
+    sort_keys(x->hashes + first, x->rows + first, end - first);
+    for (size_t k = first + 1; k < end; k++)
+        if (x->hashes[k] == x->hashes[k - 1])
+            return same_hash(x->read, x->hashes[k], err);
+    return ST_OK;
+}
+
 static enum status index_undated(struct side_table *t, const struct side_rows *read,
                                  struct arena *arena, struct error *err)
 {
-    size_t n = read->n, entries = lookup_directory_size(n);
-    unsigned bits = lookup_bits(n);
-    uint32_t *directory, *rows;
-    uint64_t *hashes;
-    ARENA_ARRAY(arena, directory, entries);
-    ARENA_ARRAY(arena, hashes, n + 1);
-    ARENA_ARRAY(arena, rows, n + 1);
+    const size_t n = read->n;
+    struct indexing x = {t, read, n / SLICE_ROWS + 1, lookup_directory_size(n),
+                         .bits = lookup_bits(n)};
+    ARENA_ARRAY(arena, x.directory, x.n_entries);
+    ARENA_WITH(mem_array, arena, x.hashes, n + 1);
+    ARENA_WITH(mem_array, arena, x.rows, n + 1);
     TRY(arena_status(arena, "side table", err));
-    for (uint32_t row = 0; row < n; row++)
-        directory[lookup_entry(hash_mix(hash_of(t, row)), bits)]++;
-    for (size_t i = 1; i < entries; i++) directory[i] += directory[i - 1];
-    for (uint32_t row = 0; row < n; row++) {
-        uint64_t hash = hash_of(t, row);
-        uint32_t place = --directory[lookup_entry(hash_mix(hash), bits)];
-        hashes[place] = hash;
-        rows[place] = row;
-    }
-    sort_keys(hashes, rows, n);
-    for (size_t i = 1; i < n; i++)
-        if (hashes[i] == hashes[i - 1]) return same_hash(read, hashes[i], err);
-    t->keys = (struct lookup_keys){n, bits, directory, hashes};
-    t->rows = rows;
+    x.hashes[n] = x.rows[n] = 0;
+    TRY(parallel_for(read->threads, x.n_slices, count_slice, &x, err));
+    uint32_t *directory = (uint32_t *)x.directory;
+    for (size_t i = 1; i < x.n_entries; i++) directory[i] += directory[i - 1];
+    TRY(parallel_for(read->threads, x.n_slices, place_slice, &x, err));
+    TRY(parallel_for(read->threads, x.n_slices, sort_slice, &x, err));
+    t->keys = (struct lookup_keys){n, x.bits, directory, x.hashes};
+    t->rows = x.rows;
     return ST_OK;
 }
 

@@ -26,6 +26,7 @@ struct side_rows {
     const double *times; /* [n]; read only if the table is dated */
     bool is_dated;
     const char *key_name; /* for messages */
+    size_t threads;       /* as parallel_for() takes them */
 };
 
 /* Fills t->keys, t->rows, t->first and t->times with arrays of the arena. ST_DATA: two

@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "data/feature/values/side_table.h"
 #include "data/raw/join/replace_rule.h"
+#include "data/raw/join/side_reader.h"
 #include "tests/unit/raw/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -293,6 +294,146 @@ static void test_large_table(void **state)
     raw_close(r);
 }
 
+/* ---- tables that threads read by ranges ---- */
+
+enum { MANY_ROWS = 30000 }; /* fill several ranges */
+
+/* Row i is "key<i>,<value>,..." on line i + 2, unless `other` gives its text. */
+static void write_many(struct raw_sample *s, const char *name, const char *value,
+                       const char *(*other)(size_t i))
+{
+    char *text = malloc(96 * MANY_ROWS), *at = stpcpy(text, "k,v,w\n");
+    for (size_t i = 0; i < MANY_ROWS; i++)
+        at += other && other(i)
+                  ? sprintf(at, "%s\n", other(i))
+                  : sprintf(at, "key%zu,%s%zu,012345678901234567890\n", i, value, i);
+    raw_sample_file(s, name, text);
+    free(text);
+}
+
+static const char *with_bad_rows(size_t i)
+{
+    return i == 10 || i == 29000 ? "short" : i == 15000 ? "key15000,v,x" : NULL;
+}
+
+static void test_bad_rows_of_ranges_have_their_lines(void **state)
+{
+    struct raw_sample *s = *state;
+    raw_sample_join(s, "u.csv", "k")->source.where = (struct text_cfg){.text = "w > 0"};
+    write_many(s, "u.csv", "a", with_bad_rows);
+    raw_sample_file(s, "a.in", "k\nkey0\nkey10\nkey15000\nkey15001\nkey29999\n");
+    assert_string_equal(raw_sample_read(s, "v"), "a0\n~\n~\na15001\na29999\n");
+    assert_int_equal(s->bad.n_bad, 3);
+    assert_non_null(strstr(s->bad.shown[0], "u.csv:12:"));
+    assert_non_null(strstr(s->bad.shown[1], "u.csv:15002: column w"));
+    assert_non_null(strstr(s->bad.shown[2], "u.csv:29002:"));
+    s->data.bad_rows_max = 2;
+    s->data.bad_rows_is_share = false;
+    raw_sample_read(s, "v");
+    assert_int_equal(s->status, ST_DATA);
+    assert_non_null(strstr(s->err.text, "3 rows are bad, more than the limit of 2"));
+}
+
+static const char *with_duplicate(size_t i)
+{
+    return i == 28000 ? "key9000,again,1" : NULL;
+}
+
+static void test_duplicate_in_another_range(void **state)
+{
+    struct raw_sample *s = *state;
+    raw_sample_join(s, "u.csv", "k");
+    write_many(s, "u.csv", "a", with_duplicate);
+    raw_sample_file(s, "a.in", "k\nkey0\n");
+    raw_sample_read(s, "v");
+    assert_int_equal(s->status, ST_DATA);
+    assert_non_null(strstr(s->err.text, "u.csv:28002: key k 'key9000' appears twice"));
+    assert_non_null(strstr(s->err.text, "u.csv:9002"));
+}
+
+static const char *without_some(size_t i)
+{
+    return i == 5 ? "new,c,1" : i == 25000 ? "key25000,hidden,0" : NULL;
+}
+
+static void test_later_large_file_replaces_rows(void **state)
+{
+    struct raw_sample *s = *state;
+    struct join_cfg *join = raw_sample_join(s, "u*.csv", "k");
+    join->replaces = true;
+    join->source.where = (struct text_cfg){.text = "w != 0"};
+    write_many(s, "u1.csv", "a", NULL);
+    write_many(s, "u2.csv", "b", without_some);
+    raw_sample_file(s, "u3.csv", "w,k,v\n1,key7,d\n");
+    raw_sample_file(s, "a.in", "k\nkey0\nkey5\nnew\nkey7\nkey25000\nkey29999\n");
+    assert_string_equal(raw_sample_read(s, "v"), "b0\na5\nc\nd\n~\nb29999\n");
+}
+
+/* Nearly every line ends inside a cell, whose next line looks like a row. */
+static void test_quoted_lines_across_ranges(void **state)
+{
+    struct raw_sample *s = *state;
+    char *text = malloc(1024 * 1024 + 1024), *at = stpcpy(text, "k,v,w\nshort\n");
+    size_t n = 0;
+    while (at < text + 1024 * 1024) {
+        at += sprintf(at, "key%zu,a,\"", n++);
+        for (int line = 0; line < 50; line++) at = stpcpy(at, "\ninner,b,c");
+        at = stpcpy(at, "\"\n");
+    }
+    strcpy(at, "last,z,1\n");
+    raw_sample_join(s, "u.csv", "k");
+    raw_sample_file(s, "u.csv", text);
+    free(text);
+    raw_sample_file(s, "a.in", "k\nkey0\ninner\nkey1500\nlast\n");
+    assert_string_equal(raw_sample_read(s, "v"), "a\n~\na\nz\n");
+    assert_int_equal(s->bad.n_bad, 1);
+}
+
+static void test_file_that_changes_between_ranges_is_noticed(void **state)
+{
+    struct raw_sample *s = *state;
+    const struct list_cfg *missing = NULL;
+    const struct raw_join_spec spec = {.cfg = raw_sample_join(s, "u.csv", "k"),
+                                       .names = (const char *[]){"v"},
+                                       .missing = &missing,
+                                       .n = 1};
+    for (int changes = 0; changes < 2; changes++) {
+        struct side_reader *r;
+        const struct side_batch *batch;
+        size_t n_rows = 0;
+        write_many(s, "u.csv", "a", NULL);
+        bad_rows_init(&s->bad, &s->data);
+        assert_int_equal(side_reader_open(&spec, &s->bad, SIDE_IN_THREADS, &r, &s->err),
+                         ST_OK);
+        if (changes) write_many(s, "u.csv", "longer", NULL);
+        do {
+            assert_int_equal(side_reader_next(r, &batch, &s->err), ST_OK);
+            n_rows += batch ? batch->n : 0;
+        } while (batch);
+        assert_int_equal(side_reader_gave_up(r), changes);
+        assert_int_equal(n_rows, changes ? 0 : MANY_ROWS);
+        side_reader_close(r);
+    }
+}
+
+/* The threads leave the table to the caller after a failure, so the reading may succeed all the same. */
+static void test_out_of_memory_in_threads(void **state)
+{
+    struct raw_sample *s = *state;
+    raw_sample_join(s, "u.csv", "k");
+    write_table(s, 18000);
+    raw_sample_file(s, "a.in", "k\nkey17999\n");
+    const uint64_t before = mem_live_bytes(), first_call = mem_calls();
+    assert_string_equal(raw_sample_read(s, "v"), "value125993\n");
+    for (uint64_t k = mem_calls() - first_call; k > 0; k--) {
+        mem_fail_at(k);
+        raw_sample_read(s, "v");
+        mem_fail_at(0);
+        assert_int_equal(mem_live_bytes(), before);
+        if (s->status != ST_NOMEM) assert_string_equal(s->out, "value125993\n");
+    }
+}
+
 /* data.join_memory is a limit for what is wanted of all tables, with a message
  * that names table, key and bytes. */
 static void test_join_memory(void **state)
@@ -367,6 +508,12 @@ int main(void)
         TEST(test_slot_side_table),
         TEST(test_side_rows),
         TEST(test_large_table),
+        TEST(test_bad_rows_of_ranges_have_their_lines),
+        TEST(test_duplicate_in_another_range),
+        TEST(test_later_large_file_replaces_rows),
+        TEST(test_quoted_lines_across_ranges),
+        TEST(test_file_that_changes_between_ranges_is_noticed),
+        TEST(test_out_of_memory_in_threads),
         TEST(test_join_memory),
         TEST(test_out_of_memory),
         TEST(test_out_of_memory_slot),

@@ -1,0 +1,64 @@
+/* Gives the rows of a side table in batches, in the order of its files, or with `replace` from the last file to
+ * the first. It applies `where` and `as_of`, and normalises and hashes the keys. Rows without a key are left out.
+ *
+ * Threads share the parsing of large text files, by ranges. The rows, their lines and the ledger of bad rows
+ * are the same as those of one reader. */
+#ifndef MTPS_DATA_RAW_JOIN_SIDE_READER_H
+#define MTPS_DATA_RAW_JOIN_SIDE_READER_H
+
+#include "common/base/containers/buffer.h"
+#include "data/raw/join/raw_join.h"
+
+struct side_row {
+    uint64_t hash; /* of its key and its time */
+    double time;   /* 0 in a table that is not dated */
+    const char *file;
+    uint64_t line;  /* 0 for statistics, which are of no one line */
+    bool is_wanted; /* by `where`; other rows come only with `replace` */
+};
+
+struct side_cell {
+    size_t end; /* in the batch's text, where the next cell begins */
+    bool is_missing;
+};
+
+/* A row's cells are those of a struct side_table: the wanted columns, and then those of the key. */
+struct side_batch {
+    struct side_row *rows;   /* [n] */
+    struct side_cell *cells; /* [n * stride] */
+    struct buffer text;
+    size_t n, stride, max_rows, max_cells;
+};
+
+static inline size_t side_batch_begin(const struct side_batch *b, size_t cell)
+{
+    return cell ? b->cells[cell - 1].end : 0;
+}
+
+static inline struct text side_batch_cell(const struct side_batch *b, size_t cell)
+{
+    const size_t begin = side_batch_begin(b, cell);
+    return (struct text){b->text.text + begin, b->cells[cell].end - begin};
+}
+
+enum side_reading {
+    SIDE_ROW_BY_ROW, /* nothing is read beyond the rows that are given */
+    SIDE_IN_ORDER,   /* by the caller alone */
+    SIDE_IN_THREADS  /* if the files allow it */
+};
+
+struct side_reader;
+/* The spec and the ledger are borrowed. Close *out also after a failure. */
+enum status side_reader_open(const struct raw_join_spec *spec, struct bad_rows *bad,
+                             enum side_reading how, struct side_reader **out,
+                             struct error *err) MUST_USE;
+void side_reader_close(struct side_reader *r);
+
+/* *out is valid until the next call, and NULL at the end. The rows before a failure are given first. */
+enum status side_reader_next(struct side_reader *r, const struct side_batch **out,
+                             struct error *err) MUST_USE;
+/* Whether the threads have ended early, because a quoted cell crosses the end of a range, or a file has
+ * changed or cannot be read. Forget all rows and bad rows then, and read the table with SIDE_IN_ORDER. */
+bool side_reader_gave_up(const struct side_reader *r);
+
+#endif
