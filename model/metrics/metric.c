@@ -36,7 +36,7 @@ struct metric {
     size_t n_tasks, n_blocks, cap;
     struct metric_block *blocks;
     struct sizes_cfg top_k;
-    size_t n_named, n_named_tasks, n_grouped_tasks;
+    size_t n_named, n_named_tasks, n_grouped_tasks, more_threads;
     bool has_missing_group;
     uint64_t missing_group;
 };
@@ -65,6 +65,12 @@ void metric_set_missing_group(struct metric *m, uint64_t key)
 void metric_set_grouped_tasks(struct metric *m, size_t n)
 {
     m->n_grouped_tasks = n;
+}
+
+void metric_set_threads(struct metric *m, size_t n)
+{
+    assert(n > 0);
+    m->more_threads = n - 1;
 }
 
 void metric_set_named(struct metric *m, size_t n, size_t n_tasks)
@@ -156,6 +162,15 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
         for (size_t k = 0; metric_entries[i]->of_example && k < K; k++)
             b->sums[k].entries[i] =
                 logits ? sum_of_examples(metric_entries[i], b, logits, k, K) : (double)NAN;
+    return ST_OK;
+}
+
+enum status metric_take_blocks(struct metric *m, struct metric *from, struct error *err)
+{
+    assert(m->n_tasks == from->n_tasks && m->n_named == from->n_named);
+    TRY(ARRAY_NEED(m->blocks, m->cap, m->n_blocks + from->n_blocks + 1, "metrics", err));
+    for (size_t i = 0; i < from->n_blocks; i++) m->blocks[m->n_blocks++] = from->blocks[i];
+    from->n_blocks = 0;
     return ST_OK;
 }
 
@@ -390,7 +405,7 @@ enum status metric_finalize(struct metric *m, const struct team *team, struct me
                             struct error *err)
 {
     struct arena arena = {0};
-    struct finalizing f = {.metric = m, .share.team = team};
+    struct finalizing f = {.metric = m, .share = {.team = team, .more_threads = m->more_threads}};
     size_t n = metric_n_rows(m), totals_bytes = sizeof *f.totals + m->n_tasks * sizeof *f.totals->tasks;
     if (m->n_blocks > 1) qsort(m->blocks, m->n_blocks, sizeof *m->blocks, compare_blocks);
     f.totals = arena_own(&arena, mem_zeroed(1, totals_bytes), 1, totals_bytes);

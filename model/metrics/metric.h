@@ -139,6 +139,8 @@ void metric_set_top_k(struct metric *m, struct sizes_cfg top_k);
 void metric_set_missing_group(struct metric *m, uint64_t key);
 /* Spares the tasks after the first n the metrics of groups, which then are NaN. */
 void metric_set_grouped_tasks(struct metric *m, size_t n);
+/* Lets metric_finalize use so many threads instead of one. The results have the same bits. */
+void metric_set_threads(struct metric *m, size_t n);
 /* Asks for the metrics of the first n_tasks tasks under n named scores, which
  * metric_add_named gives. Call it before the first block. */
 void metric_set_named(struct metric *m, size_t n, size_t n_tasks);
@@ -152,7 +154,11 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
                        const uint64_t *group,
                        struct error *err) MUST_USE;
 
-/* Follows metric_add, with the named scores[n, n_named] of the same block. NaN ranks last. */
+/* Moves the blocks that another thread has added to a metric with the same settings. Their memory stays
+ * with `from`, so destroy that one after metric_finalize. */
+enum status metric_take_blocks(struct metric *m, struct metric *from, struct error *err) MUST_USE;
+
+/* Follows metric_add or metric_take_blocks, with the named scores[n, n_named] of the same block. NaN ranks last. */
 void metric_add_named(struct metric *m, uint64_t block, const double *named);
 
 /* Rows in the blocks so far. */

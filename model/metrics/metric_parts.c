@@ -5,12 +5,15 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/parallel.h"
+#include "common/base/partition.h"
 #include "common/base/smaller.h"
 
 enum {
     PART_ROWS = 8192, /* are sorted within a core's cache */
     SAMPLES_PER_PART = 32,
-    PARTS_AT_ONCE = 8, /* that a member receives in one round */
+    PARTS_AT_ONCE = 16,   /* that a member receives in one round */
+    SLICE_ROWS = 1 << 16, /* that a thread assigns to parts at once */
     DIGIT_BITS = 11,
     DIGITS = 1 << DIGIT_BITS,
     WORD_DIGITS = 3
@@ -68,6 +71,27 @@ static size_t part_of(const struct splitter *lowest, size_t n_parts, struct spli
     return part;
 }
 
+struct splitting {
+    const struct metric_share *share;
+    enum metric_word major, minor;
+    const struct splitter *lowest;
+    size_t n_slices;
+};
+
+static enum status split_slice(void *splitting, UNUSED size_t thread, size_t slice,
+                               UNUSED struct error *err)
+{
+    const struct splitting *x = splitting;
+    const struct metric_share *s = x->share;
+    const struct range rows = partition_part(s->n, slice, x->n_slices);
+    const size_t n_parts = metric_n_parts(s);
+    for (size_t i = rows.first; i < rows.end; i++) {
+        struct splitter row = {metric_key(&s->rows[i], x->major, x->minor), s->first + i};
+        s->part[i] = (uint16_t)part_of(x->lowest, n_parts, row);
+    }
+    return ST_OK;
+}
+
 enum status metric_split_by_key(struct metric_share *s, enum metric_word major,
                                 enum metric_word minor, struct error *err)
 {
@@ -83,10 +107,9 @@ enum status metric_split_by_key(struct metric_share *s, enum metric_word major,
         struct splitter *v = (void *)samples.text;
         qsort(v, samples.n / sizeof *v, sizeof *v, compare_splitters);
         for (size_t p = 1; p < n_parts; p++) v[p] = v[p * SAMPLES_PER_PART];
-        for (size_t i = 0; i < s->n; i++) {
-            struct splitter row = {metric_key(&s->rows[i], major, minor), s->first + i};
-            s->part[i] = (uint16_t)part_of(v, n_parts, row);
-        }
+        struct splitting x = {s, major, minor, v, s->n / SLICE_ROWS + 1};
+        st = parallel_for(1 + s->more_threads, x.n_slices, split_slice, &x, err);
+        st = team_agree(s->team, st, err);
     }
     buffer_close(&samples);
     return st;
@@ -136,7 +159,9 @@ struct reduction {
     /* Where each part begins in share->order, and among the examples of all members. */
     uint64_t own[METRIC_MOST_PARTS + 2], all[METRIC_MOST_PARTS + 1];
     struct buffer *out; /* [members] the sizes of at_once parts, then their examples */
-    struct buffer parts[PARTS_AT_ONCE], spare, summaries;
+    size_t first;       /* part of the current round */
+    struct buffer parts[PARTS_AT_ONCE], summaries;
+    struct buffer spares[PARTS_AT_ONCE]; /* of each thread */
 };
 
 static void order_by_part(struct reduction *r)
@@ -159,17 +184,40 @@ static uint64_t own_before(const struct reduction *r, size_t part)
     return r->own[smaller(part, r->n_parts)];
 }
 
-static void pack_parts(const struct reduction *r, size_t first, struct buffer *out)
+/* Leaves room for the examples. */
+static void begin_message(const struct reduction *r, size_t first, struct buffer *out)
 {
     buffer_clear(out);
     for (size_t p = first; p < first + r->at_once; p++) {
         uint64_t n = own_before(r, p + 1) - own_before(r, p);
         buffer_add(out, &n, sizeof n);
     }
-    size_t begin = own_before(r, first), n = own_before(r, first + r->at_once) - begin;
-    struct metric_row *to = (void *)buffer_extend(out, n * sizeof *to);
-    for (size_t i = 0; to && i < n; i++)
-        to[i] = r->share->rows[r->share->order[begin + i]];
+    const size_t n = own_before(r, first + r->at_once) - own_before(r, first);
+    buffer_extend(out, n * sizeof(struct metric_row));
+}
+
+static enum status pack_part(void *reduction, UNUSED size_t thread, size_t i,
+                             UNUSED struct error *err)
+{
+    const struct reduction *r = reduction;
+    const struct buffer *out = &r->out[i / r->at_once];
+    const size_t part = r->first + i, begin = r->own[part - i % r->at_once];
+    if (out->failed) return ST_OK; /* team_swap() reports it */
+    struct metric_row *to = (void *)(out->text + r->at_once * sizeof(uint64_t));
+    for (size_t k = r->own[part]; k < r->own[part + 1]; k++)
+        to[k - begin] = r->share->rows[r->share->order[k]];
+    return ST_OK;
+}
+
+/* A failure shows in the messages. */
+static void pack_parts(struct reduction *r)
+{
+    const size_t members = team_size(r->share->team);
+    const size_t n = smaller(members * r->at_once, r->n_parts - r->first);
+    for (size_t m = 0; m < members; m++)
+        begin_message(r, r->first + m * r->at_once, &r->out[m]);
+    r->out->failed |=
+        parallel_for(1 + r->share->more_threads, n, pack_part, r, NULL) != ST_OK;
 }
 
 static enum status take_parts(void *arg, UNUSED size_t from, struct text bytes,
@@ -185,24 +233,40 @@ static enum status take_parts(void *arg, UNUSED size_t from, struct text bytes,
     return ST_OK;
 }
 
-/* An allocation that fails shows in r->summaries, which team_gather() reports. */
-static void summarize_parts(struct reduction *r, size_t first)
+struct summarizing {
+    struct reduction *reduction;
+    size_t parts[PARTS_AT_ONCE]; /* the places in the round of those that have examples */
+};
+
+static enum status summarize_part(void *summarizing, size_t thread, size_t i,
+                                  struct error *err)
 {
-    size_t bytes = r->reducer->summary_bytes;
+    const struct summarizing *x = summarizing;
+    struct reduction *r = x->reduction;
+    const size_t first = r->first + team_self(r->share->team) * r->at_once;
+    struct buffer *rows = &r->parts[x->parts[i]], *spare = &r->spares[thread];
+    buffer_clear(spare);
+    struct metric_part part = {(void *)rows->text, buffer_extend(spare, rows->n),
+                               rows->n / sizeof *part.rows, r->all[first + x->parts[i]]};
+    if (spare->failed) return mem_error(err, "metrics", rows->n);
+    char *summary = r->summaries.text + i * r->reducer->summary_bytes;
+    memset(summary, 0, r->reducer->summary_bytes);
+    r->reducer->summarize(r->reducer->arg, &part, summary);
+    buffer_clear(rows);
+    return ST_OK;
+}
+
+/* A failure shows in r->summaries, which team_gather() reports. */
+static void summarize_parts(struct reduction *r)
+{
+    struct summarizing x = {.reduction = r};
+    size_t n = 0;
+    for (size_t i = 0; i < r->at_once; i++)
+        if (r->parts[i].n) x.parts[n++] = i;
     buffer_clear(&r->summaries);
-    for (size_t i = 0; i < r->at_once; i++) {
-        struct buffer *rows = &r->parts[i];
-        if (!rows->n) continue;
-        buffer_clear(&r->spare);
-        struct metric_part part = {(void *)rows->text, buffer_extend(&r->spare, rows->n),
-                                   rows->n / sizeof *part.rows, r->all[first + i]};
-        r->summaries.failed |= r->spare.failed;
-        char *summary = buffer_extend(&r->summaries, bytes);
-        if (!summary) return;
-        memset(summary, 0, bytes);
-        r->reducer->summarize(r->reducer->arg, &part, summary);
-        buffer_clear(rows);
-    }
+    if (!n || !buffer_extend(&r->summaries, n * r->reducer->summary_bytes)) return;
+    r->summaries.failed =
+        parallel_for(1 + r->share->more_threads, n, summarize_part, &x, NULL) != ST_OK;
 }
 
 static enum status join_summaries(void *arg, UNUSED size_t from, struct text bytes,
@@ -222,11 +286,10 @@ static enum status run_rounds(struct reduction *r, struct error *err)
     order_by_part(r);
     TRY(team_fold(team, r->all, (r->n_parts + 1) * sizeof *r->all, add_own_sizes, r,
                   err));
-    for (size_t first = 0; first < r->n_parts; first += members * r->at_once) {
-        for (size_t m = 0; m < members; m++)
-            pack_parts(r, first + m * r->at_once, &r->out[m]);
+    for (; r->first < r->n_parts; r->first += members * r->at_once) {
+        pack_parts(r);
         TRY(team_swap(team, r->out, take_parts, r, err));
-        summarize_parts(r, first + team_self(team) * r->at_once);
+        summarize_parts(r);
         TRY(team_gather(team, &r->summaries, join_summaries, r, err));
     }
     return ST_OK;
@@ -238,15 +301,17 @@ enum status metric_reduce(const struct metric_share *s,
     size_t members = team_size(s->team);
     struct reduction r = {.share = s, .reducer = reducer, .n_parts = metric_n_parts(s)};
     /* Larger rounds save messages, of which one process has none. */
-    r.at_once =
-        smaller((r.n_parts + members - 1) / members, members > 1 ? PARTS_AT_ONCE : 1);
+    r.at_once = smaller((r.n_parts + members - 1) / members, PARTS_AT_ONCE);
+    if (members == 1) r.at_once = smaller(r.at_once, 1 + s->more_threads);
     r.out = mem_zeroed(members, sizeof *r.out);
     enum status st = r.out ? ST_OK : mem_error(err, "metrics", members * sizeof *r.out);
     st = team_agree(s->team, st, err);
     if (st == ST_OK && r.out) st = run_rounds(&r, err);
     for (size_t m = 0; r.out && m < members; m++) buffer_close(&r.out[m]);
-    for (size_t i = 0; i < PARTS_AT_ONCE; i++) buffer_close(&r.parts[i]);
-    buffer_close(&r.spare);
+    for (size_t i = 0; i < PARTS_AT_ONCE; i++) {
+        buffer_close(&r.parts[i]);
+        buffer_close(&r.spares[i]);
+    }
     buffer_close(&r.summaries);
     mem_free(r.out);
     return st;

@@ -72,6 +72,7 @@ struct metric_share {
     uint64_t first, total; /* examples of the members before it, and of all */
     uint16_t *part;        /* [n] set by the two functions below */
     uint32_t *order;       /* [n] scratch */
+    size_t more_threads;   /* that work beside the caller */
 };
 
 size_t metric_n_parts(const struct metric_share *s);
@@ -93,7 +94,7 @@ void metric_sort(struct metric_part *p, enum metric_word by);
 
 struct metric_reducer {
     size_t summary_bytes; /* a multiple of 8 */
-    /* Runs at the member that received the part. The summary is zeroed. */
+    /* Runs at the member that received the part, on any of its threads. The summary is zeroed. */
     void (*summarize)(const void *arg, struct metric_part *p, void *summary);
     /* Runs at the leader, in the order of the parts. */
     void (*join)(void *arg, const void *summary);

@@ -14,31 +14,50 @@ struct evaluation {
     const struct session *session;
     size_t n_scores, n_sets; /* of outputs: the mean's, each member's, the uncalibrated ones */
     size_t n; /* columns: n_scores of each set */
-    float *scores, *logits, *labels; /* [SCORE_BLOCK, n] */
-    float *weights;                  /* the same; NULL: all are 1 */
-    size_t n_named;
+    size_t n_grouped, n_named; /* the sets with metrics of groups; the named scores */
     struct named_scores ranking;
     double *named; /* [SCORE_BLOCK, n_named] */
     struct metric *metric;
+    struct arena arena;
+    struct evaluation_thread *threads; /* [n_threads] */
+    void **args;                       /* their addresses */
+    size_t n_threads;
 };
 
-static enum status add_block(void *arg, uint64_t block, const struct batch *b, const float *z,
+struct evaluation_thread {
+    struct evaluation *evaluation;
+    float *scores, *logits, *labels; /* [SCORE_BLOCK, n] */
+    float *weights;                  /* the same; NULL: all are 1 */
+    struct metric *metric;           /* has the thread's last block */
+};
+
+static enum status sum_block(void *arg, uint64_t block, const struct batch *b, const float *z,
                              struct error *err)
 {
-    struct evaluation *e = arg;
+    const struct evaluation_thread *t = arg;
+    const struct evaluation *e = t->evaluation;
     const struct settings *s = e->session->spec.settings;
     for (size_t i = 0; i < b->n_rows; i++)
         for (size_t m = 0; m < e->n_sets; m++) {
             const float *of = m ? scorer_member(b, z, m - 1) : z;
             size_t at = i * e->n + m * e->n_scores;
-            scorer_scores(e->session, b, i, of + i * b->n_tasks, e->scores + at, e->logits + at);
-            scorer_labels(s, b->labels + i * b->n_tasks, e->labels + at);
-            if (e->weights) scorer_weights(s, b->weights + i * b->n_tasks, e->weights + at);
+            scorer_scores(e->session, b, i, of + i * b->n_tasks, t->scores + at, t->logits + at);
+            scorer_labels(s, b->labels + i * b->n_tasks, t->labels + at);
+            if (t->weights) scorer_weights(s, b->weights + i * b->n_tasks, t->weights + at);
         }
-    TRY(metric_add(e->metric, block, b->n_rows, e->scores, e->logits, e->labels, e->weights,
-                   b->group, err));
+    return metric_add(t->metric, block, b->n_rows, t->scores, t->logits, t->labels, t->weights,
+                      b->group, err);
+}
+
+/* Named scores read the data set's kept columns, which only one thread may do. */
+static enum status add_block(void *arg, uint64_t block, const struct batch *b,
+                             UNUSED const float *z, struct error *err)
+{
+    const struct evaluation_thread *t = arg;
+    struct evaluation *e = t->evaluation;
+    TRY(metric_take_blocks(e->metric, t->metric, err));
     if (!e->n_named) return ST_OK;
-    TRY(named_scores_of(&e->ranking, b->row, b->n_rows, e->scores, e->n, e->named, err));
+    TRY(named_scores_of(&e->ranking, b->row, b->n_rows, t->scores, e->n, e->named, err));
     metric_add_named(e->metric, block, e->named);
     return ST_OK;
 }
@@ -81,35 +100,62 @@ enum status evaluate(const struct scorer_spec *spec, struct metric_result *resul
     return recall_measure_tasks(spec, NULL, results, err);
 }
 
+static enum status create_metric(const struct evaluation *e, struct metric **out, struct error *err)
+{
+    TRY(evaluator_metric(e->session->spec.settings, e->n, out, err));
+    metric_set_grouped_tasks(*out, e->n_grouped * e->n_scores);
+    metric_set_named(*out, e->n_named, e->n_scores);
+    return ST_OK;
+}
+
+static enum status open_evaluation(struct evaluation *e, size_t n_threads, struct error *err)
+{
+    const size_t n = SCORE_BLOCK * e->n;
+    ARENA_ARRAY(&e->arena, e->named, SCORE_BLOCK * e->n_named);
+    ARENA_ARRAY(&e->arena, e->threads, n_threads);
+    ARENA_ARRAY(&e->arena, e->args, n_threads);
+    TRY(arena_status(&e->arena, "scores", err));
+    TRY(create_metric(e, &e->metric, err));
+    metric_set_threads(e->metric, n_threads);
+    while (e->n_threads < n_threads) {
+        struct evaluation_thread *t = e->args[e->n_threads] = &e->threads[e->n_threads];
+        e->n_threads++;
+        t->evaluation = e;
+        ARENA_WITH(mem_array, &e->arena, t->scores, n);
+        ARENA_WITH(mem_array, &e->arena, t->logits, n);
+        ARENA_WITH(mem_array, &e->arena, t->labels, n);
+        if (scorer_weighs(e->session->spec.settings)) ARENA_WITH(mem_array, &e->arena, t->weights, n);
+        TRY(create_metric(e, &t->metric, err));
+    }
+    return arena_status(&e->arena, "scores", err);
+}
+
+static void close_evaluation(struct evaluation *e)
+{
+    metric_destroy(e->metric);
+    for (size_t i = 0; i < e->n_threads; i++) metric_destroy(e->threads[i].metric);
+    named_scores_close(&e->ranking);
+    arena_close(&e->arena);
+}
+
 enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan_exchange *what,
                                struct metric_result *results, struct error *err)
 {
     const struct settings *settings = spec->session->spec.settings;
     struct evaluation e = {.session = spec->session, .n_scores = settings->n_scores};
-    const size_t n_grouped = 1 + (spec->members ? model_n_members(spec->session->model) : 0);
-    e.n_sets = n_grouped + spec->also_uncalibrated;
+    e.n_grouped = 1 + (spec->members ? model_n_members(spec->session->model) : 0);
+    e.n_sets = e.n_grouped + spec->also_uncalibrated;
     e.n = e.n_scores * e.n_sets;
     e.n_named = what ? 0 : evaluator_n_named(settings); /* importance does not need them */
-    size_t n = SCORE_BLOCK * e.n;
-    struct arena arena = {0};
-    ARENA_ARRAY(&arena, e.scores, n);
-    ARENA_ARRAY(&arena, e.logits, n);
-    ARENA_ARRAY(&arena, e.labels, n);
-    if (scorer_weighs(settings)) ARENA_ARRAY(&arena, e.weights, n);
-    ARENA_ARRAY(&arena, e.named, SCORE_BLOCK * e.n_named);
-    enum status st = arena_status(&arena, "scores", err);
-    if (st == ST_OK) st = evaluator_metric(settings, e.n, &e.metric, err);
-    if (st == ST_OK) metric_set_grouped_tasks(e.metric, n_grouped * e.n_scores);
-    if (st == ST_OK) metric_set_named(e.metric, e.n_named, e.n_scores);
+    enum status st = open_evaluation(&e, threads_size(spec->threads), err);
     if (st == ST_OK && e.n_named) st = named_scores_open(spec->data, &e.ranking, err);
-    if (st == ST_OK) st = scorer_run(spec, what, add_block, &e, err);
+    if (st == ST_OK)
+        st = scorer_run_in_threads(spec, what, &(struct scorer_takers){sum_block, add_block, e.args}, err);
     const struct team team = crew_team(spec->crew);
     st = team_agree(&team, st, err);
     if (st == ST_OK && spec->health) st = health_combine(spec->health, &team, err);
     if (st == ST_OK) st = metric_finalize(e.metric, &team, results, err);
-    metric_destroy(e.metric);
-    named_scores_close(&e.ranking);
-    arena_close(&arena);
+    close_evaluation(&e);
     if (st != ST_OK) return st;
     for (size_t m = 0; m < e.n_sets; m++)
         evaluator_drop_meaningless(settings, results + m * e.n_scores);

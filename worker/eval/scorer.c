@@ -40,6 +40,7 @@ struct scorer {
     struct wire_keys *keys;   /* [n_tables] of a pull */
     struct row_cache *cache;  /* or NULL */
     size_t n, n_used;         /* threads; those that have buffers */
+    const struct scorer_takers *takers; /* or NULL */
     struct arena arena;
 };
 
@@ -206,11 +207,8 @@ static void read_phase(void *arg, size_t thread)
     }
 }
 
-static void infer_phase(void *arg, size_t thread)
+static void infer_block(const struct scorer *s, struct scorer_thread *h)
 {
-    struct scorer *s = arg;
-    struct scorer_thread *h = &s->hands[thread];
-    if (!h->batch) return;
     struct model_rows rows = {.rows = (const float *const *)h->rows, .place = s->nowhere};
     if (s->spec->side_rows) {
         infer_side(s->infer, h->batch, &rows, *s->spec->vectors, s->spec->side_rows->task, h->work, h->logits);
@@ -231,6 +229,16 @@ static void infer_phase(void *arg, size_t thread)
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
 }
 
+static void infer_phase(void *arg, size_t thread)
+{
+    struct scorer *s = arg;
+    struct scorer_thread *h = &s->hands[thread];
+    if (!h->batch) return;
+    infer_block(s, h);
+    if (s->takers)
+        h->status = s->takers->first(s->takers->args[thread], h->block, h->batch, h->logits, &h->err);
+}
+
 static enum status pull(struct scorer *s, struct scorer_thread *h, struct error *err)
 {
     for (size_t t = 0; t < h->batch->n_tables; t++) s->keys[t] = keys_of(h->batch, t);
@@ -242,6 +250,12 @@ static enum status pull(struct scorer *s, struct scorer_thread *h, struct error 
     return ST_OK;
 }
 
+static enum status status_of(const struct scorer_thread *h, struct error *err)
+{
+    if (h->status != ST_OK && err) *err = h->err;
+    return h->status;
+}
+
 /* One block per thread; *more is false when none had any. */
 static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take, void *arg,
                                    struct error *err)
@@ -250,10 +264,7 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
     *more = false;
     for (size_t i = 0; i < s->n; i++) {
         struct scorer_thread *h = &s->hands[i];
-        if (h->status != ST_OK) {
-            if (err) *err = h->err;
-            return h->status;
-        }
+        TRY(status_of(h, err));
         if (!h->batch) continue;
         *more = true;
         if (!client_is_local(s->spec->client)) TRY(pull(s, h, err));
@@ -267,8 +278,9 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
     for (size_t i = 0; i < s->n; i++) {
         struct scorer_thread *h = &s->hands[i];
         if (!h->batch) continue;
+        TRY(status_of(h, err));
         if (h->watch) TRY(health_take(s->spec->health, h->block, h->watch, err));
-        TRY(take(arg, h->block++, h->batch, h->logits, err));
+        TRY(take(s->takers ? s->takers->args[i] : arg, h->block++, h->batch, h->logits, err));
     }
     return ST_OK;
 }
@@ -311,16 +323,32 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
     return ST_OK;
 }
 
-enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
-                       scorer_take *take, void *arg, struct error *err)
+/* Closes the scorer. */
+static enum status score_own_blocks(struct scorer *s, scorer_take *take, void *arg, struct error *err)
 {
-    struct scorer *s = NULL;
-    TRY(scorer_open(spec, what, &s, err));
+    const struct scorer_spec *spec = s->spec;
     struct range own = partition_part(scorer_n_blocks(spec->data), spec->crew->worker,
                                       spec->crew->n_workers);
     enum status st = scorer_score(s, own, take, arg, err);
     scorer_close(s);
     return st;
+}
+
+enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
+                       scorer_take *take, void *arg, struct error *err)
+{
+    struct scorer *s = NULL;
+    TRY(scorer_open(spec, what, &s, err));
+    return score_own_blocks(s, take, arg, err);
+}
+
+enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct scan_exchange *what,
+                                  const struct scorer_takers *takers, struct error *err)
+{
+    struct scorer *s = NULL;
+    TRY(scorer_open(spec, what, &s, err));
+    s->takers = takers;
+    return score_own_blocks(s, takers->then, NULL, err);
 }
 
 struct side_output {

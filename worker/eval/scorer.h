@@ -88,6 +88,15 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
                        scorer_take *take, void *arg, struct error *err) MUST_USE;
 
+/* The same for a caller with much work on each block. The thread that has scored a block calls `first`, and
+ * the scorer's own thread `then`, before that thread gets another block. Both get that thread's argument. */
+struct scorer_takers {
+    scorer_take *first, *then;
+    void *const *args; /* [threads] */
+};
+enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct scan_exchange *what,
+                                  const struct scorer_takers *takers, struct error *err) MUST_USE;
+
 /* Computes vectors[rows, model_retrieval_width] of these rows of spec->side_rows, and for items
  * bias[rows]. The rows are whole blocks, of which the store's last may be short. */
 enum status scorer_side(struct scorer *s, struct range rows, float *vectors, float *bias,

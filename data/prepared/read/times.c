@@ -2,7 +2,10 @@
 
 #include <math.h>
 
-#include "data/prepared/read/cursor.h"
+#include "data/prepared/read/survey.h"
+#include "data/prepared/rows/packed.h"
+
+static const struct row_times NO_TIMES = {INFINITY, -(double)INFINITY};
 
 struct timing {
     struct row_expr time;
@@ -28,21 +31,31 @@ static enum status note_times(void *timing, const struct page_slice *s,
     return ST_OK;
 }
 
+static enum status read_segment(UNUSED void *arg, struct cursor *c, size_t segment,
+                                struct buffer *out, struct error *err)
+{
+    struct timing t = {.found = NO_TIMES};
+    enum status st = row_expr_open_time(&c->d->inputs.layout, &t.time, err);
+    if (st == ST_OK && t.time.expr)
+        st = cursor_walk_segment(c, segment, note_times, &t, err);
+    row_expr_close(&t.time);
+    pack(out, &t.found, sizeof t.found);
+    return st;
+}
+
+static enum status add_segment(void *times, UNUSED size_t segment, struct unpacker *u,
+                               UNUSED struct error *err)
+{
+    struct row_times found = *(const struct row_times *)unpack(u, 1, sizeof found);
+    widen(&found, times);
+    return ST_OK;
+}
+
 enum status times_of_rows(const struct dataset *d, struct row_times *out,
                           struct error *err)
 {
-    const struct team *team = d->spec.team;
-    const struct range own =
-        partition_part(dataset_rows(d), team_self(team), team_size(team));
-    *out = (struct row_times){INFINITY, -(double)INFINITY};
-    struct timing t = {.found = *out};
-    struct cursor *cursor = NULL;
-    enum status st = row_expr_open_time(&d->inputs.layout, &t.time, err);
-    if (st == ST_OK) st = cursor_open(d, &cursor, err);
-    if (st == ST_OK && t.time.expr)
-        st = cursor_walk(cursor, NULL, own.first, own.end, note_times, &t, err);
-    cursor_close(cursor);
-    row_expr_close(&t.time);
-    TRY(team_agree(team, st, err));
-    return team_fold(team, out, sizeof *out, widen, &t.found, err);
+    struct row_times own = NO_TIMES;
+    *out = NO_TIMES;
+    TRY(survey_run(d, &(struct survey){NULL, read_segment, add_segment, &own}, err));
+    return team_fold(d->spec.team, out, sizeof *out, widen, &own, err);
 }

@@ -126,7 +126,8 @@ static double tenth_label(size_t task, bool weighted, uint64_t n_rows, size_t te
 
 struct trial {
     bool weighted;
-    bool first_is_idle; /* the leader has no examples */
+    bool first_is_idle;  /* the leader has no examples */
+    size_t more_threads; /* of the leader; each further member has one more */
     struct metric_result results[TEAM_RUN_MOST][TASKS];
 };
 
@@ -140,6 +141,7 @@ static enum status measure(const struct team *team, void *arg, struct error *err
     TRY(metric_create(TASKS, &m, err));
     metric_set_top_k(m, (struct sizes_cfg){top_k, 2});
     metric_set_missing_group(m, NO_GROUP);
+    if (t->more_threads) metric_set_threads(m, 1 + t->more_threads + self);
     enum status st = ST_OK;
     for (size_t b = own.end; st == ST_OK && b-- > own.first;) {
         size_t i = b * BLOCK;
@@ -196,6 +198,17 @@ static void test_any_team_gives_the_same_bits(UNUSED void **state)
     }
 }
 
+static void test_any_threads_give_the_same_bits(UNUSED void **state)
+{
+    struct trial alone = {.weighted = true};
+    assert_int_equal(measure(NULL, &alone, NULL), ST_OK);
+    for (size_t members = 1; members <= 3; members++) {
+        struct trial t = {.weighted = true, .more_threads = 2};
+        team_run_ok(members, measure, &t);
+        assert_memory_equal(t.results[0], alone.results[0], sizeof alone.results[0]);
+    }
+}
+
 static void test_equal_scores_are_spread_over_the_parts(UNUSED void **state)
 {
     static struct metric_row rows[N];
@@ -236,6 +249,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_metrics_equal_the_reference),
         cmocka_unit_test(test_any_team_gives_the_same_bits),
+        cmocka_unit_test(test_any_threads_give_the_same_bits),
         cmocka_unit_test(test_equal_scores_are_spread_over_the_parts),
         cmocka_unit_test(test_blocks_at_the_wrong_member_are_an_error),
     };
