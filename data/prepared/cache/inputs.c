@@ -4,7 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/os/address.h"
+#include "common/base/parallel.h"
+#include "common/base/smaller.h"
 #include "common/config/config.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/segment.h"
@@ -282,13 +285,77 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     return packed_status(out, "the list of input files", err);
 }
 
-static enum status make_list(const struct dataset_spec *spec, struct buffer *out,
-                             struct error *err)
+/* ---- hashing the source's files in advance ---- */
+
+/* With counters, hash_meaning() needs the hash of every file. So each worker hashes the files that it will
+ * count next, and leaves the results in the cache. The leader hashes only what it does not find there. */
+struct early_hashing {
+    const struct dataset_spec *spec;
+    const char **paths;
+};
+
+static bool hashes_early(const struct dataset_spec *spec)
 {
-    struct raw_ranges ranges;
-    TRY(list_ranges(spec, &ranges, err));
-    enum status st = pack_list(spec, &ranges, out, err);
-    raw_ranges_close(&ranges);
+    const struct data_cfg *data = &spec->schema->settings->data;
+    return counters_read_earlier_rows(data) && !data->verify && !data->one_pass &&
+           !raw_range_is_converted(spec->source);
+}
+
+/* Appends each large file's worker and path. The shares are those of prepare.c. A file that fills several
+ * goes to the first of them. */
+static void deal_files(const struct raw_ranges *r, size_t n_workers, struct buffer *out)
+{
+    uint64_t total = 0, before = 0;
+    for (size_t i = 0; i < r->n; i++) total += r->v[i].bytes;
+    for (size_t i = 0, file = 0; total && file < r->n_files; file++) {
+        uint64_t bytes = 0;
+        for (; i < r->n && r->v[i].file == file; i++) bytes += r->v[i].bytes;
+        const __uint128_t middle = before + smaller(bytes, total / n_workers) / 2;
+        before += bytes;
+        if (bytes <= SOURCE_SAMPLE || address_is(r->files[file])) continue;
+        pack_u64(out, (uint64_t)(middle * n_workers / total));
+        pack_string(out, r->files[file]);
+    }
+}
+
+static enum status hash_early(void *early_hashing, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    const struct early_hashing *h = early_hashing;
+    struct raw_converted ignored;
+    return hash_file(h->spec, h->paths[i], &ignored, err);
+}
+
+static enum status hash_own_files(const struct dataset_spec *spec,
+                                  const struct buffer *dealt, struct error *err)
+{
+    struct early_hashing h = {.spec = spec};
+    size_t n = 0, capacity = 0;
+    enum status st = ST_OK;
+    for (struct unpacker u = unpacker_of(dealt); st == ST_OK && u.left;) {
+        const bool is_own = unpack_u64(&u) == team_self(spec->team);
+        const char *path = unpack_string(&u);
+        if (is_own) st = ARRAY_NEED(h.paths, capacity, n + 1, "input files", err);
+        if (is_own && st == ST_OK) h.paths[n++] = path;
+    }
+    if (st == ST_OK && n) st = parallel_for(spec->threads, n, hash_early, &h, err);
+    mem_free((void *)h.paths);
+    /* This host may lack the files, and the leader reports its own faults later. */
+    return st == ST_STOPPED || st == ST_NOMEM ? st : ST_OK;
+}
+
+/* Collective. Only the leader has ranges. */
+static enum status hash_files_early(const struct dataset_spec *spec,
+                                    const struct raw_ranges *ranges, struct error *err)
+{
+    struct buffer dealt = {0};
+    struct error why;
+    deal_files(ranges, team_size(spec->team), &dealt);
+    enum status st = team_tell(spec->team, &dealt, &why);
+    if (st == ST_OK)
+        st = team_agree(spec->team, hash_own_files(spec, &dealt, &why), &why);
+    buffer_close(&dealt);
+    if (st != ST_OK && err) *err = why;
     return st;
 }
 
@@ -369,8 +436,16 @@ enum status inputs_open(const struct dataset_spec *spec, struct inputs *out,
 {
     const struct team *team = spec->team;
     *out = (struct inputs){.spec = spec};
-    TRY(team_agree(team, team_self(team) ? ST_OK : make_list(spec, &out->packed, err),
-                   err));
+    struct raw_ranges ranges = {0};
+    enum status st =
+        team_agree(team, team_self(team) ? ST_OK : list_ranges(spec, &ranges, err), err);
+    if (st == ST_OK && hashes_early(spec)) st = hash_files_early(spec, &ranges, err);
+    if (st == ST_OK)
+        st = team_agree(
+            team, team_self(team) ? ST_OK : pack_list(spec, &ranges, &out->packed, err),
+            err);
+    raw_ranges_close(&ranges);
+    TRY(st);
     TRY(team_tell(team, &out->packed, err));
     return team_agree(team, unpack_list(out, err), err);
 }

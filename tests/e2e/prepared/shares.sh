@@ -74,4 +74,25 @@ most=$(($(cat ordered/*.segment | wc -c) * 7 / 10))
 check "  and each reads less than 70 % of the cache" reads_less $most 1
 # The last worker reads the sample of learnt rows from the cache, and the leader hashes it in its checkpoint.
 check "  apart from the sample of learnt rows" reads_less $((most + $(cat ordered/*.sample | wc -c))) 0 2
+
+# ---- with counters, each worker hashes the files that it counts
+mkdir days
+for day in 0 1 2; do
+    awk -v day=$day 'BEGIN { print "time,a,click,pad"
+        for (i = 0; i < 2000; i++) printf "%d,%d,%d,%04000d\n", 1740000000 + 86400 * day + i, i % 50, i % 7 < 2, i }' >days/$day.csv
+done
+touch -d yesterday days/*
+cat >counted.yaml <<'YAML'
+data: {train: days, time: time, counters: [{name: shown, of: a, half_life: 1 h}]}
+features: [{name: a}, {name: shown, kind: dense, expr: log1p(shown)}]
+tasks: {click: {label: click}}
+model: {type: lr}
+cluster: {threads: 1}
+YAML
+prepare=("$MTPS" data prepare -c counted.yaml --source train)
+expect_exit 0 "one process hashes and counts three days" "${prepare[@]}" --set data.cache=days-1 --set data.verify=true
+expect_exit 0 "so do three workers" counting "$MTPS" train -c counted.yaml --run-dir runs/days --set data.cache=days-3
+same "  to segments of the same names" "$(cd days-1 && echo ./*.segment)" "$(cd days-3 && echo ./*.segment)"
+day_bytes=$(stat -c %s days/0.csv)
+check "  and the leader reads less than a day more than another worker" test "$(<read.0)" -lt $(($(<read.1) + day_bytes))
 finish
