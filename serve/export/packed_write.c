@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/parallel.h"
 #include "common/base/phase.h"
 #include "common/base/text/raw_text.h"
 #include "data/counters/finished/counting.h"
@@ -14,6 +15,8 @@
 #define WHAT "the states of counters"
 
 enum { WRITTEN_BYTES = 512 << 10, MOST_LAYERS = 64 };
+/* Threads read blocks in *waves*. More of them would only wait for the writing. */
+enum { MOST_THREADS = 8, WAVE_BLOCKS = 64, WAVE_BYTES_OF_THREAD = 1 << 20 };
 enum {
     LARGE_BYTES = 1 << 20
 }; /* of groups; a mapped family of this size is checked as it is used */
@@ -27,6 +30,7 @@ struct packed_source {
     size_t n_blocks;
     struct state_files files;
     const struct packed_family *base; /* or NULL */
+    size_t threads;                   /* as parallel_for() takes them */
     /* Of what is written. The number of groups only sizes the directory, and may be too low. */
     uint64_t n_groups, n_states, bytes;
     struct packed_source *next;
@@ -65,6 +69,7 @@ enum status packed_source_add(struct packed_source **list, const struct data_cfg
         const struct counter_cfg *cfg = data->counters;
         assert(f && s.slot == f->n && !s.is_by_key);
         while (counter_definition(cfg) != s.definition) cfg++;
+        f->threads = data->train.settings ? data->train.settings->cluster.threads : 0;
         f->counters[f->n] = cfg;
         f->definitions[f->n++] = s.definition;
         f->n_states += s.totals.n_groups;
@@ -351,11 +356,82 @@ static enum status write_group(void *output, const struct coded_group *g,
     return o->groups.n < WRITTEN_BYTES ? ST_OK : flush(o, err);
 }
 
+/* Without a base, the blocks are written as they are, and only the directory needs their groups. */
+struct read_block {
+    struct buffer groups;
+    uint64_t first_entry;
+    struct buffer starts; /* in the block, of the entries after that one */
+};
+
+struct wave {
+    const struct family_output *output;
+    const struct snapshot_block *first;
+    struct read_block blocks[WAVE_BLOCKS];
+};
+
+static enum status read_block(void *wave, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    struct wave *w = wave;
+    const struct packed_source *f = w->output->family;
+    struct read_block *b = &w->blocks[i];
+    TRY(state_files_read(&f->files, w->first + i, &b->groups, err));
+    struct text rest = {b->groups.text, b->groups.n};
+    uint64_t start = 0, reached = 0;
+    for (struct coded_group g; group_code_next(&rest, f->counters[0]->of.n, &g);) {
+        const uint64_t entry = lookup_entry(g.hash, w->output->bits);
+        if (!start) reached = b->first_entry = entry;
+        for (; reached < entry; reached++) buffer_add(&b->starts, &start, sizeof start);
+        start += g.bytes.n;
+    }
+    if (rest.n) return state_files_damaged(&f->files, w->first + i, err);
+    return b->starts.failed ? mem_error(err, WHAT, b->starts.n) : ST_OK;
+}
+
+static enum status write_block(struct family_output *o, struct read_block *b,
+                               struct error *err)
+{
+    uint64_t *starts = (void *)b->starts.text;
+    const size_t n = b->starts.n / sizeof *starts;
+    reach_entry(o, b->first_entry);
+    for (size_t i = 0; i < n; i++) starts[i] += o->bytes;
+    if (n) buffer_add(&o->directory, starts, b->starts.n);
+    o->n_entries += n;
+    o->bytes += b->groups.n;
+    o->n_written += b->groups.n;
+    return flush_section(o, "groups", &b->groups, err);
+}
+
+static enum status write_blocks(struct family_output *o, struct error *err)
+{
+    const struct packed_source *f = o->family;
+    const size_t threads = parallel_threads(f->threads, MOST_THREADS);
+    const struct snapshot_block *end = f->blocks + f->n_blocks;
+    struct wave w = {.output = o, .first = f->blocks};
+    enum status st = ST_OK;
+    for (size_t n = 0; st == ST_OK && w.first < end; w.first += n) {
+        uint64_t bytes = 0;
+        for (n = 0; n < WAVE_BLOCKS && w.first + n < end &&
+                    bytes < threads * WAVE_BYTES_OF_THREAD;
+             n++)
+            bytes += w.first[n].bytes;
+        st = parallel_for(threads, n, read_block, &w, err);
+        for (size_t i = 0; i < n; i++) {
+            if (st == ST_OK) st = write_block(o, &w.blocks[i], err);
+            buffer_close(&w.blocks[i].groups);
+            buffer_close(&w.blocks[i].starts);
+        }
+        if (st == ST_OK) st = flush(o, err);
+    }
+    return st;
+}
+
 static enum status write_family(struct family_output *o, struct error *err)
 {
     o->bits = directory_bits(o->family);
     o->n_entries = o->bytes = 0;
-    TRY(visit_groups(o->family, write_group, o, err));
+    TRY(o->family->base ? visit_groups(o->family, write_group, o, err)
+                        : write_blocks(o, err));
     reach_entry(o, UINT64_C(1) << o->bits);
     return flush(o, err);
 }
