@@ -160,7 +160,8 @@ static int compare_pivots(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
-/* Takes rows at equal distances, about four for each piece. */
+/* Takes rows at equal distances, about four for each piece. Most chunks of a very large set have none, and
+ * are not read. */
 static enum status choose_pivots(struct pieces *p, const struct spool *spool, size_t bin,
                                  struct pivots *out, struct error *err)
 {
@@ -168,8 +169,12 @@ static enum status choose_pivots(struct pieces *p, const struct spool *spool, si
     if (distance < p->piece_bytes / 4) distance = p->piece_bytes / 4;
     out->n = 0;
     for (size_t chunk = 0; chunk < spool_n_chunks(spool, bin); chunk++) {
-        struct text set;
-        TRY(spool_read_chunk(spool, bin, chunk, &p->room, &set, err));
+        const uint64_t bytes = spool_chunk_bytes(spool, bin, chunk);
+        struct text set = {0};
+        if (passed + bytes > out->n * distance)
+            TRY(spool_read_chunk(spool, bin, chunk, &p->room, &set, err));
+        else
+            passed += bytes;
         for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
             const struct counter_record *r = record_at(set, at);
             passed += r->size;

@@ -248,6 +248,14 @@ size_t spool_n_chunks(const struct spool *s, size_t bin)
     return b->n_extents + b->n_filled + (b->tail.n > 0);
 }
 
+uint64_t spool_chunk_bytes(const struct spool *s, size_t bin, size_t chunk)
+{
+    const struct spool_bin *b = bin_at(s, bin);
+    assert(chunk < spool_n_chunks(s, bin));
+    return chunk < b->n_extents ? b->extents[chunk].n
+                                : buffer_at(b, chunk - b->n_extents).n;
+}
+
 /* Appends its bytes to `room`. Packed ones lie behind them meanwhile. */
 static enum status read_extent(const struct spool *s, const struct spool_bin *b, size_t i,
                                struct buffer *room, struct error *err)

@@ -39,6 +39,7 @@ void spool_drop(struct spool *s, size_t bin);
 
 uint64_t spool_bytes(const struct spool *s, size_t bin);
 size_t spool_n_chunks(const struct spool *s, size_t bin);
+uint64_t spool_chunk_bytes(const struct spool *s, size_t bin, size_t chunk);
 
 /* These give one chunk, or the whole bin. The bytes lie in the spool or in `room`, and are aligned
  * to 8. */
