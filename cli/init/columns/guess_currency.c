@@ -62,7 +62,8 @@ bool guess_has_currency(struct text t)
     const struct text after = from(t, end + (end < t.n && t.s[end] == '.'));
     /* Ids may be spelt like AUD001 or SAR-7. */
     const char last = first ? t.s[first - 1 - (first > 1 && t.s[first - 1] == '-')] : ' ';
-    if (last >= 'A' && last <= 'Z' && !memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n)) return false;
+    if (last >= 'A' && last <= 'Z' && !memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n))
+        return false;
     /* As in $-5 and $.50. */
     while (before.n && before.s[before.n - 1] && strchr(".+-", before.s[before.n - 1]))
         before.n--;
