@@ -42,6 +42,8 @@ job+=(--set data.valid=null --set calibration=null --set 'data.train.where=time_
 mkdir -p "$results" shared/log
 figures begin "$rows" "$hosts" "$disk" "$counters"
 "$python" "$TOP/tests/bench/week.py" shared --rows "$rows" --frequent 0.1
+# The cache does not trust the time of a file that was written seconds ago, so the leader would hash it again.
+touch -d "1 hour ago" shared/days/*.csv shared/videos.csv
 cp "$TOP/tests/bench/week.yaml" shared
 [ "$counters" = 20 ] || sed -i -E '/name: (pair_|user_rate_author_id)/d' shared/week.yaml
 mv shared/days/0[1-7].csv shared/log
