@@ -9,12 +9,14 @@
 #   tests/bench/peers/training.sh [ROUNDS] [DIR]        rounds.sh has the settings
 #
 # WORKLOADS and PEERS choose among these, as in WORKLOADS="w2 lr" PEERS="JAX VW".
+chosen_peers=${PEERS:-PyTorch JAX VW}
+packages=(torch jax)
+[[ $chosen_peers == *VW* ]] && packages+=(vowpalwabbit) || modules=jax
 # shellcheck source=tests/bench/peers/rounds.sh
 . "$(dirname "${BASH_SOURCE[0]}")/rounds.sh"
 pinned=(taskset -c "0,1")
 click_rows=1000000
 workloads=${WORKLOADS:-w2 deep attention click click_start lr lr_one_pass}
-chosen_peers=${PEERS:-PyTorch JAX VW}
 declare -A models=([w2]="MMoE on KuaiRand" [deep]="deep MMoE" [attention]="attention over 50 ids"
     [click]="deep network on a click log" [click_start]="the same in its first 120 steps"
     [lr]="linear model from raw text" [lr_one_pass]="the same without a cache")
@@ -96,7 +98,7 @@ for round in $(seq "$rounds"); do
     for workload in $workloads; do time_workload "$workload"; done
 done
 
-heading torch jax vowpalwabbit
+heading "${packages[@]}"
 for precision in $precisions; do
     echo "in $precision:"
     row model peer "mtps, samples/s" "the peer" ratio
