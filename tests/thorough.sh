@@ -77,7 +77,8 @@ stage_fuzz() {
         name=${target##*/fuzz_}
         mkdir -p "build/fuzz/found/$name"
         echo "-- $name"
-        UBSAN_OPTIONS=halt_on_error=1 "$target" -max_total_time="$seconds" -timeout=1 -rss_limit_mb=512 -max_len=80000 -print_final_stats=1 \
+        UBSAN_OPTIONS="halt_on_error=1:suppressions='$PWD/tests/lib/fuzz_ubsan.supp'" \
+            "$target" -max_total_time="$seconds" -timeout=1 -rss_limit_mb=512 -max_len=80000 -print_final_stats=1 \
             -artifact_prefix="build/fuzz/$name-" "build/fuzz/found/$name" "tests/fuzz/corpus/$name" >"build/fuzz/$name.log" 2>&1 || failed=1
         grep -E '^stat::number_of_executed_units|^stat::average_exec_per_sec|ERROR|SUMMARY' "build/fuzz/$name.log" || true
     done

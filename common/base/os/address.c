@@ -97,7 +97,8 @@ void address_redact(char *text)
         n -= hide(secret, first.n);
         /* A query may follow a password. */
         char *host = memchr(secret, '@', n - (size_t)(secret - rest));
-        if (!host++) continue;
+        if (!host) continue;
+        host++;
         const struct text query = find_secret(scheme, host, n - (size_t)(host - rest));
         if (query.n) hide(host + (query.s - host), query.n);
     }
