@@ -285,6 +285,16 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     return packed_status(out, "the list of input files", err);
 }
 
+static enum status make_list(const struct dataset_spec *spec, struct buffer *out,
+                             struct error *err)
+{
+    struct raw_ranges ranges;
+    TRY(list_ranges(spec, &ranges, err));
+    enum status st = pack_list(spec, &ranges, out, err);
+    raw_ranges_close(&ranges);
+    return st;
+}
+
 /* ---- hashing the source's files in advance ---- */
 
 /* With counters, hash_meaning() needs the hash of every file. So each worker hashes the files that it will
@@ -344,14 +354,17 @@ static enum status hash_own_files(const struct dataset_spec *spec,
     return st == ST_STOPPED || st == ST_NOMEM ? st : ST_OK;
 }
 
-/* Collective. Only the leader has ranges. */
-static enum status hash_files_early(const struct dataset_spec *spec,
-                                    const struct raw_ranges *ranges, struct error *err)
+/* Collective. The files may change meanwhile, so this list is used for nothing else. */
+static enum status hash_files_early(const struct dataset_spec *spec, struct error *err)
 {
+    struct raw_ranges ranges = {0};
     struct buffer dealt = {0};
-    struct error why;
-    deal_files(ranges, team_size(spec->team), &dealt);
-    enum status st = team_tell(spec->team, &dealt, &why);
+    struct error why = {0};
+    enum status st = team_self(spec->team) ? ST_OK : list_ranges(spec, &ranges, &why);
+    if (st == ST_OK) deal_files(&ranges, team_size(spec->team), &dealt);
+    raw_ranges_close(&ranges);
+    st = team_agree(spec->team, st, &why);
+    if (st == ST_OK) st = team_tell(spec->team, &dealt, &why);
     if (st == ST_OK)
         st = team_agree(spec->team, hash_own_files(spec, &dealt, &why), &why);
     buffer_close(&dealt);
@@ -436,16 +449,9 @@ enum status inputs_open(const struct dataset_spec *spec, struct inputs *out,
 {
     const struct team *team = spec->team;
     *out = (struct inputs){.spec = spec};
-    struct raw_ranges ranges = {0};
-    enum status st =
-        team_agree(team, team_self(team) ? ST_OK : list_ranges(spec, &ranges, err), err);
-    if (st == ST_OK && hashes_early(spec)) st = hash_files_early(spec, &ranges, err);
-    if (st == ST_OK)
-        st = team_agree(
-            team, team_self(team) ? ST_OK : pack_list(spec, &ranges, &out->packed, err),
-            err);
-    raw_ranges_close(&ranges);
-    TRY(st);
+    if (hashes_early(spec)) TRY(hash_files_early(spec, err));
+    TRY(team_agree(team, team_self(team) ? ST_OK : make_list(spec, &out->packed, err),
+                   err));
     TRY(team_tell(team, &out->packed, err));
     return team_agree(team, unpack_list(out, err), err);
 }

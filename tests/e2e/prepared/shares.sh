@@ -95,4 +95,13 @@ expect_exit 0 "so do three workers" counting "$MTPS" train -c counted.yaml --run
 same "  to segments of the same names" "$(cd days-1 && echo ./*.segment)" "$(cd days-3 && echo ./*.segment)"
 day_bytes=$(stat -c %s days/0.csv)
 check "  and the leader reads less than a day more than another worker" test "$(<read.0)" -lt $(($(<read.1) + day_bytes))
+
+touch hold
+LD_PRELOAD=$BUILD/tests/libmtps_faults.so FAULTS='write .contents hold -1 0;' "${prepare[@]}" --set data.cache=growing &>/dev/null &
+children+=($!)
+until_true compgen -G 'growing/*.contents*'
+tail -n 100 days/0.csv >more.csv && cat more.csv >>days/0.csv && rm hold
+expect_exit 0 "a file may grow while it is hashed" wait $!
+expect_exit 0 "  and a new cache" "${prepare[@]}" --set data.cache=grown
+same "  gets the same segments" "$(cd grown && sha256sum ./*.segment)" "$(cd growing && sha256sum ./*.segment)"
 finish
