@@ -400,10 +400,7 @@ static char *find_counterpart(const char *checkpoint, const char *run_dir,
     json_decref(first);
     if (!belong_together || !model || !path || !file_is_same(model, checkpoint))
         return NULL;
-    struct ckpt *ckpt;
-    if (ckpt_open_to_load(path, &ckpt, &(struct error){0}) != ST_OK) return NULL;
-    ckpt_close(ckpt);
-    return mem_strdup(path);
+    return path[strlen(path) - 1] != '/' && file_is_dir(path) ? mem_strdup(path) : NULL;
 }
 
 char *holdout_counterpart(const char *checkpoint)

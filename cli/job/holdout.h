@@ -54,7 +54,7 @@ void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
 enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUST_USE;
 
 /* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
- * (mem_free). It gives NULL otherwise, or if ckpt_open_to_load() finds damage; large files are verified by their reader. */
+ * (mem_free). It gives NULL otherwise. Whoever reads that checkpoint finds any damage. */
 char *holdout_counterpart(const char *checkpoint);
 
 #endif

@@ -68,6 +68,8 @@ expect_exit 0 "a run with a holdout" "$MTPS" train job.yaml --run-dir held --set
 rm -f io.*
 expect_exit 0 "is evaluated on three ranks" ranks 3 "${counting[@]}" "$MTPS" eval held --servers 1
 if [ -s io.0 ]; then check "  which read its first training once" reads_less_than 1.4 held/holdout; fi
+cp -a held other && truncate -s -1 other/holdout/checkpoints/step-*/dense.h5
+expect_error 66 'holdout' "damage in its dense weights is reported" "$MTPS" eval other
 spoil held/holdout
 expect_error 66 'holdout' "damage in that training is reported" "$MTPS" eval held
 finish
