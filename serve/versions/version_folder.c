@@ -220,6 +220,7 @@ struct known_version {
     char (*parts)[BUNDLE_ID];
     size_t n_parts;
     bool is_published; /* false: it was exported, cannot be read, or is gone */
+    bool is_damaged;   /* so its parts are unknown */
     bool stays;
 };
 
@@ -239,6 +240,7 @@ static enum status read_version(const struct version_folder *f, uint64_t number,
     *v = (struct known_version){.number = number};
     if (!file_exists(version_folder_bundle(f, number, path))) return ST_OK;
     enum status st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, err);
+    v->is_damaged = st == ST_DATA;
     if (st != ST_OK) return st == ST_DATA ? ST_OK : st;
     bool is_valid = version_parts_list(b, &ids, NULL) == ST_OK;
     if (!is_valid) ids.n = 0;
@@ -347,6 +349,8 @@ enum status version_folder_trim(const struct version_folder *f,
                                 const struct part_ids *in_use, struct error *err)
 {
     TRY(update_known(f, known, err));
+    /* The served version may yet be restored, and then needs its parts. */
+    if (known->n && known->v[0].is_damaged) return ST_OK;
     for (size_t i = 0, newer = 0; i < known->n; i++) {
         struct known_version *v = &known->v[i];
         v->stays = !v->is_published || newer < keep;

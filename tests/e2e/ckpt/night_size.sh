@@ -22,4 +22,9 @@ done
 check "two versions never take four times the first" test $most -lt $((4 * first))
 run "$MTPS" export runs/retrain/served -o whole --with-counters
 same "  and the last has the scores of an export" "$(scores_of whole)" "$(scores_of served)"
+
+cp served/13/model.mtps backup && truncate -s 100 served/13/model.mtps && deliver 16
+expect_exit 65 "a night meets a damaged version" "$MTPS" retrain -q job.yaml --test test.csv --publish served --hot --set publish.keep=2
+cp backup served/13/model.mtps
+same "  which works again once it is restored" "$(scores_of whole)" "$(scores_of served)"
 finish
