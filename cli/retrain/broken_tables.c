@@ -27,25 +27,27 @@ void broken_tables_describe(const struct dataset *test, json_t *description)
     json_object_set_new(description, "filled", filled);
 }
 
-/* Gives the earlier shares of that name, or none unless tonight's has fallen since the last of them. */
-static struct series find_fall(const json_t *tests, const char *kind, const char *name,
-                               struct point *tonight)
+/* Whether tonight's share of that name has fallen since the last of the earlier ones. Release 0.9.0 has stored none,
+ * so all rows are then taken to have matched. */
+static bool has_fallen(const json_t *tests, const char *kind, const char *name,
+                       struct point *tonight, struct series *earlier)
 {
-    struct series earlier = {0};
+    earlier->n = 0;
     *tonight = (struct point){0};
     for (size_t i = 0; i < json_array_size(tests); i++) {
         const json_t *test = json_array_get(tests, i);
         const json_t *share = json_object_get(json_object_get(test, kind), name);
         const float n = (float)json_number_value(json_object_get(test, "rows"));
-        if (tonight->n > 0) series_add(&earlier, *tonight);
+        if (tonight->n > 0) series_add(earlier, *tonight);
         *tonight = (struct point){(float)json_number_value(share), .n = share ? n : 0,
-                                  .rows = n, .turn = earlier.n};
+                                  .rows = n, .turn = earlier->n};
     }
-    const float last = earlier.n ? earlier.points[earlier.n - 1].value : 0;
-    if (!side_watch_may_be_cut((uint64_t)(last * tonight->n),
-                               (uint64_t)(tonight->value * tonight->n)))
-        earlier.n = 0;
-    return earlier;
+    const bool is_upgraded =
+        json_array_size(tests) > 1 &&
+        !json_object_get(json_array_get(tests, json_array_size(tests) - 2), kind);
+    const float last = earlier->n ? earlier->points[earlier->n - 1].value : is_upgraded;
+    return side_watch_may_be_cut((uint64_t)(last * tonight->n),
+                                 (uint64_t)(tonight->value * tonight->n));
 }
 
 bool broken_tables_find(const struct settings *s, const json_t *tests,
@@ -53,9 +55,10 @@ bool broken_tables_find(const struct settings *s, const json_t *tests,
 {
     const struct data_cfg *data = &s->data;
     struct reading r = {.rule = RULE_FILLED};
+    struct series earlier;
     for (size_t j = 0; j < data->n_joins; j++) {
         const struct source_cfg *table = &data->joins[j].source;
-        if (!find_fall(tests, "matched", table->key, &r.point).n ||
+        if (!has_fallen(tests, "matched", table->key, &r.point, &earlier) ||
             !served_tables_has_shrunk(versions, data, j))
             continue;
         error_set(
@@ -68,7 +71,7 @@ bool broken_tables_find(const struct settings *s, const json_t *tests,
     }
     const json_t *tonight = json_array_get(tests, json_array_size(tests) - 1), *share;
     json_object_foreach (json_object_get(tonight, "filled"), r.name, share) {
-        const struct series earlier = find_fall(tests, "filled", r.name, &r.point);
+        if (!has_fallen(tests, "filled", r.name, &r.point, &earlier)) continue;
         const struct finding f = rule_check(&r, &earlier, 1);
         char text[512];
         if (!f.direction || settings_names_fit(&s->guard.ignore, r.name)) continue;
