@@ -97,15 +97,15 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
     const struct retrain_options *o = &r->config.options;
     struct place place = {
         .start = {.needs_all_files = true, .lists_counted_files = true}};
-    char source[PATH_MAX] = "";
+    char source[PATH_MAX] = "", erased[PATH_MAX];
     const bool is_from_scratch =
         j->leader &&
         (r->is_from_scratch || runs_is_from_scratch(&r->runs, r->runs.number));
     if (j->leader && !is_from_scratch) find_source(&r->runs, source);
     place.start.keeps_settings = j->leader && !strcmp(source, r->runs.served) &&
                                  runs_served_is_unchanged(&r->runs);
-    if (*r->runs.source) {
-        place.start.erasures_from = r->runs.source;
+    if (j->leader) place.start.erasures_from = runs_with_erasures(&r->runs, erased);
+    if (place.start.erasures_from) {
         place.start.known_until = runs_tested_until(&r->runs);
         place.start.awaits_old_rows = runs_has_known_test(&r->runs);
     }

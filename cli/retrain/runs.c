@@ -578,14 +578,37 @@ static bool would_remove_stand_in(const struct run_series *r)
     return false;
 }
 
+static bool has_erased_ids(const char *run)
+{
+    char *path = NULL;
+    struct ckpt *c = NULL;
+    struct error why;
+    const bool has = checkpoints_changed_at(run) &&
+                     ckpt_resolve(run, NULL, NULL, &path, &why) == ST_OK &&
+                     ckpt_open_to_load(path, &c, &why) == ST_OK &&
+                     ckpt_read_state(c, &why) == ST_OK && ckpt_erased_ids(c).n;
+    ckpt_close(c);
+    mem_free(path);
+    return has;
+}
+
+const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX])
+{
+    if (*r->source) return r->source;
+    for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;)
+        if (has_erased_ids(path_of_run(out, r, number))) return out;
+    return NULL;
+}
+
 /* The run that is about to begin counts among those that are kept. */
 static enum status remove_old(const struct run_series *r, struct error *err)
 {
-    char run[PATH_MAX], candidate[PATH_MAX];
+    char run[PATH_MAX], candidate[PATH_MAX], room[PATH_MAX];
+    const char *source = runs_with_erasures(r, room);
     for (uint64_t number = r->number, n_newer = 1; number; n_newer++) {
         path_of_run(run, r, number);
         bool stays = n_newer < r->options->keep || file_is_same(run, r->served) ||
-                     file_is_same(run, r->source);
+                     (source && file_is_same(run, source));
         if (!stays) TRY(remove_reissues(r, run, err));
         TRY(file_remove_tree(stays ? runs_path(candidate, run, RUNS_CANDIDATE) : run,
                              err));

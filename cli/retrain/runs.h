@@ -84,6 +84,10 @@ bool runs_was_compared(const struct run_series *r, uint64_t number);
 /* The number of runs after the source, with the current one. */
 uint64_t runs_since_source(const struct run_series *r);
 
+/* The run whose erasures a new one takes, or NULL. That is the source. If all published runs are damaged, it is the
+ * newest other run that has any, whose path is written to `out`. */
+const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX]);
+
 /* Whether the served run is whole, and has today's settings. */
 bool runs_served_is_unchanged(const struct run_series *r);
 /* The newest version at --publish. Its number is 0 if there is none, and at an address it has no id. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/prepared/rows/packed.h"
 
 /* Every training file has the columns that training reads, while others may come and go. */
@@ -99,6 +100,26 @@ static bool has_all(struct column_choice *c, struct text names)
     return has;
 }
 
+/* A retired column leaves the last file first. Whoever reads the files reports their faults. */
+static bool lacks_in_last_file(const struct data_cfg *data, struct text names)
+{
+    char pattern[2 * PATH_MAX];
+    const char **files = NULL, *last = pattern;
+    struct source_cfg source = data->train;
+    struct column_choice c = {0};
+    size_t n;
+    if (source.command.n || raw_expand(&source, &files, &n, NULL) != ST_OK) return false;
+    if (n > 1) log_file_pattern(files[n - 1], pattern);
+    mem_free(files);
+    source.files = (struct list_cfg){&last, 1, source.files.at};
+    if (n > 1 && raw_columns_read(data, &source, &c.all, NULL) == ST_OK && c.all.n)
+        c.is_chosen = mem_zeroed(c.all.n, sizeof *c.is_chosen);
+    const bool lacks = c.is_chosen && !has_all(&c, names);
+    mem_free(c.is_chosen);
+    raw_columns_close(&c.all);
+    return lacks;
+}
+
 /* The columns of the earlier run stay while the files have them, so that its marks stay valid. */
 static enum status list_columns(const struct settings *s,
                                 const struct finished_counts_states *spec,
@@ -109,7 +130,8 @@ static enum status list_columns(const struct settings *s,
     TRY(raw_columns_read(spec->data, &spec->data->train, &c.all, err));
     c.is_chosen = mem_zeroed(c.all.n + 1, sizeof *c.is_chosen);
     enum status st = c.is_chosen ? ST_OK : mem_error(err, "counters", c.all.n);
-    if (st == ST_OK && past && has_all(&c, past->columns))
+    if (st == ST_OK && past && has_all(&c, past->columns) &&
+        !lacks_in_last_file(spec->data, past->columns))
         buffer_add(out, past->columns.s, past->columns.n);
     else if (st == ST_OK)
         st = choose_columns(&c, s, spec, err);

@@ -58,6 +58,18 @@ same "  goes on from the run before it, and says so" "$good 1" "$(digest runs/se
 restore && damage runs/run-1 && damage runs/run-2
 expect_exit 0 "the same night again, with all runs damaged" night 2 --force
 same "  is trained anew" 6000 "$(learnt_rows)"
+restore && head -n 1 4.csv >empty.csv && echo $'id\nu7\nu8' >ids.csv
+expect_exit 65 "a night is trained, but not published" night 3 --test empty.csv
+damage runs/run-1 && damage runs/run-2
+expect_exit 0 "  and only its run is whole when a user is erased" "$MTPS" forget runs/served --id user=u7
+expect_exit 0 "  and the next night" night 2 --force --keep 1
+same "  does not learn that user again" u8 "$("$MTPS" ckpt dump runs/served --table user --ids ids.csv 2>/dev/null | grep -o '^u[0-9]*,' | tr -d ,)"
+
+rm -r runs versions && mkdir log && sed '1s/$/,tab/; 2,$s/$/,a/' 1.csv >log/1.csv && day 0 300 | sed '1s/$/,tab/; 2,$s/$/,a/' >log/0.csv
+expect_exit 0 "a model with a further column" night 1 --set data.train=log --set 'features=[user, item, tab, {name: rate, kind: dense}]' \
+    --set 'data.optional_columns=[tab]' --force
+cp 3.csv log && rm log/0.csv
+expect_exit 0 "  goes on without it, although an old file has it" night 3 --set data.train=log --force
 
 restore && truncate -s 100 versions/2/model.mtps
 expect_exit 65 "a damaged served version" night 3
