@@ -43,6 +43,7 @@ class Team:
         self.first_unlearnt = {}  # for each version, the first day that its chain lacks
         self.first_owed = math.inf  # the first day that must be delivered again, after a repair or a lost run
         self.delivered = None  # each row as the last published night had it
+        self.delivered_before = {}  # the same before each version, for a rollback
         self.seconds = {}  # of the processor, for each night
         self.erased = self.taken_down = self.published_day = None
         self.loss, self.huber_delta = story.of("loss"), HUBER_DELTA
@@ -137,6 +138,7 @@ class Team:
         """What happens during the day before this night."""
         story, today = self.story, day_of(night)
         if story.begins("rollback", night) and self.version() > 1:
+            self.delivered = self.delivered_before.get(self.version(), self.delivered)
             shutil.rmtree(self.folder / f"served/{self.version()}")
         if story.begins("erasure", night):
             self.erased = self.busiest("user_id", today)
@@ -191,6 +193,7 @@ class Team:
         self.seconds[night] = children_seconds() - began
         if not done.returncode:
             self.published_day = day_of(night)
+            self.delivered_before.setdefault(self.version(), self.delivered)
             rows = pd.concat([self.delivered, self.exports.present])
             self.delivered = rows[~rows.index.duplicated(keep="last")]
             if self.story.is_sound(night):
