@@ -77,7 +77,7 @@ static struct scratch_facts scratch_facts_of(const struct retraining *r)
     return (struct scratch_facts){
         n, .follows_scratch = n > 1 &&
                               runs_is_from_scratch(&r->runs, r->runs.number - 1) &&
-                              runs_was_compared(&r->runs, r->runs.number - 1)};
+                              runs_was_worse(&r->runs, r->runs.number - 1)};
 }
 
 static enum status review_rows(void *retraining, struct job *j, bool *is_skipped,

@@ -17,7 +17,7 @@ struct scratch_facts {
     uint64_t
         n_unpublished; /* the runs since the source, with tonight's; 0 if it must stay a hot start */
     bool
-        follows_scratch; /* the run before tonight's is such a one, was trained from scratch, and was compared */
+        follows_scratch; /* the run before tonight's is such a one, was trained from scratch, and was worse */
     bool is_refused; /* otherwise tonight's hot start has not trained yet */
 
     struct file_decision files;

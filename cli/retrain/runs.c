@@ -628,10 +628,11 @@ bool runs_is_from_scratch(const struct run_series *r, uint64_t number)
     return is;
 }
 
-bool runs_was_compared(const struct run_series *r, uint64_t number)
+bool runs_was_worse(const struct run_series *r, uint64_t number)
 {
     char run[PATH_MAX], path[PATH_MAX];
-    return file_exists(runs_path(path, path_of_run(run, r, number), "comparison.txt"));
+    return file_exists(runs_path(path, path_of_run(run, r, number), "comparison.txt")) &&
+           !version_of_run(r, run);
 }
 
 uint64_t runs_since_source(const struct run_series *r)

@@ -79,8 +79,8 @@ enum status runs_begin_another(struct run_series *r, struct error *err) MUST_USE
 /* Whether --hot has trained the run with this number from scratch (from_scratch.h), which its decisions say. */
 #define RUNS_FROM_SCRATCH "retrain.from_scratch"
 bool runs_is_from_scratch(const struct run_series *r, uint64_t number);
-/* False if its test or its input was broken, which says nothing about its model. */
-bool runs_was_compared(const struct run_series *r, uint64_t number);
+/* False if its test or its input was broken, or if it was rolled back, which says nothing about its model. */
+bool runs_was_worse(const struct run_series *r, uint64_t number);
 /* The number of runs after the source, with the current one. */
 uint64_t runs_since_source(const struct run_series *r);
 
