@@ -44,7 +44,7 @@ static void expect_all_rows(bool has_quotes)
              "features: [{name: n, kind: dense}]\ntasks: {click: {label: click}}\n",
              path);
     assert_int_equal(settings_parse(config, "test", NULL, 0, &s, &err), ST_OK);
-    struct glance_spec spec = {path, true, true, FIRST + 1000, FIRST + 8500};
+    struct glance_spec spec = {path, true, true, FIRST + 1000, FIRST + 8500, FIRST};
     const enum status of_all = glance_at(&s->data, spec, &all, &err);
     spec.reads_all = false;
     const enum status of_head = glance_at(&s->data, spec, &head, &err);
