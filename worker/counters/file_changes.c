@@ -53,8 +53,8 @@ static bool is_shifted(const struct file_facts *c, const struct present_file *f,
            gone->bytes <= MOST_SHRINKING * f->now.bytes;
 }
 
-/* For files in any order. Later files may have late rows with the earliest time, but not most of the oldest head.
- * A mere date, or a wrong clock's time, proves nothing. */
+/* Whether the replacing files, in any order, have most of the first rows of the oldest counted file. One row with the
+ * earliest time is no proof, because it may be a late row, have only a date, or come from a wrong clock. */
 static bool has_oldest_head(const struct file_facts *c)
 {
     uint64_t n = 0;
