@@ -31,6 +31,8 @@ static const struct foreign_format formats[] = {
      MAGIC("\0")},
     {"compressed with Hadoop's LZ4 codec", "hadoop, fs, -text", ".lz4", 0, MAGIC("\0")},
     {"compressed with zlib", "pigz, -dzc", ".deflate", 0, MAGIC("\x78")},
+    {"compressed with zlib", "pigz, -dzc", NULL, 0, MAGIC("\x78\x9c")},
+    {"compressed with zlib", "pigz, -dzc", NULL, 0, MAGIC("\x78\xda")},
     {"a Hadoop sequence file", NULL, NULL, 0, MAGIC("SEQ\6")},
     {"an Avro file", NULL, NULL, 0, MAGIC("Obj\1")},
     {"an ORC file", NULL, NULL, 0, MAGIC("ORC")},

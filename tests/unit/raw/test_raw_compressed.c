@@ -414,6 +414,10 @@ static void test_archives_are_named(void **state)
     raw_sample_bytes(s, "a.in", "\x80\4\x95\x20\0\0\0\0", 8);
     assert_int_equal(read_to_end(s), ST_DATA);
     assert_non_null(strstr(s->err.text, "the file is a Python pickle"));
+    /* TensorFlow's ZLIB option writes such a stream, under any name. */
+    raw_sample_bytes(s, "a.in", "\x78\x9c\3\0\0\0\0\1", 8);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    assert_non_null(strstr(s->err.text, "the file is compressed with zlib"));
     raw_sample_file(s, "a.in", "ORC,1\n");
     assert_string_equal(raw_sample_read(s, "a,b"), "ORC|1\n");
     free(out);
