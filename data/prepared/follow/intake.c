@@ -440,6 +440,9 @@ static enum status follow_folder(struct intake *in, struct error *err)
         if (!in->continues) TRY(pass_maker_end_delivery(in->maker, err));
         warn_unselected(in);
         if (is_pass_over(in)) TRY(finish_pass(in, err));
+        /* A pass that stays open for the next delivery is the first part of that one. Otherwise the
+         * guard would take all passes for one period, as long as none ends with its delivery. */
+        if (!in->continues) in->part = 0;
     }
     return ST_OK;
 }

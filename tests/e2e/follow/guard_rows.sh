@@ -90,6 +90,16 @@ small_passes() {
 small_passes "a backfill with old times" added --set 'data.time=time * 2'
 small_passes "a backfill that overwrites a partition" overwritten --set data.time=null
 
+# ---- every pass takes the rest of one file and the beginning of the next
+rm -rf timed && mkdir timed
+for hour in {0..5}; do part "0$hour" 1 "$hour"; done
+# shellcheck disable=SC2016
+for hour in {6..12}; do part "1$((hour - 6))" '{ $2 = "u" $2; print }' "$hour"; done
+expect_exit 0 "the users get another spelling, while no pass ends with its file" "$MTPS" train -c timed.yaml --follow \
+    --run-dir straddling --set data.negatives.keep=1 --set follow.min_rows=1400 --set follow.pass_rows=1400
+check "  that is noticed" grep -q 'is set aside: .* ids of feature user are new' "$err"
+same "  and accepted after some hours" "[]" "[$(findings straddling | grep ':set aside:' || true)]"
+
 # ---- a writer restarts, and delivers the end of its last file again
 rm -rf timed && mkdir timed
 redelivered() { "$MTPS" train -c timed.yaml --follow --set data.negatives.keep=1 --set publish.with_counters=true "$@"; }
