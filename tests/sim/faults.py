@@ -229,7 +229,7 @@ def side_rewritten_between_rows(w, rng):
         w.side.rewrite()
         w.clock.advance(60)
         w.job.look()
-        if passes and passes[-1]["outcome"] == "learnt" and passes[-1].get("version"):
+        if w.job.has_model and passes and passes[-1]["outcome"] == "learnt" and passes[-1].get("version"):
             w.quiet_tables.append((w.side.edition, len(w.job.looks) - 1))
             if w.side.is_folder:
                 w.tell("an item is uploaded")

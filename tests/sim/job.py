@@ -52,6 +52,7 @@ class Job:
         self.looks = []
         self.first_look = 0  # of the present run directory
         self.options = []
+        self._pass_when_configured = None
         self._process = None
         self._log = open(os.path.join(self.root, "stderr"), "ab+")
         self._read_to = 0
@@ -65,7 +66,16 @@ class Job:
     def is_running(self):
         return self._process is not None
 
+    @property
+    def has_model(self):
+        """A new configuration gets its model with its first pass."""
+        return self._last_pass() != self._pass_when_configured
+
+    def _last_pass(self):
+        return self.looks[-1].metrics.get("pass") if self.looks else None
+
     def configure(self, configuration):
+        self._pass_when_configured = self._last_pass()
         self.world.disk.write("job.yaml", json.dumps(configuration, indent=1))
 
     # ---- the job ----
