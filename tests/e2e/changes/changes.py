@@ -206,7 +206,7 @@ resume("training file as test file", CARRIED, {"run.test_files": {"day1.csv": DA
 resume("increments", CARRIED, {"checkpoint": {"every": "50 steps", "increments": 3, "increments_share": 10}})
 resume("more threads", CARRIED, {"cluster.threads": 2})
 resume("resumed on a grown file", REFUSED, GROWN_FILE, says="data|files")
-resume("resumed with another batch", CARRIED, {"train.batch_size": 128}, model="other", **LENGTH)
+resume("resumed with another batch", CARRIED, {"train.batch_size": 128}, {"run.until": 40}, model="other", **LENGTH)
 resume("resumed with a list loss", REFUSED, {"tasks.click.list_weight": 2}, LISTS, says="list_weight")
 resume("resumed with another task", REFUSED, {"tasks.share": {"label": "share"}}, says="share")
 resume("resumed with another optimiser", REFUSED, FTRL, ADAGRAD, says="optimizer")
