@@ -26,7 +26,7 @@ ALWAYS_INLINE double counter_mean(double smooth, double prior, double n, double 
     const bool is_smoothed = (smooth > 0) & !isnan(prior);
     const double mean =
         (is_smoothed ? sum + smooth * prior : sum) / (is_smoothed ? n + smooth : n);
-    return is_smoothed | (n > 0) ? mean : (double)NAN;
+    return (is_smoothed | (n > 0)) ? mean : (double)NAN;
 }
 
 /* round() to a microsecond, which is no call and so becomes vector code. */
