@@ -346,7 +346,9 @@ static void run_on_bf16(struct fixture *f)
 static void check_near(const float *got, const float *want, size_t n)
 {
     double largest = 0;
-    for (size_t i = 0; i < n; i++) largest = fmax(largest, fabs((double)want[i]));
+    /* gcc 12 for aarch64 crashes when it vectorises this loop with fmax(). */
+    for (size_t i = 0; i < n; i++)
+        if (fabs((double)want[i]) > largest) largest = fabs((double)want[i]);
     for (size_t i = 0; i < n; i++) assert_true(gap(got + i, want + i, 1) <= 3 * 0x1p-8 * largest);
 }
 
