@@ -7,6 +7,8 @@
 . "$TOP/tests/e2e/follow/follow_lib.sh"
 
 n_passes=${1:?the number of passes}
+# The job samples up to 262,144 learnt rows. That limit must be reached well within the first half.
+rows=$((800000 / n_passes))
 in_background "${follow[@]}" --run-dir run --publish versions --set tables.default.evict.max_rows=4096 \
     --set follow.checkpoint_passes=$((n_passes / 20)) --set follow.journal_size=$((n_passes * 100))
 
@@ -17,9 +19,11 @@ for group in $(seq 20); do
     last=$((group * n_passes / 20))
     first=$(((group - 1) * n_passes / 20 + 1))
     mkdir group
-    log_rows $((first * 200)) $((last * 200 + 199)) |
-        awk -F, 'NR == 1 { header = $0; next }
-            $1 % 200 == 0 { close(file); file = "group/" $1 / 200 ".csv"; print header >file } { print >file }'
+    log_rows $((first * rows)) $(((last + 1) * rows - 1)) |
+        awk -F, -v rows=$rows 'NR == 1 { header = $0; next }
+            $1 % rows == 0 { close(file); file = "group/" $1 / rows ".csv"; print header >file } { print >file }'
+    # The files of a deleted subfolder are remembered until they are old.
+    touch -d '2 years ago' group/*
     mv group "logs/$group"
     until_true has_trained $last
     until_true is_idle run
