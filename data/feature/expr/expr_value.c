@@ -113,7 +113,7 @@ struct value value_whole(__int128 i)
 
 static __int128 whole_of(int64_t high, int64_t low)
 {
-    return (__int128)high << 64 | (uint64_t)low;
+    return (__int128)((unsigned __int128)high << 64 | (uint64_t)low);
 }
 
 bool value_is_true(const struct value *v)
