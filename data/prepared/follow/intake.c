@@ -39,6 +39,9 @@ struct intake {
     bool continues; /* the delivery has more rows */
     bool is_old;    /* it may be a backfill */
     uint64_t next_pass, part;
+    /* The open pass's rows of the delivery that the last pass was cut from, and whether more follow. */
+    uint64_t tail_rows;
+    bool is_in_tail;
     uint64_t unselected_pass; /* the last that has waited with a warning about `where` */
     struct journal_record **renames; /* that wait for the open pass */
     size_t n_renames, max_renames;
@@ -365,12 +368,17 @@ static enum status write_pass(struct intake *in, struct intake_item *item,
 static enum status finish_pass(struct intake *in, struct error *err)
 {
     struct intake_item item = {.kind = INTAKE_PASS};
+    /* A pass belongs to the delivery that has most of its rows. Otherwise the guard would take all
+     * passes for one period, as long as none ends with its delivery. */
+    if (2 * in->tail_rows < pass_maker_open_pass(in->maker).accepted) in->part = 0;
     TRY(write_pass(in, &item, err));
     if (in->spec.new_tasks) notice_end(NOTICE_CONFIG_POSTPONED);
     in->next_pass++;
     item.record->pass.part = in->part;
     item.record->pass.more = in->continues;
     in->part = in->continues ? in->part + 1 : 0;
+    in->tail_rows = 0;
+    in->is_in_tail = in->continues;
     TRY(hand_over_item(in, item, err));
     return hand_over_renames(in, err);
 }
@@ -439,10 +447,9 @@ static enum status follow_folder(struct intake *in, struct error *err)
         if (in->file.path) TRY(read_file(in, err));
         if (!in->continues) TRY(pass_maker_end_delivery(in->maker, err));
         warn_unselected(in);
+        if (in->is_in_tail) in->tail_rows = pass_maker_open_pass(in->maker).accepted;
+        in->is_in_tail &= in->continues;
         if (is_pass_over(in)) TRY(finish_pass(in, err));
-        /* A pass that stays open for the next delivery is the first part of that one. Otherwise the
-         * guard would take all passes for one period, as long as none ends with its delivery. */
-        if (!in->continues) in->part = 0;
     }
     return ST_OK;
 }
@@ -535,6 +542,7 @@ enum status intake_open(const struct intake_spec *spec, struct intake **out,
     in->spec = *spec;
     in->next_pass = spec->next_pass;
     in->part = spec->next_part;
+    in->is_in_tail = in->part > 0;
     pthread_mutex_init(&in->lock, NULL);
     background_condition_init(&in->changed);
     enum status st = start_thread(in, err);

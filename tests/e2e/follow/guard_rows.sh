@@ -100,6 +100,16 @@ expect_exit 0 "the users get another spelling, while no pass ends with its file"
 check "  that is noticed" grep -q 'is set aside: .* ids of feature user are new' "$err"
 same "  and accepted after some hours" "[]" "[$(findings straddling | grep ':set aside:' || true)]"
 
+rm -rf timed && mkdir timed
+for hour in {0..5}; do part "0$hour" 'NR <= 601' "$hour"; done
+# shellcheck disable=SC2016
+part 10 'FNR <= 596 { $2 = "u" $2; print }' 6 7
+for hour in 8 9; do part "2$hour" 'NR <= 601' "$hour"; done
+expect_exit 0 "one such file ends ten rows before its second pass does" "$MTPS" train -c timed.yaml \
+    --follow --run-dir tail --set data.negatives.keep=1 --set follow.min_rows=600 --set follow.pass_rows=600 --set guard.patience=2
+same "  which does not confirm the change" "7:set aside:unknown_ids,8:set aside:unknown_ids" \
+    "$(findings tail | grep -E '^[78]:' | paste -sd,)"
+
 # ---- a writer restarts, and delivers the end of its last file again
 rm -rf timed && mkdir timed
 redelivered() { "$MTPS" train -c timed.yaml --follow --set data.negatives.keep=1 --set publish.with_counters=true "$@"; }

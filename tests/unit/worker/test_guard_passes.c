@@ -524,6 +524,19 @@ static void test_a_period_is_an_hour_of_the_log_or_a_longer_delivery(void **stat
     assert_false(add_timed(&p, 97, 1, 100).begins);
 }
 
+static void test_periods_advance_though_every_pass_continues_a_delivery(void **state)
+{
+    (void)state;
+    struct periods p = {0};
+    for (int hour = 0; hour < 10; hour++) {
+        const struct pass_origin from = {.earliest = hour * HOUR + 1,
+                                         .latest = (hour + 2) * HOUR - 1,
+                                         .path = "a.csv",
+                                         .continues = hour > 0};
+        assert_int_equal(periods_add(&p, &from, 100).begins, hour % 2 == 0);
+    }
+}
+
 static void test_without_times_a_period_is_what_was_written_together(void **state)
 {
     (void)state;
@@ -649,6 +662,7 @@ int main(void)
         cmocka_unit_test(test_an_accepted_change_holds_until_a_usual_pass),
         cmocka_unit_test(test_a_restored_history_continues_a_run),
         cmocka_unit_test(test_a_period_is_an_hour_of_the_log_or_a_longer_delivery),
+        cmocka_unit_test(test_periods_advance_though_every_pass_continues_a_delivery),
         cmocka_unit_test(test_without_times_a_period_is_what_was_written_together),
         cmocka_unit_test(test_missing_parts_and_hours_are_noticed),
         cmocka_unit_test(test_a_log_that_is_silent_each_night_is_noticed_once),
