@@ -75,7 +75,7 @@ stage_fuzz() {
     command -v clang >/dev/null || { printf 'error: thorough: no clang\nhint: apt-get install clang\n' >&2; exit 66; }
     { cmake --preset fuzz && cmake --build --preset fuzz --target fuzz; } >build/fuzz.log 2>&1 ||
         { tail -n 40 build/fuzz.log >&2; printf 'error: thorough: build/fuzz: failed\nhint: the whole log is build/fuzz.log\n' >&2; exit 70; }
-    failed=0
+    local failed=0 target name
     for target in build/fuzz/bin/fuzz_*; do
         name=${target##*/fuzz_}
         mkdir -p "build/fuzz/found/$name"
