@@ -30,7 +30,8 @@ static struct text shortest_number(struct text t, char *buf)
     if (!memchr(t.s, '.', t.n)) return t;
     while (t.s[t.n - 1] == '0') t.n--;
     t.n -= t.s[t.n - 1] == '.';
-    return t;
+    bool has_digits = t.n && is_digit(t.s[t.n - 1]); /* none is left of ".0" */
+    return has_digits ? t : (struct text){"0", 1};
 }
 
 /* Whether data.decimal: comma would read the point as a separator of thousands. */

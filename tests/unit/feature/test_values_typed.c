@@ -81,6 +81,8 @@ static void a_typed_number_has_one_text(void **state)
         {&version_2, "12e4", "120000"},
         {&version_2, "1200", "1200"},
         {&version_2, "7.00", "7"},
+        {&version_2, ".0", "0"},
+        {&version_2, "-.00", "0"},
         {&version_2, "2.5E-1", "0.25"},
         {&version_2, "0.00001", "1e-05"},
         {&version_2, "1e-5", "1e-05"},
