@@ -457,6 +457,7 @@ static enum status give_values(struct rows_run *run, const struct timed_row *row
         if (s.n_times >= LEAST_TIMES) find_columns(run, &s);
         for (const struct timed_row *row = s.first; row < s.end; row++) {
             if (row->record->tag == COUNTER_NO_TAG) continue;
+            assert(k <= s.n_times);
             if (!k || row->time != s.times[k - 1]) TRY(find_values(run, &s, k++, err));
             TRY(spec->take_values(spec->arg, row->record, run->values, err));
         }
