@@ -168,6 +168,7 @@ static enum status visit_blocks(struct visit *v, struct error *err)
         TRY(state_files_read(&f->files, b, &v->block, err));
         struct text rest = {v->block.text, v->block.n};
         for (struct coded_group g; group_code_next(&rest, f->counters[0]->of.n, &g);) {
+            assert(g.bytes.n);
             TRY(visit_removed(v, &g, err));
             const struct coded_group old = v->base.group;
             if (old.hash == g.hash) walk_on(&v->base);
