@@ -85,7 +85,8 @@ ALWAYS_INLINE void add_rows(const size_t rows, const struct infer_lists *p, size
     ELEMENTWISE
     for (size_t j = 0; j < width; j++) {
         float sum = y[j];
-#ifndef __clang__ /* which would unroll it only after it has failed to vectorise the outer loop */
+        /* With this pragma, clang unrolls the inner loop too late to vectorise the outer one. */
+#ifndef __clang__
 #pragma GCC unroll 8
 #endif
         for (size_t r = 0; r < rows; r++) sum += scale[r] * row[r][j];

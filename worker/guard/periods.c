@@ -64,7 +64,8 @@ static bool is_written_with(const struct periods *p, const struct pass_origin *f
 static bool is_in_open_period(struct periods *p, const struct pass_origin *from)
 {
     if (!p->n) return false;
-    /* A pass that continues one delivery may also begin the next, so its times can move on. */
+    /* A pass that continues a delivery stays in the open period, unless all its rows are later than
+     * that period. The comparison is negated because `earliest` is NaN without data.time. */
     if (from->continues && !(from->earliest >= p->end)) return true;
     const struct period *open = period_ago(p, 0);
     if (isnan(from->earliest) != isnan(open->earliest)) return false;

@@ -39,9 +39,9 @@ struct intake {
     bool continues; /* the delivery has more rows */
     bool is_old;    /* it may be a backfill */
     uint64_t next_pass, part;
-    /* The open pass's rows of the delivery that the last pass was cut from, and whether more follow. */
-    uint64_t tail_rows;
-    bool is_in_tail;
+    /* If the last pass ended inside a delivery, the rest of that delivery is the *tail*. */
+    uint64_t tail_rows;       /* how many of its rows the open pass has */
+    bool is_in_tail;          /* the next rows to read belong to it */
     uint64_t unselected_pass; /* the last that has waited with a warning about `where` */
     struct journal_record **renames; /* that wait for the open pass */
     size_t n_renames, max_renames;
@@ -368,8 +368,8 @@ static enum status write_pass(struct intake *in, struct intake_item *item,
 static enum status finish_pass(struct intake *in, struct error *err)
 {
     struct intake_item item = {.kind = INTAKE_PASS};
-    /* A pass belongs to the delivery that has most of its rows. Otherwise the guard would take all
-     * passes for one period, as long as none ends with its delivery. */
+    /* A pass continues the previous delivery only if at least half of its rows come from there. If any
+     * row were enough, passes that always end inside a file would be one endless period for the guard. */
     if (2 * in->tail_rows < pass_maker_open_pass(in->maker).accepted) in->part = 0;
     TRY(write_pass(in, &item, err));
     if (in->spec.new_tasks) notice_end(NOTICE_CONFIG_POSTPONED);
