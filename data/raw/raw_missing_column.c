@@ -10,6 +10,7 @@
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/format/named_columns.h"
+#include "data/raw/io/source_foreign.h"
 #include "data/raw/io/source_lines.h"
 #include "data/raw/parquet/raw_parquet.h"
 
@@ -18,6 +19,8 @@ enum { LINES = 32, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
 struct file_start {
     char line[LINES][LINE_BYTES]; /* beginnings of the first lines */
     size_t n;
+    size_t n_not_text; /* lines with a zero byte or invalid UTF-8 */
+    bool has_zero;
 };
 
 static size_t count(const char *line, const char *separator)
@@ -41,6 +44,9 @@ static enum status read_first_lines(const struct raw_form *form, const char *fil
     while (h->n < LINES && st == ST_OK && kind == LINE_OK) {
         st = source_lines_next(lines, &kind, &t, err);
         if (st != ST_OK || (kind != LINE_OK && kind != LINE_TOO_LONG)) break;
+        const bool has_zero = memchr(t.s, '\0', t.n) != NULL;
+        h->has_zero |= has_zero;
+        h->n_not_text += has_zero || !raw_text_is_utf8(t);
         int n = (int)(t.n < LINE_BYTES ? t.n : LINE_BYTES - 1);
         snprintf(h->line[h->n++], LINE_BYTES, "%.*s", n, t.s);
     }
@@ -75,6 +81,12 @@ static size_t count_titles(const struct file_start *h, const char *separator)
     return n + 1 < h->n ? n : 0;
 }
 
+/* Text in another encoding has no zero byte, and a damaged log has one in few of its lines. */
+static bool is_binary(const struct file_start *h)
+{
+    return h->has_zero && 2 * h->n_not_text > h->n;
+}
+
 static bool is_json_array(const struct file_start *h)
 {
     const char *at = h->line[0] + strspn(h->line[0], " \t");
@@ -105,7 +117,9 @@ static void find_cause(const struct source_cfg *source, struct file_start *h, ch
     const char *other = other_separator(h, separator);
     size_t titles = count_titles(h, separator);
     if (!h->n) return;
-    if (is_json_array(h))
+    if (is_binary(h))
+        snprintf(out, size, "%s", SOURCE_FOREIGN_BINARY_HINT);
+    else if (is_json_array(h))
         snprintf(out, size,
                  "the file is one JSON array: write one object on each line, as "
                  "jq -c '.[]' does, and read that with format: jsonl");
@@ -147,6 +161,10 @@ static void list_names(const char *path, const struct raw_columns *c, char *out,
 {
     size_t own = 0, at;
     while (own < c->n && c->owner[own] == -1) own++;
+    if (!own) {
+        snprintf(out, size, "%s has no column with a readable name", path);
+        return;
+    }
     at = (size_t)snprintf(out, size, "%s has the column%s ", path, own == 1 ? "" : "s");
     for (size_t i = 0; i < own && i < NAMES_SHOWN && at < size; i++) {
         char name[4 * NAME_COLUMNS + 8];

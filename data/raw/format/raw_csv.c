@@ -17,6 +17,7 @@
 #include "data/raw/format/plain_row.h"
 #include "data/raw/format/raw_split.h"
 #include "data/raw/format/table_start.h"
+#include "data/raw/io/source_foreign.h"
 
 enum { FIRST_CELLS = 64, HEADER_LINES = 256 };
 
@@ -307,10 +308,7 @@ static enum status binary_header(const char *path, uint64_t line, size_t column,
         err, ST_DATA,
         "%s:%llu:%zu: the header line contains a zero byte, so this is not a text file",
         path, (unsigned long long)line, column);
-    return error_hint(err, ST_DATA,
-                      "mtps reads text that is plain or compressed with gz, zst, lz4, xz "
-                      "or bz2; for UTF-16 without a byte order mark set data.encoding: utf-16, "
-                      "and for another format set data.command to a program that prints its rows");
+    return error_hint(err, ST_DATA, "%s", SOURCE_FOREIGN_BINARY_HINT);
 }
 
 /* A quoted name may contain line breaks, as spreadsheets write them. If the lines do not

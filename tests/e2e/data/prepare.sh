@@ -51,11 +51,16 @@ expect_error 65 'truncated\.gz: the compressed file is truncated' "a truncated g
 truncate -s 5000 truncated.gz
 expect_error "65|66" 'truncated\.gz' "nor one that ends before its first row" \
     "$MTPS" train -c small.yaml --set 'data.train={files: [truncated.gz]}' --run-dir runs/truncated
-{ head -n 1 train.csv; head -c 100000 /dev/urandom; } >junk.csv
+junk() { python3 -c 'import random, sys; sys.stdout.buffer.write(random.Random(int(sys.argv[1])).randbytes(100000))' "$1"; }
+{ head -n 1 train.csv; junk 1; } >junk.csv
 expect_error 65 'rows are bad.*junk\.csv' "binary junk" "$MTPS" train -c small.yaml --set 'data.train={files: [junk.csv]}' --run-dir runs/junk
-head -c 100000 /dev/urandom >junk.csv
-expect_error "64|65|66" 'junk\.csv|no column' "junk from the first byte" \
-    "$MTPS" train -c small.yaml --set 'data.train={files: [junk.csv]}' --run-dir runs/junk
+# The first lines of these seeds have no valid name, a zero byte, a carriage return, a valid name, and a stray quote.
+for seed in 0 5 10 114 216; do
+    junk "$seed" >junk.csv
+    expect_error "64|65" 'junk\.csv' "junk from the first byte, seed $seed" \
+        "$MTPS" train -c small.yaml --set 'data.train={files: [junk.csv]}' --run-dir runs/junk
+    check "  is called binary data" grep -q '^hint: the file contains binary data' "$err"
+done
 { head -n 50 train.csv; awk 'BEGIN { for (i = 0; i < 3000000; i++) printf "0123456789" }'; echo; tail -n +51 train.csv; } >long.csv
 expect_exit 0 "a line of 30 MB is one bad row" \
     "$MTPS" train -c small.yaml --set 'data.train={files: [long.csv]}' --set data.bad_rows.max=1 --run-dir runs/long
