@@ -46,7 +46,7 @@ static enum status start(struct job *j)
     return mirror_open(&spec, &j->mirror, &err);
 }
 
-static void stop(struct job *j)
+static void stop_job(struct job *j)
 {
     mirror_close(j->mirror);
     j->mirror = NULL;
@@ -54,7 +54,7 @@ static void stop(struct job *j)
 
 static void end_job(struct job *j)
 {
-    stop(j);
+    stop_job(j);
     lock_release(j->lock);
     tmpdir_remove(&j->dir);
 }
