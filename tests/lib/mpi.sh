@@ -59,6 +59,28 @@ mpi_on_network() { # INTERFACE: the one that hosts reach each other by
     export OMPI_MCA_plm_rsh_no_tree_spawn=1 PRTE_MCA_plm_ssh_no_tree_spawn=1 OMPI_MCA_mpi_yield_when_idle=1
 }
 
+# For an end-to-end test whose hosts are all this machine. The daemons of Open MPI 5 refuse the loopback interface,
+# so they get another one in a network namespace. A test that is not in one yet starts again there.
+mpi_on_local_hosts() {
+    find_mpirun
+    export OMPI_MCA_rtc=^hwloc # daemons on one machine would share its memory
+    unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base
+    if [[ $("$mpirun_path" --version) != *'(Open MPI) 5.'* ]]; then
+        mpi_on_network lo
+        return
+    fi
+    need ip
+    if [ -z "${IN_NAMESPACES:-}" ]; then
+        unshare -rn true 2>/dev/null || skip "namespaces cannot be made here"
+        cd / && clean_up
+        # shellcheck disable=SC2016 # the inner shell expands it
+        TMPDIR=${work%/*} IN_NAMESPACES=1 exec unshare -rn sh -c 'ip link set lo up && exec bash "$1"' - "$0"
+    fi
+    printf '%s\n' 'link add eth0 up type veth peer name peer0' 'link set peer0 up' 'address add 10.77.0.1/24 dev eth0' |
+        ip -batch -
+    mpi_on_network eth0
+}
+
 # Runs a command as rank 0 of 2 would be run by the mpirun of that MPI, without the other rank.
 as_rank_of() { # open_mpi|mpich command...
     case $1 in

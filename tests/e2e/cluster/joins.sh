@@ -2,11 +2,9 @@
 # `mtps launch` takes returned and newly listed hosts into a running job. All hosts are this one,
 # behind a remote shell that connects nowhere.
 . "${TOP:?}/tests/e2e/lib.sh"
+mpi_on_local_hosts
 small_data
-find_mpirun
-mpi_on_network lo
-export OMPI_MCA_rtc=^hwloc # daemons on one machine would share its memory
-unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base OMPI_MCA_plm_rsh_no_tree_spawn
+unset OMPI_MCA_plm_rsh_no_tree_spawn
 cat >shell <<END
 #!/bin/sh
 host=\$1

@@ -2,12 +2,10 @@
 # `mtps launch` with hosts that are slow or broken, and with the settings of a site. All hosts are
 # this one, behind a remote shell that connects nowhere and passes no environment.
 . "${TOP:?}/tests/e2e/lib.sh"
+mpi_on_local_hosts
 small_data
-find_mpirun
 site=$BUILD/tests/libmtps_site.so
 train=(train -c small.yaml --set data.eval=null --set train.max_steps=4 --set train.lanes=auto --set cluster.threads=1)
-mpi_on_network lo
-export OMPI_MCA_rtc=^hwloc # daemons on one machine would share its memory
 cat >shell <<END
 #!/bin/sh
 port=22
@@ -36,7 +34,7 @@ mkdir -p $TMPDIR/\$host
 exec env -i LOGGED_IN=1 PATH="$PATH" HOME="$HOME" TMPDIR=$TMPDIR/\$host sh -c "\$*"
 END
 chmod +x shell
-unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base OMPI_MCA_plm_rsh_no_tree_spawn
+unset OMPI_MCA_plm_rsh_no_tree_spawn
 launch() { with_remote_shell "$PWD/shell" "$MTPS" launch --retries 0 "$@"; }
 said() { check "$1" grep -qE -e "$2" "$err"; }
 

@@ -54,9 +54,7 @@ ends_with 75 "(it stops)" "$job"
 umount /sys/fs/cgroup
 
 # ---- names, variables and temporary folders
-mpi_on_network lo
-export OMPI_MCA_rtc=^hwloc # daemons on one machine would share its memory
-unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base
+mpi_on_local_hosts
 for name in my_box recommendation-ranking-model-nightly-retraining-launcher-abcde; do
     have python3 || break
     expect_exit 0 "a job runs on the one host $name" unshare -u python3 -c \
@@ -64,7 +62,7 @@ for name in my_box recommendation-ranking-model-nightly-retraining-launcher-abcd
         $name "$MTPS" launch --retries 0 "${short[@]}" --run-dir runs/$name
 done
 odd=me@gate+a_name-that-is-far-longer-than-open-mpi-expects-any-name-to-be-007.train.svc
-echo "127.0.0.1 localhost $HOSTNAME" >etc-hosts
+echo "127.0.0.1 localhost $HOSTNAME train-1" >etc-hosts
 mount --bind etc-hosts /etc/hosts
 cat >shell <<END
 #!/bin/sh
@@ -76,7 +74,7 @@ case \$host in
 $odd) exec \$login "\$*" ;;
 read-only) exec unshare -m \$login "cd $PWD; for d in /var/tmp /dev/shm /tmp; do mount --rbind \\\$d \\\$d; mount -o remount,bind,ro \\\$d; done
     unset TMPDIR; \$*" ;;
-train-1.train) [ ! -s $PWD/pod ] || exec nsenter -t "\$(cat $PWD/pod)" -p -m \$login "\$*" ;;
+train-1.train) [ ! -s $PWD/pod ] || exec nsenter -t "\$(cat $PWD/pod)" -p -m -u \$login "\$*" ;;
 esac
 echo "ssh: Could not resolve hostname \$host" >&2
 echo >>$PWD/refusals
@@ -102,11 +100,12 @@ if [[ $("$mpirun_path" --version) == *') 4.'* ]]; then
 fi
 
 # ---- a pod is replaced, and then the job is deleted
+# Each pod has its own host name. Without that, the ranks of Open MPI 5 disagree on whether they share a host.
 start_pod() {
-    "${container[@]}" "$MTPS" launch --sshd sleep 1000 2>>pod.log &
+    "${container[@]}" --uts sh -c 'hostname train-1 && exec "$@"' - "$MTPS" launch --sshd sleep 1000 2>>pod.log &
     pod=$!
     children+=("$pod")
-    until_true pgrep -P "$pod"
+    until_true pgrep -P "$pod" -x "${MTPS##*/}"
     pgrep -P "$pod" >pod
 }
 trains() { sed -n "/attempt $1:/,\$p" "$err" | grep -c 'train  *step'; }
