@@ -31,6 +31,8 @@ forbidden='(printf|puts|putchar|fputs|fputc|putc|fwrite|fprintf|vprintf|vfprintf
 run bash -c "nm -D --undefined-only '$lib' | awk '{ print \$2 }' | sed -E 's/@.*//; s/^__(.*)_chk$/\1/' | grep -xE '$forbidden'"
 same "it prints nothing, starts no thread, ends no process, changes nothing of its process" "1:" "$code:$(xargs <"$out")"
 
+# The system's compiler needs its own linker, even if PATH begins with that of a conda environment.
+compile() { PATH=$(dirname "$(command -v "$1")"):$PATH "$@"; }
 sanitize=()
 if nm -D "$lib" | contains __asan_init; then sanitize=(-fsanitize=address); fi
 if nm -D "$lib" | contains __tsan_init; then sanitize=(-fsanitize=thread); fi
@@ -40,10 +42,10 @@ export PKG_CONFIG_PATH=$(dirname "$(find "$work/moved" -name mtps-infer.pc)")
 example=$(find "$work/moved" -name score.c)
 # shellcheck disable=SC2046
 expect_exit 0 "the example builds with pkg-config, from a folder that was moved" \
-    cc -Wall -Wextra -Werror "${sanitize[@]}" "$example" $(pkg-config --cflags --libs mtps-infer) -o score
+    compile cc -Wall -Wextra -Werror "${sanitize[@]}" "$example" $(pkg-config --cflags --libs mtps-infer) -o score
 # shellcheck disable=SC2046
 expect_exit 0 "as plain C99, too" \
-    cc -std=c99 -Wall -Wextra -Werror "${sanitize[@]}" "$example" $(pkg-config --cflags --libs mtps-infer) -o score99
+    compile cc -std=c99 -Wall -Wextra -Werror "${sanitize[@]}" "$example" $(pkg-config --cflags --libs mtps-infer) -o score99
 export LD_LIBRARY_PATH=$(dirname "$(realpath "$lib")"):${LD_LIBRARY_PATH:-}
 run bash -c './score bundles <eval.csv >got.csv'
 same "and runs" 0 "$code"
@@ -73,6 +75,6 @@ if have c++; then
     echo '#include <mtps.h>
 int main() { return mtps_version() == nullptr; }' >plus.cc
     # shellcheck disable=SC2046
-    expect_exit 0 "a C++ program builds" c++ -Wall -Werror "${sanitize[@]}" plus.cc $(pkg-config --cflags --libs mtps-infer) -o plus
+    expect_exit 0 "a C++ program builds" compile c++ -Wall -Werror "${sanitize[@]}" plus.cc $(pkg-config --cflags --libs mtps-infer) -o plus
 fi
 finish
