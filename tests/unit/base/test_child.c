@@ -47,7 +47,8 @@ static void test_exit_codes_and_signals_are_told_apart(void **state)
 static void test_a_missing_program_or_input_is_an_error_of_the_start(void **state)
 {
     (void)state;
-    struct child_spec spec = {.argv = (const char *const[]){"no such program", NULL}};
+    /* A search would end with EACCES if the user may not enter some folder of PATH. */
+    struct child_spec spec = {.argv = (const char *const[]){"/no/such/program", NULL}};
     pid_t pid;
     assert_int_equal(child_start(&spec, &pid, NULL), ST_NOINPUT);
     assert_int_equal(errno, ENOENT);

@@ -158,9 +158,7 @@ static void test_a_folder_that_cannot_be_written(UNUSED void **state)
 /* In older versions of glibc, stat() is inline and cannot be wrapped. */
 static void need_two_disks(void)
 {
-    struct stat local = {0}, shared = {0};
-    if (stat(host.local, &local) || stat(host.shared, &shared)) fail();
-    if (local.st_dev == shared.st_dev) skip();
+    if (!__GLIBC_PREREQ(2, 33)) skip();
 }
 
 static void test_a_small_or_crowded_disk_is_spared(UNUSED void **state)
