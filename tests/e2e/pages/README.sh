@@ -8,7 +8,6 @@ before() {
     local log=datasets/kuairand-pure/log_standard_20220425_to_0505.csv
     mv $log.zst $log && zstd -q --rm $log
     use_plain_mpirun
-    [ "$mpi" = open_mpi ] || shrink ' --oversubscribe' ''
     mv train.csv train1.csv
     rows 2001 4000 | sed '1s/like/buy/' | cut -d, -f1-7 >train2.csv
     rm my.yaml

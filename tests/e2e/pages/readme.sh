@@ -120,6 +120,10 @@ use_plain_mpirun() {
     find_mpirun
     ln -s "$mpirun_path" build/release/bin/mpirun
     export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
+    [ "$mpi" = mpich ] || return 0
+    # MPICH's mpirun looks for its daemon beside the link, and hangs without it.
+    ln -s "${mpirun_path%/*}/hydra_pmi_proxy" build/release/bin
+    sed -i 's/ --oversubscribe//' commands
 }
 
 # For after(): prints which of "table" and "tensor" the hot start of a run has loaded.
