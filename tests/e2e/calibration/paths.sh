@@ -46,7 +46,7 @@ row='{"user": "u3", "item": "i30", "page": "a", "price": 2}'
 want=$("$MTPS" predict -q --ckpt band -i one.csv -o - | tail -n 1 | cut -d, -f1)
 holds "Python has the calibrated score" "abs($want - $(python3 -c "import mtps_infer
 print(mtps_infer.Model('band/bundle').score([$row])[0]['click'])")) < 1e-7"
-have curl || finish
+need_server
 in_background "$MTPS" serve --port 0 --json --threads 1 --bundle m=band/bundle
 until_true grep -q '"url"' "$out"
 holds "and so has the server" \

@@ -2,7 +2,8 @@
 # launch/alerts.yaml notices a server that is down, has no model, refuses its versions, or cannot log its lists.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
-need curl promtool python3
+need promtool python3
+need_server
 
 has_metric() { curl -fs "$url/metrics" >metrics.prom && grep -qxF "$1" metrics.prom; }
 fires() { # SENTENCE LINE-OF-METRICS [ALERT]...: 20 minutes after the server has that line

@@ -154,7 +154,7 @@ struct seen {
     uint64_t user, row, tags, quarter;
     uint32_t level;
     float price, label;
-    bool met;
+    uint32_t met; /* not a bool, whose padding would be compared too */
 };
 
 static struct seen see(const struct data_sample *s, const struct batch *b, size_t r)
