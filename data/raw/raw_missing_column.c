@@ -19,7 +19,7 @@ enum { LINES = 32, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
 struct file_start {
     char line[LINES][LINE_BYTES]; /* beginnings of the first lines */
     size_t n;
-    size_t n_not_text; /* lines with a zero byte or invalid UTF-8 */
+    size_t n_with_controls;
     bool has_zero;
 };
 
@@ -29,6 +29,16 @@ static size_t count(const char *line, const char *separator)
     if (!step) return 0;
     for (const char *at = line; (at = strstr(at, separator)); at += step) n++;
     return n;
+}
+
+/* Tabs, carriage returns and Hive's separators 1 to 3 belong to text. */
+static bool has_control_byte(struct text line)
+{
+    for (size_t i = 0; i < line.n; i++) {
+        const unsigned char c = (unsigned char)line.s[i];
+        if (!c || (c > 3 && c < ' ' && c != '\t' && c != '\r')) return true;
+    }
+    return false;
 }
 
 static enum status read_first_lines(const struct raw_form *form, const char *file,
@@ -44,9 +54,8 @@ static enum status read_first_lines(const struct raw_form *form, const char *fil
     while (h->n < LINES && st == ST_OK && kind == LINE_OK) {
         st = source_lines_next(lines, &kind, &t, err);
         if (st != ST_OK || (kind != LINE_OK && kind != LINE_TOO_LONG)) break;
-        const bool has_zero = memchr(t.s, '\0', t.n) != NULL;
-        h->has_zero |= has_zero;
-        h->n_not_text += has_zero || !raw_text_is_utf8(t);
+        h->has_zero |= memchr(t.s, '\0', t.n) != NULL;
+        h->n_with_controls += has_control_byte(t);
         int n = (int)(t.n < LINE_BYTES ? t.n : LINE_BYTES - 1);
         snprintf(h->line[h->n++], LINE_BYTES, "%.*s", n, t.s);
     }
@@ -81,10 +90,10 @@ static size_t count_titles(const struct file_start *h, const char *separator)
     return n + 1 < h->n ? n : 0;
 }
 
-/* Text in another encoding has no zero byte, and a damaged log has one in few of its lines. */
+/* A damaged log may have zero bytes too, but only in a few of its lines. */
 static bool is_binary(const struct file_start *h)
 {
-    return h->has_zero && 2 * h->n_not_text > h->n;
+    return h->has_zero && 2 * h->n_with_controls > h->n;
 }
 
 static bool is_json_array(const struct file_start *h)
@@ -117,12 +126,12 @@ static void find_cause(const struct source_cfg *source, struct file_start *h, ch
     const char *other = other_separator(h, separator);
     size_t titles = count_titles(h, separator);
     if (!h->n) return;
-    if (is_binary(h))
-        snprintf(out, size, "%s", SOURCE_FOREIGN_BINARY_HINT);
-    else if (is_json_array(h))
+    if (is_json_array(h))
         snprintf(out, size,
                  "the file is one JSON array: write one object on each line, as "
                  "jq -c '.[]' does, and read that with format: jsonl");
+    else if (is_binary(h))
+        snprintf(out, size, "%s", SOURCE_FOREIGN_BINARY_HINT);
     else if (source->format == SOURCE_JSONL)
         find_json_fault(h->line[source->skip_lines < h->n ? source->skip_lines : 0], out,
                         size);

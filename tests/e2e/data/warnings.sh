@@ -166,6 +166,8 @@ missing() { # FILE PATTERN-OF-THE-HINT SENTENCE [OPTION...]
 }
 tr , ';' <train.csv >semicolons.csv
 missing semicolons.csv "the file seems to be separated by ';': set delimiter: \";\"" "another separator is named" --set 'data.delimiter=","'
+sed '2,$s/;u/;\xe9/; 3s/;/\x00;/' semicolons.csv >latin.csv
+missing latin.csv "the file seems to be separated by ';'" "also in Latin-1 with a zero byte" --set 'data.delimiter=","'
 tr , '\t' <train.csv >tabs.csv
 missing tabs.csv 'the file seems to be separated by tabs: set format: tsv' "so are tabs" --set 'data.delimiter=","'
 { echo Clicks of January,,,,,,,,; echo By day,,,,,,,,; cat train.csv; } >title.csv
