@@ -19,8 +19,8 @@ enum { LINES = 32, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
 struct file_start {
     char line[LINES][LINE_BYTES]; /* beginnings of the first lines */
     size_t n;
-    size_t n_with_controls;
-    bool has_zero;
+    size_t n_with_controls; /* lines that have a control byte */
+    bool has_zero;          /* some line has a zero byte */
 };
 
 static size_t count(const char *line, const char *separator)
@@ -90,7 +90,8 @@ static size_t count_titles(const struct file_start *h, const char *separator)
     return n + 1 < h->n ? n : 0;
 }
 
-/* A damaged log may have zero bytes too, but only in a few of its lines. */
+/* A zero byte alone does not make a file binary, because a damaged log may have some. So most
+ * lines must have a control byte too. */
 static bool is_binary(const struct file_start *h)
 {
     return h->has_zero && 2 * h->n_with_controls > h->n;

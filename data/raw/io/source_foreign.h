@@ -7,7 +7,7 @@
 
 #include "common/base/status.h"
 
-/* What to do with binary data of no known format. */
+/* The hint of an error about a binary file whose format is not recognised. */
 #define SOURCE_FOREIGN_BINARY_HINT                                                       \
     "the file contains binary data, but mtps reads text that is plain or compressed "    \
     "with gz, zst, lz4, xz or bz2; for UTF-16 without a byte order mark set "            \

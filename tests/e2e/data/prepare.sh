@@ -54,7 +54,7 @@ expect_error "65|66" 'truncated\.gz' "nor one that ends before its first row" \
 junk() { python3 -c 'import random, sys; sys.stdout.buffer.write(random.Random(int(sys.argv[1])).randbytes(100000))' "$1"; }
 { head -n 1 train.csv; junk 1; } >junk.csv
 expect_error 65 'rows are bad.*junk\.csv' "binary junk" "$MTPS" train -c small.yaml --set 'data.train={files: [junk.csv]}' --run-dir runs/junk
-# The first lines of these seeds have no valid name, a zero byte, a carriage return, a valid name, and a stray quote.
+# Each seed gives another first line: with no valid name, a zero byte, a carriage return, a valid name, or a stray quote.
 for seed in 0 5 10 114 216; do
     junk "$seed" >junk.csv
     expect_error "64|65" 'junk\.csv' "junk from the first byte, seed $seed" \
