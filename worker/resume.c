@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/config/auto_weight.h"
 #include "common/config/config.h"
 #include "common/config/load/yaml.h"
 #include "common/config/print/diff.h"
@@ -180,6 +181,21 @@ static enum status keep_hot_start(const struct settings *then, struct settings *
     return differs ? restore_hot_start(now, config, err) : ST_OK;
 }
 
+enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt,
+                                struct error *err)
+{
+    const struct ckpt_meta *meta = ckpt_meta(ckpt);
+    const char *kept;
+    TRY(auto_weight_keep_stored(now, meta->config, &kept, err));
+    if (kept)
+        log_line(
+            auto_weight_is_known_to(meta->build) ? LOG_WARN : LOG_INFO, "train",
+            "the run keeps the weights that it began with (%s), so auto has no effect; "
+            "write these keys, or add --fresh to train with automatic weights",
+            kept);
+    return ST_OK;
+}
+
 enum status resume_check_settings(struct settings *now, const char *path,
                                   struct resume_facts *out, struct error *err)
 {
@@ -200,6 +216,7 @@ enum status resume_check_settings(struct settings *now, const char *path,
                      now->run_dir);
         earlier_run_hint(err, st, remedy, now->run_dir);
     }
+    if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
     if (st == ST_OK) st = keep_hot_start(then, now, ckpt_meta(ckpt)->config, err);
     mem_free(diff);

@@ -22,9 +22,13 @@ struct resume_facts {
 };
 /* ST_MISMATCH, with each difference, if the checkpoint has another configuration. Its lists of files
  * are left to the data's digest. Warns of each change that has no effect, and gives the printed
- * configuration the checkpoint's hot_start. */
+ * configuration the checkpoint's hot_start and weights. */
 enum status resume_check_settings(struct settings *now, const char *path,
                                   struct resume_facts *out, struct error *err) MUST_USE;
+
+/* Applies auto_weight_keep(), and warns if the user may have asked for other weights. */
+enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt,
+                                struct error *err) MUST_USE;
 
 /* Everything that this points to is borrowed. At most one of *ckpt and hot->plan is set. */
 struct resume_spec {

@@ -7,6 +7,7 @@
 
 #include "build_id.h"
 #include "common/base/os/file.h"
+#include "common/config/auto_weight.h"
 #include "common/store/ckpt/ckpt.h"
 
 /* The newest checkpoint in this folder, or NULL. */
@@ -37,7 +38,7 @@ bool compare_older_lacks_auto_weight(const struct compare *c)
         snprintf(folder, sizeof folder, "%s/cells/%s/seed-%" PRIu64 "/checkpoints",
                  c->out, names[i], (uint64_t)c->first_seed);
         struct ckpt *ckpt = open_newest(folder);
-        lacks = ckpt && strverscmp(ckpt_meta(ckpt)->build, "0.10.0") < 0;
+        lacks = ckpt && !auto_weight_is_known_to(ckpt_meta(ckpt)->build);
         ckpt_close(ckpt);
     }
     mem_free((void *)names);

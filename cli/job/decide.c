@@ -9,6 +9,7 @@
 #include "cli/job/job_shape.h"
 #include "cli/job/own_files.h"
 #include "common/base/mem.h"
+#include "common/config/auto_weight.h"
 #include "common/config/decisions.h"
 #include "common/config/load/open_keys.h"
 #include "common/kinds/loss.h"
@@ -42,6 +43,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     if (start->run_resumes)
         TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
+    if (start->run) TRY(auto_weight_keep(s, start->run, NULL, err));
     if (!resume && !start->run) open_keys_warn_of_kept(s);
     if (!resume) return ST_OK;
     TRY(job_shape_resume(s, resume, &start->asks_for_auto, err));

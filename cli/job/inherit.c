@@ -5,10 +5,12 @@
 
 #include "cli/job/job_shape.h"
 #include "common/base/mem.h"
+#include "common/config/auto_weight.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/store/history.h"
+#include "worker/resume.h"
 
 static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt,
                                     struct error *err)
@@ -73,13 +75,43 @@ static enum status inherit_from_run(struct settings *s, const char *run_dir, boo
     return st != ST_OK || *found ? st : inherit_from_newest(s, run_dir, found, err);
 }
 
+/* With any other change, a followed job hot-starts, and so decides its weights anew. */
+static enum status keep_weights_if_same(struct settings *s, const struct ckpt *ckpt,
+                                        struct error *err)
+{
+    struct settings *then;
+    char *differences = NULL;
+    size_t n = 0;
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
+    enum status st = settings_diff_resume(then, s, &differences, &n, err);
+    mem_free(differences);
+    settings_destroy(then);
+    return st == ST_OK && !n ? resume_keep_weights(s, ckpt, err) : st;
+}
+
+/* A checkpoint that cannot be opened is left for the job to report. */
+static enum status keep_followed_weights(struct settings *s, const char *run_dir,
+                                         struct error *err)
+{
+    char folder[PATH_MAX], *path = NULL;
+    struct ckpt *ckpt = NULL;
+    struct error why;
+    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
+    const bool is_open = ckpt_newest_to_load(folder, NULL, NULL, &path, &why) == ST_OK &&
+                         path && ckpt_open(path, false, &ckpt, &why) == ST_OK;
+    mem_free(path);
+    enum status st = is_open ? keep_weights_if_same(s, ckpt, err) : ST_OK;
+    ckpt_close(ckpt);
+    return st;
+}
+
 enum status inherit_from_journal(struct settings *s, const char *replay,
                                  struct hot_start *hot, struct error *err)
 {
     bool found;
     TRY(inherit_from_run(s, s->run_dir, &found, err));
-    if (!found && replay) TRY(inherit_from_run(s, replay, &found, err));
-    if (found || replay) return ST_OK;
+    if (found) return keep_followed_weights(s, s->run_dir, err);
+    if (replay) return inherit_from_run(s, replay, &found, err);
     if (!s->hot_start.from) return job_shape_begin_followed(s, err);
     TRY(hot_start_find(s, false, hot, err));
     TRY(inherit_from_checkpoint(s, NULL, hot, err));
@@ -97,6 +129,8 @@ enum status inherit_share(struct job *j, struct mirror *mirror, struct error *er
     if (st == ST_OK) st = job_tell(j, &config, err);
     if (st == ST_OK) {
         if (!j->leader) st = settings_inherit(j->settings, config, INHERIT_RUN, err);
+        if (!j->leader && st == ST_OK)
+            st = auto_weight_keep_stored(j->settings, config, NULL, err);
         st = job_agree(j, st, what, err);
     }
     mem_free(config);

@@ -144,7 +144,7 @@ struct diff_side {
 };
 
 /* Earlier releases stored `standardize: true` and `weight: 1` for a file without these keys. The run keeps
- * its weights, which are a part of its statistics. */
+ * them, also in its later checkpoints (auto_weight_keep()). */
 static bool leaves_weight_open(const struct flat_line *old, const char *now)
 {
     if (strcmp(now, "auto") != 0) return false;

@@ -10,7 +10,6 @@
 #include "common/base/text/number.h"
 #include "common/config/presets/presets.h"
 #include "common/config/tree/flow.h"
-#include "common/kinds/loss.h"
 
 enum { MAX_KEY = 400 };
 
@@ -331,12 +330,6 @@ static enum status flat_valid_where(struct flattening *f)
     return add(f, "data.valid.files where");
 }
 
-/* For any other task, `standardize: auto` and true are the same. */
-static bool is_weighted_regression(const struct task_cfg *t)
-{
-    return loss_outputs_label(t->loss) && t->weight != 1;
-}
-
 /* The names of comparisons date from a default of 1. */
 static bool shows_auto_weight(const struct flattening *f, const struct task_cfg *t)
 {
@@ -366,7 +359,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
     default:
         if (!strcmp(key, "train.epochs")) flag = auto_epochs_is_set(f->s);
         if (!strcmp(o->key, "own_dim")) flag = true; /* auto stands for its number by now */
-        if (!strcmp(o->key, "standardize")) flag &= is_weighted_regression((const void *)base);
+        if (!strcmp(o->key, "standardize")) flag &= auto_weight_depends_on_standardize((const void *)base);
         if (o->word && !strcmp(o->key, "weight")) flag = shows_auto_weight(f, (const void *)base);
         put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
         return add(f, key);

@@ -75,6 +75,35 @@ for step in 2 3; do
     near "  with the weight that it began with" "$(score_of_a weighted) - 100" "20 * (1 - 0.975 ^ $step)"
 done
 
+# ---- a written weight that is deleted ----
+
+cat >rare.yaml <<'YAML'
+version: 2
+data: {train: rows.csv, holdout: time >= 1700030000}
+features: [{name: id}]
+tasks: {click: {label: click}, rare: {label: time % 3000 == 2000}}
+model: {type: dnn, bottom: {layers: [4]}}
+train: {batch_size: 64, lanes: 2}
+cluster: {threads: 1}
+YAML
+both_digests() { echo "$(digest "$1") $(digest "$1/holdout")"; }
+file=rare.yaml train
+boosted=$(digest run)
+file=rare.yaml train tasks.rare.weight=1
+different "  which is another model" "$boosted" "$(digest run)"
+expect_exit 75 "a stopped run with a written weight" "$MTPS" train rare.yaml --run-dir kept --set tasks.rare.weight=1 --until 3
+rm -r kept/holdout
+for n in 3 1; do
+    expect_exit 0 "  goes on without the key, on $n ranks" ranks $n "$MTPS" train rare.yaml --run-dir kept
+    same "  warns" 1 "$(warnings ' W .*keeps the weights.*tasks.rare.weight: 1')"
+    same "  keeps the weight, also in a new first training" "$(both_digests run)" "$(both_digests kept)"
+    same "  and in config.yaml" 1 "$("$MTPS" config get -c kept/config.yaml tasks.rare.weight)"
+done
+train tasks.y.weight=0.01 tasks.y.standardize=true
+expect_exit 0 "  is repeated without standardize" "$MTPS" train m.yaml --run-dir run --set tasks.y.weight=0.01
+same "  and warns" 1 "$(warnings ' W .*tasks.y.standardize: true')"
+same "the run of 0.7.0 keeps its config.yaml too" 1 "$("$MTPS" config get -c weighted/config.yaml tasks.click.weight)"
+
 # ---- a label that only the newest rows have ----
 
 # The last step has all labels, with errors of 0.5. It makes up for the nine others, and moves the logit of a by 0.25.
