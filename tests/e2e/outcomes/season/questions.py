@@ -29,9 +29,6 @@ class Answers:
         if not is_right:
             self.faults.append((question, night, details))
 
-    def final_auc(self):
-        return pd.DataFrame(self.auc[-2:]).mean().to_dict()
-
 
 def log_loss(truth, score):
     score = np.clip(score, 1e-7, 1 - 1e-7)
@@ -187,7 +184,7 @@ def ask_removals(team, night, answers, rows):
 def live_night(team, night, answers, may_cost):
     team.prepare(night)
     rows, story = tomorrow(team, night), team.story
-    is_asked = may_cost is not None and team.program_of(night) == team.program
+    is_asked = team.program_of(night) == team.program
     old = team.table("predict", "served", rows[INPUTS]) if is_asked and team.version() else None
     done = team.train(night)
     answers.codes.append(done and done.returncode)
@@ -215,8 +212,7 @@ def live_night(team, night, answers, may_cost):
         ask_auc(team, night, answers, rows, may_cost)
 
 
-def live(team, may_cost=None):
-    """Without may_cost, no question is asked."""
+def live(team, may_cost):
     answers = Answers()
     try:
         for night in range(1, NIGHTS + 1):

@@ -44,7 +44,6 @@ def parser_of_options(description):
                         help="how far a hot start may fall behind training from scratch (default: 0.005)")
     parser.add_argument("--old", nargs="+", default=[], type=os.path.abspath, metavar="MTPS",
                         help="earlier releases, which begin the seasons with an upgrade")
-    parser.add_argument("--against-old", action="store_true", help="also run each whole season with those releases")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="for every training")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep all files in this folder")
     parser.add_argument("--results", type=Path, metavar="FILE", help="add the seasons to this file, and report all of it")
@@ -53,10 +52,6 @@ def parser_of_options(description):
 
 def program_under_test():
     return os.path.abspath(shutil.which(os.environ.get("MTPS", "mtps")) or sys.exit("no program: set MTPS"))
-
-
-def gains(auc, reference):
-    return {task: auc[task] - reference[task] for task in auc if task in reference}
 
 
 def time_ratios(untidy, tidy):
@@ -71,9 +66,9 @@ def time_ratios(untidy, tidy):
 
 
 def one_season(world, story, folder, args):
-    def team(name, its_story, program=None):
-        old = args.old[story.seed % len(args.old)] if args.old and not program else None
-        made = Team(world, its_story, folder / name, program or program_under_test(), old)
+    def team(name, its_story):
+        old = args.old[story.seed % len(args.old)] if args.old else None
+        made = Team(world, its_story, folder / name, program_under_test(), old)
         made.sets = args.set
         return made
 
@@ -83,10 +78,6 @@ def one_season(world, story, folder, args):
     if answers.gains:
         against["training from scratch"] = pd.DataFrame(answers.gains).mean().to_dict()
     times = time_ratios(untidy, team("tidy", story.tidy())) if is_whole and not args.no_tidy else []
-    for k, old in enumerate(args.old if args.against_old and is_whole else []):
-        earlier = live(team(f"old-{k}", story, old))
-        if len(earlier.auc) == NIGHTS:
-            against[f"old release {k + 1}"] = gains(answers.final_auc(), earlier.final_auc())
     return {"seed": story.seed, "kinds": sorted(story.kinds), "codes": answers.codes, "asked": answers.asked,
             "faults": answers.faults, "against": against, "times": times}
 
