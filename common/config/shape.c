@@ -317,9 +317,7 @@ void shape_fill(struct settings *s)
 
 /* ---- choosing ---- */
 
-/* With early stopping, train.epochs is only a limit, and the first epoch is often the best. A table
- * that is emptied must be learnt within one epoch. */
-static double counted_epochs(const struct settings *s, bool continues_model)
+double shape_counted_epochs(const struct settings *s, bool continues_model)
 {
     const double epochs =
         continues_model ? auto_epochs_continued(s, s->train.epochs) : s->train.epochs;
@@ -341,7 +339,7 @@ static size_t factor_for(const struct settings *s, struct shape_facts facts)
 {
     const double rows = (double)facts.rows;
     if (shape_why_fixed(s) || shape_decays_strongly(s, rows * s->train.epochs)) return 1;
-    const double all = rows * counted_epochs(s, facts.continues_model);
+    const double all = rows * shape_counted_epochs(s, facts.continues_model);
     double most = fmin(rows / LEAST_EPOCH_STEPS, MOST_BATCH);
     if (facts.row_floats)
         most = fmin(most, MOST_INPUT_BYTES / (double)(facts.row_floats * sizeof(float)));

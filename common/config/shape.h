@@ -111,4 +111,9 @@ uint64_t shape_fresh_steps(const struct train_cfg *t);
 void shape_fill(struct settings *s);
 enum status shape_check(struct settings *s, struct error *err) MUST_USE;
 
+/* The epochs whose steps a run can count on.
+ * With early stopping, train.epochs is only a limit, and the first epoch is often the best. A table
+ * that is emptied must be learnt within one epoch. */
+double shape_counted_epochs(const struct settings *s, bool continues_model);
+
 #endif

@@ -170,6 +170,9 @@ static struct rates_model rates_model_of(const struct session *s)
                             .n_params = model_n_params(s->model),
                             .settings = s->spec.settings};
     m.tensors = model_tensors(s->model, &m.n_tensors);
+    if (s->train && !m.settings->follow.enabled && !m.settings->data.one_pass &&
+        !s->is_idle)
+        m.epoch_rows = dataset_expected_rows(s->train);
     return m;
 }
 
@@ -203,10 +206,8 @@ enum status inherit_rates(struct run_parts *state, UNUSED struct ckpt *from,
 {
     struct session *s = state->session;
     const struct settings *settings = s->spec.settings;
-    struct rates_model m = rates_model_of(s);
+    const struct rates_model m = rates_model_of(s);
     if (!state->plan) return ST_OK;
-    if (!settings->follow.enabled && !settings->data.one_pass && !s->is_idle)
-        m.epoch_rows = dataset_expected_rows(s->train);
     const double factor = rates_of_new_layers(state->plan, m.epoch_rows);
     if (factor > 1 && !team_self(s->team)) record_new_layers(settings, factor);
     return rates_make(state->plan, &m, &s->rates, err);

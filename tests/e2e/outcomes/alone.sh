@@ -51,6 +51,12 @@ near click hurried unhurried 0.002
 expect_exit 75 "such a run pauses" "$MTPS" train m.yaml --run-dir paused "${few_steps[@]/#/--set=}" --until 10
 train paused "${few_steps[@]}"
 same "  and keeps that rate" "$(digest hurried)" "$(digest paused)"
+train longer "${few_steps[@]}" train.epochs=2
+train unhurried "${few_steps[@]}" 'hot_start.lr_scale={tower/like/*: 1}' train.epochs=2
+same "  but two epochs have enough steps at the plain rate" "$(digest unhurried)" "$(digest longer)"
+rates() { h5dump -y -d /state/rates/values "$(find "$1" -name train_state.h5 | sort | tail -n 1)" | grep -A 1 'DATA {' | tr -dc 0-9,; }
+train paused "${few_steps[@]}" train.epochs=2
+if have h5dump; then same "  also if a resume adds the second" "1,3 1,1" "$(rates hurried) $(rates paused)"; fi
 
 for key in train.epochs=2 'tasks.like.present=is_click == 1'; do
     rm -rf beside alone

@@ -138,9 +138,20 @@ static bool is_new_layer(const struct hot_plan *plan, const struct hot_target *t
            plan->new_task[t->task];
 }
 
+/* In later epochs, fast layers would learn to trust what the embeddings have memorised, so those epochs count too.
+ * Early stopping prevents that harm, and so do embeddings that restart in each epoch. */
+static double missing_factor(const struct settings *s, uint64_t epoch_rows)
+{
+    enum { ENOUGH_STEPS = 200 };
+    const double base = (double)shape_of(s).base;
+    double rows = (double)epoch_rows * shape_counted_epochs(s, false);
+    if (s->train.has_max_steps) rows = fmin(rows, (double)s->train.max_steps * (double)s->train.batch_size);
+    return fmax(1, floor(ENOUGH_STEPS * base / fmax(rows, (double)epoch_rows)));
+}
+
 double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows)
 {
-    enum { MOST_FACTOR = 4, ENOUGH_STEPS = 200 };
+    enum { MOST_FACTOR = 4 };
     const double highest_rate = 0.004;
     const struct settings *s = plan->settings;
     bool has_old_task = false, has_new_layer = false;
@@ -150,7 +161,7 @@ double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows)
     if (s->hot_start.mode == HOT_COLD || s->pretrain.given) return 1;
     if (!optimizer_entry(&s->train.optimizer)->raises_rate) return 1;
     if (s->hot_start.lr_scale.n || s->train.optimizer.lr == 0) return 1;
-    const double missing = ENOUGH_STEPS * (double)shape_of(s).base / (double)epoch_rows;
+    const double missing = missing_factor(s, epoch_rows);
     return fmax(1, floor(fmin(MOST_FACTOR, fmin(missing, highest_rate / s->train.optimizer.lr))));
 }
 
@@ -411,11 +422,26 @@ static void fit_to_batch(struct rates *r, const struct ckpt_meta *then, const st
     fit_phase(&r->ramp_from, &r->ramp, &r->ramp_done, then, batch);
 }
 
+/* A resume that adds epochs gives an added task's layers the factor of that longer run. Without hot_start.lr_scale,
+ * no other parameter has a factor. */
+static enum status fit_to_length(struct rates *r, struct ckpt *c, const struct rates_model *m, struct error *err)
+{
+    struct settings *then;
+    if (!m->epoch_rows) return ST_OK;
+    TRY(settings_parse(ckpt_meta(c)->config, ckpt_path(c), NULL, 0, &then, err));
+    const double factor = missing_factor(m->settings, m->epoch_rows);
+    if (then->hot_start.from && !then->hot_start.lr_scale.n && factor < missing_factor(then, m->epoch_rows))
+        for (size_t i = 0; i < r->n; i++) r->v[i].scale = fmin(r->v[i].scale, factor);
+    settings_destroy(then);
+    return ST_OK;
+}
+
 static enum status read_all(struct rates *r, struct ckpt *c, const struct rates_model *m,
                             size_t n, struct error *err)
 {
     TRY(read_values(r, c, n, err));
     fit_to_batch(r, ckpt_meta(c), m->settings);
+    TRY(fit_to_length(r, c, m, err));
     for (size_t i = 0; i < m->n_tensors; i++) TRY(read_tensor(r, c, &m->tensors[i], err));
     for (size_t i = 0; i < r->n_tables; i++)
         TRY(read_one(c, arena_printf(r->arena, "rates/table/%s", m->tables[i]), r->n,
