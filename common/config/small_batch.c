@@ -1,5 +1,7 @@
 #include "common/config/small_batch.h"
 
+#include <math.h>
+
 #include "common/config/config.h"
 #include "common/config/lists.h"
 
@@ -51,6 +53,25 @@ static const char *obstacle_of_steps(const struct settings *s, uint64_t steps)
     return NULL;
 }
 
+/* The phases of a hot start are written in steps too. `steps` are those of the whole run. */
+static const char *obstacle_of_hot_start(const struct settings *s, uint64_t steps)
+{
+    const struct hot_start_cfg *h = &s->hot_start;
+    const struct new_task_cfg *n = &h->new_task;
+    /* The next hot start counts these steps back through all earlier runs. */
+    if (h->rows.max_age) return "hot_start.rows.max_age would leave out more ids";
+    if (!h->from && !s->pretrain.given) return NULL;
+    for (size_t i = 0; i < h->n_freeze; i++)
+        if (h->freeze[i].until < steps) return "hot_start.freeze would cover fewer rows";
+    if (n->only_new >= steps) return NULL; /* the later phases never begin */
+    if (n->only_new) return "hot_start.new_task.only_new would cover fewer rows";
+    if (n->ramp && n->ramp < steps)
+        return "hot_start.new_task.ramp would cover fewer rows";
+    if (config_given(s, "hot_start.new_task.open") && n->open < steps)
+        return "hot_start.new_task.open would cover fewer rows";
+    return NULL;
+}
+
 struct small_batch small_batch_choose(const struct settings *s, uint64_t rows,
                                       size_t least, size_t workers,
                                       struct run_shape shape)
@@ -62,8 +83,11 @@ struct small_batch small_batch_choose(const struct settings *s, uint64_t rows,
            out.wanted > s->train.lanes && rows < SHAPE_SMALL_STEPS * out.wanted) {
         out.wanted /= 2;
         if (!out.obstacle) out.obstacle = obstacle_of_model(s);
+        const uint64_t steps = (rows + out.wanted - 1) / out.wanted;
+        if (!out.obstacle) out.obstacle = obstacle_of_steps(s, steps);
         if (!out.obstacle)
-            out.obstacle = obstacle_of_steps(s, (rows + out.wanted - 1) / out.wanted);
+            out.obstacle =
+                obstacle_of_hot_start(s, (uint64_t)ceil(s->train.epochs * (double)steps));
         if (out.obstacle) continue;
         lowered.train.batch_size = out.shape.batch = out.shape.base = out.wanted;
         if (settings_lanes_auto(s))

@@ -92,6 +92,11 @@ static void test_a_small_log_gets_more_steps(void **state)
         "train: {batch_size: auto, max_steps: 5}\n",
         "train: {schedule: {decay: {step: {every: 5, factor: 0.5}}}}\n",
         "publish: {max_age: 5}\n",
+        "hot_start: {from: a, new_task: {only_new: 20}}\n",
+        "hot_start: {from: a, new_task: {ramp: 20}}\n",
+        "hot_start: {from: a, new_task: {open: 20}}\n",
+        "hot_start: {from: a, freeze: [{names: [table], until: 20}]}\n",
+        "hot_start: {from: a, rows: {max_age: 500}}\n",
         "train: {epochs: 2}\n",
         "train: {optimizer: {adam: {lr: 0.01, weight_decay: 1}}}\n",
         "tables: {default: {l2: 0.001}}\n",
@@ -102,8 +107,13 @@ static void test_a_small_log_gets_more_steps(void **state)
     expect_lowered("", rows(307200), SHORT);
     expect_lowered("", large, LONG);
     static const char *const unrelated[] = {
-        "log: {every: 5 steps}\n", "checkpoint: {every: 5 steps}\n",
-        "train: {max_steps: 110}\n", "train: {schedule: {warmup_steps: 5}}\n",
+        "hot_start: {from: a, freeze: [{names: [table]}]}\n",
+        "hot_start: {from: a, new_task: {only_new: 110, ramp: 5}}\n",
+        "hot_start: {from: a, new_task: {only_new: 55}}\ntrain: {epochs: 0.5}\n",
+        "log: {every: 5 steps}\n",
+        "checkpoint: {every: 5 steps}\n",
+        "train: {max_steps: 110}\n",
+        "train: {schedule: {warmup_steps: 5}}\n",
         "train: {optimizer: {adam: {weight_decay: 0.01}}}\n"};
     for (size_t i = 0; i < sizeof unrelated / sizeof *unrelated; i++)
         expect_lowered(unrelated[i], rows(14000), "128/128 lanes 2 stale 0,0 f32");
