@@ -268,7 +268,8 @@ int cmd_eval(int argc, char **argv)
     }
     if (st == ST_OK && a.is_bundle) {
         bool is_worse = false;
-        if (one_rank_works(copies, "-")) st = run_bundle(&a, &is_worse, &err);
+        if (one_rank_works(copies, a.files, a.n_files, "-"))
+            st = run_bundle(&a, &is_worse, &err);
         free(a.scoring.common.sets);
         int code = cli_finish(st, &err);
         return code == 0 && is_worse ? EXIT_WORSE : code;

@@ -231,7 +231,7 @@ int cmd_predict(int argc, char **argv)
         st = ST_OK;
     }
     if (st == ST_OK && a.bundle) {
-        if (one_rank_works(copies, a.output)) st = run_bundle(&a, &err);
+        if (one_rank_works(copies, a.input, a.n_input, a.output)) st = run_bundle(&a, &err);
         arena_close(&a.arena);
         free(a.scoring.common.sets);
         return cli_finish(st, &err);

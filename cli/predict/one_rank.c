@@ -1,34 +1,119 @@
 #include "cli/predict/one_rank.h"
 
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
+#include "common/base/mem.h"
 #include "common/base/os/launcher.h"
 #include "common/store/output.h"
 
-/* A wrapper such as `time` puts words before those of the command. */
-static bool ends_with_words(const char *line, int argc, char **argv)
+/* Removes the word from the end of the line, if it stands there. */
+static bool cut_word(char *line, const char *word)
 {
-    size_t end = strlen(line);
-    for (int i = argc - 1; i > 0; i--) {
-        const size_t n = strlen(argv[i]);
-        if (n >= end || memcmp(line + end - n, argv[i], n) != 0) return false;
-        end -= n + 1;
-    }
+    const size_t end = strlen(line), n = strlen(word);
+    if (n >= end || line[end - n - 1] != ' ' || strcmp(line + end - n, word) != 0)
+        return false;
+    line[end - n - 1] = '\0';
     return true;
+}
+
+static bool is_among(const char *word, const char *const *names)
+{
+    const char *slash = strrchr(word, '/');
+    for (; *names; names++)
+        if (strcmp(slash ? slash + 1 : word, *names) == 0) return true;
+    return false;
+}
+
+/* Whether this word, which stands before mtps, treats all ranks alike. Any unknown program may tell them apart. */
+static bool is_neutral(const char *before, const char *word)
+{
+    static const char *const wrappers[] = {"time",  "timeout", "env",     "nice",
+                                           "nohup", "numactl", "taskset", "stdbuf",
+                                           "sh",    "bash",    "exec",    NULL};
+    static const char *const mpich_options[] = {
+        "f",       "hostfile", "machinefile", "host", "hosts",
+        "bind-to", "map-by",   "launcher",    "wdir", NULL};
+    if (strpbrk(word, "$`;&|<>(\n")) return false;
+    if (*before == '-' && is_among(before + strspn(before, "-"), mpich_options))
+        return true;
+    const bool is_number = !word[strspn(word, "0123456789,-.")];
+    return *word == '-' || is_number || strchr(word, '=') || is_among(word, wrappers);
+}
+
+/* `line` is what the launcher has started, up to the name of mtps's command. */
+static bool starts_only_mtps(char *line)
+{
+    char *rest;
+    const char *before = "", *word = strtok_r(line, " ", &rest);
+    if (!word) return false;
+    for (const char *next; (next = strtok_r(NULL, " ", &rest));
+         before = word, word = next)
+        if (!is_neutral(before, word)) return false;
+    return is_among(word, (const char *const[]){program_invocation_short_name, NULL});
+}
+
+static enum copies copies_of(char *line, int argc, char **argv)
+{
+    /* A value of --set may read the rank from the environment. */
+    const bool has_variable = strstr(line, "${") != NULL;
+    for (int i = argc - 1; i > 0; i--)
+        if (!cut_word(line, argv[i])) return COPIES_NONE;
+    const char *command = strrchr(argv[0], ' ') + 1; /* as in "mtps predict" */
+    return !has_variable && cut_word(line, command) && starts_only_mtps(line)
+               ? COPIES_CERTAIN
+               : COPIES_POSSIBLE;
 }
 
 enum copies one_rank_find_copies(int argc, char **argv)
 {
-    const char *given = launcher_arguments();
     if (launcher_size() == 1 && !launcher_strangers()) return COPIES_NONE;
-    if (given && ends_with_words(given, argc, argv)) return COPIES_CERTAIN;
-    return !given && launcher_is_parent() ? COPIES_LIKELY : COPIES_NONE;
+    char *line = launcher_command();
+    if (!line) return launcher_is_parent() ? COPIES_POSSIBLE : COPIES_NONE;
+    const enum copies copies = copies_of(line, argc, argv);
+    mem_free(line);
+    return copies;
 }
 
-bool one_rank_works(enum copies copies, const char *output)
+/* A pattern or a new file is on the file system of its folder. */
+static bool is_on_shared_disk(const char *path)
+{
+    enum {
+        NFS = 0x6969,
+        LUSTRE = 0x0bd00bd0,
+        GPFS = 0x47504653,
+        BEEGFS = 0x19830326,
+        CEPH = 0x00c36400
+    };
+    char copy[PATH_MAX];
+    struct statfs disk;
+    snprintf(copy, sizeof copy, "%s", path);
+    for (char *at = copy; statfs(at, &disk) != 0; at = dirname(at))
+        if (strcmp(at, ".") == 0 || strcmp(at, "/") == 0) return false;
+    const long type = disk.f_type;
+    return type == NFS || type == LUSTRE || type == GPFS || type == BEEGFS ||
+           type == CEPH;
+}
+
+static bool hosts_share_files(const char *const *inputs, size_t n_inputs,
+                              const char *output)
+{
+    for (size_t i = 0; i < n_inputs; i++)
+        if (strcmp(inputs[i], "-") != 0 && !strstr(inputs[i], "://") &&
+            !is_on_shared_disk(inputs[i]))
+            return false;
+    return n_inputs && (output_is_stdout(output) || is_on_shared_disk(output));
+}
+
+bool one_rank_works(enum copies copies, const char *const *inputs, size_t n_inputs,
+                    const char *output)
 {
     struct stat out;
     const bool prints = output_is_stdout(output);
@@ -36,9 +121,26 @@ bool one_rank_works(enum copies copies, const char *output)
     const bool is_redirected = fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode);
     if (copies == COPIES_NONE || (prints ? is_redirected : copies != COPIES_CERTAIN))
         return true;
-    if (launcher_rank() != 0) return false;
-    log_line(LOG_WARN, "job",
-             "this command works in one process, so all ranks but the first do nothing; "
-             "start it without mpirun or srun");
-    return true;
+    const struct launcher_host host = launcher_host();
+    const char *effect = "every rank prints its own result, even for the same rows";
+    bool works = true;
+    /* MPICH's ranks on other hosts never learn the command, so they work in any case. */
+    const bool all_know = launcher_kind() != LAUNCHER_HYDRA;
+    if (copies == COPIES_CERTAIN &&
+        (host.size == launcher_size() ||
+         (all_know && hosts_share_files(inputs, n_inputs, output)))) {
+        effect = "all ranks but the first do nothing";
+        works = launcher_rank() == 0;
+    } else if (copies == COPIES_CERTAIN && all_know) {
+        effect = "one rank of each host scores the files that its host sees";
+        works = host.rank == 0;
+    } else if (!prints) {
+        return true;
+    }
+    if (launcher_rank() == 0)
+        log_line(
+            LOG_WARN, "job",
+            "this command works in one process, so %s; start it without mpirun or srun",
+            effect);
+    return works;
 }

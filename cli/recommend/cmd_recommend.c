@@ -310,7 +310,7 @@ int cmd_recommend(int argc, char **argv)
         st =
             error_set(&err, ST_USAGE,
                       "--keep-seen and --drop-seen are opposites; give only one of them");
-    if (st == ST_OK && one_rank_works(copies, a.file.path)) {
+    if (st == ST_OK && one_rank_works(copies, a.input, a.n_input, a.file.path)) {
         st = open_model(&a, &ckpt, &settings, &err);
         if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);
     }

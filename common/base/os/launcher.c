@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/mem.h"
+
 static long number_of(const char *variable)
 {
     const char *text = getenv(variable);
@@ -87,11 +89,38 @@ bool launcher_is_parent(void)
     return is_of_mpirun(line) || strstr(line, "(slurmstepd");
 }
 
-const char *launcher_arguments(void)
+static bool read_command(char *out, size_t size)
 {
-    if (!getenv("OMPI_COMMAND")) return NULL;
-    const char *words = getenv("OMPI_ARGV");
-    return words && number_of("OMPI_NUM_APP_CTX") <= 1 ? words : "";
+    const char *program = getenv("OMPI_COMMAND"), *words = getenv("OMPI_ARGV");
+    if (program)
+        return !words || number_of("OMPI_NUM_APP_CTX") > 1 ||
+               (size_t)snprintf(out, size, "%s %s", program, words) < size;
+    const long pid = launcher_kind() == LAUNCHER_HYDRA ? launcher_forwarder() : 0;
+    read_of_process(pid, "stat", out, size);
+    if (!strstr(out, "(mpi")) return false;
+    const size_t n = read_of_process(pid, "cmdline", out, size);
+    memset(out, ' ', strlen(out));
+    for (size_t i = 0; i + 1 < n; i++)
+        if (!out[i]) out[i] = ' ';
+    if (strstr(out, " : ")) *out = '\0';
+    return n + 1 < size;
+}
+
+char *launcher_command(void)
+{
+    enum { MOST_BYTES = 1 << 18 }; /* twice what Linux allows for one variable */
+    char *line = mem_zeroed(MOST_BYTES, 1);
+    if (line && read_command(line, MOST_BYTES)) return line;
+    mem_free(line);
+    return NULL;
+}
+
+struct launcher_host launcher_host(void)
+{
+    const bool is_hydra = launcher_kind() == LAUNCHER_HYDRA;
+    return (struct launcher_host){
+        number_of(is_hydra ? "MPI_LOCALRANKID" : "OMPI_COMM_WORLD_LOCAL_RANK"),
+        number_of(is_hydra ? "MPI_LOCALNRANKS" : "OMPI_COMM_WORLD_LOCAL_SIZE")};
 }
 
 long launcher_forwarder(void)

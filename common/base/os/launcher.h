@@ -33,9 +33,16 @@ bool launcher_bound_unasked(void);
 
 /* Whether no script waits between the launcher and this process. */
 bool launcher_is_parent(void);
-/* The arguments that the launcher has given to all ranks, with spaces between them. They are empty if
- * the ranks have different commands. NULL if the launcher does not tell; only Open MPI does. */
-const char *launcher_arguments(void);
+/* The command that the launcher has given to all ranks, with spaces between its words, for mem_free(). It is empty if
+ * the ranks have different commands, and NULL if it is unknown. Open MPI tells it to all ranks. With MPICH, it is known only
+ * on mpirun's host, and begins with mpirun's options. */
+char *launcher_command(void);
+
+/* The ranks on this host. Both numbers are 0 unless mpirun has started them. */
+struct launcher_host {
+    long rank, size;
+};
+struct launcher_host launcher_host(void);
 
 /* The last process on this host that passes this rank's output on unchanged: mpirun or its daemon.
  * It is 0 if a script stands between them, or if mpirun tags or stores the output. */

@@ -61,4 +61,14 @@ exec "$1" predict hot.bundle $n.csv -o $n.scores
 SCRIPT
 expect_exit 0 "a script gives each rank its own file" ranks 2 sh shard.sh "$MTPS"
 same "  and both are scored" 402 "$(cat 4.scores 5.scores | wc -l)"
+mkdir rank0 rank1 && cp 4.csv rank0/rows.csv && cp 5.csv rank1/rows.csv
+cat >inside.sh <<'SCRIPT'
+cd "rank${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" && exec "$@"
+SCRIPT
+inside=(ranks 2 sh inside.sh "$MTPS" predict ../hot.bundle rows.csv)
+expect_exit 0 "a script gives each rank its own folder" "${inside[@]}" -o scores
+same "  and the same words score both shards" "$(cat 4.scores 5.scores)" "$(cat rank0/scores rank1/scores)"
+same "  also if they print" 402 "$("${inside[@]}" 2>"$err" </dev/null | wc -l)"
+same "a wrapper that treats all ranks alike prints once" "$(cat 4.scores)" \
+    "$(ranks 2 nice -n 1 env A=b "$MTPS" predict hot.bundle 4.csv 2>"$err" </dev/null)"
 finish
