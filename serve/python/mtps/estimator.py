@@ -11,17 +11,18 @@ import os
 import re
 import sys
 import uuid
+import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import advice, drafts, hot, inputs, labels, models, saving, sides, tables
+from mtps import advice, drafts, former_names, hot, inputs, labels, models, saving, sides, tables
 from mtps.config import ConfigLike, Data, Joins, Label, Texts
 from mtps.config import arguments, assign, draft, find, joined, settings_of, with_files
 from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas
 from mtps.run import scores_of, train
 from mtps.tables import Table
-from mtps_infer import _files, _foreign
+from mtps_infer import _files, _foreign, _names
 
 if TYPE_CHECKING:
     import numpy
@@ -211,8 +212,8 @@ class Estimator:
             else:
                 changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys)
                 changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
-            changes.update(set or {})
             order = [*self.tasks_, *(tasks or ())]
+            changes.update(former_names.in_keys(set, order))
             later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
         later._remember_columns(rows, self)
         if tasks is not None:
@@ -246,6 +247,8 @@ class Estimator:
         settings = settings_of(whole)
         self._labels = {name: task.get("label") for name, task in settings["tasks"].items()}
         self.tasks_: list[str] = list(order or classes or model.tasks)
+        if _names.have_former(self.tasks_):
+            self.tasks_ = _names.Tasks(self.tasks_)
         self._classes: Classes = {}
         for name in self.tasks_:
             own = None if self._only_regresses else classes.get(name, [0, 1])
@@ -315,7 +318,9 @@ class Estimator:
         if state is None:
             return {}
         if "seed" in (self.set or {}):
-            raise Error("Estimator: both random_state and set have a seed", "remove one of them")
+            # scikit-learn's ensembles set random_state themselves.
+            warnings.warn("random_state is not used, because set has a seed; remove one of them", stacklevel=3)
+            return {}
         draw = getattr(state, "integers", None) or getattr(state, "randint", None)
         return {"seed": operator.index(draw(0, 2**31 - 1) if draw else state)}
 
@@ -449,7 +454,7 @@ class Estimator:
         frame = import_pandas().DataFrame(
             rows, columns=[user, item, "rank", *model.tasks, *model.named_scores], dtype=object
         )
-        return frame.infer_objects()
+        return former_names.in_result(frame.infer_objects(), model.tasks)
 
     def _scores(self, X: Data, continue_counters: bool) -> numpy.ndarray:
         import numpy as np

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import numbers
 import re
+import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Optional
 
@@ -12,10 +13,11 @@ from mtps import hot, tables
 from mtps.config import Label
 from mtps.program import DataError, import_pandas
 from mtps.tables import Table
-from mtps_infer import _foreign
+from mtps_infer import _foreign, _names
 
 Classes = dict[str, Optional[list[Any]]]  # by task; None for a regression task
 Labels = Mapping[str, Optional[str]]  # the `label` of each task, which may have none
+_INFINITE = {math.inf, -math.inf}
 _RESERVED = ("mean", "shared")  # no task may have these names
 
 
@@ -51,14 +53,9 @@ def task_name(column: str) -> str:
     return f"{name}_task" if name in _RESERVED else name
 
 
-def _released_name(column: str) -> str:
-    """Release 0.9.0 wrote "_" for each letter beyond ASCII, so several columns may have had the same name there."""
-    return re.sub(r"[^\w-]", "_", column, flags=re.ASCII)
-
-
 def _new_task_name(column: str, overrides: Optional[Mapping[str, Any]]) -> str:
     """A script of release 0.9.0 may use that release's name in its overrides."""
-    old = _released_name(column)
+    old = _names.former_task(column)
     is_used = not column.isascii() and old in re.findall(r"[\w-]+", str(overrides))
     return old if is_used else task_name(column)
 
@@ -66,8 +63,9 @@ def _new_task_name(column: str, overrides: Optional[Mapping[str, Any]]) -> str:
 def task_of(name: str, labels: Labels, names: Sequence[str]) -> Optional[str]:
     """The existing task that a column of y stands for. `names` are all columns of y."""
     by_label = [task for task, label in labels.items() if label == name]
-    old = {other: _released_name(other) for other in names}
+    old = {other: _names.former_task(other) for other in names}
     released = [old[name]] if list(old.values()).count(old[name]) == 1 else []
+    released.append(_names.task(name, labels.keys() - {*names}))
     return next((task for task in (name, *by_label, task_name(name), *released) if task in labels), None)
 
 
@@ -79,7 +77,7 @@ def column_of(label: Optional[str]) -> Optional[str]:
 
 def classes_of(name: str, values: Sequence[Any]) -> Optional[list[Any]]:
     """The negative and the positive class, or None for a regression task."""
-    found = {value for value in values if value is not None}
+    found = {value for value in values if value is not None} - _INFINITE
     if not found:
         raise ValueError(f"y: the label {name} has no values")
     if found <= {0, 1}:
@@ -96,18 +94,27 @@ def classes_of(name: str, values: Sequence[Any]) -> Optional[list[Any]]:
     return sorted(found, key=str)
 
 
+def _without_infinite(name: str, values: Sequence[Any]) -> Sequence[Any]:
+    rows = [row for row, value in enumerate(values) if value in _INFINITE]
+    if not rows:
+        return values
+    text = f"y: row {rows[0]}: the label {name} is infinite"
+    if len(rows) == len(values):
+        raise ValueError(f"{text}, as in all other rows")
+    warnings.warn(f"{text}; {len(rows)} of its {len(values)} values are, and count as missing", stacklevel=2)
+    return [None if value in _INFINITE else value for value in values]
+
+
 def encode(name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -> Any:
     """A column of floats, with NaN for a missing label."""
+    values = _without_infinite(name, values)
     if classes is not None:
         codes = {None: None, classes[0]: 0, classes[1]: 1}
         for row, value in enumerate(values):
             if value not in codes:
                 raise ValueError(f"y: row {row}: the label {name} is {value!r}, but its classes are {list(classes)}")
         values = [codes[value] for value in values]
-    column = import_pandas().Series(values, dtype=float)
-    if (column.abs() == math.inf).any():
-        raise ValueError(f"y: row {column.abs().idxmax()}: the label {name} is infinite; write NaN if it is unknown")
-    return column
+    return import_pandas().Series(values, dtype=float)
 
 
 def _encode_for(rows: Table, name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -> Any:

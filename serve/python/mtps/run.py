@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import calls, hot, models, tables
+from mtps import calls, former_names, hot, models, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
 from mtps.program import Error, absolute, call, import_pandas, is_address
 from mtps_infer import _files
@@ -160,7 +160,7 @@ class Run:
             frame.attrs["holdout"] = result["holdout"]["where"]
         if "learnt" in result:
             frame.attrs["learnt"] = result["learnt"]
-        return frame
+        return former_names.in_result(frame, tasks)
 
     @property
     def calibration(self) -> pandas.DataFrame:
@@ -198,7 +198,7 @@ class Run:
         pandas = import_pandas()
         words = ["eval", "--json", f"--ckpt={self._path}", *([] if by is None else [f"--by={by}"])]
         if data is not None:
-            files = [absolute(path) for path in paths(data, [])]
+            files = [absolute(path) for path in paths(self._rows(data), [])]
             words += source("data.eval", files) + [f"--data={path}" for path in files]
         result = json.loads(call(words, progress, self._home))
         if by is None:
@@ -208,7 +208,7 @@ class Run:
             frame = pandas.DataFrame(list(rows.values()), pandas.MultiIndex.from_tuples(rows, names=[by, "task"]))
         if "learnt" in result:
             frame.attrs["learnt"] = result["learnt"]
-        return frame
+        return former_names.in_result(frame, result["eval"])
 
     def predict(self, data: Optional[Data] = None, *, keep: Texts = (), progress: bool = False) -> pandas.DataFrame:
         """Scores each row of data (by default the evaluation data), with one column per task and named score.
@@ -220,11 +220,11 @@ class Run:
         if data is not None and tables.is_table(data) and not len(data):
             tasks = [*(list(self.metrics.index) or self._keys_under("tasks:")), *self._keys_under("ranking:\n  scores:")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
-        scores = scores_of(self._path, data, keep=keep, progress=progress, home=self._home)
+        scores = scores_of(self._path, self._rows(data), keep=keep, progress=progress, home=self._home)
         index = getattr(data, "index", None)
         if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index
-        return scores
+        return former_names.in_result(scores, scores.columns[len(texts(keep)) :])
 
     def recommend(
         self, users: Data, top_k: int = 20, *, by: Optional[str] = None, filter: Optional[str] = None,
@@ -299,11 +299,13 @@ class Run:
         data: the training rows; by default this run's. If they lack an old task's label, the old weights are frozen.
         The other arguments are those of train()."""
         config = hot.config_of(self._path, self._home)
+        data, eval, valid = map(self._rows, (data, eval, valid))
         changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, {}, eval=eval, valid=valid)
+        set = former_names.in_keys(set, [*self._keys_under("tasks:"), *hot.tasks_of(label)])
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings_of(config, "name"))
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
-        return train(config, set={**changes, **(set or {})}, run_dir=run_dir, progress=progress)
+        return train(config, set={**changes, **set}, run_dir=run_dir, progress=progress)
 
     def export(
         self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: Optional[bool] = None
@@ -340,6 +342,9 @@ class Run:
     @property
     def _config(self) -> str:
         return os.path.join(self._path, "config.yaml")
+
+    def _rows(self, data: Optional[Data]) -> Any:
+        return former_names.in_rows(data, self._config, self._keys_under("tasks:"))
 
     def _ask(self, *words: str) -> Any:
         return json.loads(call([*words, "--json"], home=self._home))

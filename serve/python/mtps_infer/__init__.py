@@ -57,7 +57,7 @@ import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional
 
-from . import _files
+from . import _files, _names
 from ._foreign import _cell, _collected, _columns, _is_missing, _python, _shortest_float, _time
 
 __all__ = ["Error", "Model", "Recommendations", "cross_key", "key", "version"]
@@ -370,6 +370,7 @@ class _Layout:
         self.row, self.unknown = ("event", "the log has no such column") if of_events else ("row", "the model has no such input")
         self.names = [_text(e.name) for e in entries]
         self.place = {name: i for i, name in enumerate(self.names)}
+        self.place.update({old: self.place[name] for old, name in _names.former_inputs(self.names).items()})
         self.weighted = {_text(e.name) for e in entries if e.is_weighted}
         self.numbers = {_text(e.name) for e in entries if e.is_number}
         dotted = (*self.names, *self.ignored)
@@ -452,6 +453,7 @@ class Model:
         self._optional_names = {*own.names, *own.objects}
         tasks = [lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model))]
         self.tasks = [_text(t.name) for t in tasks]
+        self._scores = _names.Scores if _names.have_former(self.tasks) else dict
         self.probability_tasks = [_text(t.name) for t in tasks if t.kind == _PROBABILITY]
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
@@ -559,7 +561,7 @@ class Model:
         if m:
             _check(self._lib.mtps_combine(scorer.pointer, values, scores, n_rows, numbers, named, ctypes.byref(error)), error)
         self._warn_of_stale_counters(scorer)
-        return [dict(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
+        return [self._scores(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
 
     def rank(
         self, user: Any, candidates: Any, top_k: Any = None, by: Any = None, params: Any = None, item: Any = None,
@@ -585,7 +587,7 @@ class Model:
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
         self._warn_of_stale_counters(scorer)
-        return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
+        return [{"index": order[i], "scores": self._scores(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
 
     def recommend(
         self, user: Any, top_k: int = 20, *, context: Any = None, events: Any = None, by: Any = None, params: Any = None,
@@ -660,7 +662,7 @@ class Model:
         width = len(names)
         self._lib.mtps_last_page(scorer.pointer, page)
         result = Recommendations(
-            {"id": _shown_value(found.items[i]), "scores": dict(zip(names, found.scores[i * width : (i + 1) * width]))}
+            {"id": _shown_value(found.items[i]), "scores": self._scores(zip(names, found.scores[i * width : (i + 1) * width]))}
             for i in range(found.n)
         )
         result.by, result.retrieved_by = names[found.by], "popularity" if found.is_popular else "model"
@@ -717,6 +719,7 @@ class Model:
         return result
 
     def _score_place(self, by: Any) -> int:
+        by = _names.task(by, [*self.tasks, *self.named_scores])
         name = None if by is None else str(by).replace("\0", "\\0").encode("utf-8", "replace")
         place, error = ctypes.c_size_t(), _Error()
         with self._lock:

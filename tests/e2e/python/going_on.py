@@ -188,14 +188,52 @@ def test_calls_that_worked_in_the_last_release():
     assert added.tasks_ == ["gr__e", "finish"]
 
 
+def test_a_task_has_the_names_of_both_releases():
+    rows = day(0, 20, 600)
+    X = rows[["video"]]
+    model = mtps.Estimator(config(["video"])).fit(X, {"größe": rows.click, "done": rows.finish}, run_dir="named")
+    scores, run = model.predict_proba(X)[:, 0], mtps.Run("named")
+    row, frame = model.model_.score(X[:1])[0], run.predict(X)
+    assert model.tasks_ == list(row) == list(frame) == ["größe", "done"]
+    assert type(pickle.loads(pickle.dumps(frame))) is pd.DataFrame
+    for name in "größe", "gr__e":
+        assert row[name] == row.get(name) == scores[0] and model.tasks_.index(name) == 0
+        assert model.model_.rank(None, X, 1, by=name)[0]["index"] == scores.argmax()
+        assert abs(frame[name] - scores).max() < 1e-6 and getattr(frame, name).equals(frame[name])
+        assert run.evaluate(X.assign(**{name: rows.click}, done=rows.finish)).loc[name, "auc"] > 0.7
+    refuses(KeyError, "gr_e", row.__getitem__, "gr_e")
+    added = model.add_task(X, {"late": 1 - rows.finish}, set={"tasks.gr__e.weight": 2})
+    assert mtps.config.settings_of(added.config_, "tasks")["größe"]["weight"] == 2
+
+
+def test_doubtful_arguments_get_a_warning():
+    rows = day(0, 20, 600)
+
+    def scores(gap, **seeds):
+        y = pd.DataFrame({"click": rows.click, "ratio": rows.video / 7}, dtype=float)
+        y.loc[3] = gap
+        return mtps.Estimator(config(["video"]), **seeds).fit(rows[["video"]], y).predict_proba(rows).tolist()
+
+    with warnings.catch_warnings(record=True) as said:
+        warnings.simplefilter("always")
+        assert scores(np.inf, set={"seed": 3}, random_state=4) == scores(np.nan, random_state=3)
+    for text in "row 3: the label ratio is infinite", "random_state is not used":
+        assert any(text in str(warning.message) for warning in said)
+
+
 def test_numbered_columns_keep_their_names():
     rows = day(0, 20, 600)
     X = pd.DataFrame(np.column_stack([rows.video, rows.video % 3]))
-    model = mtps.Estimator(quick=True, set=QUICK).fit(X, rows.click)
+    model = mtps.Estimator(quick=True, set=QUICK).fit(X, rows.click, run_dir="numbered")
     assert list(model.feature_names_in_) == ["0", "1"]
     scores = model.predict_proba(X)
     for form in X.to_numpy(), X[[1, 0]], X.assign(click=rows.click), X.rename(columns=str).to_dict("records"):
         assert (model.predict_proba(form) == scores).all()
+    run = mtps.Run("numbered")
+    for form in X, X.rename(columns=str), X.add_prefix("x"):
+        assert abs(run.predict(form).click - scores[:, 1]).max() < 1e-6
+    assert run.evaluate(X.assign(click=rows.click)).rows["click"] == len(X)
+    assert [row["click"] for row in model.model_.score(X.rename(columns=str))] == list(scores[:, 1])
     assert list(model.add_task(X[[1, 0]], rows.finish).feature_names_in_) == ["0", "1"]
     for form, keys in (X.rename(columns=str), {}), (X, {"features": [{"names": ["0", "1"]}]}):
         assert list(mtps.Estimator(quick=True, set={**QUICK, **keys}).fit(form, rows.click).model_.inputs) == ["0", "1"]
@@ -237,6 +275,8 @@ test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
 test_advice_fits_the_caller()
 test_calls_that_worked_in_the_last_release()
+test_a_task_has_the_names_of_both_releases()
+test_doubtful_arguments_get_a_warning()
 test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()
 test_counters_that_go_on()

@@ -1,0 +1,56 @@
+"""The names that an estimator of release 0.9.0 gave to tasks and inputs, which its scripts still use.
+
+That release wrote "_" for each letter of a task beyond ASCII, and called the numbered columns of a frame "0", "1"
+and so on, where a model now has "x0" and "x1". A name that the model really has always comes first."""
+
+import re
+from collections.abc import Iterable
+from typing import Any
+
+
+def former_task(name: str) -> str:
+    return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
+
+
+def task(name: Any, tasks: Iterable[Any]) -> Any:
+    """The only task that once had this name, or else the name itself."""
+    if not isinstance(name, str):
+        return name
+    found = {own for own in tasks if isinstance(own, str) and name in (own, former_task(own))}
+    return found.pop() if len(found) == 1 else name
+
+
+def former_inputs(names: Iterable[str]) -> dict[str, str]:
+    """The input for each former name. It is empty unless the inputs are those of an array."""
+    former = {name[1:]: name for name in names}
+    return former if all(re.fullmatch(r"x\d+", name) for name in former.values()) else {}
+
+
+class Scores(dict[str, float]):
+    """The scores of a row, if a task has a former name."""
+
+    def __getitem__(self, name: str) -> float:
+        return super().__getitem__(task(name, self))
+
+    def __contains__(self, name: object) -> bool:
+        return super().__contains__(task(name, self))
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return super().get(task(name, self), default)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (dict(self),)  # the reader of a pickle may lack this package
+
+
+class Tasks(list[str]):
+    """The names of the tasks, if one has a former name."""
+
+    def __contains__(self, name: object) -> bool:
+        return super().__contains__(task(name, self))
+
+    def index(self, name: str, *bounds: Any) -> int:
+        return super().index(task(name, self), *bounds)
+
+
+def have_former(tasks: Iterable[Any]) -> bool:
+    return not all(str(name).isascii() for name in tasks)
