@@ -38,7 +38,7 @@ mtps_library(worker
     session/data_warnings.c session/kernels.c session/row_checks.c session/session.c session/session_data.c
     session/session_parts.c session/session_shape.c session/shape_history.c session/signals.c
     state/arrays.c state/parts.c state/train_state.c
-    session/label_decisions.c
+    session/label_decisions.c session/table_matches.c
     step/batches.c step/dense_sums.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
     step/id_dropout.c step/trainer.c
     client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c

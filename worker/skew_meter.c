@@ -18,7 +18,6 @@ enum {
     PASS_ROWS = 512,
     /* A sample comes from stretches of at most PLACE_ROWS rows. One worker reads them all, so they
      * cover only a small share of the data. */
-    FEWEST_PLACES = 8,
     MOST_PLACES = 128,
     PLACES_APART = 32 * PAGE_ROWS,
     PLACE_ROWS = PAGE_ROWS,
@@ -104,7 +103,7 @@ static enum status take_rows(void *meter, const struct page_slice *s, struct err
 static size_t count_places(uint64_t n_rows)
 {
     uint64_t n = n_rows / PLACES_APART;
-    if (n < FEWEST_PLACES) return FEWEST_PLACES;
+    if (n < SKEW_FEWEST_PLACES) return SKEW_FEWEST_PLACES;
     return n < MOST_PLACES ? (size_t)n : MOST_PLACES;
 }
 

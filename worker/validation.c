@@ -21,6 +21,7 @@
 #include "worker/loss_warning.h"
 #include "worker/publish/served_recall.h"
 #include "worker/session/data_warnings.h"
+#include "worker/session/table_matches.h"
 #include "worker/calibrate/applied/session_calibration.h"
 #include "worker/step/trainer.h"
 
@@ -103,6 +104,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
                        r->results, last ? model_n_members(session->model) : 0, &found);
     if (st == ST_OK && last && leads(r)) {
         unseen_warn(scorer.unseen, what);
+        table_matches_warn(session, data, what, NULL);
         warn_results(r->settings, r->results, what);
         if (!held_out_is_spoilt(session, data))
             recall_warn(r->settings, r->results, what);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/init/columns/guess_vectors.h"
+#include "cli/init/columns/joined_numbers.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/shown_lists.h"
@@ -146,6 +147,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));
     if (g->retrieval) return feed_plan(g, err);
+    TRY(joined_numbers_find(g, err));
     guess_plan_default(g);
     return ST_OK;
 }

@@ -13,6 +13,7 @@
  *   guess_drop_constant  columns/guess_leak.c     labels that never vary
  *   guess_split          columns/guess_split.c    evaluation and validation rows
  *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
+ *   joined_numbers_find  columns/joined_numbers.c   numbers of side tables that no row lacks
  *   guess_plan_default   guess.c                  a plain model
  *
  * For a log without labels, log/ replaces the stages of labels, and retrieval/ the model.

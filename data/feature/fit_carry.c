@@ -207,7 +207,8 @@ static enum status carry_numbers(const struct fit_pair *p, bool keep,
         struct scale unused;
         bool has_statistics = now->cfg->default_mean || fitted_scale(now, &unused);
         if (unfounded || !keep || !has_statistics) continue;
-        now->default_value = old->default_value;
+        if (now->cfg->default_mean == old->cfg->default_mean)
+            now->default_value = old->default_value;
         memcpy(now->stat, old->stat, sizeof now->stat);
         *observed(p->now, p->feature, j) = *then;
     }

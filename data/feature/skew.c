@@ -100,11 +100,20 @@ void skew_clear(struct skew_profile *p)
 
 /* ---- counting ---- */
 
+bool skew_is_blank_key(const struct skew_profile *p, size_t feature, uint64_t key)
+{
+    return p->blanks[feature].has_key && key == p->blanks[feature].key;
+}
+
+bool skew_is_blank_number(const struct skew_profile *p, size_t feature, float x)
+{
+    return isnan(x) || x == p->blanks[feature].number;
+}
+
 bool skew_add_keys(struct skew_profile *p, size_t feature, const uint64_t *keys, size_t n,
                    double weight)
 {
-    const struct skew_blank *blank = &p->blanks[feature];
-    bool is_missing = n == 0 || (blank->has_key && keys[0] == blank->key);
+    bool is_missing = n == 0 || skew_is_blank_key(p, feature, keys[0]);
     skew_sums_add(&p->sums[feature][SKEW_MISSING], is_missing, weight);
     return !is_missing;
 }
@@ -112,7 +121,7 @@ bool skew_add_keys(struct skew_profile *p, size_t feature, const uint64_t *keys,
 void skew_add_number(struct skew_profile *p, size_t feature, float x, double weight)
 {
     struct skew_sums *sums = p->sums[feature];
-    bool is_missing = isnan(x) || x == p->blanks[feature].number;
+    bool is_missing = skew_is_blank_number(p, feature, x);
     skew_sums_add(&sums[SKEW_MISSING], is_missing, weight);
     if (is_missing) return;
     skew_sums_add(&sums[SKEW_ZERO], x == 0, weight);
@@ -122,14 +131,35 @@ void skew_add_number(struct skew_profile *p, size_t feature, float x, double wei
 
 /* ---- reading ---- */
 
+static bool find_arrays(const struct fit_source *from,
+                        const struct named_array **subjects,
+                        const struct named_array **sums)
+{
+    const struct named_array *names = *subjects =
+        from->find(from->arg, SKEW_PREFIX "subjects");
+    const struct named_array *values = *sums = from->find(from->arg, SKEW_PREFIX "sums");
+    bool has_subjects = names && names->type == DTYPE_U64 && !names->cols;
+    return has_subjects && values && values->type == DTYPE_F64 &&
+           values->rows == names->rows && values->cols == SUMS_COLUMNS;
+}
+
+double skew_stored_missing(const struct fit_source *from, const char *feature)
+{
+    const struct named_array *subjects, *sums;
+    if (!find_arrays(from, &subjects, &sums)) return NAN;
+    const uint64_t subject = hash_bytes(feature, strlen(feature), false);
+    const struct skew_sums *all = sums->data;
+    for (size_t row = 0; row < subjects->rows; row++)
+        if (((const uint64_t *)subjects->data)[row] == subject)
+            return skew_mean(all[row * SKEW_MEASURES + SKEW_MISSING]);
+    return NAN;
+}
+
 enum status skew_read(struct skew_profile *p, const struct fit_source *from, bool *found,
                       struct error *err)
 {
-    const struct named_array *subjects = from->find(from->arg, p->arrays[0].name);
-    const struct named_array *sums = from->find(from->arg, p->arrays[1].name);
-    bool has_subjects = subjects && subjects->type == DTYPE_U64 && !subjects->cols;
-    *found = has_subjects && sums && sums->type == DTYPE_F64 &&
-             sums->rows == subjects->rows && sums->cols == SUMS_COLUMNS;
+    const struct named_array *subjects, *sums;
+    *found = find_arrays(from, &subjects, &sums);
     if (!*found) return ST_OK;
     struct key_set own = {0};
     bool ok = true;

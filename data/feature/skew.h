@@ -53,6 +53,9 @@ static inline double skew_mean(struct skew_sums s)
 double skew_deviation(struct skew_sums s);
 
 enum { SKEW_ARRAYS = 2 };
+enum {
+    SKEW_FEWEST_PLACES = 8
+}; /* stretches of the data from which training takes its sample */
 
 struct skew_profile {
     const struct schema *schema;
@@ -76,6 +79,10 @@ static inline size_t skew_task(const struct skew_profile *p, size_t task)
     return p->schema->n_features + task;
 }
 
+/* Whether this is the value that the feature has without any of its columns. */
+bool skew_is_blank_key(const struct skew_profile *p, size_t feature, uint64_t key);
+bool skew_is_blank_number(const struct skew_profile *p, size_t feature, float x);
+
 /* Counts the n keys that a row has of an id or one-hot feature, and returns false if the feature
  * is missing. The caller counts which keys are unknown. */
 bool skew_add_keys(struct skew_profile *p, size_t feature, const uint64_t *keys, size_t n,
@@ -87,5 +94,7 @@ void skew_add_number(struct skew_profile *p, size_t feature, float x, double wei
  * no such arrays, as up to release 0.3.0, or if they have another shape. */
 enum status skew_read(struct skew_profile *p, const struct fit_source *from, bool *found,
                       struct error *err) MUST_USE;
+/* The mean of SKEW_MISSING that the stored arrays have for the feature of this name, or NaN. */
+double skew_stored_missing(const struct fit_source *from, const char *feature);
 
 #endif

@@ -8,30 +8,11 @@
 #include "common/base/partition.h"
 #include "common/kinds/loss.h"
 #include "serve/infer/scorer.h"
+#include "serve/infer/training_profile.h"
 
 enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* of one request */
 
 /* ---- training ---- */
-
-struct stored_arrays {
-    const struct bundle *bundle;
-    struct named_array found[SKEW_ARRAYS];
-    size_t n;
-};
-
-static const struct named_array *find_array(void *stored_arrays, const char *name)
-{
-    struct stored_arrays *from = stored_arrays;
-    char path[64];
-    snprintf(path, sizeof path, "state/%s", name);
-    const struct bundle_section *s = bundle_find(from->bundle, path);
-    bool has_type = s && (s->type == SECTION_U64 || s->type == SECTION_F64);
-    if (!has_type || !bundle_is_finite(s) || from->n == SKEW_ARRAYS) return NULL;
-    enum dtype type = s->type == SECTION_U64 ? DTYPE_U64 : DTYPE_F64;
-    from->found[from->n] =
-        (struct named_array){name, type, s->rows, s->cols, 0, (void *)s->data};
-    return &from->found[from->n++];
-}
 
 /* A bundle without a profile still tells two things. An id was never missing if that value has no
  * embedding row, and the mean probability of a task is about its base rate. */
@@ -55,7 +36,6 @@ static void deduce_training(struct skew_sampler *s)
 enum status skew_sampler_open(struct skew_sampler *s, const struct mtps_model *model,
                               struct error *err)
 {
-    struct stored_arrays stored = {.bundle = model->bundle};
     bool has_profile;
     s->model = model;
     ARENA_ARRAY(&s->arena, s->row, model->inputs.n_wide + 1);
@@ -63,8 +43,7 @@ enum status skew_sampler_open(struct skew_sampler *s, const struct mtps_model *m
     TRY(arena_status(&s->arena, "the sample of requests", err));
     TRY(skew_open(model->schema, &s->request, err));
     TRY(skew_open(model->schema, &s->training, err));
-    TRY(skew_read(&s->training, &(struct fit_source){find_array, &stored}, &has_profile,
-                  err));
+    TRY(training_profile_read(model, &s->training, &has_profile, err));
     if (!has_profile) deduce_training(s);
     return ST_OK;
 }

@@ -439,6 +439,8 @@ static enum status next_row(struct row_scoring *s, const struct raw_row *row, st
     TRY(add_terms(s, err));
     TRY(keep_row(s, row, err));
     score_warnings_add_row(&s->warnings, s->reader, s->row);
+    for (size_t j = 0; j < smaller(s->files.data.n_joins, s->model->settings->data.n_joins); j++)
+        s->warnings.not_in_files[j] += row->side[j] == RAW_NO_MATCH && raw_reads_side(s->raw, j);
     if (open_chunk(s)->n_rows == CHUNK_ROWS) TRY(end_chunk(s, err));
     return s->block.n == SCORE_ROWS_BLOCK ? give_block(s, err) : ST_OK;
 }
@@ -462,8 +464,11 @@ static void warn_inputs(const struct row_scoring *s)
     const char *stale = s->spec->values ? NULL : mtps_scorer_counters_warning(s->reader);
     if (stale) s->spec->warn(NULL, stale);
     if (s->spec->vectors) return; /* the other tower's columns may be empty */
-    for (size_t j = 0; j < s->model->settings->data.n_joins; j++)
-        if (j >= data->n_joins || !raw_reads_side(s->raw, j)) score_warnings_log_join(&s->warnings, j, what);
+    for (size_t j = 0; j < s->model->settings->data.n_joins; j++) {
+        const bool reads_files = j < data->n_joins && raw_reads_side(s->raw, j);
+        if (!reads_files) score_warnings_log_join(&s->warnings, j, what);
+        if (!reads_files || !join_hardly_matches(s->n_matched[j], s->n_read)) score_warnings_log_gaps(&s->warnings, j, what);
+    }
     score_warnings_log(&s->warnings, what);
 }
 

@@ -6,6 +6,7 @@
 #include "data/feature/values/values.h"
 #include "data/feature/vector_tables.h"
 #include "serve/infer/sent_vectors.h"
+#include "serve/infer/training_profile.h"
 
 enum {
     MIN_COUNT = 20,    /* fewer rows or ids are too small a sample */
@@ -19,6 +20,7 @@ void score_warnings_init(struct score_warnings *w, const struct mtps_model *mode
     ARENA_ARRAY(arena, w->filled, model->inputs.n + 1);
     ARENA_ARRAY(arena, w->asked, model->settings->data.n_joins + 1);
     ARENA_ARRAY(arena, w->matched, model->settings->data.n_joins + 1);
+    ARENA_ARRAY(arena, w->not_in_files, model->settings->data.n_joins + 1);
     ARENA_ARRAY(arena, w->ids, model->schema->n_ids + 1);
     ARENA_ARRAY(arena, w->vectors, model->schema->n_ids + 1);
     ARENA_ARRAY(arena, w->known, model->schema->n_ids + 1);
@@ -155,6 +157,17 @@ void score_warnings_log_join(const struct score_warnings *w, size_t join,
              what, (unsigned long long)w->matched[join],
              (unsigned long long)w->asked[join],
              w->model->settings->data.joins[join].key.text);
+}
+
+void score_warnings_log_gaps(const struct score_warnings *w, size_t join,
+                             const char *what)
+{
+    const uint64_t lacking = has_join(w->model, join) ? w->asked[join] - w->matched[join]
+                                                      : w->not_in_files[join];
+    const struct side_gaps g = {.join = join, .rows = w->rows, .lacking = lacking};
+    char text[SIDE_GAPS_TEXT];
+    if (training_profile_gaps_warning(w->model, g, text, sizeof text))
+        log_line(LOG_WARN, "data", "%s: %s", what, text);
 }
 
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what)

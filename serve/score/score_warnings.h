@@ -12,6 +12,8 @@ struct score_warnings {
     bool *filled; /* [n_inputs] some row has a value */
     uint64_t *asked,
         *matched; /* [n_joins] rows that need a side table of the bundle, and those with a match */
+    uint64_t
+        *not_in_files; /* [n_joins] rows without a match in the files of a side table */
     uint64_t *ids, *known; /* [n_ids] lookups, and those that found an embedding row */
     struct vector_counts
         *vectors; /* [n_ids] how the rows' vectors compare with the bundle's */
@@ -30,6 +32,10 @@ void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer
 void score_warnings_log(const struct score_warnings *w, const char *what);
 /* The same for one of the model's side tables, if the bundle contains it. */
 void score_warnings_log_join(const struct score_warnings *w, size_t join,
+                             const char *what);
+/* Warns if far more rows lack a match than in training. It judges the bundle's own table, or else
+ * its files. */
+void score_warnings_log_gaps(const struct score_warnings *w, size_t join,
                              const char *what);
 /* Warns if the scorer has given counters to rows that their states may hold. */
 void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what);

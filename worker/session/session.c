@@ -14,6 +14,7 @@
 #include "worker/hot/plan/rates.h"
 #include "worker/session/row_checks.h"
 #include "worker/session/shape_history.h"
+#include "worker/session/table_matches.h"
 
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err)
 {
@@ -91,12 +92,24 @@ enum status session_select_rows(struct session *s, struct ckpt *ckpt, struct err
     return state_start(STATE_BEFORE_SHAPE, &state, session_origin(s, ckpt), err);
 }
 
+/* A training judges data.eval at its end, because data.one_pass opens it only then. */
+static void warn_of_side_tables(const struct session *s, struct ckpt *ckpt)
+{
+    if (!ckpt && s->hot && s->spec.settings->hot_start.mode != HOT_COLD)
+        table_matches_warn(s, s->train, settings_train_key(s->spec.settings), s->hot);
+    if (!ckpt && !session_has_eval(s)) table_matches_warn(s, s->valid, "data.valid", NULL);
+    if (!ckpt || s->spec.carried) return;
+    table_matches_warn(s, s->eval, s->spec.uses & SESSION_INPUT ? "--input" : "data.eval", ckpt);
+    table_matches_warn(s, s->valid, "data.valid", ckpt);
+}
+
 enum status session_model(struct session *s, struct ckpt *ckpt, struct error *err)
 {
     struct run_parts state = {.session = s};
     if (!s->tables) TRY(session_select_rows(s, ckpt, err));
     TRY(state_start(STATE_BEFORE_MODEL, &state, session_origin(s, ckpt), err));
     if (!ckpt && !session_follows(s)) TRY(row_checks_run(s, s->train, err));
+    if (!team_self(s->team)) warn_of_side_tables(s, ckpt);
     return session_assemble(s, &s->model, err);
 }
 

@@ -22,7 +22,8 @@ void join_warn_unmatched(const struct join_cfg *join, uint64_t n_matched, uint64
                          const char *what)
 {
     replace_rule_warn(join);
-    if (n_matched * 100 >= n_rows || (join->events.given && n_matched)) return;
+    if (!join_hardly_matches(n_matched, n_rows) || (join->events.given && n_matched))
+        return;
     if (join->events.given)
         log_line(LOG_WARN, "data",
                  "%s: none of the %llu rows has an event in %s; check that the key is "

@@ -214,6 +214,11 @@ MTPS_API const char *mtps_scorer_events_warning(const struct mtps_scorer *scorer
  * It judges the rows that the scorer has read since the previous call, by their times, or by the
  * host's clock if they have none. The text is valid until the next call. */
 MTPS_API const char *mtps_scorer_counters_warning(struct mtps_scorer *scorer);
+/* Returns 1 and writes a line for people into text[size] if far more of these rows lack a match in one
+ * of the bundle's side tables than in training. Otherwise it returns 0. The rows are those of
+ * mtps_score(), and are looked up again. 1,024 bytes hold any such line. */
+MTPS_API int mtps_side_tables_warning(struct mtps_scorer *scorer, const struct mtps_value *rows, size_t n_rows,
+                                      char *text, size_t size);
 
 /* ---- named scores ---- */
 

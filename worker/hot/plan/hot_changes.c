@@ -14,6 +14,8 @@
 #include "common/math/target.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/schema_compare.h"
+#include "data/feature/schema_plan.h"
+#include "data/feature/skew.h"
 #include "data/raw/raw.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/describe.h"
@@ -33,6 +35,7 @@ enum {
 struct comparing {
     struct hot_changes *c;
     const struct settings *settings;
+    struct ckpt *ckpt;
     struct fit *fit, *old_fit;
     struct graph *graph; /* the new model's, without the numbers of levels */
     struct hot_graph blocks, old_blocks;
@@ -112,6 +115,21 @@ static const char *other_encoding(const struct feature_cfg *a,
     bool same_default = a->default_mean == b->default_mean &&
                         (a->default_mean || a->default_value == b->default_value);
     return same_default ? NULL : "default";
+}
+
+static const struct named_array *find_state(void *ckpt, const char *name)
+{
+    return ckpt_find_state(ckpt, name);
+}
+
+/* Whether a side table's number has `default: mean`, and the checkpoint's sample of training rows never
+ * needed a default for it. Its weights then keep their meaning, whatever the old default was. */
+static bool may_gain_mean(const struct schema *now, size_t feature, struct ckpt *ckpt)
+{
+    const struct schema_feature *f = &now->features[feature];
+    if (!f->cfg->default_mean || f->width != 1 || now->plan->features[feature].owner < 0)
+        return false;
+    return skew_stored_missing(&(struct fit_source){find_state, ckpt}, f->name) == 0;
 }
 
 static bool same_string(const char *a, const char *b)
@@ -258,7 +276,9 @@ static enum status compare_feature(struct comparing *g, size_t i)
     const struct schema_feature *then = &c->then->features[old];
     const struct fit_pair pair = {g->fit, g->old_fit, i, old};
     const char *source = declared ? NULL : schema_other_source(c->now, i, c->then, old);
-    const char *key = other_encoding(now->cfg, then->cfg);
+    struct feature_cfg encoding = *then->cfg;
+    encoding.default_mean |= may_gain_mean(c->now, i, g->ckpt);
+    const char *key = other_encoding(now->cfg, &encoding);
     if (!key && now->kind == FEATURE_ID)
         key = hot_other_vectors(c->now->tables[now->table], c->then->tables[then->table]);
     f->other_ids = source || key;
@@ -570,11 +590,6 @@ static bool stays_dominant(const struct comparing *g, size_t old)
 
 /* ---- the whole ---- */
 
-static const struct named_array *find_state(void *ckpt, const char *name)
-{
-    return ckpt_find_state(ckpt, name);
-}
-
 /* A checkpoint that does not record its columns is read with those of the new data. */
 static enum status build_old_schema(struct comparing *g, struct ckpt *ckpt)
 {
@@ -668,7 +683,8 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
     bool cold =
         h->mode == HOT_COLD && !h->include.n && h->statistics == HOT_STATISTICS_FIT;
     if (cold || hot_is_imported(ckpt)) return ST_OK;
-    struct comparing g = {.settings = now->settings, .fit = fit, .err = err};
+    struct comparing g = {
+        .settings = now->settings, .ckpt = ckpt, .fit = fit, .err = err};
     if (!(g.c = mem_zeroed(1, sizeof *g.c))) return no_memory(err);
     g.c->now = now;
     enum status st = read_old(&g, ckpt);

@@ -1,0 +1,32 @@
+/* Decides whether far more rows lack a side table's values than in training, as when new videos reach
+ * the log before the table. The model has hardly learnt what such a row means.
+ *
+ * Models store no count of matches. But a row without a match lacks every feature that comes from the
+ * table alone, so the stored profile (skew.h) bounds the share of such rows in training. */
+#ifndef MTPS_DATA_FEATURE_SIDE_GAPS_H
+#define MTPS_DATA_FEATURE_SIDE_GAPS_H
+
+#include "data/feature/skew.h"
+
+enum { SIDE_GAPS_TEXT = 1024 };
+
+struct side_gaps {
+    size_t join;
+    uint64_t rows, lacking; /* all rows, and those that get no values from the table */
+    double in_training;     /* the share of such rows, at most; NaN if it is not known */
+};
+
+/* Whether the profile counts this feature as missing in every row without a match in that table. */
+bool side_gaps_show_in(const struct schema *s, size_t feature, size_t join);
+
+/* Gives `in_training` from the arrays of a checkpoint or a bundle. */
+double side_gaps_stored_share(const struct schema *s, size_t join,
+                              const struct fit_source *stored);
+
+bool side_gaps_have_grown(struct side_gaps g);
+
+/* Writes the warning and returns true if the gaps have grown. */
+bool side_gaps_warning(const struct schema *s, struct side_gaps g, char *out,
+                       size_t size);
+
+#endif

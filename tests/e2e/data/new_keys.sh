@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Videos reach the log before their side table: drafts give them the mean, and every command names the table.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+
+# The table has the videos below 300. Only every third user has a profile, on any day.
+awk 'BEGIN { print "video,seconds,genre"; for (v = 0; v < 300; v++) print "v" v "," 20.5 + v * 7 % 60 ",g" v % 4 }' >videos.csv
+awk 'BEGIN { print "user,city"; for (u = 0; u < 101; u += 3) print "u" u ",c" u % 5 }' >users.csv
+day() { # DAY ROWS VIDEOS
+    awk -v day="$1" -v n="$2" -v videos="$3" 'BEGIN { srand(day); print "part,user,video,volume,finish"
+        for (i = 0; i < n; i++) { v = i * 7 % videos
+            printf "%d,u%d,v%d,%.3f,%d\n", day, i % 101, v, rand(), (rand() * 60 >= v * 7 % 60) } }'
+}
+day 1 3000 300 >old.csv
+day 2 800 400 >new.csv # a quarter of these rows have no match
+day 3 600 300 >known.csv
+warns() { # ROWS COMMAND...
+    expect_exit 0 "${*:2}" "$MTPS" "${@:2}"
+    same "  names the table of videos alone" "$1: 25% of the rows get no values from the side table videos.csv (key video), against 0%" \
+        "$(grep -oE '[^ ]+ [0-9]+% of the rows get no values[^%]*%' "$err")"
+}
+is_quiet() {
+    expect_exit 0 "$*" "$MTPS" "$@"
+    same "  names no table" 0 "$(grep -c 'get no values' "$err")"
+}
+
+# ---- drafts
+init=("$MTPS" init --quick --join videos.csv:video --join users.csv:user --label finish)
+expect_exit 0 "a model is drafted" "${init[@]}" --data old.csv --eval known.csv -o mean.yaml
+same "in which only the joined number gets the mean" seconds "$(grep -B1 'default: mean' mean.yaml | sed -n 's/.*names: \[\([^]]*\)\].*/\1/p')"
+sed -i 's/^  epochs: .*/  epochs: 3/' mean.yaml
+sed -e '/names: \[seconds\]/,+1d' -e 's/names: \[volume\]/names: [volume, seconds]/' mean.yaml >zero.yaml
+for model in mean zero; do
+    is_quiet train "$model.yaml" --run-dir "$model"
+    "$MTPS" predict -q "$model" known.csv -o "$model.csv"
+done
+same_bytes "the default changes no score of a known video" mean.csv zero.csv
+awk 'NR == 800 { sub(/,v[0-9]+/, ",v999") } 1' old.csv >gap.csv
+expect_exit 0 "a log has a gap that the sample misses" "${init[@]}" --data gap.csv --rows 200 -o gap.yaml
+same "so the mean would change its weights, and is not drafted" 0 "$(grep -c 'default: mean' gap.yaml)"
+
+# ---- scoring
+warns --input predict zero new.csv -o scores.csv
+check "  and the number that is read as 0" grep -q 'feature seconds is 0 in these rows' "$err"
+expect_exit 0 "the model is exported with its tables" "$MTPS" export mean -o whole --with-joins
+expect_exit 0 "and without them" "$MTPS" export mean -o bare
+awk -F, 'NR == 1 || ($3 ~ /^v3..$/ && n++ < 10)' new.csv >few.csv
+both=(--set 'data.eval.files=[known.csv, new.csv]')
+for model in --ckpt=mean --bundle=whole --bundle=bare; do
+    warns --input predict "$model" -i new.csv -o scores.csv
+    is_quiet predict "$model" -i few.csv -o scores.csv
+    warns data.eval eval "$model" "${both[@]}" --set 'data.eval.where=part == 2'
+    is_quiet eval "$model" "${both[@]}" --set 'data.eval.where=part == 3'
+done
+
+# ---- training
+warns data.eval train mean.yaml --run-dir split "${both[@]}" --set 'data.eval.where=part == 2' \
+    --set 'data.train.files=[known.csv, new.csv]' --set 'data.train.where=part == 3'
+warns data.valid train mean.yaml --run-dir valid --set data.eval=null --set data.valid=null --set 'data.valid={files: new.csv}'
+hot_start() {
+    warns data.train train mean.yaml --run-dir "after-$1" --set "hot_start={from: $1, mode: all}" \
+        --set 'data.train.files=[old.csv, new.csv]' --set train.early_stop=null --set train.max_steps=2
+    is_quiet predict "after-$1" known.csv new.csv -o "$1.csv"
+}
+hot_start mean
+finish
