@@ -114,6 +114,7 @@ static enum status find_later_files(const struct carried *c,
                                     struct list_cfg *out, struct error *err)
 {
     struct data_cfg data = *c->data;
+    struct glancer glancer = {.data = &data};
     const char **files;
     size_t n;
     data.train = *source;
@@ -131,9 +132,10 @@ static enum status find_later_files(const struct carried *c,
         log_file_pattern(files[i], pattern);
         const struct glance_spec spec = {
             .path = pattern, .reads_all = true, .until = nextafter(until, INFINITY)};
-        if (glance_at(&data, spec, &found, &unused) != ST_OK || found.rows.n_later)
+        if (glance_at(&glancer, spec, &found, &unused) != ST_OK || found.rows.n_later)
             out->v[out->n++] = arena_strdup(c->arena, pattern);
     }
+    glancer_close(&glancer);
     mem_free((void *)files);
     return arena_status(c->arena, WHAT, err);
 }

@@ -21,6 +21,7 @@ struct comparison {
     struct arena arena;
     const char **paths;
     struct file_facts facts;
+    struct glancer glancer;
 };
 
 void counted_files_close(struct counted_files *c)
@@ -140,19 +141,16 @@ static enum status read_counters(struct comparison *c, struct ckpt *hot,
     return st;
 }
 
-static enum status glance_at_file(const struct comparison *c, struct present_file *f,
+static enum status glance_at_file(struct comparison *c, struct present_file *f,
                                   bool reads_all, struct error *err)
 {
     char pattern[2 * PATH_MAX];
     struct glance g;
     log_file_pattern(f->path, pattern);
-    const struct glance_spec spec = {pattern,
-                                     reads_all,
-                                     c->facts.can_recount,
+    const struct glance_spec spec = {pattern, reads_all,
                                      c->facts.latest - SLOTS_OVERLAP_S,
-                                     c->facts.latest + SLOTS_OVERLAP_S,
-                                     c->facts.opening};
-    TRY(glance_at(&c->s->data, spec, &g, err));
+                                     c->facts.latest + SLOTS_OVERLAP_S, c->facts.opening};
+    TRY(glance_at(&c->glancer, spec, &g, err));
     f->now.head = g.heads[g.n_head];
     f->now.n_head = g.n_head;
     f->now.head_last = g.head_last;
@@ -168,6 +166,7 @@ static enum status glance_at_file(const struct comparison *c, struct present_fil
 static enum status glance_at_others(struct comparison *c, struct error *err)
 {
     bool is_any_gone = false;
+    c->glancer = (struct glancer){&c->s->data, .finds_outcomes = c->facts.can_recount};
     for (size_t i = 0; i < c->facts.n_then; i++)
         is_any_gone |= !c->facts.is_kept[i] && !c->facts.is_named[i];
     for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++) {
@@ -269,6 +268,7 @@ static enum status plan(struct comparison *c, struct ckpt *hot, bool keeps_setti
 static enum status finish(struct comparison *c, enum status st, const struct error *why,
                           struct counted_files *out, struct error *err)
 {
+    glancer_close(&c->glancer);
     arena_close(&c->arena);
     if (st == ST_OK) return ST_OK;
     counted_files_close(out);

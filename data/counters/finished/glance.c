@@ -1,8 +1,11 @@
 #include "data/counters/finished/glance.h"
 
+#include <limits.h>
 #include <math.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
@@ -14,8 +17,11 @@ struct glancing {
     struct data_cfg data; /* without counters, which the raw reader would compute */
     struct source_cfg source;
     struct raw_columns columns;
+    uint64_t own_columns; /* from hash_columns() */
+    bool finds_outcomes;
     struct glance_spec spec;
-    size_t *which, n; /* one counter of each family */
+    char path[2 * PATH_MAX]; /* the reader outlives the caller's text */
+    size_t *which, n;        /* one counter of each family */
     size_t
         n_all; /* with the counters whose outcomes are looked for, which follow those */
     struct counter_reader *reader;
@@ -36,7 +42,7 @@ static void choose_counters(struct glancing *g, const struct data_cfg *data)
         if (k == g->n) g->which[g->n++] = i;
     }
     g->n_all = g->n;
-    for (size_t i = 0; g->spec.finds_outcomes && i < data->n_counters; i++)
+    for (size_t i = 0; g->finds_outcomes && i < data->n_counters; i++)
         if (glance_bit(i) && !counter_is_untimed(&data->counters[i]))
             g->which[g->n_all++] = i;
 }
@@ -218,23 +224,77 @@ static enum status read_head(struct glancing *g, struct glance *out, struct erro
     return ST_OK;
 }
 
-enum status glance_at(const struct data_cfg *data, struct glance_spec spec,
+/* ---- from file to file ---- */
+
+void glancer_close(struct glancer *glancer)
+{
+    struct glancing *g = glancer->open;
+    if (!g) return;
+    raw_close(g->raw);
+    counter_reading_destroy(g->reading);
+    counter_reader_destroy(g->reader);
+    raw_columns_close(&g->columns);
+    mem_free(g->which);
+    mem_free(g);
+    glancer->open = NULL;
+}
+
+/* A file's own columns decide what is read from the joins. Their order does not matter. */
+static enum status hash_columns(const struct data_cfg *data, const char *path,
+                                uint64_t *out, struct error *err)
+{
+    struct data_cfg alone = *data;
+    struct raw_columns own;
+    alone.n_joins = alone.n_counters = 0;
+    alone.train.files = (struct list_cfg){&path, 1, data->train.files.at};
+    TRY(raw_columns_read(&alone, &alone.train, &own, err));
+    *out = 0;
+    for (size_t i = 0; i < own.n; i++)
+        *out += hash_bytes(own.names[i], strlen(own.names[i]), (uint64_t)own.owner[i]);
+    raw_columns_close(&own);
+    return ST_OK;
+}
+
+static void name_file(struct glancing *g, struct glance_spec spec)
+{
+    snprintf(g->path, sizeof g->path, "%s", spec.path);
+    g->spec = spec;
+    g->spec.path = g->path;
+    g->source = g->data.train;
+    g->source.files = (struct list_cfg){&g->spec.path, 1, g->data.train.files.at};
+    g->ignored = (struct bad_rows){.max = INFINITY};
+}
+
+static enum status open_file(struct glancer *glancer, struct glance_spec spec,
+                             struct error *err)
+{
+    struct glancing *g = glancer->open;
+    uint64_t columns;
+    TRY(hash_columns(glancer->data, spec.path, &columns, err));
+    if (g && g->own_columns == columns) {
+        name_file(g, spec);
+        return raw_switch(g->raw, &g->source, err);
+    }
+    glancer_close(glancer);
+    g = glancer->open = mem_zeroed(1, sizeof *g);
+    if (!g) return mem_error(err, "counters", sizeof *g);
+    g->data = *glancer->data;
+    g->data.n_counters = 0;
+    g->own_columns = columns;
+    g->finds_outcomes = glancer->finds_outcomes;
+    name_file(g, spec);
+    const enum status st = open_rows(g, glancer->data, err);
+    if (st != ST_OK) glancer_close(glancer);
+    return st;
+}
+
+enum status glance_at(struct glancer *glancer, struct glance_spec spec,
                       struct glance *out, struct error *err)
 {
-    struct glancing g = {
-        .data = *data, .source = data->train, .spec = spec, .ignored.max = INFINITY};
     *out = (struct glance){.head_last = NAN,
                            .rows = {.head_middle = NAN, .first = NAN, .last = NAN}};
-    g.data.n_counters = 0;
-    g.source.files = (struct list_cfg){&spec.path, 1, data->train.files.at};
-    enum status st = open_rows(&g, data, err);
-    if (st == ST_OK) st = read_head(&g, out, err);
-    if (st == ST_OK && spec.reads_all && out->n_head == GLANCE_HEAD_ROWS)
-        st = read_all(&g, &out->rows, err);
-    raw_close(g.raw);
-    counter_reading_destroy(g.reading);
-    counter_reader_destroy(g.reader);
-    raw_columns_close(&g.columns);
-    mem_free(g.which);
-    return st;
+    TRY(open_file(glancer, spec, err));
+    TRY(read_head(glancer->open, out, err));
+    if (!spec.reads_all || out->n_head < GLANCE_HEAD_ROWS) return ST_OK;
+    return read_all(glancer->open, &out->rows, err);
 }

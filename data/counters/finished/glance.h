@@ -32,12 +32,19 @@ struct glance {
 struct glance_spec {
     const char *path; /* the pattern of one file of data.train */
     bool reads_all;   /* and not only the head */
-    bool finds_outcomes;
     double from, until, opening;
 };
 
-/* Only the counters with times take part. Bad rows are passed over. */
-enum status glance_at(const struct data_cfg *data, struct glance_spec spec,
+/* Keeps the side tables and event logs from one file to the next, while the files have the same columns. */
+struct glancer {
+    const struct data_cfg *data; /* borrowed */
+    bool finds_outcomes;
+    struct glancing *open; /* NULL at first */
+};
+void glancer_close(struct glancer *glancer);
+
+/* Only the counters with times take part. Bad rows are passed over. Other files may follow a failure. */
+enum status glance_at(struct glancer *glancer, struct glance_spec spec,
                       struct glance *out, struct error *err) MUST_USE;
 
 #endif

@@ -44,10 +44,12 @@ static void expect_all_rows(bool has_quotes)
              "features: [{name: n, kind: dense}]\ntasks: {click: {label: click}}\n",
              path);
     assert_int_equal(settings_parse(config, "test", NULL, 0, &s, &err), ST_OK);
-    struct glance_spec spec = {path, true, true, FIRST + 1000, FIRST + 8500, FIRST};
-    const enum status of_all = glance_at(&s->data, spec, &all, &err);
+    struct glancer glancer = {&s->data, .finds_outcomes = true};
+    struct glance_spec spec = {path, true, FIRST + 1000, FIRST + 8500, FIRST};
+    const enum status of_all = glance_at(&glancer, spec, &all, &err);
     spec.reads_all = false;
-    const enum status of_head = glance_at(&s->data, spec, &head, &err);
+    const enum status of_head = glance_at(&glancer, spec, &head, &err);
+    glancer_close(&glancer);
     unlink(path);
     assert_true(of_all == ST_OK && of_head == ST_OK);
     assert_int_equal(all.rows.n, ROWS);
@@ -74,11 +76,62 @@ static void test_lines_inside_quotes_are_no_rows(void **state)
     expect_all_rows(true);
 }
 
+static void write_text(const char *path, const char *text)
+{
+    FILE *f = fopen(path, "w");
+    assert_non_null(f);
+    fputs(text, f);
+    assert_int_equal(fclose(f), 0);
+}
+
+/* The side table is emptied after the first file, so only a table that was kept gives the rows an author. */
+static void test_files_with_the_same_columns_share_the_side_table(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        uint64_t n_rows;
+    } files[] = {{"video,ts\nv1,1700000001\nv9,1700000002\n", 1},
+                 {"ts,video\n1700000003,v1\n1700000004,v2\n", 2},
+                 {NULL, 0},
+                 {"video,ts\nv1,1700000005\nv2,1700000006\nv2,1700000007\n", 3},
+                 {"video,ts,author\nv9,1700000008,a9\n", 1}};
+    char log[] = "/tmp/glance-XXXXXX.csv", table[] = "/tmp/glance-XXXXXX.csv",
+         config[512];
+    struct settings *s;
+    struct error err = {0};
+    close(mkstemps(log, 4));
+    close(mkstemps(table, 4));
+    write_text(table, "video,author\nv1,a1\nv2,a2\n");
+    snprintf(
+        config, sizeof config,
+        "version: 2\nmodel: {type: lr}\n"
+        "data: {train: %s, time: ts, joins: [{files: %s, key: video}], counters: [{name: n, of: author, sum: ts}]}\n"
+        "features: [{name: n, kind: dense}]\ntasks: {click: {label: click}}\n",
+        log, table);
+    assert_int_equal(settings_parse(config, "test", NULL, 0, &s, &err), ST_OK);
+    struct glancer glancer = {.data = &s->data};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        struct glance found;
+        if (files[i].text) write_text(log, files[i].text);
+        assert_int_equal(
+            glance_at(&glancer, (struct glance_spec){.path = log}, &found, &err),
+            files[i].text ? ST_OK : ST_NOINPUT);
+        assert_int_equal(found.rows.n, files[i].n_rows);
+        write_text(table, "video,author\n");
+        unlink(log);
+    }
+    glancer_close(&glancer);
+    unlink(table);
+    settings_destroy(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_threads_count_each_row_of_a_large_file_once),
         cmocka_unit_test(test_lines_inside_quotes_are_no_rows),
+        cmocka_unit_test(test_files_with_the_same_columns_share_the_side_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
