@@ -33,6 +33,7 @@ STORED = {
     "7": ["short short.yaml", "grown grown.yaml", "lists lists.yaml", "auto auto.yaml --until 200"],
     "8": ["rank rank.yaml --set train.epochs=3"],
     "9": ["swept swept.yaml --until 20"],
+    "10": ["added added.yaml --until 5"],  # not rare, whose second epoch came from a resume
 }
 
 CONFIG = """version: 2
@@ -47,7 +48,7 @@ tasks:
 TRAIN = "train -c m.yaml --run-dir run"
 HOT = "train -c m.yaml --run-dir next --set 'hot_start={from: run, mode: all}'"
 DRAFT = "init --data clicks.csv --label click --quick -o draft.yaml"
-RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0"]
+RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]
 
 
 def watch(keys):
