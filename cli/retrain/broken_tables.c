@@ -1,11 +1,18 @@
 #include "cli/retrain/broken_tables.h"
 
+#include <math.h>
+
 #include "cli/retrain/served_tables.h"
+#include "common/base/log.h"
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/prepared/learnt/census.h"
 #include "worker/guard/rules.h"
 
 #define HINT "repair the side table; if it is right, use --force"
+
+/* Shares of the test rows, and the relative difference up to which two shares are alike. */
+static const float NEARLY_ALL = 0.9F, MOST = 0.5F, ALIKE = 0.05F;
+enum { LEAST_STEADY_TESTS = 3 };
 
 void broken_tables_describe(const struct dataset *test, json_t *description)
 {
@@ -27,54 +34,112 @@ void broken_tables_describe(const struct dataset *test, json_t *description)
     json_object_set_new(description, "filled", filled);
 }
 
-/* Whether tonight's share of that name has fallen since the last of the earlier ones. Release 0.9.0 has stored none,
- * so all rows are then taken to have matched. */
-static bool has_fallen(const json_t *tests, const char *kind, const char *name,
-                       struct point *tonight, struct series *earlier)
+/* The shares of the test rows that one table has matched, or that one feature has filled. */
+struct shares {
+    struct point tonight;
+    struct series earlier;
+    float last; /* of the earlier ones, or 0 */
+};
+
+/* Release 0.9.0 has stored no shares, so `last` is 1 after it. */
+static struct shares shares_of(const json_t *tests, const char *kind, const char *name)
 {
-    earlier->n = 0;
-    *tonight = (struct point){0};
-    for (size_t i = 0; i < json_array_size(tests); i++) {
+    const size_t n_tests = json_array_size(tests);
+    struct shares s = {0};
+    for (size_t i = 0; i < n_tests; i++) {
         const json_t *test = json_array_get(tests, i);
         const json_t *share = json_object_get(json_object_get(test, kind), name);
         const float n = (float)json_number_value(json_object_get(test, "rows"));
-        if (tonight->n > 0) series_add(earlier, *tonight);
-        *tonight = (struct point){(float)json_number_value(share), .n = share ? n : 0,
-                                  .rows = n, .turn = earlier->n};
+        if (s.tonight.n > 0) series_add(&s.earlier, s.tonight);
+        s.tonight = (struct point){(float)json_number_value(share), .n = share ? n : 0,
+                                   .rows = n, .turn = s.earlier.n};
     }
     const bool is_upgraded =
-        json_array_size(tests) > 1 &&
-        !json_object_get(json_array_get(tests, json_array_size(tests) - 2), kind);
-    const float last = earlier->n ? earlier->points[earlier->n - 1].value : is_upgraded;
-    return side_watch_may_be_cut((uint64_t)(last * tonight->n),
-                                 (uint64_t)(tonight->value * tonight->n));
+        n_tests > 1 && !json_object_get(json_array_get(tests, n_tests - 2), kind);
+    s.last = s.earlier.n ? s.earlier.points[s.earlier.n - 1].value : is_upgraded;
+    return s;
+}
+
+static bool has_fallen(const struct shares *s)
+{
+    return side_watch_may_be_cut((uint64_t)(s->last * s->tonight.n),
+                                 (uint64_t)(s->tonight.value * s->tonight.n));
+}
+
+/* Refused nights are among the earlier tests, so not all of those must agree. */
+static bool is_sparse(const struct shares *s)
+{
+    const size_t n = s->earlier.n;
+    size_t n_complete = 0, n_alike = 0;
+    for (const struct point *p = s->earlier.points; p < s->earlier.points + n; p++) {
+        n_complete += p->value >= NEARLY_ALL;
+        n_alike += fabsf(p->value - s->last) <= ALIKE * s->last;
+    }
+    const bool is_steady = n_alike >= LEAST_STEADY_TESTS && 4 * n_alike >= 3 * n;
+    return 2 * n_complete < n && !(s->last > MOST && is_steady);
+}
+
+static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests,
+                   const char *versions, struct error *why)
+{
+    const struct source_cfg *table = &data->joins[join].source;
+    const struct shares matched = shares_of(tests, "matched", table->key);
+    struct error doubt = {0};
+    double kept;
+    if (!has_fallen(&matched) || (is_sparse(&matched) && matched.last <= MOST) ||
+        !served_tables_has_shrunk(versions, data, join, &kept))
+        return false;
+    error_set(
+        &doubt, ST_DATA,
+        "%s: this side table has far fewer keys than the served one, and matches only "
+        "%.3g%% of the test rows, so it may be cut off",
+        table->files.v[0], 100 * (double)matched.tonight.value);
+    /* Without earlier shares, the lost keys are taken to be as frequent as the others. */
+    if (matched.earlier.n ? is_sparse(&matched)
+                          : matched.tonight.value <= MOST * (float)kept) {
+        log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides",
+                 doubt.text);
+        return false;
+    }
+    *why = doubt;
+    error_hint(why, ST_DATA, HINT);
+    return true;
+}
+
+static json_t *of_tonight(const json_t *tests, const char *kind)
+{
+    return json_object_get(json_array_get(tests, json_array_size(tests) - 1), kind);
+}
+
+/* A sparse column may vary too. But if it has no value at all, a sparse table must have lost that many matches. */
+static bool may_vary(const struct shares *filled, const json_t *tests)
+{
+    const char *name;
+    const json_t *share;
+    if (!is_sparse(filled)) return false;
+    json_object_foreach (of_tonight(tests, "matched"), name, share) {
+        const struct shares matched = shares_of(tests, "matched", name);
+        if (is_sparse(&matched) && matched.last - matched.tonight.value >= filled->last)
+            return true;
+    }
+    return filled->tonight.value > 0;
 }
 
 bool broken_tables_find(const struct settings *s, const json_t *tests,
                         const char *versions, struct error *why)
 {
-    const struct data_cfg *data = &s->data;
-    struct reading r = {.rule = RULE_FILLED};
-    struct series earlier;
-    for (size_t j = 0; j < data->n_joins; j++) {
-        const struct source_cfg *table = &data->joins[j].source;
-        if (!has_fallen(tests, "matched", table->key, &r.point, &earlier) ||
-            !served_tables_has_shrunk(versions, data, j))
-            continue;
-        error_set(
-            why, ST_DATA,
-            "%s: this side table has far fewer keys than the served one, and matches only "
-            "%.3g%% of the test rows, so it may be cut off",
-            table->files.v[0], 100 * (double)r.point.value);
-        error_hint(why, ST_DATA, HINT);
-        return true;
-    }
-    const json_t *tonight = json_array_get(tests, json_array_size(tests) - 1), *share;
-    json_object_foreach (json_object_get(tonight, "filled"), r.name, share) {
-        if (!has_fallen(tests, "filled", r.name, &r.point, &earlier)) continue;
-        const struct finding f = rule_check(&r, &earlier, 1);
+    const char *name;
+    const json_t *share;
+    for (size_t j = 0; j < s->data.n_joins; j++)
+        if (is_cut(&s->data, j, tests, versions, why)) return true;
+    json_object_foreach (of_tonight(tests, "filled"), name, share) {
+        const struct shares filled = shares_of(tests, "filled", name);
+        if (!has_fallen(&filled) || may_vary(&filled, tests)) continue;
+        const struct reading r = {
+            .rule = RULE_FILLED, .name = name, .point = filled.tonight};
+        const struct finding f = rule_check(&r, &filled.earlier, 1);
         char text[512];
-        if (!f.direction || settings_names_fit(&s->guard.ignore, r.name)) continue;
+        if (!f.direction || settings_names_fit(&s->guard.ignore, name)) continue;
         rule_explain(&r, f, text, sizeof text);
         error_set(why, ST_DATA, "--test: %s, so its side table may be broken", text);
         error_hint(why, ST_DATA, HINT);

@@ -1,7 +1,10 @@
 /* A side table that is cut off or has lost a column may harm the model too little for the comparison, and would then
  * be served. So a night makes the checks of a followed job: that of a table's size (side_watch.h), and the guard's rule
  * `empty_feature`. Both apply only if tonight's test rows find clearly less in the table than the last test's did.
- * So a lasting change costs one night, and is then left to the comparison. */
+ * So a lasting change costs one night, and is then left to the comparison.
+ *
+ * A *sparse* table, such as today's offers, lists only some keys, and may shrink or be empty on any day. So a fall is
+ * a fault only if the earlier tests have shown that the table or the column is complete, or steady. */
 #ifndef MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 #define MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 

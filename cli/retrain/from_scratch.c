@@ -5,8 +5,12 @@
 
 #include "common/base/log.h"
 #include "common/config/decisions.h"
+#include "data/prepared/learnt/census.h"
+#include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/record.h"
+#include "data/raw/join/events.h"
 #include "worker/counters/counted_files.h"
+#include "worker/counters/old_files.h"
 
 /* A row whose first label was corrected looks like one that is gone. */
 static const double MOST_MISSING = 0.05;
@@ -137,6 +141,64 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     return ST_OK;
 }
 
+static enum status survey_labels(const struct session *s, struct scratch_facts *f,
+                                 struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    struct buffer present = {0};
+    label_counts_raise(&present, &s->learnt->after, settings, false);
+    const enum status st = packed_status(&present, "learnt labels", err);
+    for (size_t k = 0; st == ST_OK && k < settings->n_tasks; k++) {
+        const struct task_cfg *task = &settings->tasks[k];
+        const double lost = label_counts_lost(&s->learnt->label_counts, &present, task);
+        if (lost <= MOST_MISSING) continue;
+        f->holds_rows = false;
+        log_line(
+            LOG_WARN, "retrain",
+            "about %.0f%% of the labels that task %s has learnt are gone, so the run stays a hot start; "
+            "restore them, or leave out --hot to forget them",
+            100 * lost, task->name);
+    }
+    buffer_close(&present);
+    return st;
+}
+
+static bool has_labels_from_events(const struct schema *s)
+{
+    const struct settings *settings = s->settings;
+    const struct raw_columns all = schema_columns(s);
+    unsigned origins = 0;
+    for (size_t k = 0; k < settings->n_tasks; k++)
+        origins |= old_files_target_origins(&settings->data, &all, &settings->tasks[k]);
+    return (origins & OF_EVENTS) != 0;
+}
+
+/* If only counters read the event logs, no label shows that events have expired. The logs must then reach back to the
+ * first learnt rows. */
+static enum status survey_events(const struct session *s, struct scratch_facts *f,
+                                 struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    enum status st = ST_OK;
+    double times[2];
+    if (f->files.reading != READ_ALL_AND_MERGE || has_labels_from_events(s->schema) ||
+        !learnt_times(s->learnt, times))
+        return ST_OK;
+    const double early = times[0] + MOST_MISSING * (times[1] - times[0]);
+    for (size_t j = 0; st == ST_OK && j < data->n_joins; j++) {
+        struct bad_rows ignored = {.max = INFINITY};
+        struct events *log;
+        if (!data->joins[j].events.given) continue;
+        TRY(events_create(&data->joins[j], NULL, 0, data->join_memory, &log, err));
+        st = events_read_finished(log, &ignored, err);
+        if (st == ST_OK) f->files.is_complete &= events_cover(log, early);
+        events_destroy(log);
+    }
+    return st == ST_NOMEM || st == ST_STOPPED
+               ? st
+               : ST_OK; /* nothing needs an unreadable log */
+}
+
 static enum status find_repeats(const struct session *s, struct scratch_facts *f,
                                 struct error *err)
 {
@@ -162,6 +224,8 @@ enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
     if (f.is_refused || from_scratch_decide(&f) == SCRATCH_IS_DUE)
         TRY(find_repeats(s, &f, err));
     if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_rows(s, &f, err));
+    if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_labels(s, &f, err));
+    if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_events(s, &f, err));
     *out = from_scratch_decide(&f) == SCRATCH_IS_DUE;
     if (*out)
         log_line(

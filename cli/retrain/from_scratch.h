@@ -2,8 +2,8 @@
  * after a refused one would start from the same run, and do the same. The invariants go on from those of
  * worker/counters/file_changes.h, whose decision this one uses:
  *
- *   6. Nothing that only the checkpoint knows is given up: the files hold the learnt rows, and have lost no count.
- *      Every task has labels, and no part is frozen.
+ *   6. Nothing that only the checkpoint knows is given up: the files hold the learnt rows and labels, and have lost
+ *      no count. Every task has labels, and no part is frozen.
  *   7. Before any refusal, it costs about as much as the hot start would, and surely gives the same counts.
  *   8. A broken day alone costs no second training, and a long outage costs one in three nights.
  *   9. A refused training from scratch is followed by a hot start, so neither way can block the other. */
@@ -14,16 +14,16 @@
 #include "worker/session/session.h"
 
 struct scratch_facts {
-    uint64_t
-        n_unpublished; /* the runs since the source, with tonight's; 0 if it must stay a hot start */
-    bool
-        follows_scratch; /* the run before tonight's is such a one, was trained from scratch, and was worse */
-    bool is_refused; /* otherwise tonight's hot start has not trained yet */
+    /* The number of runs since the source, with tonight's; 0 if the run must stay a hot start. */
+    uint64_t n_unpublished;
+    bool follows_scratch; /* the previous run trained from scratch and was refused */
+    bool is_refused;      /* otherwise tonight's hot start has not trained yet */
 
     struct file_decision files;
     bool repeats_most; /* it trains on more learnt rows than it skips */
     bool repeats_some; /* it trains on more than a few */
-    bool holds_rows;   /* data.train has the learnt ones, and all parts would learn */
+    bool
+        holds_rows; /* data.train has the learnt rows and labels, and all parts would learn */
 };
 
 enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE };

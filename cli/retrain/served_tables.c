@@ -253,7 +253,7 @@ enum status served_tables_make(const struct served_tables_spec *spec,
 }
 
 bool served_tables_has_shrunk(const char *versions, const struct data_cfg *data,
-                              size_t join)
+                              size_t join, double *kept)
 {
     struct mtps_model *served = NULL;
     struct settings *settings = NULL;
@@ -268,7 +268,9 @@ bool served_tables_has_shrunk(const char *versions, const struct data_cfg *data,
                flatten(&served->inputs.joins[join].table, &arena, &flat, &why) == ST_OK &&
                read_keys(data, t.cfg, &t.listed, &why) == ST_OK;
     if (has && t.cfg->source.where.text) find_hidden(&t);
-    has = has && has_shrunk(flat.keys.n, raw_join_table(t.listed)->keys.n + t.n_hidden);
+    const size_t n_keys = has ? raw_join_table(t.listed)->keys.n + t.n_hidden : 0;
+    has = has && has_shrunk(flat.keys.n, n_keys);
+    if (has) *kept = (double)n_keys / (double)flat.keys.n;
     raw_join_destroy(t.listed);
     raw_join_destroy(t.unfiltered);
     arena_close(&arena);

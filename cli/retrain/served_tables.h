@@ -29,8 +29,9 @@ struct served_tables_spec {
 enum status served_tables_make(const struct served_tables_spec *spec,
                                struct served_tables *out, struct error *err) MUST_USE;
 
-/* Whether the table's files have so few of the newest version's keys that they may be cut off. False if either cannot be read. */
+/* Whether the table's files have so few of the newest version's keys that they may be cut off. False if either cannot be read.
+ * If it is true, *kept is the ratio of the two numbers of keys. */
 bool served_tables_has_shrunk(const char *versions, const struct data_cfg *data,
-                              size_t join);
+                              size_t join, double *kept);
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/config/decisions.h"
 #include "common/config/print/diff.h"
 #include "common/config/seen.h"
+#include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/verdict.h"
@@ -59,6 +60,8 @@ static void hand_on(struct session *s, const struct settings *then, bool is_fini
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
     const bool needs_files = is_finished && keeps_model && !l->after.tasks.n;
+    label_counts_raise(&l->label_counts, &l->before, then, true);
+    if (is_finished) label_counts_raise(&l->label_counts, &l->after, then, true);
     learnt_hand_on_periods(l, is_finished, keeps_model);
     l->was_cut_short = !is_finished && !l->plan.is_idle;
     l->plan = (struct learnt_plan){.skips = keeps_model && !now->follow.enabled};
@@ -91,6 +94,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
         hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
                 frozen_tasks(then, from, progress.step * then->train.batch_size));
     settings_destroy(then);
+    if (st == ST_OK) st = packed_status(&s->learnt->label_counts, "learnt labels", err);
     return st == ST_OK ? slots_set_tasks(&s->learnt->before, now, err) : st;
 }
 

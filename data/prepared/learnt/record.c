@@ -11,6 +11,7 @@
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/changed.h"
+#include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/pass/feed.h"
 #include "data/raw/io/source_input.h"
 
@@ -35,6 +36,7 @@ void learnt_destroy(struct learnt *l)
     mem_free(l->passes);
     slots_close(&l->before);
     slots_close(&l->after);
+    buffer_close(&l->label_counts);
     arena_close(&l->texts);
     mem_free(l);
 }
@@ -235,7 +237,8 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
     pack_u64(out, PERIODS_FORMAT);
     slots_pack(&l->before, out);
     slots_pack(&l->after, out);
-    if (l->frozen_tasks) pack_u64(out, l->frozen_tasks);
+    if (l->frozen_tasks || l->label_counts.n) pack_u64(out, l->frozen_tasks);
+    if (l->label_counts.n) pack_text(out, l->label_counts.text, l->label_counts.n);
 }
 
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
@@ -247,7 +250,10 @@ enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct e
         TRY(format == PERIODS_OF_0_8_0 ? slots_unpack_released(u, both[i], err)
                                        : slots_unpack(u, both[i], err));
     if (u->left) l->frozen_tasks = unpack_u64(u);
-    if (is_known && !u->bad) return ST_OK;
+    const struct text counts = u->left ? unpack_text(u) : (struct text){0};
+    u->bad |= counts.n % sizeof(struct label_count) != 0;
+    if (counts.n && !u->bad) pack(&l->label_counts, counts.s, counts.n);
+    if (is_known && !u->bad) return packed_status(&l->label_counts, WHAT, err);
     return error_set(err, ST_NOINPUT,
                      "the array '" LEARNT_PERIODS_ARRAY
                      "' is damaged, or from a later release");

@@ -88,7 +88,8 @@ struct learnt {
     /* What earlier runs have learnt, and what holds once this run has had all its rows. One without
      * tasks was not taken. */
     struct learnt_slots before, after;
-    uint64_t frozen_tasks; /* at the run's first step */
+    uint64_t frozen_tasks;      /* at the run's first step */
+    struct buffer label_counts; /* of earlier runs (label_counts.h) */
     /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
      * run before, and the tasks that were frozen in it. */
     uint64_t tasks_of_files, frozen_in_files;

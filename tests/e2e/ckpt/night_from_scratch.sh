@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A hot night that would overfit on repeated rows is trained from scratch, unless that would lose something.
-# Lost labels and a cut side table stop a night, and a retired column does not.
+# Lost labels and a cut side table stop a night, and a retired column or a shorter list of offers does not.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
 unset MTPS_VERBOSE
@@ -117,4 +117,41 @@ mv test.csv log/8.csv && day 9 >test.csv
 expect_exit 0 "  unless it stays so for another day" "${night[@]}" --set guard.tolerance=0.5
 restore && videos 0 19 >videos.csv
 expect_exit 0 "  but without the videos that nobody watches" "${night[@]}" --set guard.tolerance=0.5
+
+rm -r runs served log/*
+sed -i 's/request, //; /name: [abc],/d' job.yaml
+d=0
+for offers in 14 8 5 0; do
+    day $((++d)) >log/$d.csv && day $((d + 1)) >test.csv && videos 1 $offers >videos.csv
+    expect_exit 0 "a table with $offers of the 20 videos is published" "${night[@]}" --set guard.tolerance=0.5
+    same "  with a warning only after it has matched most rows" $((offers == 8)) "$(grep -c 'may be cut off' "$err")"
+done
+
+# All views stay, but the event log of likes loses its first day. Another seed is a changed model.
+sed -i 's/{files: videos.csv, key: video}/{files: likes, key: request, events: {wait: 10 min, flag: liked}}/; s/, topic]/]/' job.yaml
+rm -r runs served && mkdir likes
+for d in 1 2 3 4 5; do day $d | awk -F, 'NR == 1 || $4 && NR % 2' | cut -d, -f1,2 >likes/$d.csv; done
+liked=("${night[@]}" --set 'model={type: lr}' --set 'tasks.like={label: liked}' --set guard.tolerance=0.5)
+expect_exit 0 "a task with labels from an event log" "${liked[@]}"
+mv likes/1.csv expired.csv
+for run in 1 2; do
+    expect_exit 0 "  changes its model after likes have expired" "${liked[@]}" --set seed=1$run
+    check "  says so" grep -q '25% of the labels that task like has learnt are gone' "$err"
+    starts_from "  and keeps them" runs/run-$run
+done
+cp expired.csv likes/1.csv
+run "${liked[@]}"
+starts_from "  until they are restored" null
+
+rm -r runs served saved/*
+counted=("${night[@]}" --set 'data.counters=[{name: rate, of: video, mean: liked}]' --set 'features=[video, {name: rate, kind: dense}]')
+expect_exit 0 "only a counter reads the likes" "${counted[@]}"
+for d in 5 6 7; do set_clicks $d 0 >log/$d.csv; done && day 8 >test.csv
+expect_exit 1 "  and a night is refused" "${counted[@]}" --set seed=11
+cp -a runs served log saved
+run "${counted[@]}" --set seed=12
+starts_from "  so the next one is repeated from scratch" null
+restore && rm likes/1.csv
+run "${counted[@]}" --set seed=12
+starts_from "  unless counted likes have expired" runs/run-1
 finish

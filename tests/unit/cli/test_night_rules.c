@@ -1,4 +1,5 @@
 /* cli/retrain: when --hot trains from scratch, and when a side table has lost a column. */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,6 +9,7 @@
 
 #include "cli/retrain/broken_tables.h"
 #include "cli/retrain/from_scratch.h"
+#include "data/prepared/learnt/label_counts.h"
 
 enum {
     REPEATS = 1,
@@ -81,6 +83,73 @@ static void a_long_outage_costs_one_training_in_three_nights(UNUSED void **state
     }
 }
 
+/* Each letter is a day of one task, in two slots. */
+static void count_days(const char *days, bool is_timed, const struct settings *s,
+                       bool with_expired, struct buffer *counts)
+{
+    static const struct {
+        uint64_t rows, labelled, positive, learnt_sum;
+    } kinds[128] = {['s'] = {512, 512, 40, 1},    /* sound */
+                    ['h'] = {512, 256, 20, 1},    /* half labelled */
+                    ['-'] = {512, 0, 0, 0},       /* unlabelled */
+                    ['x'] = {512, 0, 0, 1},       /* unlabelled since it was learnt */
+                    ['0'] = {512, 512, 1, 1},     /* nearly all negative */
+                    ['1'] = {512, 512, 512, 1},   /* all positive */
+                    ['c'] = {512, 512, 25, 1},    /* corrected */
+                    ['2'] = {1024, 1024, 80, 1}}; /* delivered twice */
+    struct learnt_slots record = {0};
+    struct buffer *list = is_timed ? &record.timed : &record.chunks;
+    pack_u64(&record.tasks, 1);
+    for (size_t i = 0; days[i / 2]; i++) {
+        const unsigned char day = (unsigned char)days[i / 2];
+        const struct learnt_slot slot = {.first = 43200 * (double)i,
+                                         .n_offered = kinds[day].rows};
+        const uint64_t sums[1 + SLOT_LISTS][2] = {
+            {1, kinds[day].learnt_sum},
+            [1 + SLOT_SUMS] = {1, kinds[day].labelled},
+            [1 + SLOT_LABELLED] = {kinds[day].rows, kinds[day].labelled},
+            [1 + SLOT_POSITIVE] = {0, kinds[day].positive}};
+        pack(list, &slot, sizeof slot);
+        pack(list, sums, sizeof sums);
+    }
+    label_counts_raise(counts, &record, s, with_expired);
+    slots_close(&record);
+}
+
+static void expired_labels_are_told_from_repaired_ones(UNUSED void **state)
+{
+    static const struct {
+        const char *story, *nights[3];
+        double lost;
+    } logs[] = {{"a growing log", {"sss", "ssss", "sssss"}, 0},
+                {"labels that began late", {"--s", "--ss", "--sss"}, 0},
+                {"labels that arrive late", {"sh-", "ssh-", "sssh-"}, 0},
+                {"a window of labels", {"sss", "-sss", "--sss"}, 0.5},
+                {"a window of late labels", {"ss-", "-ss-", "--ss-"}, 2.0 / 3},
+                {"an earlier purge", {"sss", "-sss", "-ssss"}, 0.25},
+                {"a purge before any counts", {"", "xxss", "--sss"}, 0.5},
+                {"restored labels", {"sss", "xxss", "sssss"}, 0},
+                {"half of each day", {"sss", "ssss", "hhhhh"}, 0.5},
+                {"zeros for expired likes", {"sss", "0sss", "00sss"}, 0.5},
+                {"days that never had likes", {"00s", "00ss", "00sss"}, 0},
+                {"corrected labels", {"sss", "ssss", "ccccs"}, 0},
+                {"a repaired day", {"s1s", "s1ss", "sssss"}, 0},
+                {"removed duplicates", {"s2s", "s2ss", "sssss"}, 0}};
+    struct task_cfg task = {.name = "like"};
+    const struct settings s = {.tasks = &task, .n_tasks = 1};
+    for (size_t i = 0; i < 2 * (sizeof logs / sizeof *logs); i++) {
+        struct buffer learnt = {0}, present = {0};
+        for (size_t k = 0; k < 3; k++)
+            count_days(logs[i / 2].nights[k], i % 2, &s, k < 2,
+                       k < 2 ? &learnt : &present);
+        const double lost = label_counts_lost(&learnt, &present, &task);
+        if (!(fabs(lost - logs[i / 2].lost) < 1e-9))
+            fail_msg("%s: %g", logs[i / 2].story, lost);
+        buffer_close(&learnt);
+        buffer_close(&present);
+    }
+}
+
 static void an_empty_column_costs_one_night(UNUSED void **state)
 {
     static const struct {
@@ -88,20 +157,34 @@ static void an_empty_column_costs_one_night(UNUSED void **state)
         size_t n;
         double filled[4];
         bool expected;
-    } nights[] = {{"the first night", 1, {0}, false},
-                  {"the second night", 2, {1, 0}, true},
-                  {"a later night", 4, {0.9, 0.92, 0.9, 0.1}, true},
-                  {"many new users", 4, {0.9, 0.92, 0.9, 0.7}, false},
-                  {"a retired column", 4, {1, 1, 0, 0}, false},
-                  {"its repair", 4, {1, 1, 0, 1}, false}};
+        double matched[4];
+    } nights[] = {
+        {"the first night", 1, {0}, false, {1, 1, 1, 1}},
+        {"the second night", 2, {1, 0}, true, {1, 1, 1, 1}},
+        {"a later night", 4, {0.9, 0.92, 0.9, 0.1}, true, {1, 1, 1, 1}},
+        {"many new users", 4, {0.9, 0.92, 0.9, 0.7}, false, {1, 1, 1, 1}},
+        {"a retired column", 4, {1, 1, 0, 0}, false, {1, 1, 1, 1}},
+        {"its repair", 4, {1, 1, 0, 1}, false, {1, 1, 1, 1}},
+        {"a steady column of most rows", 4, {0.7, 0.71, 0.7, 0.1}, true, {1, 1, 1, 1}},
+        {"few offers", 4, {0.3, 0.3, 0.3, 0.03}, false, {0.3, 0.3, 0.3, 0.03}},
+        {"no offers", 4, {0.3, 0.3, 0.3, 0}, false, {0.3, 0.3, 0.3, 0}},
+        {"many offers that vary", 4, {0.7, 0.6, 0.8, 0.05}, false, {0.7, 0.6, 0.8, 0.05}},
+        {"offers without their column",
+         4,
+         {0.3, 0.3, 0.3, 0},
+         true,
+         {0.3, 0.3, 0.3, 0.2}},
+        {"a catalogue with few offers", 4, {0.3, 0.3, 0.3, 0.03}, false, {1, 1, 1, 1}},
+        {"a catalogue with other keys", 4, {0.3, 0.3, 0.3, 0}, true, {1, 1, 1, 0}}};
     static const struct settings without_joins;
     for (size_t i = 0; i < sizeof nights / sizeof *nights; i++) {
         json_t *tests = json_array();
         struct error why;
         for (size_t k = 0; k < nights[i].n; k++)
             json_array_append_new(tests,
-                                  json_pack("{s:f, s:{s:f}}", "rows", 3000.0, "filled",
-                                            "topic", nights[i].filled[k]));
+                                  json_pack("{s:f, s:{s:f}, s:{s:f}}", "rows", 3000.0,
+                                            "filled", "topic", nights[i].filled[k],
+                                            "matched", "table", nights[i].matched[k]));
         if (broken_tables_find(&without_joins, tests, "", &why) != nights[i].expected)
             fail_msg("%s", nights[i].story);
         json_decref(tests);
@@ -114,6 +197,7 @@ int main(void)
         cmocka_unit_test(each_row_of_the_table_holds),
         cmocka_unit_test(nothing_is_forgotten_and_the_ways_take_turns),
         cmocka_unit_test(a_long_outage_costs_one_training_in_three_nights),
+        cmocka_unit_test(expired_labels_are_told_from_repaired_ones),
         cmocka_unit_test(an_empty_column_costs_one_night)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,147 @@
+#include "data/prepared/learnt/label_counts.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/hash.h"
+
+/* Positive labels have expired if a day had at least so many, and their rate has fallen by this factor. */
+enum { LEAST_POSITIVE = 5, COLLAPSE = 4 };
+
+static size_t length_of(const struct buffer *counts)
+{
+    return counts->n / sizeof(struct label_count);
+}
+
+static int compare_counts(const void *a, const void *b)
+{
+    const struct label_count *x = a, *y = b;
+    if (x->task != y->task) return x->task < y->task ? -1 : 1;
+    return (x->day > y->day) - (x->day < y->day);
+}
+
+static uint64_t hash_task(const struct task_cfg *t)
+{
+    const char *texts[] = {t->name, t->label.text, t->present.text};
+    uint64_t hash = 0;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (texts[i]) hash = hash_bytes(texts[i], strlen(texts[i]), hash);
+    return hash;
+}
+
+/* ---- counting ---- */
+
+static uint64_t day_of_time(double time)
+{
+    const double day = slots_cell(time, SLOTS_LEVEL_OF_DAYS);
+    return hash_bytes(&day, sizeof day, 0);
+}
+
+/* The ranges must stay the same while the log grows, so each doubling of the row number has four. */
+static uint64_t range_of_row(uint64_t row)
+{
+    uint64_t shift = 0;
+    while (row >> shift >= 8) shift++;
+    return hash_pair(shift, row >> shift);
+}
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* A sum without a count proves at least one label, as for a frozen task, or in a record of release 0.8.0. */
+static void add_slot(const struct learnt_slot *s, size_t width, size_t task,
+                     bool with_expired, struct label_count *to)
+{
+    const uint64_t *offered = s->sums + width + 1 + task;
+    const bool has_sum = offered[0] || (with_expired && s->sums[1 + task]);
+    to->rows += s->n_offered;
+    to->labelled += larger(offered[SLOT_LABELLED * width], has_sum);
+    to->positive += offered[SLOT_POSITIVE * width];
+}
+
+static void append_task(const struct learnt_slots *p, const struct settings *s,
+                        size_t task, bool with_expired, struct buffer *out)
+{
+    const struct buffer *list = p->timed.n ? &p->timed : &p->chunks;
+    struct label_count count = {.task = hash_task(&s->tasks[task])};
+    uint64_t row = 0;
+    for (size_t i = 0; i < slots_count(p, list); i++) {
+        const struct learnt_slot *slot = slots_at(p, list, i);
+        const uint64_t day = p->timed.n ? day_of_time(slot->first) : range_of_row(row);
+        if (day != count.day) {
+            if (count.rows) pack(out, &count, sizeof count);
+            count = (struct label_count){.task = count.task, .day = day};
+        }
+        add_slot(slot, slots_width(p), task, with_expired, &count);
+        row += slot->n_offered;
+    }
+    if (count.rows) pack(out, &count, sizeof count);
+}
+
+void label_counts_raise(struct buffer *counts, const struct learnt_slots *record,
+                        const struct settings *s, bool with_expired)
+{
+    if (slots_width(record) != 1 + s->n_tasks) return;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        append_task(record, s, k, with_expired, counts);
+    if (counts->failed || !counts->n) return;
+    struct label_count *v = (void *)counts->text, *last = v;
+    qsort(v, length_of(counts), sizeof *v, compare_counts);
+    for (size_t i = 1; i < length_of(counts); i++) {
+        if (compare_counts(last, &v[i]) != 0) *++last = v[i];
+        last->rows = larger(last->rows, v[i].rows);
+        last->labelled = larger(last->labelled, v[i].labelled);
+        last->positive = larger(last->positive, v[i].positive);
+    }
+    counts->n = (size_t)(last + 1 - v) * sizeof *v;
+}
+
+/* ---- comparing ---- */
+
+static double rate_of_task(const struct buffer *counts, uint64_t task)
+{
+    const struct label_count *v = (const void *)counts->text;
+    double labelled = 0, positive = 0;
+    for (size_t i = 0; i < length_of(counts); i++) {
+        if (v[i].task != task) continue;
+        labelled += (double)v[i].labelled;
+        positive += (double)v[i].positive;
+    }
+    return positive / fmax(labelled, 1);
+}
+
+/* An export that joins expired likes writes 0 for them. A repair may also take back most positive labels of a day, but
+ * it leaves the usual rate. Removing duplicates lowers the counts along with the rows. */
+static double lost_share(const struct label_count *then, const struct label_count *now,
+                         double usual_rate)
+{
+    const double kept_rows = fmin((double)now->rows / (double)then->rows, 1);
+    const double expected = kept_rows * (double)then->positive;
+    if (expected >= LEAST_POSITIVE &&
+        COLLAPSE * (double)now->positive <=
+            fmin(expected, usual_rate * (double)now->labelled))
+        return 1;
+    return fmax(1 - (double)now->labelled / (kept_rows * (double)then->labelled), 0);
+}
+
+/* Days weigh by their rows, because the numbers of their labels may be lower bounds. */
+double label_counts_lost(const struct buffer *learnt, const struct buffer *present,
+                         const struct task_cfg *task)
+{
+    const struct label_count *then = (const void *)learnt->text;
+    const uint64_t hash = hash_task(task);
+    const double usual_rate = rate_of_task(present, hash);
+    double rows = 0, lost = 0;
+    for (size_t i = 0; present->n && i < length_of(learnt); i++) {
+        if (then[i].task != hash || !then[i].labelled) continue;
+        const struct label_count *now = bsearch(
+            &then[i], present->text, length_of(present), sizeof *now, compare_counts);
+        if (!now) continue;
+        const double n = fmin((double)then[i].rows, (double)now->rows);
+        rows += n;
+        lost += n * lost_share(&then[i], now, usual_rate);
+    }
+    return lost / fmax(rows, 1);
+}

@@ -1,0 +1,27 @@
+/* Remembers how many labels each task has learnt of each day, so that `mtps retrain` can tell when labels have expired
+ * although their rows are still there. The slots (slots.h) cannot tell that: each run overwrites their counts, and a
+ * changed model drops them. Without times, ranges of row numbers take the place of days.
+ *
+ * A buffer of counts is sorted by task and day, has each pair once, and remembers a failed allocation. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_LABEL_COUNTS_H
+#define MTPS_DATA_PREPARED_LEARNT_LABEL_COUNTS_H
+
+#include "data/prepared/learnt/slots.h"
+
+struct label_count {
+    uint64_t task; /* a hash of its name, its label and its `present` */
+    uint64_t day;  /* a hash too */
+    uint64_t rows, labelled, positive;
+};
+_Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");
+
+/* Raises the counts to those of the record, which has the tasks of `s`. With `with_expired`, the labels that earlier
+ * runs have learnt count too, as far as the record knows of them. */
+void label_counts_raise(struct buffer *counts, const struct learnt_slots *record,
+                        const struct settings *s, bool with_expired);
+
+/* The share of the task's learnt labels that the present rows lack. Rows that are gone do not count. */
+double label_counts_lost(const struct buffer *learnt, const struct buffer *present,
+                         const struct task_cfg *task);
+
+#endif
