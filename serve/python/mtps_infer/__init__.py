@@ -271,6 +271,7 @@ def _load():
         ("mtps_scorer_set_events", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, error),
         ("mtps_scorer_events_warning", ctypes.c_char_p, pointer),
         ("mtps_scorer_counters_warning", ctypes.c_char_p, pointer),
+        ("mtps_side_tables_warning", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, ctypes.c_char_p, size),
         ("mtps_choose_user_input", ctypes.c_int, pointer, ctypes.POINTER(size), error),
         ("mtps_show_features", ctypes.c_int, pointer, ctypes.POINTER(_Value), ctypes.POINTER(_Shown), error),
         ("mtps_n_tasks", size, pointer),
@@ -440,7 +441,7 @@ class Model:
         if precision not in ("f32", "bf16"):
             raise ValueError(f"mtps_infer.Model: precision {precision!r} is neither 'f32' nor 'bf16'")
         flags = (0 if check_all else _SKIP_BIG_CHECKS) | (_BF16 if precision == "bf16" else 0) | (_MMAP if mmap else 0)
-        self._quiet_until = 0.0
+        self._quiet_until = self._tables_quiet_until = 0.0
         self._stale_advice = ""  # what the model's owner adds to the warning of stale counters
         _check(lib.mtps_open(path, flags, ctypes.byref(self._model), ctypes.byref(error)), error)
         n = range(lib.mtps_n_inputs(self._model))
@@ -561,6 +562,7 @@ class Model:
         if m:
             _check(self._lib.mtps_combine(scorer.pointer, values, scores, n_rows, numbers, named, ctypes.byref(error)), error)
         self._warn_of_stale_counters(scorer)
+        self._warn_of_side_tables(scorer, values, n_rows)
         return [self._scores(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
 
     def rank(
@@ -862,6 +864,14 @@ class Model:
         if warning and time.monotonic() >= self._quiet_until:
             self._quiet_until = time.monotonic() + 3600
             warnings.warn(warning.decode("utf-8", "replace") + self._stale_advice, stacklevel=3)
+
+    def _warn_of_side_tables(self, scorer: _Scorer, values: Any, n_rows: int) -> None:
+        if time.monotonic() < self._tables_quiet_until:
+            return
+        text = ctypes.create_string_buffer(1024)
+        if self._lib.mtps_side_tables_warning(scorer.pointer, values, n_rows, text, len(text)):
+            self._tables_quiet_until = time.monotonic() + 3600
+            warnings.warn(text.value.decode("utf-8", "replace"), stacklevel=3)
 
     def _scorer(self, wide, events):
         """This thread's scorer, which has nothing left of its last call."""

@@ -63,4 +63,25 @@ hot_start() {
     is_quiet predict "after-$1" known.csv new.csv -o "$1.csv"
 }
 hot_start mean
+
+# ---- Python
+library=${BUILD:?}/serve/libmtps_infer.so
+if nm -D "$library" | contains -E '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
+python=$(python_with ctypes) || skip "there is no Python"
+cat >score.py <<'END'
+import csv, warnings, mtps_infer
+
+def told(model, file, **own):
+    with warnings.catch_warnings(record=True) as found:
+        warnings.simplefilter("always", UserWarning)
+        model.score([{**{name: row[name] for name in model.inputs}, **own} for row in csv.DictReader(open(file))])
+    return [str(warning.message).split(" (")[0] for warning in found]
+
+model = mtps_infer.Model("whole")
+assert not told(model, "known.csv") + told(model, "few.csv") + told(model, "new.csv", seconds=30)
+assert told(model, "new.csv") == ["25% of the rows get no values from the side table videos.csv"]
+assert not told(model, "new.csv")
+END
+expect_exit 0 "Python warns once, unless the rows bring their own values" \
+    env MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" "$python" -B score.py
 finish
