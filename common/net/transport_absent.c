@@ -17,10 +17,11 @@ enum status transport_mpi_require(struct error *err)
     }
     error_set(err, ST_USAGE,
               "this build of mtps has no MPI, so it cannot run on several ranks");
-    return error_hint(err, ST_USAGE,
-                      "run 'mtps train' without mpirun, srun or launch to use all cores "
-                      "of this host; for several hosts, build mtps with MPI "
-                      "(docs/start/install.md), which can resume the same run");
+    return error_hint(
+        err, ST_USAGE,
+        "run 'mtps train' without mpirun, srun or launch to use all cores "
+        "of this host; a build with this host's MPI can resume the same run: "
+        "in a clone of mtps, run 'pip install . --config-settings=cmake.define.MTPS_MPI=ON'");
 }
 
 enum status transport_mpi_open(double deadline UNUSED, struct transport **out,

@@ -1,5 +1,6 @@
 mtps_e2e(wheel wheel ARGS packed EXTENDED "needs PyPI" COST 100 ROOMS cmake launch serve/python)
 mtps_e2e(wheel_git wheel ARGS git THOROUGH TIMEOUT 1200)
+mtps_e2e(wheel_mpi wheel ARGS mpi THOROUGH TIMEOUT 1200)
 mtps_e2e(wheel_bare wheel ARGS bare THOROUGH TIMEOUT 1200)
 mtps_e2e(conda conda THOROUGH TIMEOUT 1200)
 mtps_e2e(container_images containers THOROUGH TIMEOUT 1200)

@@ -4,11 +4,12 @@
 #   wheel.sh packed   the wheel of launch/wheel.sh, in a fresh virtual environment
 #   wheel.sh bare     the same wheel, on a system that has none of its libraries
 #   wheel.sh git      what pip compiles from a git URL
+#   wheel.sh mpi      what pip compiles with the command that a build without MPI advises
 #
 # MTPS_WHEEL names a wheel to test instead of making one.
 . "${TOP:?}/tests/e2e/lib.sh"
 . "$TOP/tests/e2e/packages/common.sh"
-mode=${1:?packed, bare or git}
+mode=${1:?packed, bare, git or mpi}
 if nm -D "$MTPS" | contains -E '__(asan|tsan)_init'; then skip "wheels are made of builds without sanitizers"; fi
 python=$(python_with venv ensurepip) || skip "no Python can make a virtual environment"
 
@@ -56,7 +57,27 @@ install_bare() {
     needed "pip installs $package" user pip install --no-compile --no-index --find-links wheels "$package"
 }
 
+replace_by_mpi_build() {
+    copy_sources clone
+    package=./clone
+    export CMAKE_C_COMPILER_LAUNCHER=$TOP/tests/e2e/packages/reuse_object.sh
+    install
+    reference_run
+    find_mpirun
+    local job=("${mpirun[@]}" -n 3 venv/bin/mtps train -c small.yaml --run-dir ranks) advice
+    expect_error 64 'has no MPI' "the usual build refuses mpirun" "${job[@]}"
+    advice=$(grep -o "pip install [^']*" "$err")
+    check "with the command of the Python page" grep -qxF "$advice" "$TOP/docs/start/python.md"
+    needed "that command replaces it" env -C clone PATH="$work/venv/bin:$PATH" sh -c "$advice"
+    expect_exit 0 "the same job now trains" "${job[@]}"
+    same "to the digest of one process" "$(digest whole)" "$(digest ranks)"
+    python_example
+    expect_exit 0 "and Python still trains, scores and serves" user python use_python.py
+    finish
+}
+
 case $mode in
+mpi) replace_by_mpi_build ;;
 packed) make_wheel && install ;;
 bare) make_wheel && install_bare ;;
 git) make_repository && install ;;
