@@ -12,6 +12,7 @@
 #include "common/config/auto_weight.h"
 #include "common/config/decisions.h"
 #include "common/config/load/open_keys.h"
+#include "common/config/load/version_warning.h"
 #include "common/kinds/loss.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
@@ -44,7 +45,10 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
         TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
     if (start->run) TRY(auto_weight_keep(s, start->run, NULL, err));
-    if (!resume && !start->run) open_keys_warn_of_kept(s);
+    if (!resume && !start->run) {
+        open_keys_warn_of_kept(s);
+        version_warn(s, start->hot.ckpt ? ckpt_meta(start->hot.ckpt)->config : NULL);
+    }
     if (!resume) return ST_OK;
     TRY(job_shape_resume(s, resume, &start->asks_for_auto, err));
     TRY(resume_check_settings(s, resume, &start->then, err));

@@ -292,7 +292,7 @@ static enum status settle_to_measure(struct settings *s, struct node *root, stru
 
 bool settings_can_inherit(const struct settings *s)
 {
-    return s->retrieve || open_keys_exist(s) || vector_features_are_open(s);
+    return s->retrieve || open_keys_exist(s) || open_keys_has_version(s) || vector_features_are_open(s);
 }
 
 static enum status inherit_keys(struct settings *s, const char *config, enum inheritance how,

@@ -232,11 +232,6 @@ enum status short_forms_complete(struct arena *a, struct node *root, struct erro
      * They may read a file named .tsv with commas, but could never read JSON Lines as CSV. */
     if (!open_keys_among(node_get(root, "features")))
         return add_formats(a, node_get(root, "data"), false, err);
-    if (!node_get(root, "version")) {
-        struct node *version = node_scalar(a, "2", 1, true, by_default);
-        if (!version || !node_put(a, root, "version", by_default, version))
-            return config_no_memory(err);
-        version->is_open = true;
-    }
+    TRY(open_keys_assume_version(a, root, "2", err));
     return add_formats(a, node_get(root, "data"), true, err);
 }

@@ -311,7 +311,8 @@ static const struct option root_rows[] = {
      AT(settings, version),
      .help = "Write 2 in new files. Versions differ only in the defaults of data.values, "
              "data.hex_ids and data.typed_values. Only the outermost file's version "
-             "counts."},
+             "counts. Without one, a file that has a plain column or includes a file of "
+             "version 2 takes the version of its checkpoint."},
     {"name", OPTION_STRING, .def_text = "the file name without its extension",
      AT(settings, name), .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .shapes = SHAPES_NOTHING,

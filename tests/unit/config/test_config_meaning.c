@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "tests/unit/config/config_text.h"
 
 #define SETS(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -55,6 +56,29 @@ static void the_outermost_file_decides_the_version(void **state)
     check_version(load_two("version: 1\n", "version: 2\n"), false);
     check_version(load_two("version: 2\n", "version: 1\n"), true);
     check_version(load_two("version: 2\n", ""), true);
+}
+
+static void an_open_version_is_the_checkpoints(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *outer, *inner, *checkpoint;
+        bool second;
+    } rows[] = {
+        {"", "version: 2\n", "version: 2\n", true},
+        {"", "version: 2\n", "version: 1\n", false},
+        {"", "version: 2\n", "version: 2\ndata: {values: as_written}\n", false},
+        {"version: 1\n", "version: 2\n", "version: 2\n", false},
+        {"version: 2\n", "version: 2\n", "version: 1\n", true},
+        {"", "version: 1\n", "version: 2\n", false},
+        {"", "", "version: 2\n", false},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct settings *s = load_two(rows[i].outer, rows[i].inner);
+        assert_int_equal(settings_inherit(s, rows[i].checkpoint, INHERIT_WEIGHTS, NULL),
+                         ST_OK);
+        check_version(s, rows[i].second);
+    }
 }
 
 static void the_stored_text_has_the_resolved_keys(void **state)
@@ -183,6 +207,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_outermost_file_decides_the_version),
+        cmocka_unit_test(an_open_version_is_the_checkpoints),
         cmocka_unit_test(the_stored_text_has_the_resolved_keys),
         cmocka_unit_test(resuming_across_versions_names_the_remedy),
         cmocka_unit_test(ranges_list_columns_everywhere),
