@@ -202,7 +202,7 @@ static void begin_layer1(const struct pass *p, enum infer_role role,
 {
     size_t width = p->s->n_sums;
     bool is_whole = p->s->x_role == role;
-    if (width == 0 || (!is_whole && p->s->x_role != ROLE_PAIR)) return;
+    if (width == 0 || (!is_whole && p->role->at_kept == 0)) return;
     const struct columns y = is_whole ? buffer_of(p, NET_Y) : partials;
     add_layer1(p, false, y);
     if (!(is_whole || role == ROLE_USER)) return;
@@ -260,10 +260,11 @@ static void add_two(size_t n, const float *a, const float *b, const float *next,
 static void load_sums(const struct pass *p, const struct infer_partials *partials)
 {
     size_t width = p->s->n_sums;
+    bool items_have_sums = p->s->roles[ROLE_ITEM].at_kept > 0;
     for (size_t r = 0; r < p->n; r++) {
         const float *user = partial_of(p, &partials[r], ROLE_USER);
         float *y = p->w->y + r * width;
-        if (partials[r].item == NULL) {
+        if (!items_have_sums) {
             memcpy(y, user, width * sizeof *y);
             continue;
         }

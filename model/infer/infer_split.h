@@ -8,6 +8,9 @@
  *     the results of any nodes, such as a tower or self-attention over a history;
  *   - their terms of the logits, if some are direct inputs.
  *
+ * The layout and the bits of an item's partial are the same in all splits that give the same inputs
+ * the item's role, so one cache serves them all.
+ *
  * A row's bits depend on the row, the parameters and the roles alone. Its sums have another
  * order than those of infer_forward(), so logits agree within 1e-6 of their size. */
 #ifndef MTPS_MODEL_INFER_INFER_SPLIT_H

@@ -76,11 +76,20 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p,
 
 /* ---- the whole ---- */
 
+/* Without an input of the item in layer 1, the other inputs' roles decide x_role. The item's partial
+ * must not depend on those. The user's sums always have the bias. */
+static bool holds_sums(const struct infer_split *s, enum infer_role role)
+{
+    const struct role_plan *p = &s->roles[role];
+    bool has_terms = p->multiplied.n + p->projected.n + p->levels.n > 0;
+    return s->x_role == ROLE_PAIR && (has_terms || role == ROLE_USER);
+}
+
 static void lay_out(struct infer_split *s, enum infer_role role)
 {
     const struct model *m = s->f->m;
     struct role_plan *p = &s->roles[role];
-    size_t at = p->at_kept = s->x_role == ROLE_PAIR ? s->n_sums : 0;
+    size_t at = p->at_kept = holds_sums(s, role) ? s->n_sums : 0;
     for (size_t i = 0; i < p->n_kept; i++) at += p->kept[i].width;
     p->at_logits = at;
     p->width = net_round(at + (p->direct.n > 0 ? m->n_ranking : 0), PARTIAL_PAD);
