@@ -280,10 +280,14 @@ static bool has_pairs(const struct roles *r, const struct mtps_model *m)
     return any;
 }
 
-static void find_overrides(struct roles *r, const struct mtps_model *m)
+/* Not all of them are listed as optional: a bundle without side tables lists a vector as an input. */
+static void find_overrides(struct roles *r, const struct mtps_model *m,
+                           const bool *item_columns)
 {
-    for (size_t i = m->inputs.n; i < m->inputs.n_wide; i++)
-        if (r->reads[ROLE_ITEM][i]) r->overrides[r->n_overrides++] = i;
+    loaded_find_places(m, item_columns, r->reads[ROLE_ITEM]);
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
+        if (r->reads[ROLE_ITEM][i] && i != r->item_input)
+            r->overrides[r->n_overrides++] = i;
 }
 
 static void open_choice(struct roles *r, const struct mtps_model *m, struct choice *c)
@@ -312,6 +316,7 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies ||
                       !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
+    find_overrides(r, m, choices[ROLE_ITEM].columns); /* before the parts add the clocks */
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
     TRY(deferred_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->deferred, err));
@@ -319,7 +324,6 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     loaded_choose_groups(m, choices[ROLE_PAIR].columns);
     loaded_find_places(m, choices[ROLE_PAIR].columns, r->reads[ROLE_PAIR]);
     TRY(make_part(r, m, ROLE_PAIR, groups, &r->groups, err));
-    find_overrides(r, m);
     r->has_pairs = has_pairs(r, m);
     return ST_OK;
 }
