@@ -27,6 +27,11 @@ static bool grow_identity(struct embeddings *e, size_t n)
     return true;
 }
 
+static bool reads_projected(const struct embeddings *e, size_t feature)
+{
+    return e->model->tables.projected[feature] && !e->is_for_side;
+}
+
 /* Room for the rows of all occurrences. */
 static bool make_room(struct embeddings *e)
 {
@@ -40,7 +45,7 @@ static bool make_room(struct embeddings *e)
         for (const struct task_input *in = kinds->task_inputs_of[feature]; in;
              in = in->next)
             own += e->chunk->ids[i].n;
-        if (!e->model->tables.projected[feature] || kinds->task_inputs_of[feature])
+        if (!reads_projected(e, feature) || kinds->task_inputs_of[feature])
             e->n_slots[schema->features[feature].table] += e->chunk->ids[i].n;
     }
     for (size_t t = 0; t < kinds->n; t++)
@@ -88,7 +93,7 @@ static void request_rows(struct embeddings *e, const bool *is_small)
         bool is_found = is_small && is_small[feature];
         if (is_found && !own) continue;
         size_t n = period_of(ids, e->chunk->n_rows);
-        if (m->tables.projected[feature]) {
+        if (reads_projected(e, feature)) {
             request(e, i, n, kinds->deep_table[t], SIZE_MAX, &place);
             e->requests[e->n_requests - 1].table = &m->tables.of_projected[feature];
             is_found = true;
@@ -319,6 +324,15 @@ enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
                                struct error *err)
 {
     return embeddings_look_up_small(e, NULL, out, err);
+}
+
+enum status embeddings_look_up_for_side(struct embeddings *e, struct chunk_batch *out,
+                                        struct error *err)
+{
+    e->is_for_side = true;
+    enum status st = embeddings_look_up(e, out, err);
+    e->is_for_side = false;
+    return st;
 }
 
 enum status embeddings_open(struct embeddings *e, struct chunk *chunk,

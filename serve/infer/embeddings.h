@@ -36,6 +36,7 @@ struct embeddings {
     size_t max_identity;
     struct batch_id *batch_ids;
     /* Projected rows. */
+    bool is_for_side;                  /* the current look-up takes none */
     struct infer_projected *projected; /* [kinds->n_inputs] */
     float *initial;                    /* the row of an id that is not there */
     float *born;                       /* the projections of such rows */
@@ -59,5 +60,9 @@ enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
  * tables (rank/small_tables.h). NULL chooses none. */
 enum status embeddings_look_up_small(struct embeddings *e, const bool *is_small,
                                      struct chunk_batch *out, struct error *err) MUST_USE;
+/* For the vectors of users or items. A side that runs alone has its own first layer, so it gets the
+ * embedding rows themselves, also from a bundle with projected rows. */
+enum status embeddings_look_up_for_side(struct embeddings *e, struct chunk_batch *out,
+                                        struct error *err) MUST_USE;
 
 #endif

@@ -47,7 +47,7 @@ static enum status compute(struct item_source *s, const uint32_t *which, size_t 
         items_put_inputs(s->items, which[i], s->row);
         TRY(row_parser_add(&own->parser, s->row, &s->part, &own->chunk, err));
     }
-    TRY(embeddings_look_up(&own->embeddings, &b, err));
+    TRY(embeddings_look_up_for_side(&own->embeddings, &b, err));
     infer_side_of_tasks(own->model->infer, &b.batch, &b.rows, SIDE_ITEM, own->work,
                         s->vectors);
     return ST_OK;

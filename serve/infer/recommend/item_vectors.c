@@ -200,7 +200,7 @@ static enum status read_wanted(struct embedder *e,
         TRY(add_row(e, e->wanted[i], err));
         bool is_due = chunk->n_rows == CHUNK_ROWS || (chunk->n_rows && i + 1 == n);
         if (!is_due) continue;
-        TRY(embeddings_look_up(&e->scorer->embeddings, &b, err));
+        TRY(embeddings_look_up_for_side(&e->scorer->embeddings, &b, err));
         for (size_t row = 0; e->items->lacks_row && row < chunk->n_rows; row++)
             e->items->lacks_row[e->in_chunk[row]] = lacks_vector(e, row);
         use(e, &b);
@@ -278,7 +278,7 @@ static enum status make_room(struct item_index *items, const struct items_work *
     ARENA_ARRAY(&items->arena, items->biases, sides_n_tasks(m) * items->n);
     items->vectors =
         (struct scan_items){items->n, d, own->vectors, .biases = items->biases};
-    /* Projected rows take the place of embedding rows, so these cannot be hashed. */
+    /* A projected version has no parts in common with the next, which computes all vectors anew. */
     if (work->has_successors && !m->tables.projected_width) {
         ARENA_ARRAY(&items->arena, items->inputs, items->n + 1);
         ARENA_ARRAY(&items->arena, items->lacks_row, items->n + 1);

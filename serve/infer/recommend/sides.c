@@ -103,7 +103,7 @@ enum status sides_run_chunk(struct mtps_scorer *s, enum model_side side, float *
                             struct error *err)
 {
     struct chunk_batch b;
-    TRY(embeddings_look_up(&s->embeddings, &b, err));
+    TRY(embeddings_look_up_for_side(&s->embeddings, &b, err));
     infer_vectors(s->model->infer, &b.batch, &b.rows, side, s->work, vectors);
     chunk_empty(&s->chunk);
     return ST_OK;

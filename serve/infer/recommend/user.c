@@ -119,7 +119,7 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
     u->identity = identity_of(u, s);
     if (!m->settings->retrieve) return sides_run_chunk(s, SIDE_USER, u->vector, err);
     struct chunk_batch b;
-    TRY(embeddings_look_up(&s->embeddings, &b, err));
+    TRY(embeddings_look_up_for_side(&s->embeddings, &b, err));
     infer_side_of_tasks(m->infer, &b.batch, &b.rows, SIDE_USER, s->work, u->vector);
     chunk_empty(&s->chunk);
     return ST_OK;
