@@ -24,9 +24,9 @@ short_e2e=(golden_digests mpirun serve_values)
 sanitized_unit=(
     base_mem base_utf8 containers encoders threads config_errors wire table_snapshot server expr values
     counter_state raw_csv raw_bad raw_slot raw_sparse raw_join raw_parquet pages learnt ckpt ckpt_damage
-    model_step serve_json serve_rows serve_kserve
+    model_step serve_json serve_rows serve_kserve infer_rank infer_recommend infer_warm_up
 )
-sanitized_e2e=(train)
+sanitized_e2e=(train replies)
 
 fail() { # what, hint, exit code
     printf 'error: stacks: %s\nhint: %s\n' "$1" "$2" >&2
@@ -36,16 +36,16 @@ fail() { # what, hint, exit code
 # build_and_test NAME [cmake option...]: without symbols, to save time.
 build_and_test() {
     local name=$1 dir=build/stacks/$1/build targets=() tests=(-LE '^(extended|thorough)$') names='' test
-    local units=("${short_unit[@]}") e2e=("${short_e2e[@]}") fuzz=''
+    local units=("${short_unit[@]}") e2e=("${short_e2e[@]}") fuzz='' programs=(mtps mtps_infer mtps_faults)
     local flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -DMTPS_SANITIZE=)
     shift
     if [ "${mode[*]}" = --sanitize ]; then
-        units+=("${sanitized_unit[@]}") e2e+=("${sanitized_e2e[@]}") fuzz=fuzz
+        units+=("${sanitized_unit[@]}") e2e+=("${sanitized_e2e[@]}") fuzz=fuzz programs+=(settings_probe)
         flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 "-DMTPS_SANITIZE=address,undefined" -DMTPS_SANITIZE_KERNELS=OFF)
         set_sanitizer_options
     fi
     if [ "${mode[*]}" != --all ]; then
-        targets=(-- mtps mtps_infer mtps_faults "${units[@]/#/test_unit_}" ${fuzz:+"$fuzz"})
+        targets=(-- "${programs[@]}" "${units[@]/#/test_unit_}" ${fuzz:+"$fuzz"})
         names="${units[*]/#/unit.} ${e2e[*]/#/e2e.}"
         tests=(-R "^(${names// /|}${fuzz:+|fuzz[.].*})\$")
     fi

@@ -10,7 +10,7 @@
 #   simulation   a followed job in a simulated world
 #   lint         the linters, with the whole depth of the static analyzer
 #   sanitizers   the unit tests, the fuzz corpora and a million mutated requests under sanitizers
-#   threads      the threads that prepare, count, train, evaluate and save, under ThreadSanitizer
+#   threads      the threads that prepare, count, train, evaluate, save and serve, under ThreadSanitizer
 #   stacks       the full set on every other stack (tests/stacks.sh)
 #   overload     the server with slow clients, and with too many (needs wrk)
 #   fuzz         each fuzz target (needs clang)
@@ -51,12 +51,12 @@ stage_sanitizers() {
 
 stage_threads() {
     local units=(threads parallel background file_sum step_threads metric_team raw_join prepare_team
-        finished_counts_team spool glance counter_states server ckpt)
+        finished_counts_team spool glance counter_states server ckpt infer_warm_up)
     launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
-        -DMTPS_SANITIZE=thread -- "${units[@]/#/test_unit_}"
+        -DMTPS_SANITIZE=thread -- mtps settings_probe "${units[@]/#/test_unit_}"
     # ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.
     TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
-        ctest --test-dir build/tsan -R "^unit[.]($(IFS='|' && echo "${units[*]}"))\$" \
+        ctest --test-dir build/tsan -R "^(e2e[.]replies|unit[.]($(IFS='|' && echo "${units[*]}")))\$" \
         --output-on-failure --no-tests=error </dev/null
 }
 

@@ -2,6 +2,7 @@
  * come from the checkpoint. Files are counted only for what it lacks. */
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -336,7 +337,9 @@ static bool are_packed(const struct export *e, struct text snapshots,
         if (found.v[0].is_by_key) return false;
         bytes += found.v[found.n - 1].totals.state_bytes;
     }
-    return like && like->counters.n ? packed_states_exist(like) : bytes >= PACKED_BYTES;
+    if (like && like->counters.n) return packed_states_exist(like);
+    /* The variable lets tests have packed states without a large log. */
+    return bytes >= (getenv("MTPS_ALWAYS_PACK") ? 1 : PACKED_BYTES);
 }
 
 bool export_packs_files(const struct export *e, const struct data_cfg *data)

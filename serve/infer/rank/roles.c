@@ -316,7 +316,8 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies ||
                       !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
-    find_overrides(r, m, choices[ROLE_ITEM].columns); /* before the parts add the clocks */
+    /* This comes before make_part(), which adds the clocks to those columns. */
+    find_overrides(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
     TRY(deferred_features_create(m, &r->parts[ROLE_PAIR], NULL, &r->deferred, err));
