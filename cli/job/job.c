@@ -18,6 +18,7 @@
 #include "common/base/os/numa.h"
 #include "common/config/shape.h"
 #include "common/math/gemm/blas.h"
+#include "common/net/end_cause.h"
 #include "common/store/sha256.h"
 #include "worker/publish/server_files.h"
 #include "worker/session/kernels.h"
@@ -443,6 +444,7 @@ enum status job_outcome(struct job *j, enum status st, struct error *err)
 /* One rank says why. */
 NORETURN static void give_up(struct job *j, enum status st, const struct error *err)
 {
+    transport_set_cause(j->net, st, err);
     transport_take_word(j->net);
     transport_abort(j->net, cli_finish(st, err));
 }

@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
+#include "common/net/end_cause.h"
 #include "common/store/ckpt/ckpt_rehearse.h"
 #include "common/store/earlier_run.h"
 #include "common/store/lock.h"
@@ -143,16 +144,25 @@ static void write_page(const struct training_options *a, const char *run_dir)
 }
 
 /* A rank that ends the whole job does so perhaps before the leader has noticed
- * anything: then it writes the status. */
+ * anything: then it writes the status. Ranks that fail because of it write its reason,
+ * and not their own. */
+static void record_end(const struct job *j, struct place *p, enum status st,
+                       struct error why)
+{
+    const bool aborts = job_aborts(j, st);
+    const enum status first = aborts ? transport_heard_cause(j->net, &why) : ST_OK;
+    if (first != ST_OK) st = first;
+    report_end(p->report, st, why.text);
+    if (aborts && !p->report) report_failed(j->settings->run_dir, st, why.text);
+}
+
 void place_leave(const struct training_options *a, const struct job *j, struct place *p,
                  enum status st, const struct error *err)
 {
     if (!j->settings) return; /* they could not be loaded, so nothing has begun */
     publisher_close(p->publisher);
     mirror_close(p->mirror);
-    if (st != ST_OK) report_end(p->report, st, err->text);
-    if (job_aborts(j, st) && !p->report)
-        report_failed(j->settings->run_dir, st, err->text);
+    if (st != ST_OK) record_end(j, p, st, *err);
     if (st == ST_OK && p->report && !p->is_skipped) write_page(a, j->settings->run_dir);
     report_close(p->report);
     decide_close(&p->start);

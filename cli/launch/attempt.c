@@ -291,6 +291,9 @@ static void conclude(struct attempt *a, const struct job_status *s,
     }
     if (a->st == ST_OK) return;
     const char *reason = (failed || stopped) && *s->message ? s->message : last_error;
+    /* A host that is cut off may still write status.json, and blames the others there. Its
+     * printed error does not arrive. */
+    if (a->st == ST_PEER && *last_error) reason = last_error;
     a->message_printed = *reason || a->st == ST_BUSY;
     /* The job's own message comes first, because another job may hold its mirror or its versions, and
      * not its run directory. */

@@ -6,7 +6,7 @@
  * A rank makes progress while its own thread or a working one (common/base/work.h) uses CPU
  * time, or any thread calls transport_progress(). It is given `patience` seconds without
  * either, since one call of a file system may take that long. After that it still sends
- * heartbeats, but reports no progress. */
+ * heartbeats, but they say that it is blocked. */
 #include <assert.h>
 #include <math.h>
 #include <sys/eventfd.h>
@@ -54,7 +54,9 @@ static void report_progress(struct transport *t)
         p->warned_at = t->now;
         if (t->on_storage) t->on_storage(idle, t->patience);
     }
+    t->is_blocked = idle >= t->patience;
     transport_poll(t);
+    t->is_blocked = false;
     p->progress = transport_own_progress(t);
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
+#include "common/net/end_cause.h"
 #include "common/net/outbox.h"
 #include "common/net/transport_impl.h"
 
@@ -30,6 +31,7 @@ static const double DEFAULT_DEADLINE = 120, DEFAULT_PATIENCE = 600; /* s */
 static const double WORD_WAIT = 0.25, WORD_GAP = 0.02, MAX_END_WAIT = 10;
 
 #define ENDS UINT64_MAX /* as progress in a heartbeat: this rank ends the job */
+#define BLOCKED (UINT64_MAX - 1) /* the same: see transport.is_blocked */
 
 enum status transport_init(struct transport *t, const struct transport_ops *ops, int rank,
                            int size, struct error *err)
@@ -241,13 +243,14 @@ static void send_beats(struct transport *t)
 {
     double gap = t->deadline / BEATS_PER_DEADLINE, usual = 1 + (double)t->size / BEATS_PER_S;
     t->next_beat = t->now + (gap < usual ? gap : usual);
-    uint64_t progress = t->ends ? ENDS : transport_own_progress(t);
+    uint64_t progress = t->is_blocked ? BLOCKED : transport_own_progress(t);
     for (int r = 0; r < t->size; r++) {
         if (r == t->rank || !t->ops->sent(t, r, CHANNEL_BEAT)) continue;
         struct error err;
         memcpy(t->peers[r].beat, &progress, sizeof progress);
         const struct piece piece = {t->peers[r].beat, sizeof t->peers[r].beat};
-        enum status st = t->ops->send(t, r, CHANNEL_BEAT, &piece, 1, &err);
+        const struct piece last = {&t->own_cause, sizeof t->own_cause};
+        enum status st = t->ops->send(t, r, CHANNEL_BEAT, t->ends ? &last : &piece, 1, &err);
         if (st != ST_OK) transport_break(t, st, &err);
     }
 }
@@ -266,12 +269,15 @@ static size_t take_beats(struct transport *t)
             struct message m;
             uint64_t counter = 0;
             t->ops->take(t, r, CHANNEL_BEAT, &m);
-            if (m.bytes == sizeof counter) memcpy(&counter, m.data, sizeof counter);
+            if (m.bytes >= sizeof counter) memcpy(&counter, m.data, sizeof counter);
+            if (m.bytes == sizeof t->heard_cause && t->heard_cause.st == ST_OK)
+                memcpy(&t->heard_cause, m.data, m.bytes);
             t->ops->release(t, r, CHANNEL_BEAT);
             t->peers[r].sign = t->now;
             n++;
             if (counter == ENDS) t->peers[r].ends = true;
-            if (counter == t->peers[r].counter) continue;
+            t->peers[r].is_blocked = counter == BLOCKED;
+            if (counter == BLOCKED || counter == t->peers[r].counter) continue;
             t->peers[r].counter = counter;
             t->changed = t->now;
         }
@@ -351,6 +357,28 @@ static void warn_of_silence(struct transport *t, int peer, double seconds)
     log_apart(LOG_WARN, "job", text);
 }
 
+/* The awaited peer may itself be waiting, so a silent or blocked rank is named first. */
+static enum status stalled(const struct transport *t, int peer, const char *what, struct error *err)
+{
+    int silent = most_silent(t);
+    if (silent >= 0) return peer_lost(t, silent, what, t->now - 1.001 * t->deadline, err);
+    char who[400], self[400];
+    describe(t, t->rank, self, sizeof self);
+    for (int r = 0; r < t->size; r++) {
+        if (!t->peers[r].is_blocked) continue;
+        describe(t, r, who, sizeof who);
+        error_set(err, ST_PEER,
+                  "%s: it is blocked, and no rank has made progress for %.0f s while %s was waiting for %s",
+                  who, t->deadline, self, what);
+        return error_hint(err, ST_PEER,
+                          "check the file systems of that host, or raise cluster.storage_deadline");
+    }
+    describe(t, peer, who, sizeof who);
+    return error_set(err, ST_PEER,
+                     "no rank has made progress for %.0f s: %s is waiting for %s from %s",
+                     t->deadline, self, what, who);
+}
+
 /* Is this wait still worth while? */
 static enum status check_alive(struct transport *t, const struct inbox *boxes, size_t n,
                                const char *what, double start, struct error *err)
@@ -361,14 +389,7 @@ static enum status check_alive(struct transport *t, const struct inbox *boxes, s
         warn_of_silence(t, boxes[i].peer, t->now - (sign > start ? sign : start));
     }
     if (t->now - (t->changed > start ? t->changed : start) <= t->deadline) return ST_OK;
-    int silent = most_silent(t);
-    if (silent >= 0) return peer_lost(t, silent, what, t->now - 1.001 * t->deadline, err);
-    char who[400], self[400];
-    describe(t, boxes[0].peer, who, sizeof who);
-    describe(t, t->rank, self, sizeof self);
-    return error_set(err, ST_PEER,
-                     "no rank has made progress for %.0f s: %s is waiting for %s from %s",
-                     t->deadline, self, what, who);
+    return stalled(t, boxes[0].peer, what, err);
 }
 
 /* A wait for one of several peers. */
@@ -626,11 +647,27 @@ static bool ended(struct transport *t)
     return true;
 }
 
+void transport_set_cause(struct transport *t, enum status st, const struct error *err)
+{
+    t->own_cause.st = st;
+    snprintf(t->own_cause.text, sizeof t->own_cause.text, "%s", err->text);
+}
+
+enum status transport_heard_cause(struct transport *t, struct error *err)
+{
+    pthread_mutex_lock(&t->mutex);
+    const enum status st = others_end(t, t->size) ? t->heard_cause.st : ST_OK;
+    if (st != ST_OK) error_set(err, st, "%s", t->heard_cause.text);
+    pthread_mutex_unlock(&t->mutex);
+    return st;
+}
+
 void transport_take_word(struct transport *t)
 {
     pthread_mutex_lock(&t->mutex);
     if (!ended(t)) {
         t->ends = true;
+        t->own_cause.progress = ENDS;
         hear_others(t, WORD_WAIT);
         if (others_end(t, t->rank)) await_end(t);
     }

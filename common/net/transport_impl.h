@@ -49,6 +49,13 @@ struct outbox {
     bool held; /* it is written, but not yet sent */
 };
 
+/* The heartbeat of a rank that ends the job. Other heartbeats have only the first member. */
+struct last_beat {
+    uint64_t progress;
+    enum status st;
+    char text[sizeof((struct error *)0)->text];
+};
+
 /* What is known of another rank. */
 struct transport_peer {
     char host[256];
@@ -58,6 +65,7 @@ struct transport_peer {
     uint64_t counter;      /* progress it reported last */
     unsigned char beat[8]; /* the heartbeat on its way to it */
     bool ends;             /* it gives up and ends the job */
+    bool is_blocked;       /* its last heartbeat said so */
     struct outbox out[CHANNEL_COUNT];
 };
 
@@ -100,6 +108,8 @@ struct transport {
     double now, clock;
     double next_beat, next_check, next_warning;
     bool ends;         /* this rank gives up: beats say so */
+    struct last_beat own_cause, heard_cause;
+    bool is_blocked;   /* this rank has done no work for `patience` seconds: beats say so */
     bool checked;      /* the last poll looked at heartbeats */
     double changed;    /* when any rank's progress last grew */
     uint64_t progress; /* ours, at that time */
