@@ -129,7 +129,7 @@ int cmd_train(int argc, char **argv)
     lock_stop_waiting_when(signals_stopping);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
-    st = job_open(&job, settings, a.servers, st, &err);
+    st = job_open_training(&job, settings, a.servers, st, &err);
     if (st == ST_OK) warn_of_servers_on(&a, &job);
     a.run.json = a.common.json;
     if (st == ST_OK) st = training_run(&a.run, &job, &place, &err);

@@ -11,6 +11,7 @@
 #include "build_id.h"
 #include "cli/cli.h"
 #include "cli/job/layout.h"
+#include "cli/job/lend.h"
 #include "cli/launch/mpirun.h"
 #include "common/base/log.h"
 #include "common/base/long_wait.h"
@@ -19,6 +20,7 @@
 #include "common/config/shape.h"
 #include "common/math/gemm/blas.h"
 #include "common/net/end_cause.h"
+#include "common/net/sleepers.h"
 #include "common/store/sha256.h"
 #include "worker/publish/server_files.h"
 #include "worker/session/kernels.h"
@@ -79,9 +81,15 @@ static void say_storage(double waited, double patience)
     log_apart(LOG_WARN, "job", text);
 }
 
+static void take_role(struct job *j)
+{
+    j->is_server = j->topology.is_server;
+    j->crew = (struct crew){j->net, &j->topology, j->topology.index, j->topology.n_workers};
+    j->leader = !j->is_server && j->topology.index == 0;
+}
+
 static enum status open_ranks(struct job *j, size_t n_servers, struct error *err)
 {
-    if (n_servers == SIZE_MAX) n_servers = j->settings->cluster.servers;
     if (!j->net) {
         j->crew = (struct crew){.n_workers = 1};
         j->leader = true;
@@ -93,9 +101,7 @@ static enum status open_ranks(struct job *j, size_t n_servers, struct error *err
     if (st == ST_OK) st = layout_plan_workers(j, n_servers, err);
     TRY(job_agree(j, st, "roles", err));
     TRY(handshake(j, err));
-    j->is_server = j->topology.is_server;
-    j->crew = (struct crew){j->net, &j->topology, j->topology.index, j->topology.n_workers};
-    j->leader = !j->is_server && j->topology.index == 0;
+    take_role(j);
     return ST_OK;
 }
 
@@ -174,19 +180,46 @@ void job_log_level(const struct job *j, enum log_level level)
     log_setup(j->is_server ? "s" : "w", number, level);
 }
 
-enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
-                     struct error *err)
+static enum status drop_surplus_ranks(struct job *j, size_t n_servers, struct error *err)
+{
+    TRY(lend_cores(j, n_servers, err));
+    if (lend_sleeps(j)) {
+        const enum status st = lend_sleep(j, &j->verdict_code, err);
+        exit(job_close(j, st, err));
+    }
+    name_ranks(j);
+    take_role(j);
+    job_log_level(j, (enum log_level)j->settings->log.level);
+    return ST_OK;
+}
+
+static enum status open_job(struct job *j, struct settings *settings, size_t n_servers, bool trains,
+                            enum status mine, struct error *err)
 {
     *j = (struct job){.settings = settings, .leader = true};
     TRY(check_launcher(err));
     layout_unbind();
     TRY(join_ranks(j, err));
     TRY(job_agree(j, mine, "configuration", err));
+    if (n_servers == SIZE_MAX) n_servers = settings->cluster.servers;
     TRY(open_ranks(j, n_servers, err));
     job_log_level(j, (enum log_level)settings->log.level);
     log_quiet_terminal(!j->leader);
+    if (trains && j->net) TRY(drop_surplus_ranks(j, n_servers, err));
     TRY(job_agree(j, setup(j, err), "starting", err));
     return layout_gather(j, err);
+}
+
+enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
+                     struct error *err)
+{
+    return open_job(j, settings, n_servers, false, mine, err);
+}
+
+enum status job_open_training(struct job *j, struct settings *settings, size_t n_servers,
+                              enum status mine, struct error *err)
+{
+    return open_job(j, settings, n_servers, true, mine, err);
 }
 
 enum status job_tell(struct job *j, char **text, struct error *err)
@@ -499,7 +532,8 @@ static int leave_together(struct job *j, enum status st, int code)
         code = status_exit_code(st);
     }
     free_all(j);
-    if (transport_close(j->net, &err) == ST_OK) return code;
+    if (!code) code = j->verdict_code;
+    if (sleepers_end(j->net, code, &err) == ST_OK && transport_close(j->net, &err) == ST_OK) return code;
     if (!orderly(st)) transport_abort(j->net, code); /* the reason has been said */
     give_up(j, ST_PEER, &err);
 }
@@ -512,5 +546,5 @@ int job_close(struct job *j, enum status st, struct error *err)
     int code = j->leader || !j->net ? cli_finish(st, err) : status_exit_code(st);
     if (j->net) return leave_together(j, st, code);
     free_all(j);
-    return code;
+    return code ? code : j->verdict_code;
 }

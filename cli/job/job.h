@@ -38,6 +38,7 @@ struct job {
     struct server_port port;    /* one process: the server as the client sees it */
     struct client *client;      /* workers */
     bool serving;
+    int verdict_code;           /* job_close() gives it in place of 0 */
     uint64_t step;              /* of the checkpoint that scoring_open() has opened */
 };
 
@@ -46,6 +47,10 @@ struct job {
  * not ST_OK. */
 enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
                      struct error *err) MUST_USE;
+/* The same for a training, whose surplus ranks may sleep (lend.h). These do not return, but exit
+ * when the job ends. */
+enum status job_open_training(struct job *j, struct settings *settings, size_t n_servers,
+                              enum status mine, struct error *err) MUST_USE;
 /* Sets the level of this rank's log; not collective. */
 void job_log_level(const struct job *j, enum log_level level);
 /* All ranks get the worst status. */

@@ -60,6 +60,14 @@ static bool add_cores(const struct job *j, const int *ranks, size_t n, cpu_set_t
     return true;
 }
 
+bool layout_host_cores(const struct job *j, cpu_set_t *out)
+{
+    const struct topology *t = &j->topology;
+    CPU_ZERO(out);
+    return add_cores(j, t->worker_rank, t->n_workers, out) &&
+           add_cores(j, t->server_rank, t->n_servers, out);
+}
+
 /* The cores that the job has on this host, but that binding keeps all workers from. They
  * are those of its servers and of mpirun's daemon; Slurm's daemon has other jobs' too. */
 static size_t withheld_cores(const struct job *j)

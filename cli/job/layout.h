@@ -3,6 +3,8 @@
 #ifndef MTPS_CLI_JOB_LAYOUT_H
 #define MTPS_CLI_JOB_LAYOUT_H
 
+#include <sched.h>
+
 #include "cli/job/job.h"
 
 /* Beyond these a step's shards are too small to be worth a wake-up. */
@@ -25,6 +27,9 @@ int layout_first_on_host(const struct transport *t, int rank);
 /* Numbers the host of each rank, for topology_make(). A host that may run no server
  * gets -1. The caller frees *out with mem_free(). */
 enum status layout_hosts(const struct job *j, int **out, struct error *err) MUST_USE;
+
+/* The cores that any worker or server of this host may use. False if some are unknown. */
+bool layout_host_cores(const struct job *j, cpu_set_t *out);
 
 /* The cores that this rank may use, divided among the ranks of the same role that
  * share them. Servers work while workers wait, so the two roles do not compete. */

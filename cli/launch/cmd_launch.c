@@ -220,8 +220,8 @@ static enum status find_hosts(struct launch *l, struct error *err)
             log_line(LOG_WARN, "launch", "the job runs without %s: %s", host->name,
                      host->reason);
     }
-    if (l->hosts.remote)
-        rank_variables_set_plan((struct planned_hosts){wanted, l->args.per_host});
+    rank_variables_set_plan(
+        (struct planned_hosts){l->hosts.remote ? wanted : 0, l->args.per_host});
     return ST_OK;
 }
 

@@ -23,7 +23,7 @@ enum status rank_variables_send(struct error *err) MUST_USE;
 
 /* For a rank, before it has threads: gives the variables their own names back. */
 void rank_variables_receive(void);
-/* All zero unless launch has started this rank, and was given another host than its own. */
+/* All zero unless launch has started this rank. `hosts` is 0 if launch was given only its own host. */
 struct planned_hosts rank_variables_plan(void);
 
 #endif

@@ -282,11 +282,11 @@ int cmd_retrain(int argc, char **argv)
     signals_install(); /* before other ranks are waited for */
     lock_stop_waiting_when(signals_stopping);
     enum status st = retrain_config_read(argc, argv, &r.config, &err);
-    st = job_open(&r.job, r.config.written, o->servers, st, &err);
+    st = job_open_training(&r.job, r.config.written, o->servers, st, &err);
     if (st == ST_OK) st = retrain(&r, &is_worse, &err);
     runs_close(&r.runs); /* while the lock is held, `mtps launch` waits for the job */
+    if (is_worse) r.job.verdict_code = retrain_exit_worse(o);
     int code = job_close(&r.job, st, &err);
-    if (!code && is_worse) code = retrain_exit_worse(o);
     json_decref(r.promotion.test);
     json_decref(r.promotion.comparison);
     settings_destroy(r.settings);

@@ -1,7 +1,7 @@
 mtps_library(net
   SOURCES
     copies.c dense_delta.c group.c identity.c key_order.c lane_sum.c link.c mpi_network.c progress_thread.c
-    step_profile.c topology.c transport.c transport_shared.c wake.c wire.c wire_step.c
+    sleepers.c step_profile.c topology.c transport.c transport_shared.c wake.c wire.c wire_step.c
   PUBLIC mtps::base
   PRIVATE m ${CMAKE_DL_LIBS})
 if(MTPS_MPI)

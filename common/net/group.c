@@ -7,6 +7,14 @@
 #include "common/base/mem.h"
 #include "common/net/transport_impl.h"
 
+/* Sleeping ranks take no part (sleepers.h). */
+static int next_awake(const struct transport *t, int rank)
+{
+    do rank++;
+    while (rank < t->size && t->keeper[rank]);
+    return rank;
+}
+
 static enum status send_bytes(struct transport *t, int peer, const void *data,
                               size_t bytes, struct error *err)
 {
@@ -21,9 +29,10 @@ enum status transport_barrier(struct transport *t, const char *what, struct erro
         TRY(send_bytes(t, 0, "", 1, err));
         return transport_recv_on(t, 0, CHANNEL_GROUP, what, &m, err);
     }
-    for (int r = 1; r < t->size; r++)
+    for (int r = next_awake(t, 0); r < t->size; r = next_awake(t, r))
         TRY(transport_recv_on(t, r, CHANNEL_GROUP, what, &m, err));
-    for (int r = 1; r < t->size; r++) TRY(send_bytes(t, r, "", 1, err));
+    for (int r = next_awake(t, 0); r < t->size; r = next_awake(t, r))
+        TRY(send_bytes(t, r, "", 1, err));
     return ST_OK;
 }
 
@@ -81,7 +90,8 @@ static enum status verdict_share(struct transport *t, struct verdict *v, const c
                                  struct error *err)
 {
     if (t->rank) TRY(verdict_recv(t, 0, what, v, err));
-    for (int r = 1; !t->rank && r < t->size; r++) TRY(verdict_send(t, r, v, err));
+    for (int r = next_awake(t, 0); !t->rank && r < t->size; r = next_awake(t, r))
+        TRY(verdict_send(t, r, v, err));
     if (!t->rank) TRY(transport_flush(t, err));
     return verdict_open(v, err);
 }
@@ -105,7 +115,7 @@ enum status transport_agree(struct transport *t, enum status mine, const char *w
         TRY(verdict_send(t, 0, &worst, err));
         TRY(transport_flush(t, err));
     }
-    for (int r = 1; !t->rank && r < t->size; r++) {
+    for (int r = next_awake(t, 0); !t->rank && r < t->size; r = next_awake(t, r)) {
         TRY(verdict_recv(t, r, what, &other, err));
         if (other.code <= worst.code) continue;
         worst = other;
@@ -118,7 +128,7 @@ enum status transport_bcast(struct transport *t, int root, void **data, size_t *
                             struct error *err)
 {
     if (t->rank == root) {
-        for (int r = 0; r < t->size; r++)
+        for (int r = 0; r < t->size; r = next_awake(t, r))
             if (r != root) TRY(send_bytes(t, r, *data, *bytes, err));
         return transport_flush(t, err);
     }
@@ -139,7 +149,7 @@ enum status transport_gather(struct transport *t, const void *mine, size_t bytes
         return transport_flush(t, err);
     }
     memcpy(all, mine, bytes);
-    for (int r = 1; r < t->size; r++) {
+    for (int r = next_awake(t, 0); r < t->size; r = next_awake(t, r)) {
         struct message m;
         TRY(transport_recv_on(t, r, CHANNEL_GROUP, "data gathered from all ranks", &m, err));
         if (m.bytes != bytes) return error_set(err, ST_PEER,

@@ -49,7 +49,8 @@ enum status transport_init(struct transport *t, const struct transport_ops *ops,
     for (int r = 0; r < size; r++)
         snprintf(t->peers[r].name, sizeof t->peers[r].name, "rank %d", r);
     pthread_mutex_init(&t->mutex, NULL);
-    return ST_OK;
+    t->keeper = mem_zeroed((size_t)size, sizeof *t->keeper);
+    return t->keeper ? ST_OK : mem_error(err, "peers", (size_t)size * sizeof *t->keeper);
 }
 
 void transport_fini(struct transport *t)
@@ -58,7 +59,9 @@ void transport_fini(struct transport *t)
     for (int r = 0; t->peers && r < t->size; r++)
         for (int ch = 0; ch < CHANNEL_COUNT; ch++) mem_free(t->peers[r].out[ch].data);
     mem_free(t->peers);
+    mem_free(t->keeper);
     t->peers = NULL;
+    t->keeper = NULL;
 }
 
 void transport_break(struct transport *t, enum status st, const struct error *err)
@@ -180,7 +183,7 @@ static enum status start_send(struct transport *t, int peer, int ch, const struc
 void transport_send_held(struct transport *t)
 {
     for (int i = 1; t->n_held && i <= t->size; i++)
-        for (int ch = 0, peer = (t->rank + i) % t->size; ch < CHANNEL_COUNT; ch++) {
+        for (int ch = 0, peer = (t->rank + i) % t->size; !t->keeper[peer] && ch < CHANNEL_COUNT; ch++) {
             struct outbox *out = &t->peers[peer].out[ch];
             if (!out->held) continue;
             out->held = false;
@@ -245,7 +248,7 @@ static void send_beats(struct transport *t)
     t->next_beat = t->now + (gap < usual ? gap : usual);
     uint64_t progress = t->is_blocked ? BLOCKED : transport_own_progress(t);
     for (int r = 0; r < t->size; r++) {
-        if (r == t->rank || !t->ops->sent(t, r, CHANNEL_BEAT)) continue;
+        if (!transport_hears(t, r) || !t->ops->sent(t, r, CHANNEL_BEAT)) continue;
         struct error err;
         memcpy(t->peers[r].beat, &progress, sizeof progress);
         const struct piece piece = {t->peers[r].beat, sizeof t->peers[r].beat};
@@ -265,7 +268,7 @@ static size_t take_beats(struct transport *t)
         t->changed = t->now;
     }
     for (int r = 0; r < t->size; r++) {
-        while (r != t->rank && t->ops->ready(t, r, CHANNEL_BEAT)) {
+        while (transport_hears(t, r) && t->ops->ready(t, r, CHANNEL_BEAT)) {
             struct message m;
             uint64_t counter = 0;
             t->ops->take(t, r, CHANNEL_BEAT, &m);
@@ -312,8 +315,8 @@ static void describe(const struct transport *t, int peer, char *out, size_t size
     snprintf(out, size, "%s (%son host %s)", p->name, rank, p->host);
 }
 
-static enum status peer_lost(const struct transport *t, int peer, const char *what,
-                             double since, struct error *err)
+enum status transport_peer_lost(const struct transport *t, int peer, const char *what,
+                                double since, struct error *err)
 {
     const bool gone = t->ops->gone(t, peer);
     if (!gone && t->now - since <= t->deadline) return ST_OK;
@@ -337,7 +340,7 @@ static int most_silent(const struct transport *t)
     int silent = -1;
     double oldest = t->now - t->deadline / 2;
     for (int r = 0; r < t->size; r++) {
-        if (r == t->rank || t->peers[r].sign >= oldest) continue;
+        if (!transport_hears(t, r) || t->peers[r].sign >= oldest) continue;
         oldest = t->peers[r].sign;
         silent = r;
     }
@@ -361,7 +364,7 @@ static void warn_of_silence(struct transport *t, int peer, double seconds)
 static enum status stalled(const struct transport *t, int peer, const char *what, struct error *err)
 {
     int silent = most_silent(t);
-    if (silent >= 0) return peer_lost(t, silent, what, t->now - 1.001 * t->deadline, err);
+    if (silent >= 0) return transport_peer_lost(t, silent, what, t->now - 1.001 * t->deadline, err);
     char who[400], self[400];
     describe(t, t->rank, self, sizeof self);
     for (int r = 0; r < t->size; r++) {
@@ -385,9 +388,11 @@ static enum status check_alive(struct transport *t, const struct inbox *boxes, s
 {
     for (size_t i = 0; i < n; i++) {
         double sign = t->peers[boxes[i].peer].sign;
-        TRY(peer_lost(t, boxes[i].peer, what, sign > start ? sign : start, err));
+        TRY(transport_peer_lost(t, boxes[i].peer, what, sign > start ? sign : start, err));
         warn_of_silence(t, boxes[i].peer, t->now - (sign > start ? sign : start));
     }
+    for (int r = 0; r < t->size; r++)
+        if (transport_keeps(t, r)) TRY(transport_peer_lost(t, r, what, t->peers[r].sign, err));
     if (t->now - (t->changed > start ? t->changed : start) <= t->deadline) return ST_OK;
     return stalled(t, boxes[0].peer, what, err);
 }
@@ -575,7 +580,7 @@ enum status transport_send(struct transport *t, int peer, enum channel ch,
 static enum status flush(struct transport *t, struct error *err)
 {
     for (int r = 0; r < t->size; r++)
-        for (int ch = 0; ch < CHANNEL_BEAT; ch++) TRY(wait_sent(t, r, ch, err));
+        for (int ch = 0; !t->keeper[r] && ch < CHANNEL_BEAT; ch++) TRY(wait_sent(t, r, ch, err));
     return ST_OK;
 }
 

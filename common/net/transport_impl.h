@@ -38,6 +38,7 @@ struct transport_ops {
     void (*listen)(const struct transport *t, int alarm, double seconds);
     bool (*gone)(const struct transport *t,
                  int peer); /* its process is known to have ended */
+    void (*choose_peers)(struct transport *t); /* t->keeper has changed. May be NULL. */
     NORETURN void (*abort)(struct transport *t, int code);
     void (*close)(struct transport *t); /* frees t */
 };
@@ -100,6 +101,7 @@ struct transport {
     bool share;                   /* big messages may go through shared memory */
     uint64_t n_shared;            /* messages sent that way */
     struct transport_peer *peers; /* [size] */
+    int *keeper;                  /* [size]; 0: that rank is awake (sleepers.h) */
     _Atomic double deadline; /* the progress thread reads it without the mutex */
     _Atomic uint64_t counter; /* of transport_progress */
     uint64_t events;          /* messages sent and received */
@@ -121,12 +123,29 @@ struct transport {
     struct error broken_err;
 };
 
+/* Whether this rank is the keeper of that sleeper. */
+static inline bool transport_keeps(const struct transport *t, int peer)
+{
+    return t->keeper[peer] && t->keeper[peer] == t->rank;
+}
+
+/* Whether heartbeats go between this rank and that one. */
+static inline bool transport_hears(const struct transport *t, int peer)
+{
+    if (t->keeper[t->rank]) return peer == t->keeper[t->rank];
+    return peer != t->rank && (!t->keeper[peer] || transport_keeps(t, peer));
+}
+
 /* Fill the common part; the implementation adds the hosts. */
 enum status transport_init(struct transport *t, const struct transport_ops *ops, int rank,
                            int size, struct error *err) MUST_USE;
 void transport_fini(struct transport *t);
 /* The first failure counts; all later waits report it. */
 void transport_break(struct transport *t, enum status st, const struct error *err);
+
+/* ST_PEER if the peer's process has ended, or if the deadline has passed since that time. */
+enum status transport_peer_lost(const struct transport *t, int peer, const char *what, double since,
+                                struct error *err) MUST_USE;
 
 /* Room for n bytes; what *v held is lost. False: out of memory. */
 bool transport_grow(unsigned char **v, size_t *capacity, size_t n) MUST_USE;

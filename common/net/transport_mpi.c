@@ -33,8 +33,10 @@ static const double MAX_WATCH_GAP = 2; /* s between two looks for new sockets */
 
 static bool mpi_moving(const struct transport *t)
 {
-    for (int i = 0; i < t->size * CHANNEL_ALL; i++)
+    for (int k = 0; k < mpi_of(t)->n_polled; k++) {
+        const int i = mpi_of(t)->polled[k];
         if (mpi_of(t)->lanes[i].n_out && !transport_mpi_sent(t, i / CHANNEL_ALL, i % CHANNEL_ALL)) return true;
+    }
     return mpi_of(t)->n_bodies > 0;
 }
 
@@ -53,7 +55,8 @@ static bool mpi_wakes(struct transport *t)
     /* Segments that are not eager go on by polls, for which nobody is woken. */
     for (int i = 0; i < m->n_bodies; i++)
         if (m->shares[m->bodies[i] / CHANNEL_ALL]) return false;
-    for (int i = 0; i < t->size * CHANNEL_ALL; i++) {
+    for (int k = 0; k < m->n_polled; k++) {
+        const int i = m->polled[k];
         const struct mpi_lane *l = &m->lanes[i];
         if (l->n_out && !l->eager && !transport_mpi_sent(t, i / CHANNEL_ALL, i % CHANNEL_ALL)) return false;
     }
@@ -71,6 +74,17 @@ static void mpi_listen(const struct transport *t, int alarm, double seconds)
 }
 
 /* ---- start and end ---- */
+
+static void mpi_choose_peers(struct transport *t)
+{
+    struct mpi_transport *m = mpi_of(t);
+    m->n_polled = 0;
+    for (int r = 0; r < t->size; r++) {
+        if (r != t->rank && !transport_hears(t, r)) continue;
+        for (int ch = 0; ch < CHANNEL_ALL; ch++)
+            if (!t->keeper[r] || ch == CHANNEL_BEAT) m->polled[m->n_polled++] = lane_index(r, ch);
+    }
+}
 
 static bool mpi_gone(const struct transport *t, int peer)
 {
@@ -107,6 +121,8 @@ static void free_all(struct mpi_transport *m)
     mem_free(m->heads);
     mem_free(m->done);
     mem_free(m->statuses);
+    mem_free(m->tested);
+    mem_free(m->polled);
     mem_free(m->bodies);
     for (int r = 0; m->wake_of && r < m->base.size; r++)
         if (m->wake_of[r] >= 0) close(m->wake_of[r]);
@@ -179,6 +195,7 @@ static const struct transport_ops mpi_ops = {.poll = transport_mpi_poll,
                                              .sleep = mpi_sleep,
                                              .listen = mpi_listen,
                                              .gone = mpi_gone,
+                                             .choose_peers = mpi_choose_peers,
                                              .abort = mpi_abort,
                                              .close = mpi_close};
 
@@ -230,16 +247,18 @@ static enum status make_lanes(struct mpi_transport *m, struct error *err)
 {
     size_t n = (size_t)m->base.size * CHANNEL_ALL;
     m->lanes = mem_zeroed(n, sizeof *m->lanes);
-    m->heads = mem_array(n + 1, sizeof *m->heads);
+    m->heads = mem_array(n, sizeof *m->heads);
     m->done = mem_array(n + 1, sizeof *m->done);
     m->statuses = mem_array(n + 1, sizeof *m->statuses);
+    m->tested = mem_array(n + 1, sizeof *m->tested);
+    m->polled = mem_array(n, sizeof *m->polled);
     m->bodies = mem_array(n, sizeof *m->bodies);
     m->pids = mem_zeroed((size_t)m->base.size, sizeof *m->pids);
     m->shares = mem_zeroed((size_t)m->base.size, sizeof *m->shares);
     m->wake_of = mem_array((size_t)m->base.size, sizeof *m->wake_of);
     for (int r = 0; m->wake_of && r < m->base.size; r++) m->wake_of[r] = -1;
     bool ok = m->lanes && m->heads && m->done && m->statuses && m->bodies && m->pids &&
-              m->shares && m->wake_of;
+              m->shares && m->wake_of && m->tested && m->polled;
     for (size_t i = 0; ok && i < n; i++) {
         struct mpi_lane *l = &m->lanes[i];
         m->heads[i] = MPI_REQUEST_NULL;
@@ -272,6 +291,7 @@ static enum status open_world(struct mpi_transport *m, struct error *err)
         return error_set(err, ST_PEER, "MPI: the ranks cannot reach each other");
     MPI_Comm_set_errhandler(m->comm, MPI_ERRORS_RETURN);
     TRY(make_lanes(m, err));
+    mpi_choose_peers(&m->base);
     return exchange_identities(m, err);
 }
 

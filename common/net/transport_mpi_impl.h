@@ -73,10 +73,13 @@ struct mpi_transport {
     struct transport base; /* first: a transport is its first member */
     MPI_Comm comm;
     struct mpi_lane *lanes; /* [size * CHANNEL_ALL] */
-    MPI_Request *heads;     /* [size * CHANNEL_ALL + 1], null where none is posted */
+    MPI_Request *heads;     /* [size * CHANNEL_ALL], null where none is posted */
     int *done;              /* [size * CHANNEL_ALL + 1] scratch of a poll */
     MPI_Status *statuses;   /* the same */
-    int *bodies;            /* lanes with segments coming in */
+    MPI_Request *tested;    /* the same */
+    int *polled; /* the lanes in use, so that sleeping ranks do not slow a poll down */
+    int n_polled;
+    int *bodies; /* lanes with segments coming in */
     int n_bodies;
     long *pids;            /* [size]; 0 = on another host */
     unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */

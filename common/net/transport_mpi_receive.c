@@ -164,12 +164,14 @@ static bool take_bodies(struct mpi_transport *m)
 /* True when a head has come. */
 static bool take_heads(struct mpi_transport *m)
 {
-    int n = m->base.size * CHANNEL_ALL, n_done = 0;
-    m->heads[n] = complete_request(m);
-    if (!mpi_ok(m, MPI_Testsome(n + 1, m->heads, &n_done, m->done, m->statuses), "poll"))
-        return false;
+    int n = m->n_polled, n_done = 0;
+    for (int i = 0; i < n; i++) m->tested[i] = m->heads[m->polled[i]];
+    m->tested[n] = complete_request(m);
+    const int code = MPI_Testsome(n + 1, m->tested, &n_done, m->done, m->statuses);
+    for (int i = 0; i < n; i++) m->heads[m->polled[i]] = m->tested[i];
+    if (!mpi_ok(m, code, "poll")) return false;
     for (int i = 0; i < n_done; i++)
-        if (m->done[i] < n) on_head(m, m->done[i], &m->statuses[i]);
+        if (m->done[i] < n) on_head(m, m->polled[m->done[i]], &m->statuses[i]);
     return n_done > 1;
 }
 

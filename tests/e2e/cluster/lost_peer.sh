@@ -46,7 +46,7 @@ for rank in 1 2; do # rank 1 is a worker, rank 2 the server
     check "no rank is left" gone
     same "status.json says failed" failed "$(json state <"runs/stopped-$rank/status.json")"
     check "at the step that was reported last, or later" test "$(json step <"runs/stopped-$rank/status.json")" -gt 0
-    check "and why" grep -q "no heartbeat" "runs/stopped-$rank/status.json"
+    check "and why" grep -q "rank $rank on host [^ ]*: no heartbeat" "runs/stopped-$rank/status.json"
 done
 
 for rank in 1 2; do
@@ -56,6 +56,16 @@ for rank in 1 2; do
     same "a killed rank $rank ends the job (mpirun's 137, or our 76)" yes \
         "$(case $code in 137 | 76) echo yes ;; *) echo "$code" ;; esac)"
 done
+
+# ---- of nine ranks, rank 4 sleeps
+for signal in STOP KILL; do
+    in_background "$TOP/launch/local.sh" 9 "$MTPS" train "${endless[@]}" --run-dir "runs/$signal"
+    until_true grep -q '"kind":"train"' "runs/$signal/metrics.jsonl"
+    kill "-$signal" "$(rank_pid "$job" 4)"
+    ended
+    check "SIG$signal to a sleeping rank ends the job" grep -qxE '76|137' <<<"$code"
+done
+check "status.json names the stopped one" grep -q '"a sleeping process (rank 4 ' runs/STOP/status.json
 
 # ---- before all ranks have come to MPI
 printf '#!/bin/sh\n[ "$("$TOP/tests/lib/rank.sh")" = 1 ] && exec sleep 100\nexec "$@"\n' >late.sh

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "common/net/sleepers.h"
 #include "common/net/topology.h"
 
 enum { MAX = 8 };
@@ -92,6 +93,35 @@ static void test_no_worker_left(void **state)
     assert_int_equal(topology_make(2, 0, host, 0, &t, &err), ST_USAGE);
 }
 
+/* Each character is a rank: its host, and its keeper or a dot. */
+static void test_sleepers(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *hosts, *keepers;
+    } cases[] = {
+        {"aaaaaaaaa", ".8888888."},
+        {"aaaaabbbbb", ".444..999."},
+        {"ababababab", "..898989.."},
+        {"aaaaabbbb", ".444..88."},
+        {"aaaaaabbb", "..555..8."},
+        {"aabbbbbbbb", "......999."},
+        {"aaaaaaaaab", ".........."},
+    };
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        int host[10] = {0}, keeper[10], size = (int)strlen(cases[c].hosts);
+        char got[11] = "";
+        for (int r = 0; r < size; r++) host[r] = cases[c].hosts[r] - 'a';
+        int count = sleepers_choose(size, host, keeper);
+        for (int r = 0; r < size; r++) {
+            got[r] = ".123456789"[keeper[r]];
+            count -= keeper[r] != 0;
+        }
+        assert_string_equal(got, cases[c].keepers);
+        assert_int_equal(count, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +131,7 @@ int main(void)
         cmocka_unit_test(test_servers_are_spread_over_hosts),
         cmocka_unit_test(test_full_host_passes_on),
         cmocka_unit_test(test_no_worker_left),
+        cmocka_unit_test(test_sleepers),
     };
     return cmocka_run_group_tests_name("topology", tests, NULL, NULL);
 }

@@ -13,6 +13,8 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
+#include "common/net/end_cause.h"
+#include "common/net/sleepers.h"
 #include "common/net/transport.h"
 #include "tests/lib/transport_loop.h"
 
@@ -66,6 +68,7 @@ static void run_all(int n, uint64_t seed, enum status (*body)(struct transport *
 /* Jobs that wait for deadlines run side by side from the start; their tests join them. */
 static struct {
     struct rank silent[2], busy[2], hanging[2], deadlock[2], chain[3], take_word[3], close_without[3];
+    struct rank cause[2], sleeper[3], lost_sleeper[3];
     sem_t hanging_found, chain_found; /* posted when rank 0 has given up */
 } waiting;
 
@@ -338,6 +341,7 @@ static void test_hanging_file_system_is_found(void **state)
     const struct rank *ranks = join_all(2, waiting.hanging);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(strstr(ranks[0].err.text, "no rank has made progress"));
+    assert_non_null(strstr(ranks[0].err.text, "rank 1 (on host loopback): it is blocked"));
     assert_int_equal(said_until_found, 1);
 }
 
@@ -432,6 +436,57 @@ static void test_end_without_a_rank(void **state)
     assert_int_equal(ranks[1].st, ST_PEER);
 }
 
+static enum status cause(struct transport *t, struct error *err)
+{
+    enum status st = ST_OK;
+    if (transport_rank(t)) {
+        transport_set_cause(t, error_set(err, ST_DATA, "line 7 is bad"), err);
+        transport_take_word(t);
+        return st;
+    }
+    for (int i = 0; i < 3000 && (st = transport_heard_cause(t, err)) == ST_OK; i++) usleep(10000);
+    return st;
+}
+
+static void test_others_hear_why_a_rank_ends_the_job(void **state)
+{
+    (void)state;
+    const struct rank *ranks = join_all(2, waiting.cause);
+    assert_int_equal(ranks[0].st, ST_DATA);
+    assert_string_equal(ranks[0].err.text, "line 7 is bad");
+}
+
+/* Ranks 0 and 2 work for three deadlines, beside a rank 1 that should be sleeping. */
+static enum status lost_sleeper(struct transport *t, struct error *err)
+{
+    transport_deadline(t, 1);
+    sleepers_begin(t, (const int[]){0, 2, 0});
+    if (transport_rank(t) == 1) return ST_OK;
+    for (int i = 0; i < 30; i++) {
+        if (!transport_rank(t)) usleep(100 * 1000);
+        TRY(transport_agree(t, ST_OK, "a step", err));
+    }
+    return sleepers_end(t, 75, err);
+}
+
+static enum status sleeper(struct transport *t, struct error *err)
+{
+    int code = 0;
+    TRY(lost_sleeper(t, err));
+    while (sleepers_keeper(t, transport_rank(t))) TRY(sleepers_nap(t, &code, err));
+    if (transport_rank(t) == 1 && code != 75) return error_set(err, ST_INTERNAL, "exit code %d", code);
+    return transport_barrier(t, "the end", err);
+}
+
+static void test_a_sleeper_is_left_out_but_watched(void **state)
+{
+    (void)state;
+    all_ok(join_all(3, waiting.sleeper), 3);
+    const struct rank *ranks = join_all(3, waiting.lost_sleeper);
+    assert_int_equal(ranks[2].st, ST_PEER);
+    assert_non_null(strstr(ranks[2].err.text, "(rank 1 on host loopback): no heartbeat"));
+}
+
 static int start_waiting_jobs(void **state)
 {
     (void)state;
@@ -444,6 +499,9 @@ static int start_waiting_jobs(void **state)
     start_all(3, 0, chain, waiting.chain);
     start_all(3, 0, take_word, waiting.take_word);
     start_all(3, 0, close_without, waiting.close_without);
+    start_all(2, 0, cause, waiting.cause);
+    start_all(3, 0, sleeper, waiting.sleeper);
+    start_all(3, 0, lost_sleeper, waiting.lost_sleeper);
     return 0;
 }
 
@@ -463,6 +521,8 @@ int main(void)
         cmocka_unit_test(test_a_lost_rank_behind_a_living_one_is_named),
         cmocka_unit_test(test_one_rank_has_the_last_word),
         cmocka_unit_test(test_end_without_a_rank),
+        cmocka_unit_test(test_others_hear_why_a_rank_ends_the_job),
+        cmocka_unit_test(test_a_sleeper_is_left_out_but_watched),
     };
     return cmocka_run_group_tests_name("transport_loop", tests, start_waiting_jobs, NULL);
 }

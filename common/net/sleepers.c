@@ -1,0 +1,109 @@
+#include "common/net/sleepers.h"
+
+#include <math.h>
+
+#include "common/net/transport_impl.h"
+
+static const double MAX_NAP_S = 0.25;
+/* The time that the working ranks get to end the job, once they can know of a loss. */
+static const double GRACE_S = 10;
+
+/* How many of the first n ranks are on this host. */
+static int ranks_on(int n, const int *host, int wanted)
+{
+    int count = 0;
+    for (int r = 0; r < n; r++) count += host[r] == wanted;
+    return count;
+}
+
+int sleepers_choose(int size, const int *host, int *keeper)
+{
+    int least = size, count = 0;
+    for (int r = 0; r < size; r++) {
+        const int n = ranks_on(size, host, host[r]);
+        if (n < least) least = n;
+    }
+    for (int r = 0; r < size; r++) {
+        int last = size - 1;
+        while (host[last] != host[r]) last--;
+        const bool works =
+            ranks_on(r + 1, host, host[r]) * least <= ranks_on(size, host, host[r]);
+        keeper[r] = works || r == last ? 0 : last;
+        count += keeper[r] != 0;
+    }
+    return count;
+}
+
+/* NULL wakes all ranks. The silence between two ranks counts from now. */
+static void set_keepers(struct transport *t, const int *keeper)
+{
+    pthread_mutex_lock(&t->mutex);
+    for (int r = 0; r < t->size; r++) {
+        t->keeper[r] = keeper ? keeper[r] : 0;
+        t->peers[r].sign = t->now;
+    }
+    if (t->ops->choose_peers) t->ops->choose_peers(t);
+    pthread_mutex_unlock(&t->mutex);
+}
+
+void sleepers_begin(struct transport *t, const int *keeper)
+{
+    /* That thread would report the sleeper's naps as progress, and so hide a hang. */
+    if (keeper[t->rank]) transport_stop_progress(t);
+    for (int r = 0; r < t->size; r++)
+        if (keeper[r]) transport_name(t, r, "a sleeping process");
+    set_keepers(t, keeper);
+}
+
+int sleepers_keeper(const struct transport *t, int rank)
+{
+    return t->keeper[rank];
+}
+
+int sleepers_count(const struct transport *t)
+{
+    int count = 0;
+    for (int r = 0; r < t->size; r++) count += t->keeper[r] != 0;
+    return count;
+}
+
+/* A sleeper cannot hear who else gives up. So it leaves the error to the working ranks, and
+ * then to the first sleeper of its host. */
+static enum status check_keeper(const struct transport *t, struct error *err)
+{
+    const int keeper = t->keeper[t->rank];
+    const double since = t->peers[keeper].sign;
+    const double grace = ranks_on(t->rank, t->keeper, keeper) ? 2 * GRACE_S : GRACE_S;
+    if (t->now - since <= 1.5 * t->deadline + grace) return ST_OK;
+    return transport_peer_lost(t, keeper, "the end of the job", since, err);
+}
+
+/* A sleeper has no progress thread, so it needs no mutex. */
+enum status sleepers_nap(struct transport *t, int *code, struct error *err)
+{
+    const int keeper = t->keeper[t->rank];
+    /* A socket that nobody reads would end every sleep at once. */
+    if (t->ops->sleep(t, fmin(MAX_NAP_S, t->deadline / 16)))
+        nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+    transport_poll(t);
+    if (!t->ops->ready(t, keeper, CHANNEL_GROUP)) return check_keeper(t, err);
+    struct message m;
+    TRY(transport_recv_on(t, keeper, CHANNEL_GROUP, "the end of the job", &m, err));
+    *code = m.data[0];
+    set_keepers(t, NULL);
+    return ST_OK;
+}
+
+enum status sleepers_end(struct transport *t, int code, struct error *err)
+{
+    if (!sleepers_count(t)) return ST_OK;
+    /* A woken rank expects heartbeats from the leader, which may be busy until then. */
+    TRY(transport_barrier(t, "the end of the job", err));
+    const unsigned char byte = (unsigned char)code;
+    for (int r = 0; r < t->size; r++)
+        if (transport_keeps(t, r))
+            TRY(transport_send_on(t, r, CHANNEL_GROUP, &(struct piece){&byte, 1}, 1,
+                                  err));
+    set_keepers(t, NULL);
+    return transport_flush(t, err);
+}

@@ -1,0 +1,32 @@
+/* Ranks that sleep through a job, so that others can use their cores (cli/job/lend.h).
+ *
+ * A sleeper keeps its number, but collectives leave it out, and no message may be sent to
+ * it. It exchanges heartbeats only with its keeper, a rank of its host. If the sleeper is
+ * lost, any wait of the keeper fails. */
+#ifndef MTPS_NET_SLEEPERS_H
+#define MTPS_NET_SLEEPERS_H
+
+#include "common/net/transport.h"
+
+/* Sets keeper[r] to the keeper of rank r, or to 0 if it stays awake, and gives the number
+ * of sleepers. host[r] is equal for the ranks of one host.
+ *
+ * A host's first rank stays awake as a worker, and its last as the server and keeper.
+ * Workers start with equal shares of a batch, so a host that has n times the ranks of the
+ * smallest one keeps n workers. */
+int sleepers_choose(int size, const int *host, int *keeper);
+
+/* All ranks call this with the same keeper[size], right after a collective. */
+void sleepers_begin(struct transport *t, const int *keeper);
+/* The keeper of a rank, or 0 if that rank is awake. */
+int sleepers_keeper(const struct transport *t, int rank);
+int sleepers_count(const struct transport *t);
+
+/* For a sleeper: sleeps for a moment, or until a signal comes. Once the job is over, the rank
+ * is awake and *code is the job's exit code. ST_PEER if the keeper is lost, and no other rank
+ * has ended the job. */
+enum status sleepers_nap(struct transport *t, int *code, struct error *err) MUST_USE;
+/* Collective over the other ranks: wakes all sleepers for transport_close(). */
+enum status sleepers_end(struct transport *t, int code, struct error *err) MUST_USE;
+
+#endif
