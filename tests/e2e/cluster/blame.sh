@@ -6,7 +6,6 @@ small_data
 hosts_up 3 # each has a worker and then a server
 
 start() { # RUN [FAULTS]
-    rm -f hold
     in_background on_host 1 env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS="${2:-}" \
         "$MTPS" launch --hosts hosts --retries 0 train -c small.yaml --run-dir "$1" --set train.epochs=100000 \
         --set 'log.every=5 steps' --set 'checkpoint.every=20 steps' --set cluster.threads=1 \
@@ -38,8 +37,7 @@ for rank in 0 4 3; do # the leader, a worker, a server
     blames "killed-$rank" "[^:]*rank $rank [^:]*: its process has ended|a rank was killed"
 done
 for rank in 0 3; do
-    start "blocked-$rank" "fsync tmp-step hold $rank 0;"
-    touch hold
+    start "blocked-$rank" "fsync tmp-step 60000 $rank 0;"
     blames "blocked-$rank" "[^:]*rank $rank [^:]*: it is blocked"
 done
 for loss in kill cut; do

@@ -41,7 +41,7 @@ expect_exit 0 "a worker and a server that srun binds to a core each" \
     direct_srun "--mpi=$pmi" --nodes=1 --ntasks=2 --cpu-bind=threads mtps train "${options[@]}" --set train.max_steps=3 --run-dir runs/bound
 check "are warned of" grep -q 'CPU binding keeps the workers off 1 .*--cpu-bind=none' "$err"
 expect_exit 0 "nine ranks that srun binds to a core each" \
-    direct_srun "--mpi=$pmi" --nodes=1 --ntasks=9 --overcommit --cpu-bind=map_cpu:0,1 mtps train "${options[@]}" --run-dir runs/lent
+    direct_srun "--mpi=$pmi" --nodes=1 --cpus-per-task=2 --ntasks=9 --overcommit --cpu-bind=map_cpu:0,1 mtps train "${options[@]}" --run-dir runs/lent
 check "lend their cores to one worker" grep -q '1 server, 1 worker with 2 threads' "$err"
 same "with the same model" "$want" "$(digest runs/lent)"
 run direct_srun --mpi=none --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/strangers
