@@ -17,6 +17,10 @@ add_library(bench_shared_disk MODULE rehearsal/shared_disk.c)
 target_link_libraries(bench_shared_disk PRIVATE mtps_options ${CMAKE_DL_LIBS})
 set_target_properties(bench_shared_disk PROPERTIES C_VISIBILITY_PRESET default)
 
+# For the warnings and linters; scaling/rank_per_core.sh compiles its own copy.
+add_library(bench_more_cores MODULE scaling/more_cores.c)
+target_link_libraries(bench_more_cores PRIVATE mtps_options ${CMAKE_DL_LIBS})
+
 # MTPS_BENCH_PEERS needs oneDNN 2 and libxsmm 1 (libdnnl-dev, libxsmm-dev).
 add_executable(bench_gemm bench_gemm.c)
 target_link_libraries(bench_gemm PRIVATE mtps_options mtps::math m)

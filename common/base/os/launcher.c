@@ -152,6 +152,8 @@ static bool parent_places_ranks(void)
 bool launcher_bound_unasked(void)
 {
     if (getenv("OMPI_MCA_hwloc_base_binding_policy") ||
+        getenv("OMPI_MCA_hwloc_base_cpu_set") || getenv("OMPI_MCA_hwloc_base_cpu_list") ||
+        getenv("OMPI_MCA_orte_rankfile") ||
         getenv("OMPI_MCA_rmaps_base_mapping_policy") ||
         getenv("PRTE_MCA_hwloc_default_binding_policy") ||
         getenv("PRTE_MCA_rmaps_default_mapping_policy"))

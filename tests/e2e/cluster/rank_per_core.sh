@@ -44,6 +44,11 @@ endless confined "$TOP/launch/local.sh" 9 taskset -c "$last"
 same "no thread takes a core that no rank was given" "$last" "$(cores_of "$(rank_pid "$job" 0)")"
 kill -USR2 "$job"
 expect_exit 75 "a signal to all ranks stops the job" wait "$job"
+if [[ $("$mpirun_path" --version) = *' 4.'* && $mpi = open_mpi ]]; then
+    given=$("${mpirun[@]}" -n 1 --cpu-set 0 nproc)
+    expect_exit 0 "a job with mpirun --cpu-set" "${mpirun[@]}" -n 9 --cpu-set 0 "${train[@]}" --run-dir set
+    check "  stays on those cores" grep -q "1 worker with $given thread" "$err"
+fi
 
 train+=(--set train.lanes=auto)
 expect_exit 0 "(eight lanes in one process)" "${train[@]}" --set train.lanes=8 --run-dir want
