@@ -8,7 +8,6 @@
 #include "common/base/log.h"
 #include "common/config/auto_epochs.h"
 #include "common/config/decisions.h"
-#include "common/config/print/diff.h"
 #include "common/config/seen.h"
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/match.h"
@@ -16,6 +15,7 @@
 #include "data/prepared/learnt/verdict.h"
 #include "worker/counters/counted_files.h"
 #include "worker/counters/old_files.h"
+#include "worker/hot/plan/hot_changes.h"
 #include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
 
@@ -89,7 +89,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     }
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
-    enum status st = settings_keep_model(then, now, &keeps_model, err);
+    enum status st = hot_keeps_model(s->schema, then, from, &keeps_model, err);
     if (st == ST_OK)
         hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
                 frozen_tasks(then, from, progress.step * then->train.batch_size));

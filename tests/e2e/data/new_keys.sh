@@ -63,6 +63,13 @@ hot_start() {
     is_quiet predict "after-$1" known.csv new.csv -o "$1.csv"
 }
 hot_start mean
+hot_start zero
+# The two means come from different days, so the scores are only close.
+check "a hot start that gains the default keeps the weights, and obeys it" \
+    awk 'NR > 1 && ($1 - $2) ^ 2 > 0.01 ^ 2 { exit 1 }' <(paste mean.csv zero.csv)
+expect_exit 0 "a model learns 0 for videos without a row" "$MTPS" train zero.yaml --run-dir gaps --set data.train.files=new.csv
+expect_exit 0 "a hot start gives it the mean" "$MTPS" hotstart plan mean.yaml --set 'hot_start={from: gaps, mode: all}'
+check "  which restarts that feature" grep -q 'feature/seconds.*`default` changed' "$out" "$err"
 
 # ---- Python
 library=${BUILD:?}/serve/libmtps_infer.so

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/print/diff.h"
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
@@ -672,6 +673,36 @@ static enum status compare_all(struct comparing *g)
 bool hot_is_imported(struct ckpt *ckpt)
 {
     return !ckpt_n_tensors(ckpt) && !ckpt_find_state(ckpt, "columns");
+}
+
+/* One name of an old entry as an entry of its own, with the mean if it may gain that. */
+static struct feature_cfg with_gained_mean(struct feature_cfg old, size_t name,
+                                           const struct schema *now, struct ckpt *ckpt)
+{
+    old.names.v += name;
+    old.names.n = 1;
+    if (old.kind != FEATURE_DENSE || !now->settings->data.n_joins) return old;
+    for (size_t i = 0; i < now->n_features && !old.default_mean; i++)
+        old.default_mean =
+            !strcmp(now->features[i].name, old.names.v[0]) && may_gain_mean(now, i, ckpt);
+    return old;
+}
+
+enum status hot_keeps_model(const struct schema *now, const struct settings *then,
+                            struct ckpt *ckpt, bool *out, struct error *err)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < then->n_features; i++) n += then->features[i].names.n;
+    struct settings view = *then;
+    view.n_features = 0;
+    if (!(view.features = mem_array(n + 1, sizeof *view.features))) return no_memory(err);
+    for (size_t i = 0; i < then->n_features; i++)
+        for (size_t k = 0; k < then->features[i].names.n; k++)
+            view.features[view.n_features++] =
+                with_gained_mean(then->features[i], k, now, ckpt);
+    enum status st = settings_keep_model(&view, now->settings, out, err);
+    mem_free(view.features);
+    return st;
 }
 
 enum status hot_changes_make(const struct schema *now, struct fit *fit, struct ckpt *ckpt,
