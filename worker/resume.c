@@ -111,6 +111,7 @@ static enum status read_facts(const struct settings *then, const struct settings
     out->shape = shape_of(then);
     out->is_finished = state.step && (state.step >= last || state.stopped_early ||
                                       (now->data.one_pass && state.epoch >= 1));
+    TRY(resume_changes_take_rates(then, now, ckpt, out->is_finished, err));
     char *idle = NULL;
     size_t n_idle = 0;
     if (out->is_finished)
@@ -191,7 +192,7 @@ enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt,
         log_line(
             auto_weight_is_known_to(meta->build) ? LOG_WARN : LOG_INFO, "train",
             "the run keeps the weights that it began with (%s), so auto has no effect; "
-            "write these keys, or add --fresh to train with automatic weights",
+            "write these keys, or start a new run (--fresh) for automatic weights",
             kept);
     return ST_OK;
 }

@@ -3,14 +3,21 @@
 #include "worker/resume_changes.h"
 
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/log.h"
 #include "common/config/auto_epochs.h"
+#include "common/config/decisions.h"
+#include "common/config/print/diff.h"
+#include "common/store/earlier_run.h"
 #include "worker/early_stop.h"
 #include "worker/learnt/new_rows.h"
+#include "worker/report/decisions_file.h"
 #include "worker/session/shape_history.h"
 #include "worker/state/epochs.h"
+#include "worker/state/part_functions.h"
 #include "worker/validation.h"
 
 uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt)
@@ -101,6 +108,8 @@ static void log_changes(const struct train_run *r, const struct settings *then,
     const struct settings *now = r->settings;
     log_shape(r);
     log_length(r, then);
+    const struct decision *rates = decisions_find(now, RATE_CHANGES);
+    if (rates) log_line(LOG_INFO, "train", "the learning rates change %s", rates->text);
     if (stored->has_best && stored->best_step != stored->step && !now->train.early_stop)
         log_line(LOG_WARN, "train",
                  "early stopping is now off, so the best checkpoint, of step %" PRIu64
@@ -134,4 +143,76 @@ enum status resume_changes_apply(struct train_run *r, struct error *err)
     if (!is_trained || !r->spec->session->valid) return ST_OK;
     if (!rejudges) return validation_check_best(r, err);
     return validation_rejudge(r, stored.has_best ? stored.best_step : stored.step, err);
+}
+
+/* ---- learning rates ---- */
+
+static const char RATES_ARRAY[] = "rate_changes";
+
+enum status store_rate_changes(const struct run_parts *state, struct state_arrays *out,
+                               UNUSED struct error *err)
+{
+    const struct decision *d =
+        decisions_find(state->session->spec.settings, RATE_CHANGES);
+    if (!d) return ST_OK;
+    const struct named_array array = state_bytes(RATES_ARRAY, d->text, strlen(d->text));
+    state_arrays_copy(out, &array, 1);
+    return ST_OK;
+}
+
+/* `changes` is NULL if the rates stay. */
+static enum status record_rates(const struct settings *s, struct ckpt *ckpt,
+                                const char *changes, struct error *err)
+{
+    const struct named_array *stored = ckpt_find_state(ckpt, RATES_ARRAY);
+    struct buffer all = {0};
+    if (stored && stored->type == DTYPE_U8) buffer_add(&all, stored->data, stored->rows);
+    if (changes)
+        buffer_printf(&all, "%sat step %" PRIu64 ": %s", all.n ? "; " : "",
+                      ckpt_meta(ckpt)->step, changes);
+    const enum status st = all.failed ? mem_error(err, "learning rates", all.n) : ST_OK;
+    if (st == ST_OK && all.n)
+        decisions_put(s, (struct decision){RATE_CHANGES, DECIDED_TEXT(all.text)},
+                      "the run was resumed with other learning rates");
+    buffer_close(&all);
+    return st;
+}
+
+static enum status refuse_rates(const struct settings *s, const char *changes,
+                                struct error *err)
+{
+    error_set(err, ST_MISMATCH,
+              "%s has already finished, so no step is left to take after a change of %s",
+              s->run_dir, changes);
+    return earlier_run_hint(
+        err, ST_MISMATCH,
+        s->made_of ? "undo the change"
+                   : "undo the change, or raise train.epochs or train.max_steps",
+        s->run_dir);
+}
+
+enum status resume_changes_take_rates(const struct settings *then,
+                                      const struct settings *now, struct ckpt *ckpt,
+                                      bool is_finished, struct error *err)
+{
+    char *changes;
+    size_t n;
+    TRY(settings_diff_part(then, now, DIFF_RATES, &changes, &n, err));
+    /* The first training of data.holdout has finished while its run still has steps to take. */
+    const enum status st = n && is_finished && !now->split_by
+                               ? refuse_rates(now, changes, err)
+                               : record_rates(now, ckpt, n ? changes : NULL, err);
+    mem_free(changes);
+    return st;
+}
+
+bool resume_changes_mixed_rates(const char *run_dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" DECISIONS_FILE, run_dir);
+    json_t *file = json_load_file(path, 0, NULL);
+    const bool has =
+        json_object_get(json_object_get(file, "decisions"), RATE_CHANGES) != NULL;
+    json_decref(file);
+    return has;
 }

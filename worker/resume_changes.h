@@ -12,4 +12,15 @@ uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt);
  * changes, and chooses the best checkpoint again if it is damaged or early stopping has changed. */
 enum status resume_changes_apply(struct train_run *r, struct error *err) MUST_USE;
 
+/* The decision that lists all changes of a run's learning rates. Its checkpoints store the text. */
+#define RATE_CHANGES "train.rate_changes"
+
+/* Leader. Records the checkpoint's changes and those from `then` to `now`. ST_MISMATCH if the run is finished, and
+ * so cannot obey a new rate. */
+enum status resume_changes_take_rates(const struct settings *then,
+                                      const struct settings *now, struct ckpt *ckpt,
+                                      bool is_finished, struct error *err) MUST_USE;
+/* Whether the training in this directory has had several rates. */
+bool resume_changes_mixed_rates(const char *run_dir);
+
 #endif

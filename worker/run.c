@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/config/decisions.h"
 #include "common/config/shape.h"
 #include "data/prepared/learnt/record.h"
 #include "worker/ckpt/spares.h"
@@ -381,6 +382,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));
+    const struct decision *rates = decisions_find(r->settings, RATE_CHANGES);
+    if (rates) json_object_set_new(*result, "rate_changes", json_string(rates->text));
     if (r->spec->held_out) add_held_out(r, scored, *result);
     /* The old model was measured on data.valid without its calibration too. */
     old_tasks_add_json(r->settings, r->valid_step == scored ? r->valid : NULL, *result);

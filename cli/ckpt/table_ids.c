@@ -7,6 +7,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "data/feature/feature.h"
+#include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
 
@@ -42,8 +43,8 @@ enum status table_model_open(const struct common_args *common, struct ckpt *c,
         TRY(cli_settings(common, &out->settings, err));
     } else {
         if (!c || !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID)) return ST_OK;
-        TRY(settings_parse(ckpt_meta(c)->config, ckpt_path(c), common->sets,
-                           common->n_sets, &out->settings, err));
+        TRY(present_paths_parse(ckpt_meta(c)->config, ckpt_path(c), common->sets,
+                                common->n_sets, &out->settings, err));
         TRY(ckpt_read_state(c, err));
         names = ckpt_find_state(c, "columns");
     }

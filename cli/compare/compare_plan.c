@@ -21,6 +21,7 @@
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
 #include "model/assemble/describe.h"
+#include "worker/resume_changes.h"
 #include "worker/session/session.h"
 #include "worker/session/session_shape.h"
 
@@ -475,7 +476,7 @@ enum status planner_check_run(struct planner *p, const struct compare_cell *cell
     if (st == ST_OK) st = fingerprint(wanted, SHAPES_RESULT, wanted_hex, p->err);
     if (st == ST_OK && settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) st = ST_NOMEM;
     if (st == ST_OK && stored) st = fingerprint(stored, SHAPES_RESULT, stored_hex, p->err);
-    *other = st == ST_OK && strcmp(wanted_hex, stored_hex) != 0;
+    *other = st == ST_OK && (strcmp(wanted_hex, stored_hex) != 0 || resume_changes_mixed_rates(dir));
     settings_destroy(stored);
     settings_destroy(wanted);
     return st;

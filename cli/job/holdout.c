@@ -85,6 +85,16 @@ bool holdout_has_other_rows(const struct settings *s)
     return differs;
 }
 
+void holdout_warn_of_rates(const struct settings *s)
+{
+    if (resume_changes_mixed_rates(s->run_dir) ||
+        resume_changes_mixed_rates(s->holdout->run_dir))
+        log_line(
+            LOG_WARN, "train",
+            "data.holdout: a resume has changed the learning rates, so the metrics are from a training "
+            "with other rates than the run's; add --fresh to measure the new ones");
+}
+
 void holdout_warn_of_shape(const struct settings *s)
 {
     struct settings *then = stored_settings(s);

@@ -19,6 +19,8 @@ bool holdout_has_begun(const struct settings *s);
 bool holdout_has_other_rows(const struct settings *s);
 /* A run may change its batch after its first training has finished. */
 void holdout_warn_of_shape(const struct settings *s);
+/* The same for the learning rates. */
+void holdout_warn_of_rates(const struct settings *s);
 /* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first
  * training will resume (mem_free), or NULL. It changes nothing. */
 enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot,

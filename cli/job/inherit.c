@@ -10,6 +10,7 @@
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/store/history.h"
+#include "worker/follow/stage.h"
 #include "worker/resume.h"
 
 static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt,
@@ -79,14 +80,9 @@ static enum status inherit_from_run(struct settings *s, const char *run_dir, boo
 static enum status keep_weights_if_same(struct settings *s, const struct ckpt *ckpt,
                                         struct error *err)
 {
-    struct settings *then;
-    char *differences = NULL;
-    size_t n = 0;
-    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
-    enum status st = settings_diff_resume(then, s, &differences, &n, err);
-    mem_free(differences);
-    settings_destroy(then);
-    return st == ST_OK && !n ? resume_keep_weights(s, ckpt, err) : st;
+    bool is_same;
+    TRY(stage_is_same_config(ckpt_meta(ckpt)->config, s, &is_same, err));
+    return is_same ? resume_keep_weights(s, ckpt, err) : ST_OK;
 }
 
 /* A checkpoint that cannot be opened is left for the job to report. */
@@ -111,7 +107,8 @@ enum status inherit_from_journal(struct settings *s, const char *replay,
     bool found;
     TRY(inherit_from_run(s, s->run_dir, &found, err));
     if (found) return keep_followed_weights(s, s->run_dir, err);
-    if (replay) return inherit_from_run(s, replay, &found, err);
+    if (replay) TRY(inherit_from_run(s, replay, &found, err));
+    if (replay) return keep_followed_weights(s, replay, err);
     if (!s->hot_start.from) return job_shape_begin_followed(s, err);
     TRY(hot_start_find(s, false, hot, err));
     TRY(inherit_from_checkpoint(s, NULL, hot, err));

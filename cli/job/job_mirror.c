@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/config/print/diff.h"
 #include "common/config/shape.h"
 #include "common/remote/remote.h"
 #include "common/store/mirror/retire.h"
@@ -16,6 +17,22 @@ struct claimant {
     struct settings *settings;
     enum resume_mode resume;
 };
+
+/* Other paths or learning rates may also be those of a second job, which must not end the first. */
+static enum status list_differences(const struct settings *then,
+                                    const struct settings *now, char **out, size_t *n,
+                                    struct error *err)
+{
+    const bool is_same_run = !strcmp(then->name, now->name) &&
+                             !strcmp(basename(then->run_dir), basename(now->run_dir));
+    if (is_same_run && !now->follow.enabled)
+        return settings_diff_part(then, now, DIFF_BESIDE_FILES, out, n, err);
+    TRY(settings_diff_resume(then, now, out, n, err));
+    if (*n) return ST_OK;
+    mem_free(*out);
+    *out = NULL;
+    return settings_diff_part(then, now, DIFF_RATES, out, n, err);
+}
 
 /* The rules are those of a resume, which would apply them only after the takeover. A followed job
  * may change anything with a hot start, so its name must then show that it is the same job. */
@@ -30,7 +47,7 @@ static enum status compare_jobs(struct settings *then, const struct settings *no
     if (now->follow.enabled && now->hot_start.given && !strcmp(then->name, now->name))
         return ST_OK;
     TRY(shape_set(then, shape_of(now), err));
-    enum status st = settings_diff_resume(then, now, &differences, &n, err);
+    enum status st = list_differences(then, now, &differences, &n, err);
     if (st == ST_OK && n)
         st = error_set(err, ST_MISMATCH,
                        "this is the mirror of a job with another configuration: %s",

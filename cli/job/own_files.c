@@ -79,19 +79,26 @@ static bool unmark_all(struct search *s)
     return had_any;
 }
 
+static bool has_digest(const struct search *s, const struct dataset *d, const char *then)
+{
+    const struct former_paths *former = s->files.former.moved.n ? &s->files.former : NULL;
+    char digest[DATASET_DIGEST];
+    struct error ignored;
+    const enum status st = dataset_digest_is_released(then)
+                               ? digest_released(d, former, false, digest, &ignored)
+                               : digest_of_listed(d, former, digest, &ignored);
+    return st == ST_OK && *digest && !strncmp(digest, then, strlen(digest));
+}
+
 /* Whether the data would have the checkpoint's digest without the marked files. */
 static bool fits(const struct search *s, const struct session *session)
 {
     const char *then = ckpt_meta(s->spec->ckpt)->data_digest, *valid = strchr(then, '+');
-    char digest[DATASET_DIGEST];
     struct error ignored;
     if (leave_out(s, &ignored) != ST_OK) return false;
-    if (digest_of_listed(session->train, digest, &ignored) != ST_OK) return false;
-    if (strncmp(digest, then, strlen(digest)) != 0) return false;
+    if (!has_digest(s, session->train, then)) return false;
     if (!valid) return !session->spec.settings->data.valid.source.files.n;
-    return session->valid &&
-           digest_of_listed(session->valid, digest, &ignored) == ST_OK &&
-           !strcmp(digest, valid + 1);
+    return session->valid && has_digest(s, session->valid, valid + 1);
 }
 
 /* Copying a folder loses the times of arrival, and often those of modification too. */
@@ -222,12 +229,62 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
     size_t n = 0;
     TRY(settings_diff_part(s->files.then, now, DIFF_FILES, &lists, &n, err));
     if (n) {
-        error_set(err, ST_MISMATCH, "%s does not match the configuration: %s",
-                  ckpt_path(s->spec->ckpt), lists);
-        st = earlier_run_hint(err, ST_MISMATCH, "undo the change", now->run_dir);
+        struct buffer why = {0};
+        if (st != ST_OK && st != ST_MISMATCH)
+            buffer_puts(&why, err->text);
+        else if (!run_files_explain(&s->files, &why))
+            buffer_puts(&why, "these are not the run's files");
+        error_set(err, ST_MISMATCH, "%s does not match the configuration: %s; %s",
+                  ckpt_path(s->spec->ckpt), lists, why.failed ? "" : why.text);
+        buffer_close(&why);
+        st = earlier_run_hint(
+            err, ST_MISMATCH,
+            "undo the change (moved files must keep their contents, their order "
+            "and their names within a folder)",
+            now->run_dir);
     }
     mem_free(lists);
     return st;
+}
+
+/* ---- moved files ---- */
+
+static enum status accept_moved(const struct search *s, struct error *err)
+{
+    const enum status st = run_files_check_partitions(&s->files, err);
+    if (st == ST_MISMATCH)
+        return earlier_run_hint(err, st, "keep the names of the partition folders",
+                                s->files.now->run_dir);
+    TRY(st);
+    log_line(LOG_INFO, "data",
+             "the run's files have moved, and it goes on with their new paths");
+    warn_of_new(s);
+    return ST_OK;
+}
+
+/* A pretraining is over when its run has a checkpoint, so its files are not prepared again. Only its record can
+ * tell them from others. */
+static bool has_pretraining_files(const struct run_files *run)
+{
+    const struct settings *then = run->then->pretrain.settings,
+                          *now = run->now->pretrain.settings;
+    if (!then || !now ||
+        former_patterns_are_same(&then->data.train.files, &now->data.train.files))
+        return true;
+    struct run_files files = {0};
+    struct ckpt *ckpt = NULL;
+    struct error ignored;
+    char *path = NULL;
+    bool matches = false;
+    enum status st = ckpt_resolve_to_load(now->run_dir, NULL, NULL, &path, &ignored);
+    if (st == ST_OK) st = ckpt_open(path, false, &ckpt, &ignored);
+    if (st == ST_OK) st = run_files_open(now, ckpt, &files, &ignored);
+    if (st == ST_OK) st = run_files_check_partitions(&files, &ignored);
+    if (st == ST_OK) st = run_files_match_record(&files, &matches, &ignored);
+    run_files_close(&files);
+    ckpt_close(ckpt);
+    mem_free(path);
+    return st == ST_OK && matches;
 }
 
 /* ---- the attempts ---- */
@@ -236,7 +293,9 @@ static enum status begin(struct search *s, const struct settings *now, struct er
 {
     TRY(run_files_open(now, s->spec->ckpt, &s->files, err));
     /* The files of an unrelated training are not prepared only to be refused. */
-    if (s->files.lacks_file && !s->files.has_same_training_patterns)
+    if ((s->files.n_train && s->files.lacks_file &&
+         !s->files.has_same_training_patterns) ||
+        !has_pretraining_files(&s->files))
         TRY(blame_lists(s, ST_OK, err));
     const bool guesses = !s->spec->refuses_new && !s->files.lacks_file;
     s->attempt = guesses ? WITHOUT_LIKELY : WITHOUT_NONE;
@@ -266,6 +325,8 @@ static enum status judge(struct search *s, const struct session *session, enum s
     if (st != ST_MISMATCH && st != ST_DATA && st != ST_NOINPUT && st != ST_USAGE)
         return st;
     const bool has_other_digest = st == ST_MISMATCH && session && session->train;
+    if (has_other_digest && s->files.former.moved.n && fits(s, session))
+        return accept_moved(s, err);
     s->is_found = false;
     if (has_other_digest && attempt != WITHOUT_FOUND) TRY(find_more(s, session, err));
     s->attempt = next_attempt(s, attempt, st, err);

@@ -1,9 +1,12 @@
-/* Lets a stopped run finish on its own files, after others have arrived in its folders.
+/* Lets a stopped run finish on its own files, after they have moved or others have arrived in their folders.
  *
  * The rows of a step follow from the data, so the run needs exactly the files that it began with.
  * Its checkpoint has their digest but not their names. So the leader guesses which files are new,
  * from their sizes and times, and all ranks leave those out (data/raw/listing/left_out.h). A guess
- * counts only if it gives the checkpoint's digest. */
+ * counts only if it gives the checkpoint's digest.
+ *
+ * Paths enter that digest, but not the model. Moved files must give it under their former paths
+ * (data/raw/listing/former_paths.h). Later checkpoints have the new patterns and their digest. */
 #ifndef MTPS_CLI_JOB_OWN_FILES_H
 #define MTPS_CLI_JOB_OWN_FILES_H
 

@@ -1,5 +1,6 @@
 #include "cli/job/run_files.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -7,9 +8,11 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/sets.h"
+#include "common/config/print/flat.h"
 #include "common/store/ckpt/manifest.h"
 #include "data/raw/listing/left_out.h"
 #include "data/raw/raw.h"
+#include "data/raw/raw_path.h"
 
 #define WHAT "the run's files"
 
@@ -32,24 +35,39 @@ static bool names(const struct source_cfg *source, const char *path)
 }
 
 /* With data.holdout, the test rows come from the training files. */
-static bool has_same_patterns(const struct run_files *f, size_t i)
+static bool has_like_patterns(const struct run_files *f, size_t i)
 {
-    const struct source_cfg *now = source_at(&f->now->data, i);
-    if (now == &f->now->data.eval && f->now->holdout) {
-        i = 0;
-        now = &f->now->data.train;
+    if (source_at(&f->now->data, i) == &f->now->data.eval && f->now->holdout) i = 0;
+    const struct source_cfg *then = source_at(&f->then->data, i),
+                            *now = source_at(&f->now->data, i);
+    /* While the log stays in its place, test files elsewhere are other files. */
+    if (then && now == &f->now->data.eval && !f->former.moved.n)
+        return former_patterns_are_same(&then->files, &now->files);
+    return then && former_patterns_are_alike(&then->files, &now->files);
+}
+
+static enum status guess_former_paths(struct run_files *f, size_t i,
+                                      const char *const *paths, size_t n,
+                                      struct error *err)
+{
+    const struct source_cfg *then = source_at(&f->then->data, i),
+                            *now = source_at(&f->now->data, i);
+    if (!then || former_patterns_are_same(&then->files, &now->files)) return ST_OK;
+    for (size_t k = 0; k < n; k++) {
+        char guess[PATH_MAX];
+        former_path_guess(&then->files, &now->files, paths[k], guess);
+        if (!strcmp(guess, paths[k])) continue;
+        const char *former = arena_strdup(&f->arena, guess);
+        TRY(arena_status(&f->arena, WHAT, err));
+        TRY(former_paths_add(&f->former, now, paths[k], former, err));
     }
-    const struct source_cfg *then = source_at(&f->then->data, i);
-    if (!then || then->files.n != now->files.n) return false;
-    for (size_t k = 0; k < now->files.n; k++)
-        if (strcmp(now->files.v[k], then->files.v[k]) != 0) return false;
-    return true;
+    return ST_OK;
 }
 
 static enum status add_source(struct run_files *f, size_t i, struct error *err)
 {
     const struct source_cfg *source = source_at(&f->now->data, i);
-    const bool is_same = has_same_patterns(f, i);
+    const bool is_alike = has_like_patterns(f, i);
     const char **paths;
     size_t n;
     if (!source->files.n || raw_expand(source, &paths, &n, NULL) != ST_OK) return ST_OK;
@@ -60,10 +78,10 @@ static enum status add_source(struct run_files *f, size_t i, struct error *err)
         struct run_file file = {.path = paths[k],
                                 .source = source,
                                 .n_behind = n - 1 - k,
-                                .may_be_new = is_same && !names(source, paths[k])};
+                                .may_be_new = is_alike && !names(source, paths[k])};
         if (source_guard_of_file(file.path, &file.state)) f->v[f->n++] = file;
     }
-    return ST_OK;
+    return guess_former_paths(f, i, paths, n, err);
 }
 
 /* ---- the record ---- */
@@ -118,6 +136,17 @@ static enum status find_origins(struct run_files *f, struct error *err)
     return ST_OK;
 }
 
+enum status run_files_match_record(struct run_files *f, bool *out, struct error *err)
+{
+    struct file_classes c;
+    TRY(classify(f, &f->arena, &c, err));
+    *out = count_entries(f) > 0;
+    for (size_t i = 0; i < count_entries(f); i++) *out &= c.fates[i].n_files == 1;
+    for (size_t i = 0; i < f->n_train; i++)
+        *out &= !f->v[i].state.bytes || c.files[i].match.relation == FILE_SAME;
+    return ST_OK;
+}
+
 enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
                            struct run_files *out, struct error *err)
 {
@@ -133,7 +162,8 @@ enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
     TRY(learnt_read(out->record, ckpt, LEARNT_ARRAY, err));
     TRY(add_source(out, 0, err));
     out->n_train = out->n;
-    out->has_same_training_patterns = has_same_patterns(out, 0);
+    out->has_same_training_patterns =
+        former_patterns_are_same(&out->then->data.train.files, &now->data.train.files);
     for (size_t i = 1; source_at(&now->data, i) != &now->data.eval; i++)
         TRY(add_source(out, i, err));
     return find_origins(out, err);
@@ -143,6 +173,7 @@ void run_files_close(struct run_files *f)
 {
     mem_free(f->v);
     settings_destroy(f->then);
+    former_paths_close(&f->former);
     learnt_destroy(f->record);
     arena_close(&f->arena);
 }
@@ -152,12 +183,82 @@ void run_files_list_left_out(const struct run_files *f, struct buffer *list)
     const struct settings *s = f->now;
     const struct source_cfg *source;
     for (size_t i = 0; (source = source_at(&s->data, i)); i++) {
-        if (!has_same_patterns(f, i)) continue;
+        if (!has_like_patterns(f, i)) continue;
         if (source == &s->data.eval && s->holdout) source = &s->holdout->data.eval;
         for (const struct run_file *file = f->v; file < f->v + f->n; file++)
             if (file->is_left_out && source->files.n && !names(source, file->path))
                 left_out_append(list, source, file->path);
     }
+}
+
+/* ---- partition folders ---- */
+
+static bool is_in_word(char c)
+{
+    return isalnum((unsigned char)c) || c == '_';
+}
+
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; at && *at && (at = strstr(at, word)); at++)
+        if ((at == text || !is_in_word(at[-1])) && !is_in_word(at[strlen(word)]))
+            return true;
+    return false;
+}
+
+/* newest() may have become a hash of columns that no key names. */
+static bool splits_by(const struct data_cfg *data, const char *column)
+{
+    return has_word(data->train.where.text, column) ||
+           has_word(data->valid.where.text, column) ||
+           has_word(data->valid.source.where.text, column);
+}
+
+/* Many keys can name a column, so any mention outside the paths counts. */
+static bool may_read(const struct run_files *f, const struct flat *keys,
+                     const char *column)
+{
+    for (const struct flat_line *l = keys->lines; l < keys->lines + keys->n; l++)
+        if (!l->effect.resumable && strcmp(l->option->key, "files") != 0 &&
+            has_word(l->value, column))
+            return true;
+    return splits_by(&f->now->data, column) || splits_by(&f->then->data, column);
+}
+
+static bool have_same_value(const char *a, const char *b, const char *column)
+{
+    char x[RAW_PATH_TEXT], y[RAW_PATH_TEXT];
+    const int n = raw_path_value(a, column, x);
+    return n == raw_path_value(b, column, y) && (n < 0 || !memcmp(x, y, (size_t)n));
+}
+
+static enum status check_partitions(const struct run_files *f, const struct flat *keys,
+                                    const struct run_file *file, struct error *err)
+{
+    const char *former = former_path(&f->former, file->source, file->path);
+    struct raw_names columns = {0};
+    enum status st = raw_path_names(former, &columns, err);
+    if (st == ST_OK) st = raw_path_names(file->path, &columns, err);
+    for (size_t i = 0; st == ST_OK && i < columns.n; i++)
+        if (!have_same_value(former, file->path, columns.v[i]) &&
+            may_read(f, keys, columns.v[i]))
+            st = error_set(
+                err, ST_MISMATCH,
+                "%s: the run read this file as %s, whose folders give the column '%s' another value",
+                file->path, former, columns.v[i]);
+    raw_names_close(&columns);
+    return st;
+}
+
+enum status run_files_check_partitions(const struct run_files *f, struct error *err)
+{
+    struct arena arena = {0};
+    struct flat keys;
+    enum status st = flat_make(&arena, f->now, &keys, err);
+    for (const struct run_file *file = f->v; st == ST_OK && file < f->v + f->n; file++)
+        if (!file->is_left_out) st = check_partitions(f, &keys, file, err);
+    arena_close(&arena);
+    return st;
 }
 
 /* ---- what has changed ---- */
@@ -201,6 +302,8 @@ static bool explain_by_record(const struct run_files *f, struct buffer *out)
 
 static bool is_written_later(const struct run_files *f, const struct run_file *file)
 {
+    /* A copy has a new time. */
+    if (former_path(&f->former, file->source, file->path) != file->path) return false;
     return file->origin != FILE_UNRECORDED && file->state.modified_ns > f->written_ns;
 }
 

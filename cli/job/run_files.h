@@ -6,6 +6,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "data/prepared/learnt/file_classes.h"
+#include "data/raw/listing/former_paths.h"
 
 /* What the checkpoint's record says about a file. */
 enum file_origin { FILE_IN_DOUBT, FILE_OF_RUN, FILE_UNRECORDED };
@@ -16,7 +17,7 @@ struct run_file {
     struct source_guard state;
     size_t n_behind; /* the files that follow it in its source */
     enum file_origin origin;
-    /* A folder or a pattern has brought it, which the checkpoint's configuration has too. */
+    /* A folder or a pattern has brought it, which the checkpoint's configuration has too, perhaps at another place. */
     bool may_be_new;
     bool is_left_out; /* for the caller */
 };
@@ -30,6 +31,7 @@ struct run_files {
     int64_t written_ns; /* of the checkpoint */
     const struct settings *now;
     struct settings *then;
+    struct former_paths former;
     struct learnt *record;
     struct arena arena;
 };
@@ -39,6 +41,14 @@ struct run_files {
 enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
                            struct run_files *out, struct error *err) MUST_USE;
 void run_files_close(struct run_files *f);
+
+/* Whether the training files are exactly those of the record, by their sizes and samples. */
+enum status run_files_match_record(struct run_files *f, bool *out,
+                                   struct error *err) MUST_USE;
+
+/* ST_MISMATCH if a moved file is in another partition folder, and the settings read that column. */
+enum status run_files_check_partitions(const struct run_files *f,
+                                       struct error *err) MUST_USE;
 
 /* Appends the files with is_left_out to a list of left_out.h. They also leave data.eval, if it is
  * the run's own and reads the same folder. */

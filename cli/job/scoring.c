@@ -18,6 +18,7 @@
 #include "common/config/shape.h"
 #include "common/store/output.h"
 #include "data/prepared/learnt/stand_in.h"
+#include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
 #include "model/assemble/describe.h"
 #include "worker/ckpt/needed_rows.h"
@@ -71,12 +72,12 @@ static enum status settings_from(const struct scoring_args *a, const char *text,
 {
     const struct common_args *c = &a->common;
     struct settings *then = NULL, *now = NULL;
-    enum status st = settings_parse(text, what, NULL, 0, &then, err);
+    enum status st = present_paths_parse(text, what, NULL, 0, &then, err);
     if (st == ST_OK && c->config && a->stands_in)
         st = settings_load_to_measure(c->config, c->sets, c->n_sets, &now, err);
     else if (st == ST_OK)
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
-                       : settings_parse(text, what, c->sets, c->n_sets, &now, err);
+                       : present_paths_parse(text, what, c->sets, c->n_sets, &now, err);
     if (st == ST_OK) bare_tasks_limit_to(now, then);
     if (st == ST_OK) st = settings_inherit(now, text, INHERIT_RUN, err);
     if (st == ST_OK && a->stands_in && now->holdout) now = now->holdout; /* both have one arena */

@@ -10,7 +10,7 @@
 #define LR(default)                                                                      \
     {                                                                                    \
         "lr", OPTION_REAL, .def = default, .min = 0, .max = 1e6, AT(optimizer_cfg, lr),  \
-                           .help = "Learning rate."                                      \
+                           .flags = OPTION_RESUMABLE, .help = "Learning rate."           \
     }
 #define EPS(default)                                                                     \
     {                                                                                    \

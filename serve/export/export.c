@@ -1,6 +1,7 @@
 /* Describes a model, writes its bundle or ONNX file into a temporary folder, and commits that folder
  * as a version. A running job uses the same description and the same writer (serve/publish). */
 #include "common/config/seen.h"
+#include "data/raw/listing/present_paths.h"
 #include "serve/export/export_impl.h"
 
 #include <limits.h>
@@ -195,7 +196,7 @@ static void warn_uncalibrated(const struct export *e)
 /* `spec` is e->spec, which the run's configuration completes. */
 static enum status open_export(struct export *e, struct export_spec *spec, struct error *err)
 {
-    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
+    TRY(present_paths_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
                        err));
     if (spec->may_add_counters && e->settings->publish.exports_counters && e->settings->data.n_counters)
         spec->with_counters = true;
@@ -632,7 +633,7 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
 static enum status compare_counters(struct export *e, const struct mtps_model *m, struct counters_compared *out,
                                     struct error *err)
 {
-    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
+    TRY(present_paths_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
     TRY(ckpt_read_state(e->ckpt, err));
     TRY(export_columns(e, err));
     e->settings->ranking = m->settings->ranking; /* the export may have set other named scores */

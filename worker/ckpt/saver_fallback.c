@@ -34,7 +34,7 @@ static bool same_statistics(const struct ckpt *a, struct ckpt *b)
 }
 
 static enum status count_differences(const struct ckpt *a, const struct ckpt *b,
-                                     size_t *n, struct error *err)
+                                     enum diff_part part, size_t *n, struct error *err)
 {
     struct settings *older = NULL, *newer = NULL;
     char *diff = NULL;
@@ -42,8 +42,7 @@ static enum status count_differences(const struct ckpt *a, const struct ckpt *b,
         settings_parse(ckpt_meta(a)->config, ckpt_path(a), NULL, 0, &older, err);
     if (st == ST_OK)
         st = settings_parse(ckpt_meta(b)->config, ckpt_path(b), NULL, 0, &newer, err);
-    if (st == ST_OK)
-        st = settings_diff_part(older, newer, DIFF_BESIDE_FILES, &diff, n, err);
+    if (st == ST_OK) st = settings_diff_part(older, newer, part, &diff, n, err);
     mem_free(diff);
     settings_destroy(older);
     settings_destroy(newer);
@@ -54,11 +53,13 @@ enum status saver_check_fallback(const struct ckpt *damaged, struct ckpt *older,
                                  struct error *err)
 {
     const struct ckpt_meta *a = ckpt_meta(damaged), *b = ckpt_meta(older);
-    size_t n = 0;
+    size_t n = 0, n_moved = 0;
     TRY(ckpt_read_state(older, err));
-    TRY(count_differences(older, damaged, &n, err));
+    TRY(count_differences(older, damaged, DIFF_BESIDE_FILES, &n, err));
+    TRY(count_differences(older, damaged, DIFF_FILES, &n_moved, err));
     bool same_settings = n == 0;
-    bool same_data = !strcmp(a->data_digest, b->data_digest);
+    /* A run gets other paths, and so another digest, only for the same contents. */
+    bool same_data = !strcmp(a->data_digest, b->data_digest) || n_moved;
     if (same_settings && same_data && same_statistics(damaged, older)) return ST_OK;
     error_set(err, ST_MISMATCH,
               "checkpoint %s is damaged, and the older %s cannot replace it: "

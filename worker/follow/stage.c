@@ -122,6 +122,16 @@ static enum status list_differences(const char *config, const struct settings *n
     return out->text || !key ? ST_OK : no_memory(err);
 }
 
+enum status stage_is_same_config(const char *config, const struct settings *now,
+                                 bool *out, struct error *err)
+{
+    struct differences d;
+    TRY(list_differences(config, now, &d, err));
+    *out = !d.text;
+    mem_free(d.text);
+    return ST_OK;
+}
+
 enum status stage_adapt_hot_start(const struct ckpt *own, struct settings *s,
                                   struct error *err)
 {

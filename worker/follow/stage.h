@@ -94,4 +94,8 @@ bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
 enum status stage_adapt_hot_start(const struct ckpt *own, struct settings *s,
                                   struct error *err) MUST_USE;
 
+/* Whether a job with the stored configuration goes on under these settings without a hot start. */
+enum status stage_is_same_config(const char *config, const struct settings *now,
+                                 bool *out, struct error *err) MUST_USE;
+
 #endif

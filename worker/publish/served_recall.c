@@ -9,6 +9,7 @@
 #include "common/config/seen.h"
 #include "common/store/ckpt/ckpt.h"
 #include "data/prepared/retrieval/catalogue.h"
+#include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
 #include "serve/export/export.h"
 #include "serve/score/list_recall.h"
@@ -28,7 +29,8 @@ static enum status read_settings(const char *path, struct settings **out,
 {
     struct ckpt *ckpt;
     TRY(ckpt_open(path, false, &ckpt, err));
-    enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, out, err);
+    enum status st =
+        present_paths_parse(ckpt_meta(ckpt)->config, path, NULL, 0, out, err);
     ckpt_close(ckpt);
     return st;
 }

@@ -83,4 +83,7 @@ part_start load_guard;
 part_store store_skew;
 part_start load_skew;
 
+/* worker/resume_changes.c */
+part_store store_rate_changes;
+
 #endif

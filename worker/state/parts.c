@@ -101,6 +101,12 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
+    /* The leader reads them when it compares the settings. */
+    {.name = "changes of learning rates",
+     .arrays = STATE_OF_RATE_CHANGES,
+     .moment = STATE_AFTER_MODEL,
+     .store = store_rate_changes},
+
     {.name = "imported tables",
      .arrays = STATE_OF_IMPORTS,
      .moment = STATE_AFTER_MODEL,

@@ -201,6 +201,7 @@ static enum status hold_out(const struct training_options *a, struct job *j,
     if (trains) TRY(train_first(a, j, p, err));
     if (j->leader) decide_record_holdout(s, !p->held_out);
     if (p->held_out) holdout_warn_of_shape(s);
+    if (p->held_out) holdout_warn_of_rates(s);
     return ST_OK;
 }
 

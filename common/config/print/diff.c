@@ -17,10 +17,22 @@ static bool compared_for_resume(const struct flat_line *line)
     return !line->effect.resumable;
 }
 
+static bool is_rate(const struct flat_line *line)
+{
+    return !strcmp(line->option->key, "lr");
+}
+
+/* A followed job changes its rates by a hot start, which its journal records. */
+static bool compared_for_following(const struct flat_line *line)
+{
+    return compared_for_resume(line) || is_rate(line);
+}
+
 /* The data's digest has the names and the contents of these files. */
 static bool lists_files(const struct flat_line *line)
 {
     const char *last = strrchr(line->key, '.');
+    if (!strcmp(line->key, "pretrain.data.files")) return true;
     return compared_for_resume(line) && !strncmp(line->key, "data.", 5) && !strcmp(last, ".files");
 }
 
@@ -118,6 +130,14 @@ static void put_difference(struct buffer *out, const char *key, const char *old,
     buffer_puts(out, " (config)");
 }
 
+static void put_change(struct buffer *out, const char *key, const char *old, const char *now)
+{
+    buffer_printf(out, "%s%s from ", out->n ? ", " : "", key);
+    put_shown(out, old);
+    buffer_puts(out, " to ");
+    put_shown(out, now);
+}
+
 /* What only one side says follows from another line when the part that it
  * belongs to differs as a whole: another optimizer, a feature that is new. */
 static bool follows(const struct flat *from, const struct flat *other, const char *key)
@@ -168,7 +188,7 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two, 
         if (value && !strcmp(value, line->value)) continue;
         if (value && !new_only && leaves_weight_open(line, value)) continue;
         if (!value && follows(from, other, line->key)) continue;
-        put_difference(out, line->key, new_only ? value : line->value,
+        (compared == is_rate ? put_change : put_difference)(out, line->key, new_only ? value : line->value,
                        new_only ? line->value : value);
         *features_differ |= !strncmp(line->key, "features.", strlen("features."));
         n++;
@@ -248,7 +268,7 @@ static enum status settings_diff(const struct settings *checkpoint, const struct
 enum status settings_diff_resume(const struct settings *checkpoint, const struct settings *now,
                                  char **out, size_t *n_diff, struct error *err)
 {
-    return settings_diff(checkpoint, now, compared_for_resume, out, n_diff, err);
+    return settings_diff(checkpoint, now, now->follow.enabled ? compared_for_following : compared_for_resume, out, n_diff, err);
 }
 
 enum status settings_diff_part(const struct settings *checkpoint, const struct settings *now,
@@ -257,6 +277,7 @@ enum status settings_diff_part(const struct settings *checkpoint, const struct s
     static const compared_fn compared[] = {[DIFF_FILES] = lists_files,
                                            [DIFF_BESIDE_FILES] = compared_beside_files,
                                            [DIFF_HOT_START] = is_of_hot_start,
+                                           [DIFF_RATES] = is_rate,
                                            [DIFF_NEEDS_STEPS] = needs_steps,
                                            [DIFF_OUTCOME] = shapes_outcome};
     return settings_diff(checkpoint, now, compared[part], out, n_diff, err);

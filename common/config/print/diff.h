@@ -15,6 +15,7 @@ enum diff_part {
     DIFF_FILES,
     DIFF_BESIDE_FILES,
     DIFF_HOT_START,
+    DIFF_RATES,       /* learning rates, each as "KEY from OLD to NEW" */
     DIFF_NEEDS_STEPS, /* keys that may change on resume, but act only on later steps */
     DIFF_OUTCOME      /* all that shape the model, its metrics or its published version */
 };

@@ -26,6 +26,7 @@ static const struct {
     [STATE_OF_FORMS] = {.others = {"layer1_project"}},
     [STATE_OF_ITEMS] = {.others = {"catalogue", "histories"}},
     [STATE_OF_RATES] = {.others = {"rates/*"}},
+    [STATE_OF_RATE_CHANGES] = {.others = {"rate_changes"}},
     [STATE_OF_IMPORTS] = {.others = {"imported/*"}},
     [STATE_OF_PROGRESS] = {.others = {"counts", "reals", "past", "days", "evicted",
                                       "one_pass"}},

@@ -18,25 +18,26 @@ bool dataset_digest_is_released(const char *digest)
     return digest[0] != DIGEST_MARK[0];
 }
 
-static void add_segments(const struct dataset *d, struct source_hash *h)
+static void add_segments(const struct dataset *d, const struct former_paths *former,
+                         struct source_hash *h)
 {
     const struct inputs *in = &d->inputs;
     for (size_t i = 0; i < in->n_ranges; i++) {
         const char *path = in->files[in->ranges[i].file].path;
         if (left_out_has(d->spec.source, path)) continue;
-        source_hash_text(h, path);
+        source_hash_text(h, former_path(former, d->spec.source, path));
         source_hash_add(h, &d->segments[i].contents, sizeof d->segments[i].contents);
     }
 }
 
 /* Hashing all contents would take as long as one pass, so its digest has the names and sizes
  * of all files, and some bytes of evenly spaced ones. */
-static enum status add_samples(const struct inputs *in, struct source_hash *h,
-                               struct error *err)
+static enum status add_samples(const struct inputs *in, const struct former_paths *former,
+                               struct source_hash *h, struct error *err)
 {
     const struct source_cfg *source = in->spec->source;
     for (const struct input_file *f = in->files; f < in->files + in->n_files; f++) {
-        source_hash_text(h, f->path);
+        source_hash_text(h, former_path(former, source, f->path));
         source_hash_add(h, &f->guard.bytes, sizeof f->guard.bytes);
     }
     for (size_t i = 0; i < SAMPLED_FILES; i++) {
@@ -56,30 +57,38 @@ static enum status add_samples(const struct inputs *in, struct source_hash *h,
 }
 
 static enum status make(const struct dataset *d, const struct inputs *listed,
-                        char out[DATASET_DIGEST], struct error *err)
+                        const struct former_paths *former, char out[DATASET_DIGEST],
+                        struct error *err)
 {
     struct source_hash h = listed->meaning;
+    if (former) TRY(digest_meaning(listed->spec, former, &h, err));
     if (d->spec.one_pass)
-        TRY(add_samples(listed, &h, err));
+        TRY(add_samples(listed, former, &h, err));
     else
-        add_segments(d, &h);
+        add_segments(d, former, &h);
     snprintf(out, DATASET_DIGEST, DIGEST_MARK "%015" PRIx64 "%016" PRIx64, h.a >> 4, h.b);
     return ST_OK;
 }
 
 enum status digest_set(struct dataset *d, struct error *err)
 {
-    return make(d, &d->inputs, d->digest, err);
+    return make(d, &d->inputs, NULL, d->digest, err);
 }
 
-enum status digest_of_listed(const struct dataset *d, char out[DATASET_DIGEST],
-                             struct error *err)
+enum status digest_of_listed(const struct dataset *d, const struct former_paths *former,
+                             char out[DATASET_DIGEST], struct error *err)
 {
     struct dataset_spec alone = d->spec;
     struct inputs listed;
     alone.team = NULL;
     enum status st = inputs_open(&alone, &listed, err);
-    if (st == ST_OK) st = make(d, &listed, out, err);
+    if (st == ST_OK) st = make(d, &listed, former, out, err);
     inputs_close(&listed);
     return st;
+}
+
+enum status dataset_released_digest(const struct dataset *d, bool side_filters,
+                                    char out[DATASET_DIGEST], struct error *err)
+{
+    return digest_released(d, NULL, side_filters, out, err);
 }

@@ -3,13 +3,26 @@
 #define MTPS_DATA_PREPARED_CACHE_DIGEST_H
 
 #include "data/prepared/dataset.h"
+#include "data/raw/io/source_hash.h"
+#include "data/raw/listing/former_paths.h"
 
 /* Sets it, once the data set has its segments or its sample. */
 enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
 
 /* Leader. Gives the digest that the data set would have if it were opened again, after some of its
- * files or of its side tables' files have been left out (data/raw/listing/left_out.h). No row is parsed. */
-enum status digest_of_listed(const struct dataset *d, char out[DATASET_DIGEST],
-                             struct error *err) MUST_USE;
+ * files or of its side tables' files have been left out (data/raw/listing/left_out.h). No row is parsed.
+ * The files count under their former paths, which may be NULL here and below. */
+enum status digest_of_listed(const struct dataset *d, const struct former_paths *former,
+                             char out[DATASET_DIGEST], struct error *err) MUST_USE;
+
+/* Leader. The same for dataset_released_digest(). */
+enum status digest_released(const struct dataset *d, const struct former_paths *former,
+                            bool side_filters, char out[DATASET_DIGEST],
+                            struct error *err) MUST_USE;
+
+/* For this folder: the `meaning` of struct inputs. */
+enum status digest_meaning(const struct dataset_spec *spec,
+                           const struct former_paths *former, struct source_hash *h,
+                           struct error *err) MUST_USE;
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/base/smaller.h"
 #include "common/config/config.h"
 #include "data/prepared/cache/contents.h"
+#include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/raw/convert/raw_convert.h"
@@ -73,6 +74,7 @@ static void add_file(struct source_hash *h, const char *path,
 
 /* A file that is converted counts by its text. */
 static enum status add_files(const struct dataset_spec *spec,
+                             const struct former_paths *former,
                              const struct source_cfg *source, struct source_hash *h,
                              bool *parquet, struct error *err)
 {
@@ -89,7 +91,9 @@ static enum status add_files(const struct dataset_spec *spec,
             source_expect(files[i + SOURCE_FILES_AHEAD], 0, PARQUET_MAGIC_BYTES);
         st = raw_convert_find(&form, files[i], &converted, err);
         if (st == ST_OK && !converted) st = hash_file(spec, files[i], &plain, err);
-        if (st == ST_OK) add_file(h, files[i], converted ? converted : &plain);
+        if (st == ST_OK)
+            add_file(h, former_path(former, source, files[i]),
+                     converted ? converted : &plain);
     }
     mem_free(files);
     return st;
@@ -103,8 +107,10 @@ static bool is_read(const struct dataset_spec *spec, const struct join_cfg *join
            schema_counts_events(s, (size_t)(join - s->settings->data.joins));
 }
 
-static enum status add_side_tables(const struct dataset_spec *spec, struct source_hash *h,
-                                   bool *parquet, struct error *err)
+static enum status add_side_tables(const struct dataset_spec *spec,
+                                   const struct former_paths *former,
+                                   struct source_hash *h, bool *parquet,
+                                   struct error *err)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
@@ -112,7 +118,7 @@ static enum status add_side_tables(const struct dataset_spec *spec, struct sourc
         if (!is_read(spec, j)) continue;
         /* Statistics of lists from a model name the files that they were counted in. */
         TRY(j->kept ? stored_stats_open(j, &stored, err)
-                    : add_files(spec, &j->source, h, parquet, err));
+                    : add_files(spec, former, &j->source, h, parquet, err));
         for (size_t i = 0; i < stored.n_files; i++) {
             const struct raw_converted file = stored_stats_file(&stored);
             add_file(h, file.path, &file);
@@ -149,15 +155,16 @@ static uint64_t hash_side_filters(const struct data_cfg *data)
 }
 
 /* Released checkpoints hold this hash, so the functions above must keep their results. */
-enum status dataset_released_digest(const struct dataset *d, bool side_filters,
-                                    char out[DATASET_DIGEST], struct error *err)
+enum status digest_released(const struct dataset *d, const struct former_paths *former,
+                            bool side_filters, char out[DATASET_DIGEST],
+                            struct error *err)
 {
     struct source_hash h = {1, HASH_VERSION};
     bool parquet = false;
     source_hash_text(&h, d->spec.schema->plan->text);
     inputs_hash_form(&h, d->spec.source);
-    TRY(add_files(&d->spec, d->spec.source, &h, &parquet, err));
-    TRY(add_side_tables(&d->spec, &h, &parquet, err));
+    TRY(add_files(&d->spec, former, d->spec.source, &h, &parquet, err));
+    TRY(add_side_tables(&d->spec, former, &h, &parquet, err));
     if (side_filters) h.b ^= hash_side_filters(&d->spec.schema->settings->data);
     snprintf(out, DATASET_DIGEST, "%016" PRIx64 "%016" PRIx64, h.a, h.b);
     if (parquet) out[0] = '\0';
@@ -240,8 +247,9 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
     return ST_OK;
 }
 
-static enum status hash_meaning(const struct dataset_spec *spec, struct source_hash *h,
-                                struct error *err)
+enum status digest_meaning(const struct dataset_spec *spec,
+                           const struct former_paths *former, struct source_hash *h,
+                           struct error *err)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
     bool parquet = false;
@@ -252,15 +260,15 @@ static enum status hash_meaning(const struct dataset_spec *spec, struct source_h
         const char *where = data->joins[j].source.where.text;
         source_hash_text(h, where ? where : "");
     }
-    TRY(add_side_tables(spec, h, &parquet, err));
+    TRY(add_side_tables(spec, former, h, &parquet, err));
     /* A counter depends on the rows of all files, and on those that come before them. */
     if (!counters_read_earlier_rows(data)) return ST_OK;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
     for (size_t i = list_earlier(data, spec->source, earlier); i--;) {
         inputs_hash_form(h, earlier[i]);
-        TRY(add_files(spec, earlier[i], h, &parquet, err));
+        TRY(add_files(spec, former, earlier[i], h, &parquet, err));
     }
-    return add_files(spec, spec->source, h, &parquet, err);
+    return add_files(spec, former, spec->source, h, &parquet, err);
 }
 
 static enum status pack_list(const struct dataset_spec *spec, const struct raw_ranges *r,
@@ -280,7 +288,7 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     buffer_close(&files);
     TRY(st);
     TRY(layout_choose_kept(spec->schema, spec->source, &spec->keep, out, err));
-    TRY(hash_meaning(spec, &meaning, err));
+    TRY(digest_meaning(spec, NULL, &meaning, err));
     pack(out, &meaning, sizeof meaning);
     return packed_status(out, "the list of input files", err);
 }
@@ -297,7 +305,7 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- hashing the source's files in advance ---- */
 
-/* With counters, hash_meaning() needs the hash of every file. So each worker hashes the files that it will
+/* With counters, digest_meaning() needs the hash of every file. So each worker hashes the files that it will
  * count next, and leaves the results in the cache. The leader hashes only what it does not find there. */
 struct early_hashing {
     const struct dataset_spec *spec;

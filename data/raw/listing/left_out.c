@@ -14,7 +14,7 @@ enum { DIGITS = 16 };
 static char *current;
 static struct key_set entries;
 
-static uint64_t entry_of(const struct source_cfg *source, const char *path)
+uint64_t left_out_entry(const struct source_cfg *source, const char *path)
 {
     const char *key = source->key ? source->key : "";
     return hash_bytes(path, strlen(path), hash_bytes(key, strlen(key), 0));
@@ -23,7 +23,7 @@ static uint64_t entry_of(const struct source_cfg *source, const char *path)
 void left_out_append(struct buffer *list, const struct source_cfg *source,
                      const char *path)
 {
-    buffer_printf(list, "%016" PRIx64, entry_of(source, path));
+    buffer_printf(list, "%016" PRIx64, left_out_entry(source, path));
 }
 
 enum status left_out_set(const char *list, struct error *err)
@@ -51,5 +51,5 @@ const char *left_out_list(void)
 
 bool left_out_has(const struct source_cfg *source, const char *path)
 {
-    return current && key_set_find(&entries, entry_of(source, path)) != SET_NONE;
+    return current && key_set_find(&entries, left_out_entry(source, path)) != SET_NONE;
 }

@@ -7,6 +7,9 @@
 #include "common/base/containers/buffer.h"
 #include "common/config/settings.h"
 
+/* The hash by which a list knows a file of a source. */
+uint64_t left_out_entry(const struct source_cfg *source, const char *path);
+
 /* A list is a text, so ranks can send it and two lists can be joined. "" is the empty one. */
 void left_out_append(struct buffer *list, const struct source_cfg *source,
                      const char *path);

@@ -282,9 +282,7 @@ static enum status walk_folder(struct walk *w, struct folder *f, bool may_be_in_
 
 /* ---- patterns ---- */
 
-/* Copies what a glob says before its first wildcard, without the escapes. If there is a
- * wildcard, it stops after the last slash before it, and gives the rest of the glob. */
-static const char *fixed_part(const char *glob, char out[PATH_MAX])
+const char *listing_fixed_part(const char *glob, char out[PATH_MAX])
 {
     const char *rest = glob;
     size_t n = 0, folder = 0;
@@ -332,7 +330,7 @@ static enum status walk_named(struct walk *w, struct error *err)
 static enum status walk_glob(struct walk *w, const char *glob, bool takes_folders,
                              struct error *err)
 {
-    struct folder root = {.rest = fixed_part(glob, w->path)};
+    struct folder root = {.rest = listing_fixed_part(glob, w->path)};
     w->is_glob = true;
     w->takes_folders = takes_folders;
     return root.rest ? walk_folder(w, &root, true, err) : walk_named(w, err);
@@ -361,7 +359,7 @@ static enum status follow_store(struct walk *w, const char *pattern, bool *is_kn
                                 struct error *err)
 {
     struct error why;
-    fixed_part(pattern, w->path);
+    listing_fixed_part(pattern, w->path);
     enum status st = storage_changes_follow(w->l->changes, w->path, &why);
     *is_known = st == ST_OK || storage_changes_has_listed(w->l->changes, w->path);
     if (st == ST_USAGE && err) *err = why;
@@ -403,7 +401,7 @@ enum absence listing_absence(const struct list_cfg *patterns, const char *path)
     snprintf(folder, sizeof folder, "%.*s.", slash ? (int)(slash - path) + 1 : 0, path);
     if (storage_has_entries(folder)) return ABSENCE_DELETED;
     for (size_t i = 0; i < patterns->n; i++) {
-        fixed_part(patterns->v[i], folder);
+        listing_fixed_part(patterns->v[i], folder);
         if (*folder && !strncmp(path, folder, strlen(folder)) &&
             !storage_has_entries(folder))
             return ABSENCE_SOURCE_AWAY;

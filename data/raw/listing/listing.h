@@ -6,6 +6,8 @@
 #ifndef MTPS_DATA_RAW_LISTING_LISTING_H
 #define MTPS_DATA_RAW_LISTING_LISTING_H
 
+#include <limits.h>
+
 #include "common/config/settings.h"
 #include "data/raw/listing/storage.h"
 #include "data/raw/listing/tables.h"
@@ -53,6 +55,10 @@ struct listing {
  * be told. Unless the source is followed, ST_NOINPUT if no file counts. */
 enum status listing_walk(const struct listing *l, const char *pattern,
                          struct error *err) MUST_USE;
+
+/* Copies what a glob says before its first wildcard, without the escapes. If there is a
+ * wildcard, it stops after the last slash before it, and gives the rest of the glob. */
+const char *listing_fixed_part(const char *glob, char out[PATH_MAX]);
 
 /* A file of a finished source. */
 struct found_file {

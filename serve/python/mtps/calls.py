@@ -24,7 +24,7 @@ def folders(setup: Setup) -> Iterator[str]:
     while True:
         number += 1
         folder = os.path.join("runs", setup.name + (f"-{number}" if number > 1 else ""))
-        if not os.path.exists(folder) or _is_of_call(folder, setup):
+        if not os.path.exists(folder) or (_is_of_call(folder, setup) and not _has_mixed_rates(folder)):
             yield folder
 
 
@@ -50,6 +50,20 @@ def _is_of_call(folder: str, setup: Setup) -> bool:
         return True
     # Up to release 0.8.0 there is only the hash of all keys, which no other release can compute.
     return len(ids) == 1 and _has_settings(folder, setup)
+
+
+def _decisions(folder: str) -> dict[str, Any]:
+    """Empty for a run of a release that stored none."""
+    try:
+        with open(os.path.join(folder, "decisions.json"), encoding="utf-8") as file:
+            return dict(json.load(file)["decisions"])
+    except (OSError, ValueError):
+        return {}
+
+
+def _has_mixed_rates(folder: str) -> bool:
+    """A run that was resumed with other learning rates is the result of no single call."""
+    return any("train.rate_changes" in _decisions(os.path.join(folder, part)) for part in ("", "holdout", "pretrain"))
 
 
 def _has_settings(folder: str, setup: Setup) -> bool:
@@ -80,10 +94,7 @@ def _leaves(tree: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
 
 def _set_keys(folder: str, stored: dict[str, Any]) -> set[str]:
     """The keys of _DECIDED that the run's call had set."""
-    try:
-        with open(os.path.join(folder, "decisions.json"), encoding="utf-8") as file:
-            decisions = json.load(file)["decisions"]
-    except (OSError, ValueError):
+    if not (decisions := _decisions(folder)):
         train = stored["train"]
         return set() if "base_batch_size" in train or train["batch_size"] == _BASE_BATCH else {"batch_size"}
     return {key for key in _DECIDED if decisions.get(f"train.{key}", {}).get("reason") == "the configuration sets it"}

@@ -206,6 +206,13 @@ resume("training file as test file", CARRIED, {"run.test_files": {"day1.csv": DA
 resume("increments", CARRIED, {"checkpoint": {"every": "50 steps", "increments": 3, "increments_share": 10}})
 resume("more threads", CARRIED, {"cluster.threads": 2})
 resume("resumed on a grown file", REFUSED, GROWN_FILE, says="data|files")
+MOVED = {"data.train": "scratch"}
+resume("log moved", CARRIED, MOVED, says="have moved")
+resume("log moved and grown", REFUSED, MOVED | GROWN_FILE, says="day1.csv is not the file")
+ADAM, LOWER_RATES = {DENSE: {"adam": {"lr": 0.01}}}, {f"{DENSE}.adam.lr": 0.007, f"{SPARSE}.adagrad.lr": 0.08}
+resume("lower rates", CARRIED, LOWER_RATES, ADAM | ADAGRAD | {"run.until": 40}, model="other",
+       says="learning rates change at step 40", **LENGTH)
+resume("lower rates, too late", REFUSED, LOWER_RATES, ADAM | ADAGRAD | FINISHED, says="already finished", **LENGTH)
 resume("resumed with another batch", CARRIED, {"train.batch_size": 128}, {"run.until": 40}, model="other", **LENGTH)
 resume("resumed with a list loss", REFUSED, {"tasks.click.list_weight": 2}, LISTS, says="list_weight")
 resume("resumed with another task", REFUSED, {"tasks.share": {"label": "share"}}, says="share")

@@ -77,7 +77,7 @@ class Folder:
         """Trains in the run directory `name`. With a `source`, it is a hot start."""
         run = settings["run"]
         tests = {file: self.log.csv(blocks) for file, blocks in run.get("test_files", {}).items()}
-        self._fill("log", {file: self.log.csv(blocks) for file, blocks in run["files"].items()})
+        self._fill(settings["data"]["train"], {file: self.log.csv(blocks) for file, blocks in run["files"].items()})
         self._fill("test", tests or {"later.csv": self.log.test_csv(day_of(max(blocks_of(settings))))})
         (self.path / f"{name}.yaml").write_text(json.dumps(_configuration(settings, source), indent=1))
         options = ["--follow"] if run.get("follows") else []

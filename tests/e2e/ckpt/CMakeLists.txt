@@ -1,5 +1,6 @@
 mtps_e2e(members_hot members_hot COST 15 ROOMS model worker)
 mtps_e2e(resume resume COST 15)
+mtps_e2e(new_rates new_rates COST 2 ROOMS cli common/config worker)
 mtps_e2e(own_files own_files COST 5 ROOMS cli data/prepared data/raw)
 mtps_e2e(ignored_keys ignored_keys COST 3 ROOMS cli common/config worker)
 mtps_e2e(reshape reshape COST 15 ROOMS worker data/prepared)

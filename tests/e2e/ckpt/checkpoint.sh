@@ -107,6 +107,11 @@ for step in 27 34; do
         --set train.epochs=9 --until $step
     expect_exit 0 "  counts no skipped one among them" "$MTPS" ckpt verify hurt/checkpoints/step-0000000000$((step == 27 ? 25 : 27))
 done
+moved=("${large[@]}" --run-dir hurt --set train.epochs=9 --set data.train=./many.csv --until 35)
+expect_exit 75 "its files move" "${moved[@]}"
+spoil hurt/checkpoints/step-000000000035/sparse-00000*
+expect_exit 75 "  and a checkpoint with the old paths replaces a damaged one" "${moved[@]}"
+check "  as it says" grep -q 'resumed from .* at step 34' "$err"
 head -n 2100 many.csv >some.csv # a little more than whole chunks
 some=("${large[@]}" --set data.train=some.csv --run-dir runs/some)
 expect_error 74 'needs about' "a full disk is refused" \

@@ -16,12 +16,12 @@ task=(--set 'tasks.long={label: play > 9}')
 expect_exit 0 "--fresh needs no old run" train --fresh
 same "  and then moves nothing" small "$(ls runs)"
 old=$(digest runs/small)
-cp train.csv renamed.csv
+head -n 900 train.csv >other.csv
 refused 78 "a run with twenty more tasks" --set=tasks.t{1..20}.label=click
 check "  and only the first differences are listed" grep -q '(config); and 12 more$' "$err"
 refused 78 "another rate" "${faster[@]}"
 refused 78 "another task" "${task[@]}"
-refused 78 "a renamed file" --set data.train.files=renamed.csv
+refused 78 "another file" --set data.train.files=other.csv
 refused 78 "another group" --set data.group=item
 refused 78 "following" --follow --set data.eval=null
 refused 73 "--resume never" --resume never

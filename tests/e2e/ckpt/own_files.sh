@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A stopped run finishes on its own files after others have arrived, with the bits of an uninterrupted
+# A stopped run finishes on its own files after they have moved or others have arrived, with the bits of an uninterrupted
 # run. Where it cannot, the refusal names the file.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
@@ -57,6 +57,11 @@ finishes() { # SENTENCE NAMES [OPTION...]
     same "  with the same model and metrics" "$want" "$(outcome)"
     [ -z "$2" ] || says "$2 w[a-z]* added after the run began"
 }
+move() { # FROM TO: the copies have new times, and $moved has their keys
+    mkdir -p "$2" && cp -r "$1"/{log,valid,likes,items} "$2" && rm -r "${1:?}"/{log,valid,likes,items}
+    moved=("--set=data.train.files=$2/log" "--set=data.valid.files=$2/valid/*.csv"
+        "--set=data.joins.0.files=$2/items" "--set=data.joins.1.files=$2/likes")
+}
 
 begin plain plain.yaml --set 'data.eval={files: log, where: user < "u20"}'
 day 1 >log/1.csv && printf 'ts,us' >log/9.csv
@@ -77,6 +82,8 @@ sed -i '9s/,u[0-9]*,/,u99,/' log/3.csv
 expect_error 78 'log/3.csv is not the file' "a changed file is named" "${train[@]}"
 rm log/3.csv
 expect_error 78 'is gone, which came after log/2.csv and before log/4.csv' "and so is the place of a lost one" "${train[@]}"
+again && day 6 >log/6.csv && move . a
+finishes "a folder may both move and grow" a/log/6.csv "${moved[0]}" --set data.eval.files=a/log
 
 day 0 0 >"$work/start/log/empty.csv"
 begin rowless plain.yaml
@@ -87,12 +94,16 @@ rm "$work/start/log/empty.csv"
 begin one_pass plain.yaml --set data.one_pass=true
 day 1 603 >log/1.csv
 finishes "one pass finishes on its own files" log/1.csv
+again && move . a
+finishes "  and on moved ones" "" "${moved[0]}"
 
 begin holdout plain.yaml --set 'data.holdout=newest(ts, 0.2)'
 day 6 >log/6.csv
 finishes "so does a run with data.holdout" log/6.csv
 again && rm -r run/checkpoints && day 6 >log/6.csv
 finishes "  also if only its first training has a checkpoint" log/6.csv
+again && move . a
+finishes "  and on moved files" "" "${moved[0]}"
 
 begin joined joined.yaml
 arrive() { day 6 >log/6.csv && day 7 >valid/7.csv && items 60 69 >items/0.csv && likes 6 >likes/6.csv; }
@@ -107,4 +118,34 @@ run "${train[@]}" --until 7
 finishes "a new side file may be one that cannot be joined" items/c.csv
 again && items 40 60 >items/b.csv
 expect_error 78 'data.joins.0: .* items/b.csv was written after it' "a changed side table is named" "${train[@]}"
+again && move . job=1
+expect_exit 75 "all sources move" "${train[@]}" "${moved[@]}" --until 9
+says 'files have moved'
+move job=1 "$PWD/job=2"
+for file in job=2/{log/3,valid/5,items/b,likes/3}.csv; do
+    cp "$file" sound && sed -i '2s/i[0-9]*/i99/' "$file"
+    expect_error 78 'does not match' "  a changed $file is refused" "${train[@]}" "${moved[@]}"
+    mv sound "$file"
+done
+train=(ranks 3 "${train[@]}" --servers 1)
+finishes "  and they move again, under three ranks" "" "${moved[@]}"
+scores=$("$MTPS" predict -q run job=2/valid/5.csv)
+move job=2 last && train=("$MTPS" train joined.yaml)
+finishes "a finished run moves too" "" "${moved[@]}"
+same "  and its older checkpoint finds the files" "$scores" "$("$MTPS" predict -q run last/valid/5.csv)"
+expect_exit 0 "  also in an export" "$MTPS" export run -o bundle --with-joins --with-counters
+
+mkdir -p "$work/start/parts/site=x/day=2" && day 2 >"$work/start/parts/site=x/day=2/p.csv"
+begin partitions plain.yaml --set data.train.files=parts/site=x --set 'features=[{names: [user, day, site]}]'
+mv parts/site=x site=y
+expect_error 78 "column 'site' another value" "another partition is other data" "${train[@]}" --set data.train.files=site=y
+mv site=y site=x
+finishes "  but partitions may move" "" --set data.train.files=site=x
+
+begin pretrained plain.yaml --set 'pretrain={data: {files: valid}, labels: {click: click}, features: [item]}' \
+    --set 'data.holdout=newest(ts, 0.2)'
+move . a
+expect_error 78 pretrain.data.files "other files for the pretraining are refused" \
+    "${train[@]}" "${moved[0]}" --set pretrain.data.files=a/log
+finishes "  but its own may move" "" "${moved[0]}" --set pretrain.data.files=a/valid
 finish

@@ -5,6 +5,7 @@ Each seed trains its configuration, and draws which checks it gets. Every check 
 """
 
 import collections
+import contextlib
 import itertools
 import json
 import os
@@ -43,6 +44,7 @@ ONE_KEY = {
     "data.verify": (True, ()),
     "data.join_memory": ("32 MiB", ()),
 }
+MISMATCH = 78  # exit code
 WHOLE_RUN = 10**12  # steps
 
 
@@ -68,6 +70,72 @@ def pausing(t):
         names = t.decisions("whole").keys() - OBSERVING.keys()  # a resume also lists what it takes from its checkpoint
         compare_decisions("the resumed run", *({name: d for name, d in t.decisions(run).items() if name in names}
                                                for run in ("parts", "whole")))
+
+
+def keys_named(name, tree, path=()):
+    for key, value in tree.items() if isinstance(tree, dict) else enumerate(tree):
+        if key == name:
+            yield ".".join((*path, key)), value
+        elif isinstance(value, (dict, list)):
+            yield from keys_named(name, value, (*path, str(key)))
+
+
+@contextlib.contextmanager
+def moved_to(t, place):
+    """Leaves only copies of all sources, and gives the options that name them."""
+    written = json.loads(t.mtps("config", "get", "job.yaml"))
+    sources = {key: [files] if isinstance(files, str) else files for key, files in keys_named("files", written) if files}
+    names = {path.split("/")[0] for files in sources.values() for path in files}
+    (t.folder / place).mkdir(parents=True)
+    for name in names:
+        path = t.folder / name
+        (shutil.copytree if path.is_dir() else shutil.copyfile)(path, t.folder / place / name)
+        path.rename(f"{path}.away")
+    yield sets({key: [f"{place}/{path}" for path in files] for key, files in sources.items()})
+    shutil.rmtree(t.folder / place)
+    for name in names:
+        (t.folder / f"{name}.away").rename(t.folder / name)
+
+
+def moved_files(t):
+    """A run whose files move at each pause ends with the same bits, metrics and bundle."""
+    if "follow" in t.config:
+        raise DoesNotApply
+    t.pause("parts", t.dice.randint(1, 3))
+    if t.dice.random() < 0.3:
+        with moved_to(t, "scratch/1") as options:
+            t.pause("parts", 4, *options)
+    with moved_to(t, t.folder.resolve() / "scratch/2") as options:
+        t.train("parts", *options, ranks=3 if t.dice.random() < 0.12 else 1)
+        scores = None if t.trust else t.predict(t.export_all("parts"))[0]
+    if scores:
+        compare("the bundle of the moved run", scores, t.predict(t.export_all("whole"))[0])
+    got, want = (json.loads((t.folder / run / "result.json").read_text()).get("eval") for run in ("parts", "whole"))
+    if t.digest("parts") != t.digest("whole") or got != want:
+        raise Broken("the run on moved files has another digest or other metrics")
+
+
+def new_rates(t):
+    """The same change of rates at the same step gives the same bits, and a finished run refuses it."""
+    if "follow" in t.config:
+        raise DoesNotApply
+    stored = json.loads(t.mtps("config", "get", "whole/config.yaml"))
+    halved = sets({key: {kind: keys | {"lr": keys["lr"] / 2}}
+                   for key, choice in keys_named("optimizer", stored) for kind, keys in choice.items()})
+    t.train("whole", *halved, codes=(MISMATCH,))
+    t.pause("once", 1)
+    if not t.code:
+        raise DoesNotApply
+    shutil.copytree(t.folder / "once", t.folder / "twice", symlinks=True)
+    t.train("once", *halved)
+    t.pause("twice", t.dice.randint(2, 5), *halved)
+    t.train("twice", *halved, "--set=cluster.threads=2")
+    if t.digest("once") != t.digest("twice"):
+        raise Broken("a further pause changes the run with new rates")
+    if t.digest("once") == t.digest("whole") and "early_stop" not in stored["train"]:
+        raise Broken("the new rates have no effect")
+    if not t.decisions("twice")["train.rate_changes"]["value"].startswith("at step 1: "):
+        raise Broken("the run has forgotten when its rates changed")
 
 
 def one_key(t):
@@ -154,6 +222,8 @@ def stored(t):
 # The chance of each check for a draw from the option table, and for a short file or a draft.
 CHANCES = {
     pausing: (0.7, 0.5),
+    moved_files: (0.3, 0.2),
+    new_rates: (0.25, 0.1),
     one_key: (0.5, 0.4),
     added_task: (0.4, 0.4),
     nights.refused_night: (0, 0.35),

@@ -45,6 +45,12 @@ same "  and so are old indexes and generations" "$(find store/b/job/{index,gener
 owner=$(generations job)
 expect_error 78 'mirror of a job with another configuration: seed' "another job is refused" \
     "${job[@]}" --run-dir other --set seed=8
+cp train.csv moved.csv
+expect_error 78 'another configuration: data.train.files' "  also for its files" "${job[@]}" --run-dir other --set data.train.files=moved.csv
+expect_error 78 'another configuration: .*lr' "  or its rate" "${job[@]}" --run-dir other --set train.optimizer.adam.lr=0.5
+cp -r store/b/job store/b/moved
+expect_exit 0 "  but the run itself may change both" "${train[@]}" --set "checkpoint.mirror=$at/moved" --run-dir scratch/first \
+    --resume require --set data.train.files=moved.csv --set train.optimizer.adam.lr=0.0001 --set train.epochs=2
 expect_error 78 'belongs to another run, not to whole' "and so is another run of this one" "${job[@]}" --run-dir whole
 expect_error 78 'without --follow' "and one that follows" "${job[@]}" --run-dir other --follow
 expect_error 73 'resume never' "--resume never counts the mirror" "${job[@]}" --run-dir other --resume never

@@ -53,8 +53,10 @@ fi
 
 tar -xzmf "$TOP/tests/e2e/prepared/released_epoch.tar.gz"
 cp -r shuffled changed
+mkdir moved && cp [123].csv moved
 for run in "${runs[@]}"; do
-    expect_exit 75 "$run: two workers resume the checkpoint" ranks 3 "$MTPS" train -c "$run.yaml" --run-dir "$run" --servers 1 --until 100
+    expect_exit 75 "$run: two workers resume the checkpoint on moved files" ranks 3 "$MTPS" train -c "$run.yaml" --run-dir "$run" \
+        --servers 1 --until 100 --set data.train.files=moved
     check "  from its step" grep -qE 'resum.*step-0*67\b' "$err"
     expect_exit 0 "  and one process ends the run" "$MTPS" train -c "$run.yaml" --run-dir "$run"
     same_bytes "  with the rows that the release trained on" "$run.counts" <(counts "$run")

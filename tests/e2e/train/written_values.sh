@@ -99,6 +99,10 @@ for n in 3 1; do
     same "  keeps the weight, also in a new first training" "$(both_digests run)" "$(both_digests kept)"
     same "  and in config.yaml" 1 "$("$MTPS" config get -c kept/config.yaml tasks.rare.weight)"
 done
+followed=("$MTPS" train rare.yaml --run-dir followed --follow --set data.holdout=null --set 'follow={stop_when_idle: 0, complete: rename}')
+expect_exit 0 "a followed job with a written weight" "${followed[@]}" --set tasks.rare.weight=1
+expect_exit 0 "  goes on without the key" "${followed[@]}"
+same "  and warns" 1 "$(warnings ' W .*keeps the weights')"
 train tasks.y.weight=0.01 tasks.y.standardize=true
 expect_exit 0 "  is repeated without standardize" "$MTPS" train m.yaml --run-dir run --set tasks.y.weight=0.01
 same "  and warns" 1 "$(warnings ' W .*tasks.y.standardize: true')"

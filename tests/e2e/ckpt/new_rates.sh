@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# A resume takes new learning rates from its step on, and such a run never passes for one of a single rate.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+unset MTPS_VERBOSE
+
+awk 'BEGIN { print "n,id,x,y"; for (n = 0; n < 64; n++) print n "," (n % 2 ? "a,1,1" : "b,-1,-1") }' >rows.csv
+cat >m.yaml <<'YAML'
+version: 2
+data: {train: rows.csv, eval: rows.csv, shuffle: false}
+features: [{name: id}, {name: x, kind: dense}]
+tasks: {y: {label: y, loss: mse, standardize: false}}
+model: {type: lr}
+tables: {default: {init: zero, optimizer: {sgd: {lr: 0.1}}}}
+train: {batch_size: 8, lanes: 2, optimizer: {sgd: {lr: 0.05}}}
+cluster: {threads: 1}
+YAML
+train=("$MTPS" train m.yaml --run-dir run)
+dense=--set=train.optimizer.sgd.lr=0.01 sparse=--set=tables.id.optimizer.sgd.lr=0.04
+changes='at step 2: train.optimizer.sgd.lr from 0.05 to 0.01; at step 5: tables.id.optimizer.sgd.lr from 0.1 to 0.04'
+error_of_a() { "$MTPS" predict -q run rows.csv | awk 'NR == 3 { print 1 - $1 }'; }
+
+# A step of SGD multiplies each error by 1 - sparse rate - 2 * dense rate.
+expect_exit 75 "a stopped run" "${train[@]}" --until 2
+before=$(error_of_a)
+expect_exit 75 "  is given a rate, and takes no step" "${train[@]}" "$sparse" --until 2
+expect_exit 75 "  goes on with another dense rate" "${train[@]}" "$dense" --until 5
+expect_exit 0 "  and with another sparse one, on three ranks" ranks 3 "${train[@]}" "$dense" "$sparse"
+check "  logs both" grep -qF "$changes" "$err"
+check "  and has used each from its step on" \
+    awk "BEGIN { exit !(($(error_of_a) / ($before * 0.88 ^ 3 * 0.94 ^ 3) - 1) ^ 2 < 1e-8) }"
+rm run/decisions.json
+expect_exit 0 "the finished run is repeated" "${train[@]}" "$dense" "$sparse" --json
+same "  and its result has the changes" "$changes" "$(jq -r .rate_changes "$out")"
+cp run/config.yaml stored.yaml
+expect_error 78 'already finished.*lr from 0.01 to 0.05' "  but it refuses another rate" "${train[@]}" "$sparse"
+same_bytes "  and keeps its configuration" stored.yaml run/config.yaml
+expect_exit 0 "  unless it gets more steps" "${train[@]}" --set train.epochs=2
+
+held=("$MTPS" train m.yaml --run-dir held --set data.eval=null --set 'data.holdout=n >= 48')
+expect_exit 75 "a run with data.holdout" "${held[@]}" --until 2
+expect_exit 0 "  takes another rate" "${held[@]}" "$dense"
+check "  and warns of its metrics" grep -q 'metrics are from a training with other rates' "$err"
+
+expect_exit 0 "a comparison" "$MTPS" compare m.yaml --seeds 1 -o compared
+cell=$(echo compared/cells/*) && seed=$(basename "$cell"/seed-*)
+want=$(digest "$cell/$seed")
+expect_exit 0 "  whose run is continued by hand" "$MTPS" train "$cell/$seed/cell.yaml" "$dense" --set train.epochs=2
+expect_exit 0 "  is repeated" "$MTPS" compare m.yaml --seeds 1 -o compared
+same "  with a new run" "$want" "$(digest "$cell-2/$seed")"
+
+python=$(python_with json) || skip "no Python"
+cat >calls.py <<'PYTHON'
+import mtps
+
+lower = {"train.optimizer.sgd.lr": 0.01}
+assert mtps.train("m.yaml").folder == "runs/m"
+assert mtps.train("m.yaml", set=lower).folder == "runs/m-2"
+mtps.train("m.yaml", set={**lower, "train.epochs": 2}, run_dir="runs/m")
+mtps.train("m.yaml", set={"train.epochs": 3}, run_dir="runs/m")
+assert mtps.train("m.yaml").folder == "runs/m-3"
+PYTHON
+expect_exit 0 "a call in Python finds only a run of its own rates" \
+    env MTPS_PROGRAM="$MTPS" PYTHONPATH="$TOP/serve/python" "$python" -B calls.py
+finish
