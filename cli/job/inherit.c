@@ -9,6 +9,7 @@
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/config/load/version_warning.h"
 #include "common/store/history.h"
 #include "worker/follow/stage.h"
 #include "worker/resume.h"
@@ -109,10 +110,12 @@ enum status inherit_from_journal(struct settings *s, const char *replay,
     if (found) return keep_followed_weights(s, s->run_dir, err);
     if (replay) TRY(inherit_from_run(s, replay, &found, err));
     if (replay) return keep_followed_weights(s, replay, err);
-    if (!s->hot_start.from) return job_shape_begin_followed(s, err);
-    TRY(hot_start_find(s, false, hot, err));
-    TRY(inherit_from_checkpoint(s, NULL, hot, err));
-    open_keys_warn_of_kept(s);
+    if (s->hot_start.from) {
+        TRY(hot_start_find(s, false, hot, err));
+        TRY(inherit_from_checkpoint(s, NULL, hot, err));
+        open_keys_warn_of_kept(s);
+    }
+    version_warn(s, hot->ckpt ? ckpt_meta(hot->ckpt)->config : NULL);
     return job_shape_begin_followed(s, err);
 }
 
