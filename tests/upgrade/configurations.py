@@ -1,7 +1,6 @@
 """The drawn configurations of tests/e2e/combinations, and what users do with them. Each seed also draws its steps."""
 
 import argparse
-import json
 import random
 
 import draw
@@ -56,6 +55,12 @@ class User(Trial):
             raise Failed
         return done.stdout
 
+    def traits(self):
+        """What was drawn for all steps, as far as a reader or intended.py needs it."""
+        if self.log:
+            return {"kind": everyday.kind_of(self.seed), "has_new_items": self.log.has_new_items}
+        return {"kind": "option table", "train.epochs": self.config["train"].get("epochs", 1)}
+
     def train(self, run, *words, **how):
         try:
             super().train(run, "--json", *words, **how)
@@ -66,19 +71,15 @@ class User(Trial):
         self.mtps("eval", model, "later.csv" if self.log else self.asked, *self.trust, *words)
 
 
-def draft(t, _):
-    t.is_stuck = True
-    t.mtps("init", *t.draft, "-o", "job.yaml")
-    t.config = json.loads(t.mtps("config", "get", "job.yaml", "--written"))
-    t.counters = [counter["name"] for counter in t.config["data"].get("counters", [])]
-    t.is_stuck = False
-
-
 def train(t, _):
+    """Each release trains its own draft. Without a model, the seed has no further step."""
     t.is_stuck = True
+    if t.draft:
+        t.mtps("init", *t.draft, "-o", "job.yaml")
+        t.config = t.record.note_draft("job.yaml")
+        t.counters = [counter["name"] for counter in t.config["data"].get("counters", [])]
     if "hot_start" in t.config:
         t.train_earlier_model()
-    t.record.drawn.update(hot_start=t.config.get("hot_start"))
     t.train("whole", "--publish", "published")
     t.record.note_versions("published")
     t.is_stuck = False
@@ -112,6 +113,8 @@ def hot_start(t, dice):
         draw.drop(keys, "train.epochs")
     if t.log and dice.random() < 0.8:
         keys |= {"data.train": "next", "data.eval": None, "data.holdout": None}
+    if t.log and "train.epochs" in keys and dice.random() < 0.6:
+        keys["train.batch_size"] = 32  # the small log then has as many steps as a real one
     t.record.drawn.update(keys)
     words = sets({"hot_start": None, "hot_start.from": "whole"} | keys)
     t.train("hot", *words)
@@ -169,12 +172,11 @@ def second_night(t, dice):
 
 # Steps that go together, and their chances for a draw from the option table, a short file and a draft.
 CHANCES = {
-    (draft,): (0, 0, 1),
     (train, export): (1, 1, 1),
     (python_calls.library,): (0.4, 0.4, 0.4),
     (pause, resume): (0.3, 0.2, 0.1),
     (hot_start,): (0.3, 0.9, 0.4),
-    (rerun,): (0.15, 0.5, 0.1),
+    (rerun,): (0.15, 0.75, 0.1),
     (ranks,): (0, 0.25, 0.1),
     (python_calls.python_run,): (0, 0.15, 0),
     (python_calls.fit, python_calls.fit_on): (0, 0, 0.8),

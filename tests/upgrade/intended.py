@@ -18,5 +18,67 @@ class Intended:
         return re.fullmatch(self.steps, step) and re.fullmatch(self.facts, fact) and self.applies(old.drawn, old.facts, new.facts)
 
 
+def says(facts, text):
+    return any(": says " in name and text in name for name in facts)
+
+
+def now_works(call, old, new):
+    return old.get(f"{call}: raises") != new.get(f"{call}: raises") == "nothing"
+
+
+def change(old, new, decision, default):
+    """By how much a training's decision has risen."""
+    return new.get(f"train: decisions.{decision}", default) - old.get(f"train: decisions.{decision}", default)
+
+
+# What follows from other weights, and what follows from another number of steps.
+WEIGHTS = (r"\w+: (digest|scores\..*|true AUC\..*|result\.(test\.)?(eval|valid|calibration|health|old_tasks)\..*(?<!\.rows)"
+           r"|says .*(than that of a constant|AUC).*)")
+STEPS = r"\w+: (checkpoints|result\.(test\.)?(steps?|checkpoint)|decisions\.train\.steps)|export: printed\..*"
+NIGHTS = r"night \d|second night"
+VERDICT = r"retrain: (exit code|published versions|result.*|printed|says .*served.*)|(predict|recommend): (scores|true AUC)\..*"
+UNMATCHED = "says .* of the rows get no values from the side table"
+STEP_COUNTS = {"hot_start.new_task.only_new", "hot_start.new_task.ramp", "hot_start.freeze"}
+
 INTENDED = [
+    Intended("An added task's learning rate counts the steps of all epochs, because the task overfitted in later ones.",
+             "hot start", rf"train: decisions\.hot_start\.new_task\.lr_scale|{WEIGHTS}",
+             lambda drawn, old, new: drawn.get("train.epochs", 1) > 1 and change(old, new, "hot_start.new_task.lr_scale", 1) < 0),
+    Intended("A hot start with step counts keeps its larger batch, because frozen weights thawed too early.",
+             "hot start", rf"train: decisions\.(train\.(batch_size|lanes)|hot_start\.(converted\..*|new_task\.lr_scale))|{WEIGHTS}|{STEPS}",
+             lambda drawn, old, new: drawn.keys() & STEP_COUNTS and change(old, new, "train.batch_size", 0) > 0),
+    Intended("A night stays a hot start if labels have left the event log, because training from scratch forgot them.",
+             NIGHTS, rf"retrain: (decisions\..*|says .*(from scratch|--hot|training rows have).*)|{WEIGHTS}|{STEPS}|{VERDICT}",
+             lambda drawn, old, new: "expiring events" in drawn.get("habits", ()) and new["retrain: exit code"] in (0, 1)
+             and says(old, "is trained from scratch") and not says(new, "is trained from scratch")),
+    Intended("A sparse side table may shrink, because that refused sound nights.",
+             NIGHTS, VERDICT,
+             lambda drawn, old, new: any(says(old, text) and not says(new, text) for text in
+                                         (f"{table}.csv: this side table has far fewer keys" for table in ("offers", "promoted")))),
+    Intended("Ranks in their own folders all work, because their rows stayed unscored.",
+             "ranks", r"predict: (.* in shard-1/scores.*|lines printed|says .*all ranks but the first do nothing.*)",
+             lambda drawn, old, new: drawn["way"] == "own folders"
+             and new.get("predict: rows written in shard-1/scores") == old["predict: rows written in shard-0/scores"]),
+    Intended("A rerun without its written weight warns, because it returned the old result in silence.",
+             "rerun", r"train 2: says the run keeps the weights that it began with .*",
+             lambda drawn, old, new: any(key.endswith(".weight") for key in drawn["first"])),
+    Intended("The estimator warns of infinite labels instead of failing, as scripts of 0.9.0 need.",
+             "fit", ".*",  # the release's step ends at its first call
+             lambda drawn, old, new: says(old, "is infinite") and now_works("fit", old, new)),
+    Intended("The estimator warns of two seeds instead of failing, as scripts of 0.9.0 need.",
+             "fit on", "bagging: .*",
+             lambda drawn, old, new: says(old, "both random_state and set") and now_works("bagging", old, new)),
+    Intended("An estimator's run scores numbered columns, as scripts of 0.9.0 need.",
+             "fit", r"Run\.predict: .*",
+             lambda drawn, old, new: drawn["table"] == "numbered" and now_works("Run.predict", old, new)),
+    Intended("A draft gives joined numbers their mean, because items without a row got the highest scores.",
+             "train|night 1", r"init: draft\.features\.(length|topic)\w*\.default",
+             lambda drawn, old, new: all(new[name] == "mean" for name in new.keys() - old.keys() if name.endswith(".default"))),
+    Intended("mtps warns if far fewer rows match a side table than in training, because nothing named the table.",
+             "export|hot start|second night|python run", rf".*: {UNMATCHED} items.*",
+             lambda drawn, old, new: drawn.get("has_new_items")),
+    Intended("The warning of unmatched rows names tomorrow's uploads in a season, which no served table has.",
+             NIGHTS, rf"predict: {UNMATCHED} videos.*", lambda drawn, old, new: True),
+    Intended("The warning of unmatched rows names a season's cut or blank table.",
+             NIGHTS, rf"retrain: {UNMATCHED} videos.*", lambda drawn, old, new: "-table@" in drawn["story"]),
 ]

@@ -1,7 +1,7 @@
 """Takes two releases through the steps of one scenario, a step at a time.
 
-Each release keeps its own files. After a step with a difference, the new release takes over the old one's files, as in an
-upgrade. So every step begins with equal models, and an intended difference has no later effects that would need an excuse.
+Each release keeps its own files. After a step that differs in more than messages, the new release takes over the old one's
+files, as in an upgrade. So every step begins with equal models, and an intended difference has no later effects to excuse.
 """
 
 import contextlib
@@ -10,6 +10,7 @@ import random
 import shutil
 import subprocess
 
+import differences
 from record import Failed, Record
 
 SLOWER, LEAST_SECONDS, N_TIMINGS = 2, 0.1, 3
@@ -23,13 +24,15 @@ class Side:
         self.release, self.folder, self.user = release, folder, None
 
     def take_over(self, other):
-        shutil.rmtree(self.folder, ignore_errors=True)
-        subprocess.run(["cp", "-a", other.folder, self.folder], check=True)
+        """Both sides go on with copies. mtps reads a copied file again, which would cost only one side time."""
+        for source, target in (other.folder, self.folder), (self.folder, other.folder):
+            shutil.rmtree(target, ignore_errors=True)
+            subprocess.run(["cp", "-a", source, target], check=True)
         self.user = copy.deepcopy(other.user)
 
     def take_step(self, name, step, dice):
         work = self.folder.rename(self.folder.with_name("work"))
-        record = self.user.record = Record(self.release, work)
+        record = self.user.record = Record(self.release, work, self.user.traits())
         with contextlib.suppress(Failed):
             step(self.user, dice)
         self.user.record = None
@@ -40,7 +43,9 @@ class Side:
 
 
 def records(scenario, seed, releases, folder, keeps=False):
-    """Yields each step's name with the old and the new record. scenario(seed, folder) gives a user and the steps by name."""
+    """Yields each step's name with the old and the new record. scenario(seed, folder) gives a user and the steps by name.
+
+    A step takes the user and its own random numbers, and runs commands through user.record. user.is_stuck ends the scenario."""
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     old, new = Side(releases[0], folder / "old"), Side(releases[1], folder / "new")
@@ -53,8 +58,9 @@ def records(scenario, seed, releases, folder, keeps=False):
         if differs or name == upgrade:
             new.take_over(old)
         before, after = (side.take_step(name, step, random.Random(f"{seed} {name}")) for side in (old, new))
-        differs = before.facts != after.facts
-        for side in (old, new) if differs and keeps else ():
+        found = differences.between(before.facts, after.facts)
+        differs = not all(d.is_message for d in found)
+        for side in (old, new) if found and keeps else ():
             shutil.copytree(side.folder, folder / name.replace(" ", "-") / side.folder.name, symlinks=True)
         yield name, before, after
         if old.user.is_stuck:
@@ -62,6 +68,8 @@ def records(scenario, seed, releases, folder, keeps=False):
 
 
 def slow_commands(old, new):
+    if old.failures() != new.failures():
+        return []  # one has stopped early
     return [command for command, seconds in old.seconds.items()
             if new.seconds.get(command, 0) > max(SLOWER * seconds, seconds + LEAST_SECONDS)]
 

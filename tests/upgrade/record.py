@@ -13,7 +13,7 @@ import warnings
 from dataclasses import dataclass
 
 from team import children_seconds
-from trial import PATIENCE
+from trial import PATIENCE, STOPPED
 
 # These members of a JSON result differ between two runs of one program.
 VOLATILE = re.compile(r"^result\.(.*\.)?(seconds|samples_per_s|wall_s|times)\b")
@@ -49,11 +49,11 @@ def named_figure(line):
 class Record:
     """One step with one release. A fact's name is "COMMAND: WHAT", such as "train: exit code" or "predict 2: scores.click".
 
-    `drawn` has what the step has drawn, for the report and for intended.py."""
+    `drawn` has what the seed and the step have drawn, for the report and for intended.py."""
 
-    def __init__(self, release, folder):
+    def __init__(self, release, folder, drawn):
         self.release, self.folder = release, folder
-        self.facts, self.seconds, self.drawn, self.transcript = {}, {}, {}, []
+        self.facts, self.seconds, self.drawn, self.transcript = {}, {}, drawn, []
         self.command, self.counts = "", collections.Counter()
 
     def begin(self, command):
@@ -64,6 +64,10 @@ class Record:
         """Dicts and lists give a fact for each member. A tuple is one fact, such as a column of scores."""
         for name, inner in flattened(value, what):
             self.facts[f"{self.command}: {name}"] = self.plain(inner) if isinstance(inner, str) else inner
+
+    def failures(self):
+        return [name for name, value in self.facts.items()
+                if name.endswith((": exit code", ": raises")) and value not in (0, STOPPED, "nothing")]
 
     def plain(self, text):
         text = text.replace(f"{self.folder}/", "").replace(self.release.program, "mtps")
@@ -92,6 +96,14 @@ class Record:
         self.note("checkpoints", " ".join(sorted(path.name for path in self.folder.glob(f"{run}/checkpoints/step-*"))))
         done = self.execute([self.release.program, "ckpt", "digest", run, "--json"])
         self.note("digest", None if done.returncode else json.loads(done.stdout)["digest"])
+
+    def note_draft(self, path):
+        """Gives the written keys. Features are recorded one by one, however the file groups them."""
+        config = json.loads(self.execute([self.release.program, "config", "get", path, "--written"]).stdout)
+        features = {name: {key: value for key, value in entry.items() if key != "names"} | {"name": name}
+                    for entry in config["features"] for name in entry.get("names") or [entry["name"]]}
+        self.note("draft", config | {"features": features, "order of features": " ".join(features)})
+        return config
 
     def execute(self, words):
         done = subprocess.run(["timeout", "-k", "10", str(PATIENCE), *words], cwd=self.folder, stdin=subprocess.DEVNULL,

@@ -37,6 +37,9 @@ class RecordedTeam(Team):
             self.exports = ExpiringExports(self.world, story, folder)
         self.record, self.is_stuck = None, False
 
+    def traits(self):
+        return {"story": str(self.story), "habits": self.habits}
+
     def run(self, _, *words, must=True):
         done = self.record.mtps(*(str(word) for word in words if word != "-q"))
         if must and done.returncode:
@@ -50,7 +53,7 @@ class RecordedTeam(Team):
 
     def draft(self, program):
         super().draft(program)
-        self.run(program, "config", "get", "m.yaml", "--written")
+        self.record.note_draft("m.yaml")
 
     def written_model(self, night):
         config = super().written_model(night)
@@ -72,7 +75,6 @@ class RecordedTeam(Team):
 
 def live_night(night, team, dice):
     record = team.record
-    record.drawn.update(story=str(team.story), habits=team.habits, adds_feature="added feature" in team.habits and night == team.feature_night)
     if "short list" in team.habits:
         team.promote(night, dice)
     team.prepare(night)

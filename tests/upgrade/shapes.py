@@ -14,15 +14,19 @@ class ShapedLog(everyday.Log):
         dice = random.Random(f"{seed} shape")
         self.rows_a_day *= dice.choice([1, 1, 3, 8]) if everyday.kind_of(seed) == "short" else 1
         self.files_a_day = dice.choice([1, 1, 24, 48])
-        self.unshown_items = dice.choice([0, 0, 12000]) if self.table == "file" else 0
+        self.unshown_items = 12000 * dice.choice([0, self.files_a_day > 1, 1]) if self.table == "file" else 0
         self.unlisted_items = dice.choice([0, 0, 6])
         self.users_of_a_kind = dice.choice([1, 40])  # with few rows for each user, a model can overfit
         self.has_offers = dice.random() < 0.3
         self.counts_by_shop = dice.random() < 0.5
+        self.has_new_items = dice.random() < 0.2  # on days 4 and 5, before any side table has them
 
     def day(self, day):
         dice = random.Random(f"{self.seed} users {day}")
-        return [row | {"user": f"{row['user']}-{dice.randrange(self.users_of_a_kind)}"} for row in super().day(day)]
+        rows = [row | {"user": f"{row['user']}-{dice.randrange(self.users_of_a_kind)}"} for row in super().day(day)]
+        for row in rows[::3] if self.has_new_items and day in (4, 5) else ():
+            row["item"] += "-new"
+        return rows
 
     def write_day(self, path, day):
         rows, n = self.day(day), self.files_a_day if path.parent.name in ("log", "next") else 1

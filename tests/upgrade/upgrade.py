@@ -25,7 +25,6 @@ import seasons
 from record import Release
 from seeds import seed_range
 from team import children_seconds
-from trial import STOPPED
 
 SCENARIOS = {"season": seasons.scenario, "configuration": configurations.scenario}
 LIBRARIES = ("serve/libmtps_infer.so", "lib*/libmtps_infer.so*", "lib/*/libmtps_infer.so*")
@@ -91,24 +90,24 @@ class Report:
         """Two programs that fail alike prove little, so the summary says how often that may have happened."""
         name = step.rstrip("0123456789 ")
         self.steps[name] += 1
-        self.failing_steps[name] += any(fact.endswith((": exit code", ": raises")) and value not in (0, STOPPED, "nothing")
-                                        for fact, value in old.facts.items())
+        self.failing_steps[name] += bool(old.failures())
         self.n_facts += len(old.facts)
 
     def add(self, kind, seed, steps):
-        lines, is_wrong = [], False
+        lines, excused = [], collections.defaultdict(list)
         for step, (old, new) in steps.items():
             rest, reasons = self.unintended(step, old, new)
             self.count(step, old)
             self.reasons.update(reasons)
-            lines += [f"  {step}, as intended: {reason}" for reason in sorted(reasons)]
+            for reason in sorted(reasons):
+                excused[reason].append(step)
             if rest:
-                is_wrong = True
-                lines.append(f"  {step} {json.dumps(old.drawn, ensure_ascii=False) if old.drawn else ''}")
+                lines.append(f"  {step} {json.dumps(old.drawn, ensure_ascii=False)}")
                 lines += [f"    {line}" for line in differences.lines(rest, bool(self.args.keep))]
-        if is_wrong:
+        if lines:
             self.wrong_seeds[kind].append(seed)
-        print(f"{'DIFFERS' if is_wrong else 'ok     '} {kind} {seed}: {', '.join(steps)}", *lines, sep="\n", flush=True)
+        print(f"{'DIFFERS' if lines else 'ok     '} {kind} {seed}: {', '.join(steps)}", *lines,
+              *(f"  intended in {', '.join(where)}: {reason}" for reason, where in excused.items()), sep="\n", flush=True)
 
     def finish(self):
         print("\nsteps (and those in which the release refuses something):",
