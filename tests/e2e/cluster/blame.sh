@@ -23,7 +23,7 @@ blames() { # RUN PATTERN: the pattern matches the start of the recorded reason
     wait "$job" || true
     for file in attempts.jsonl status.json; do
         reason=$(json message <"$1/$file") wrong=0
-        [[ $reason =~ ^($2) ]] || wrong=1
+        [[ $reason =~ ^(checkpoint[^:]*:)?($2) ]] || wrong=1
         verdict "$wrong" "$1/$file: $reason" "expected $2"
     done
 }

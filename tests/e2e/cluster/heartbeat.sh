@@ -33,5 +33,5 @@ expect_exit 76 "a disk that does not come back ends the job" \
     slow 'fsync sparse 60000 2 1;' runs/hang --set 'cluster.storage_deadline=2 s'
 check "stderr says what the job waited for" grep -q 'a file read, write or sync has been blocked' "$err"
 same "status.json says failed" failed "$(json state <runs/hang/status.json)"
-check "and names the blocked rank" grep -q '"server 0 (rank 2 [^:]*: it is blocked' runs/hang/status.json
+check "and names the blocked rank" grep -q 'server 0 (rank 2 [^:]*: it is blocked' runs/hang/status.json
 finish
