@@ -19,7 +19,7 @@
 
 # What depends most on a stack: the bits of a model, MPI's launcher, and each library.
 short_unit=(base_rng config_yaml h5 h5_hostile raw_compressed)
-short_e2e=(golden_digests mpirun serve_values)
+short_e2e=(golden_digests mpirun rank_per_core serve_values)
 # What --sanitize adds: code that parses input or manages memory by hand, and the main uses.
 sanitized_unit=(
     base_mem base_utf8 containers encoders threads config_errors wire table_snapshot server expr values
