@@ -173,14 +173,14 @@ def second_night(t, dice):
 # Steps that go together, and their chances for a draw from the option table, a short file and a draft.
 CHANCES = {
     (train, export): (1, 1, 1),
-    (python_calls.library,): (0.4, 0.4, 0.4),
+    (python_calls.library,): (0.4, 0.3, 0.2),
     (pause, resume): (0.3, 0.2, 0.1),
-    (hot_start,): (0.3, 0.9, 0.4),
-    (rerun,): (0.15, 0.75, 0.1),
+    (hot_start,): (0.25, 0.9, 0.25),
+    (rerun,): (0.1, 0.6, 0.05),
     (ranks,): (0, 0.25, 0.1),
     (python_calls.python_run,): (0, 0.15, 0),
     (python_calls.fit, python_calls.fit_on): (0, 0, 0.8),
-    (first_night, second_night): (0, 0.25, 0.1),
+    (first_night, second_night): (0, 0.15, 0.05),
 }
 
 

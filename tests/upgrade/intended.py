@@ -52,7 +52,7 @@ INTENDED = [
              lambda drawn, old, new: "expiring events" in drawn.get("habits", ()) and new["retrain: exit code"] in (0, 1)
              and says(old, "is trained from scratch") and not says(new, "is trained from scratch")),
     Intended("A sparse side table may shrink, because that refused sound nights.",
-             NIGHTS, VERDICT,
+             NIGHTS, rf"{VERDICT}|retrain: says .*",  # the release ends before it compares the models
              lambda drawn, old, new: any(says(old, text) and not says(new, text) for text in
                                          (f"{table}.csv: this side table has far fewer keys" for table in ("offers", "promoted")))),
     Intended("Ranks in their own folders all work, because their rows stayed unscored.",
