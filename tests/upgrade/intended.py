@@ -33,11 +33,12 @@ def change(old, new, decision, default):
 
 # What follows from other weights, and what follows from another number of steps.
 WEIGHTS = (r"\w+: (digest|scores\..*|true AUC\..*|result\.(test\.)?(eval|valid|calibration|health|old_tasks)\..*(?<!\.rows)"
-           r"|says .*(than that of a constant|AUC).*)")
+           r"|says .*(than that of a constant|AUC|lower recall).*)")
 STEPS = r"\w+: (checkpoints|result\.(test\.)?(steps?|checkpoint)|decisions\.train\.steps)|export: printed\..*"
 NIGHTS = r"night \d|second night"
 VERDICT = r"retrain: (exit code|published versions|result.*|printed|says .*served.*)|(predict|recommend): (scores|true AUC)\..*"
 UNMATCHED = "says .* of the rows get no values from the side table"
+REFUSED_RATE = "does not match the configuration: train.optimizer.adam.lr"
 STEP_COUNTS = {"hot_start.new_task.only_new", "hot_start.new_task.ramp", "hot_start.freeze"}
 
 INTENDED = [
@@ -62,6 +63,12 @@ INTENDED = [
     Intended("A rerun without its written weight warns, because it returned the old result in silence.",
              "rerun", r"train 2: says the run keeps the weights that it began with .*",
              lambda drawn, old, new: any(key.endswith(".weight") for key in drawn["first"])),
+    Intended("A resume takes new learning rates, because a hot start in its place learnt most rows twice.",
+             "rerun", "train [23]: .*",  # the release's step ends with the refusal
+             lambda drawn, old, new: drawn["pauses"] and says(old, REFUSED_RATE) and new.get("train 2: exit code") == 0),
+    Intended("A finished run refuses new learning rates in other words, because only an unfinished one takes them.",
+             "rerun", r"train 2: says .*(does not match the configuration|has already finished).*",
+             lambda drawn, old, new: says(old, REFUSED_RATE)),
     Intended("The estimator warns of infinite labels instead of failing, as scripts of 0.9.0 need.",
              "fit", ".*",  # the release's step ends at its first call
              lambda drawn, old, new: says(old, "is infinite") and now_works("fit", old, new)),
@@ -69,7 +76,7 @@ INTENDED = [
              "fit on", "bagging: .*",
              lambda drawn, old, new: says(old, "both random_state and set") and now_works("bagging", old, new)),
     Intended("An estimator's run scores numbered columns, as scripts of 0.9.0 need.",
-             "fit", r"Run\.predict: .*",
+             "fit", r"Run\.predict: .*|python: says .* has no column .*",
              lambda drawn, old, new: drawn["table"] == "numbered" and now_works("Run.predict", old, new)),
     Intended("A draft gives joined numbers their mean, because items without a row got the highest scores.",
              "train|night 1", r"init: draft\.features\.(length|topic)\w*\.default",

@@ -15,7 +15,7 @@ TABLES = {
     "named": lambda X: X,
     "categories": lambda X: X.astype({"item": "category", "page": "category"}),
     "odd names": lambda X: X.rename(columns={"page": "première page", "price": "price ($)"}),
-    "numbered": lambda X: X.set_axis(range(X.shape[1]), axis=1),
+    "numbered": lambda X: pd.DataFrame(TABLES["array"](X)),
     "array": lambda X: np.column_stack([X["item"].str[1:].astype(int), X["price"]]),
 }
 LABELS = {
@@ -26,7 +26,7 @@ LABELS = {
     "gaps": lambda rows: rows[["click", "play"]].mask(rows[["play"]].to_numpy() > [[30, 25]]),
     "ratio": lambda rows: (rows["play"] / (rows.index % 200)).rename("ratio"),  # a few are infinite
 }
-CHEAP = {"cluster.threads": 1, "train.epochs": 1, "model.members": 1}
+CHEAP = {"cluster.threads": 1, "train.epochs": 1}
 
 
 def in_python(script):
