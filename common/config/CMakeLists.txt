@@ -19,7 +19,7 @@ mtps_library(config
     load/derived.c load/dims.c load/elements.c load/holdout.c load/include.c load/merge.c load/pretrain.c
     load/bare_tasks.c load/constants.c load/open_keys.c load/short_forms.c presets/model_sizes.c
     load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/version_warning.c load/yaml.c
-    load/own_dim.c load/vector_features.c
+    load/kept_weights.c load/own_dim.c load/vector_features.c
     print/diff.c print/docs.c print/docs_entries.c print/docs_schema.c print/flat.c print/print.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE PkgConfig::FYAML PkgConfig::JANSSON)
