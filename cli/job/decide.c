@@ -43,6 +43,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     TRY(st);
     if (start->run_resumes)
         TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
+    if (s->holdout && start->in_place) holdout_keep_version(s, &start->hot);
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
     if (start->run) TRY(auto_weight_keep(s, start->run, NULL, err));
     if (!resume && !start->run) {

@@ -11,6 +11,7 @@
 #include "common/base/os/file.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/check/splits.h"
+#include "common/config/load/open_keys.h"
 #include "common/config/print/diff.h"
 #include "common/config/print/flat.h"
 #include "common/config/shape.h"
@@ -314,6 +315,18 @@ static bool is_stale(const struct settings *s, const struct hot_start *hot)
     mem_free(counterpart);
     json_decref(plan);
     return differs;
+}
+
+void holdout_keep_version(struct settings *s, const struct hot_start *hot)
+{
+    if (!hot->path || !open_keys_has_version(s) || is_stale(s, hot)) return;
+    struct settings *then = stored_settings(s);
+    struct reached first;
+    struct error ignored; /* the first training reports it */
+    if (then && then->hot_start.from && then->version == 1 && s->version == 1 &&
+        find_first_reached(s, &first, &ignored) == ST_OK && first.step)
+        open_keys_keep_version(s);
+    settings_destroy(then);
 }
 
 enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot,

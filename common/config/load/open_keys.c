@@ -87,6 +87,12 @@ bool open_keys_has_version(const struct settings *s)
     return version && version->is_open;
 }
 
+void open_keys_keep_version(struct settings *s)
+{
+    struct node *version = child(s->tree->written, "version");
+    if (version) version->is_open = false;
+}
+
 enum status open_keys_assume_version(struct arena *a, struct node *root,
                                      const char *number, struct error *err)
 {

@@ -19,6 +19,8 @@ bool open_keys_exist(const struct settings *s);
 /* Whether the file has no `version`, and takes that of its checkpoint. This holds for a file with plain
  * columns, and for one that includes a file of version 2. */
 bool open_keys_has_version(const struct settings *s);
+/* From now on, no checkpoint changes the version that the settings have assumed. */
+void open_keys_keep_version(struct settings *s);
 /* These two hold until the keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);

@@ -37,6 +37,9 @@ trains "a written version is obeyed" 1 other today.yaml --set version=1
 expect_exit 75 "such a run is what earlier releases began" "$MTPS" train today.yaml --run-dir begun --set version=1 --until 3
 trains "it resumes without the key" 0 begun today.yaml --resume require
 same "  and keeps its version" "$(digest other)" "$(digest begun)"
+rm -r begun/{checkpoints,result.json,holdout/result.json}
+expect_exit 0 "so does one that was killed in its first training" ranks 2 "$MTPS" train today.yaml --run-dir begun
+same "  with the same bits" "$(digest other)" "$(digest begun)"
 
 follow=(--follow --set data.holdout=null --set 'follow={complete: rename, stop_when_idle: 0.1 s}')
 trains "a followed job starts hot" 0 job today.yaml "${follow[@]}"
