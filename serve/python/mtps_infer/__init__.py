@@ -307,6 +307,8 @@ def _load():
         ("mtps_score_column", ctypes.c_char_p, pointer, size),
         ("mtps_make_score_columns", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, doubles, error),
     ):
+        if name == "mtps_side_tables_warning" and not hasattr(lib, name):
+            continue  # an older library scores without this warning
         function = getattr(lib, name)
         function.restype, function.argtypes = result, arguments
     return lib
@@ -866,7 +868,7 @@ class Model:
             warnings.warn(warning.decode("utf-8", "replace") + self._stale_advice, stacklevel=3)
 
     def _warn_of_side_tables(self, scorer: _Scorer, values: Any, n_rows: int) -> None:
-        if time.monotonic() < self._tables_quiet_until:
+        if time.monotonic() < self._tables_quiet_until or not hasattr(self._lib, "mtps_side_tables_warning"):
             return
         text = ctypes.create_string_buffer(1024)
         if self._lib.mtps_side_tables_warning(scorer.pointer, values, n_rows, text, len(text)):
