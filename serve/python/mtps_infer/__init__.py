@@ -231,6 +231,7 @@ _TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
 _USAGE, _DATA, _IO, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 74, 1, 2, 4
 _PROBABILITY = 0
 _DROP_SEEN = -2
+_FEWEST_JUDGED_ROWS = 20  # fewer never get the warning of side tables, and asking for it slows a small call
 _NO_ROW = ctypes.c_size_t(-1).value
 _WORDS = ctypes.sizeof(_Value) // 8  # of a value: its kind, n and u
 _SONAME = "libmtps_infer.so.0"
@@ -564,7 +565,8 @@ class Model:
         if m:
             _check(self._lib.mtps_combine(scorer.pointer, values, scores, n_rows, numbers, named, ctypes.byref(error)), error)
         self._warn_of_stale_counters(scorer)
-        self._warn_of_side_tables(scorer, values, n_rows)
+        if n_rows >= _FEWEST_JUDGED_ROWS:
+            self._warn_of_side_tables(scorer, values, n_rows)
         return [self._scores(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
 
     def rank(
