@@ -70,6 +70,14 @@ check "a hot start that gains the default keeps the weights, and obeys it" \
 expect_exit 0 "a model learns 0 for videos without a row" "$MTPS" train zero.yaml --run-dir gaps --set data.train.files=new.csv
 expect_exit 0 "a hot start gives it the mean" "$MTPS" hotstart plan mean.yaml --set 'hot_start={from: gaps, mode: all}'
 check "  which restarts that feature" grep -q 'feature/seconds.*`default` changed' "$out" "$err"
+# The draft of a longer log with a rare gap has no such default.
+for model in mean zero; do
+    expect_exit 0 "a hot start without the default follows $model" "$MTPS" train zero.yaml --run-dir "plain-$model" \
+        --set "hot_start={from: $model, mode: all}" --set 'data.train.files=[old.csv, new.csv]' \
+        --set train.early_stop=null --set train.max_steps=2
+    "$MTPS" predict -q "plain-$model" known.csv new.csv -o "$model.csv"
+done
+same_bytes "a default that was never needed leaves no trace" mean.csv zero.csv
 
 # ---- Python
 library=${BUILD:?}/serve/libmtps_infer.so
@@ -91,4 +99,8 @@ assert not told(model, "new.csv")
 END
 expect_exit 0 "Python warns once, unless the rows bring their own values" \
     env MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" "$python" -B score.py
+LC_ALL=C sed 's/mtps_side_tables_warning/mtps_side_tables_unknown/g' "$library" >older.so
+expect_exit 0 "Python scores with a library that lacks the warning" \
+    env MTPS_INFER_LIBRARY="$PWD/older.so" PYTHONPATH="$TOP/serve/python" "$python" -B -W error::UserWarning -c \
+    'import mtps_infer; assert len(mtps_infer.Model("whole").score([{"video": "v999"}] * 30)) == 30'
 finish

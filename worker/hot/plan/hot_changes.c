@@ -123,14 +123,17 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Whether a side table's number has `default: mean`, and the checkpoint's sample of training rows never
- * needed a default for it. Its weights then keep their meaning, whatever the old default was. */
-static bool may_gain_mean(const struct schema *now, size_t feature, struct ckpt *ckpt)
+/* Two drafts of a growing log may differ in whether a side table's number has `default: mean`. If the
+ * checkpoint's sample of training rows never needed a default for it, its weights keep their meaning. The
+ * old entry then takes the new choice, so that it does not count as changed. */
+static void align_mean(struct feature_cfg *old, const struct schema *now, size_t feature,
+                       struct ckpt *ckpt)
 {
     const struct schema_feature *f = &now->features[feature];
-    if (!f->cfg->default_mean || f->width != 1 || now->plan->features[feature].owner < 0)
-        return false;
-    return skew_stored_missing(&(struct fit_source){find_state, ckpt}, f->name) == 0;
+    if (old->default_mean == f->cfg->default_mean) return;
+    if (f->width != 1 || now->plan->features[feature].owner < 0) return;
+    if (skew_stored_missing(&(struct fit_source){find_state, ckpt}, f->name) == 0)
+        old->default_mean = f->cfg->default_mean;
 }
 
 static bool same_string(const char *a, const char *b)
@@ -278,7 +281,7 @@ static enum status compare_feature(struct comparing *g, size_t i)
     const struct fit_pair pair = {g->fit, g->old_fit, i, old};
     const char *source = declared ? NULL : schema_other_source(c->now, i, c->then, old);
     struct feature_cfg encoding = *then->cfg;
-    encoding.default_mean |= may_gain_mean(c->now, i, g->ckpt);
+    align_mean(&encoding, c->now, i, g->ckpt);
     const char *key = other_encoding(now->cfg, &encoding);
     if (!key && now->kind == FEATURE_ID)
         key = hot_other_vectors(c->now->tables[now->table], c->then->tables[then->table]);
@@ -675,16 +678,16 @@ bool hot_is_imported(struct ckpt *ckpt)
     return !ckpt_n_tensors(ckpt) && !ckpt_find_state(ckpt, "columns");
 }
 
-/* One name of an old entry as an entry of its own, with the mean if it may gain that. */
-static struct feature_cfg with_gained_mean(struct feature_cfg old, size_t name,
-                                           const struct schema *now, struct ckpt *ckpt)
+/* One name of an old entry as an entry of its own, after align_mean(). */
+static struct feature_cfg aligned_entry(struct feature_cfg old, size_t name,
+                                        const struct schema *now, struct ckpt *ckpt)
 {
     old.names.v += name;
     old.names.n = 1;
     if (old.kind != FEATURE_DENSE || !now->settings->data.n_joins) return old;
-    for (size_t i = 0; i < now->n_features && !old.default_mean; i++)
-        old.default_mean =
-            !strcmp(now->features[i].name, old.names.v[0]) && may_gain_mean(now, i, ckpt);
+    for (size_t i = 0; i < now->n_features; i++)
+        if (!strcmp(now->features[i].name, old.names.v[0]))
+            align_mean(&old, now, i, ckpt);
     return old;
 }
 
@@ -699,7 +702,7 @@ enum status hot_keeps_model(const struct schema *now, const struct settings *the
     for (size_t i = 0; i < then->n_features; i++)
         for (size_t k = 0; k < then->features[i].names.n; k++)
             view.features[view.n_features++] =
-                with_gained_mean(then->features[i], k, now, ckpt);
+                aligned_entry(then->features[i], k, now, ckpt);
     enum status st = settings_keep_model(&view, now->settings, out, err);
     mem_free(view.features);
     return st;
