@@ -1,7 +1,6 @@
 #include "serve/http/served.h"
 
 #include <errno.h>
-#include <malloc.h>
 #include <math.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -248,11 +247,6 @@ void served_retire(struct served *v)
     const struct timespec millisecond = {.tv_nsec = 1000000};
     for (int waited = 0; waited < RETIRE_MS && atomic_load(&v->holders) > 1; waited++) nanosleep(&millisecond, NULL);
     served_release(v);
-#ifdef __GLIBC__
-    /* glibc keeps freed pages, and the large caches of each version use other ones. No request waits
-     * for this thread. What a slow request frees later is returned with the next version. */
-    malloc_trim(0);
-#endif
 }
 
 /* ---- scoring ---- */

@@ -1,5 +1,6 @@
 /* The functions of mtps.h but for the making of scorers: thin, so that everything else
  * has one kind of error. */
+#include <malloc.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -39,7 +40,13 @@ enum mtps_status mtps_open(const char *path, unsigned flags, struct mtps_model *
 
 void mtps_close(struct mtps_model *model)
 {
+    if (!model) return;
     loaded_release(model);
+#ifdef __GLIBC__
+    /* glibc keeps freed pages, and the large caches of each version use other ones. What a scorer
+     * frees later is returned with the next model. */
+    malloc_trim(0);
+#endif
 }
 
 void mtps_describe(const struct mtps_model *model, struct mtps_info *info)

@@ -17,6 +17,14 @@ def resident_mib(pid):
     return int(re.search(r"VmRSS:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
 
 
+def is_flat(held):
+    # At some moments the version before is still open, so the lowest value of a period counts.
+    period = len(held) // N_PERIODS
+    lowest = [min(held[i * period:(i + 1) * period]) for i in range(N_PERIODS)]
+    print(f"MiB in each {period} versions:", *(f"{mib:.1f}" for mib in lowest), f"(at most {max(held):.1f})")
+    return lowest[-1] <= lowest[0] + MOST_GROWTH
+
+
 def send_requests(port, n):
     user = {"user": f"u{n % 50}"}
     with contextlib.closing(Client(port)) as client:
@@ -36,11 +44,7 @@ def main(n_versions):
             shutil.rmtree(folder / str(version - 1))
             send_requests(client.port, version)
             held.append(resident_mib(client.pid))
-    # At some moments the version before is still open, so the lowest value of a period counts.
-    period = n_versions // N_PERIODS
-    lowest = [min(held[i * period:(i + 1) * period]) for i in range(N_PERIODS)]
-    print(f"MiB in each {period} versions:", *(f"{mib:.1f}" for mib in lowest), f"(at most {max(held):.1f})")
-    return lowest[-1] <= lowest[0] + MOST_GROWTH
+    return is_flat(held)
 
 
 if __name__ == "__main__":

@@ -20,4 +20,8 @@ expect_exit 0 "its bundle" "$MTPS" export run -o exported --version 1 --with-cou
 expect_exit 0 "the memory is flat over ${1:?the number of versions} versions" \
     python3 -B "$TOP/tests/e2e/replies/many_versions.py" "$1"
 cat "$out"
+expect_exit 0 "and so is that of a Python program" \
+    env MTPS_INFER_LIBRARY="${BUILD:?}/serve/libmtps_infer.so" PYTHONPATH="$TOP/serve/python" \
+    python3 -B "$TOP/tests/e2e/replies/many_models.py" "$1"
+cat "$out"
 finish
