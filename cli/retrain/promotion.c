@@ -20,6 +20,7 @@
 #include "serve/publish/version_writer.h"
 #include "worker/learnt/held_out.h"
 #include "worker/session/signals.h"
+#include "worker/session/table_matches.h"
 #include "worker/train_run.h"
 
 struct work {
@@ -160,6 +161,7 @@ static enum status measure_test(struct work *w, struct error *err)
     TRY(agree(w, leads(w->run) ? runs_note_test(w->p->runs, times.last, err) : ST_OK,
               err));
     TRY(held_out_check(w->session, err));
+    if (leads(w->run)) table_matches_warn(w->session, w->session->eval, "--test", NULL);
     const struct measure_spec spec = {.data = w->session->eval,
                                       .name = "eval",
                                       .what = w->test_file,

@@ -57,6 +57,7 @@ done
 warns data.eval train mean.yaml --run-dir split "${both[@]}" --set 'data.eval.where=part == 2' \
     --set 'data.train.files=[known.csv, new.csv]' --set 'data.train.where=part == 3'
 warns data.valid train mean.yaml --run-dir valid --set data.eval=null --set data.valid=null --set 'data.valid={files: new.csv}'
+warns --test retrain mean.yaml --test new.csv --publish nightly
 hot_start() {
     warns data.train train mean.yaml --run-dir "after-$1" --set "hot_start={from: $1, mode: all}" \
         --set 'data.train.files=[old.csv, new.csv]' --set train.early_stop=null --set train.max_steps=2
