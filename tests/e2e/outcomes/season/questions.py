@@ -73,7 +73,7 @@ def comparison_of(done):
 
 
 def tomorrow(team, night):
-    """The requests describe their videos, because no version has tomorrow's uploads."""
+    """A bundle takes `topic` from its own side table, so it scores tomorrow's uploads without one."""
     rows = team.world.rows[team.world.rows["day"] == day_of(night) + 1].merge(team.world.videos, how="left")
     rows["length"] = rows["duration"]
     rows[["true_watch", "length"]] *= team.exports.unit(night)
