@@ -12,7 +12,7 @@
 
 /* Shares of the test rows, and the relative difference up to which two shares are alike. */
 static const float NEARLY_ALL = 0.9F, MOST = 0.5F, ALIKE = 0.05F;
-enum { LEAST_STEADY_TESTS = 3 };
+enum { LEAST_STEADY_TESTS = 2 };
 
 void broken_tables_describe(const struct dataset *test, json_t *description)
 {

@@ -5,12 +5,9 @@
 
 #include "common/base/log.h"
 #include "common/config/decisions.h"
-#include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/record.h"
-#include "data/raw/join/events.h"
 #include "worker/counters/counted_files.h"
-#include "worker/counters/old_files.h"
 
 /* A row whose first label was corrected looks like one that is gone. */
 static const double MOST_MISSING = 0.05;
@@ -30,6 +27,7 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 struct found_rows {
     double n_learnt, n_found;
     double n_unknown;                 /* rows from the learnt time that are not learnt */
+    double n_inserted;                /* those of them that stand before a learnt row */
     uint64_t labelled_tasks;          /* see learnt_task_bit() */
     double first_learnt, first_found; /* times, or NaN */
 };
@@ -39,6 +37,7 @@ struct search {
     struct fingerprinter *fingerprinter;
     const struct learnt_sample_head *head;
     struct key_set learnt, found;
+    double n_new, n_inserted; /* without the rows that have no fingerprint */
     struct found_rows *out;
 };
 
@@ -56,10 +55,13 @@ static enum status search_slice(void *search, const struct page_slice *rows,
                 s->out->labelled_tasks |= learnt_task_bit(k);
         if (key_set_find(&s->learnt, f->v[i]) == SET_NONE) {
             if (fingerprint_is_sampled(f->v[i], s->head->rate) &&
-                !(f->times[i] > s->head->usual_last))
+                !(f->times[i] > s->head->usual_last)) {
                 s->out->n_unknown += 1 / (double)s->head->rate;
+                if (f->v[i]) s->n_new += 1 / (double)s->head->rate;
+            }
             continue;
         }
+        if (key_set_find(&s->found, f->v[i]) == SET_NONE) s->n_inserted = s->n_new;
         if (key_set_add(&s->found, f->v[i]) == SET_NONE)
             return mem_error(err, "learnt rows", s->found.n * sizeof *f->v);
     }
@@ -91,6 +93,7 @@ static enum status find_rows(const struct session *session, bool only_trained,
         st = search_rows(&s, sample, session->train, only_trained, err);
         out->n_learnt += (double)s.learnt.n / (double)sample->head.rate;
         out->n_found += (double)s.found.n / (double)sample->head.rate;
+        out->n_inserted = i ? fmin(out->n_inserted, s.n_inserted) : s.n_inserted;
         out->first_learnt = fmin(out->first_learnt, sample->head.first);
         cursor_close(s.cursor);
         fingerprinter_destroy(s.fingerprinter);
@@ -120,31 +123,12 @@ static bool trains_all_parts(const struct schema *s)
     return s->settings->train.optimizer.lr != 0;
 }
 
-/* Compares the prepared rows with the inherited samples of learnt rows. Unread files are learnt and unchanged. */
-static enum status survey_rows(const struct session *s, struct scratch_facts *f,
-                               struct error *err)
+/* Without times, labels are counted by row number. So if rows have moved, a loss is only a guess. */
+static enum status survey_labels(const struct session *s, bool have_moved,
+                                 struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
-    struct found_rows rows;
-    f->holds_rows = can_tell(s->learnt, settings->data.train.where.text) &&
-                    trains_all_parts(s->schema);
-    if (!f->holds_rows || f->files.reading == READ_NEW_FILES) return ST_OK;
-    TRY(find_rows(s, false, &rows, err));
-    /* A corrected row comes back as an unknown one, and a deleted row does not. The factor allows for the sample's
-     * noise. Once nights are refused, a few deleted rows no longer stand in the way. */
-    const double n_missing = rows.n_learnt - rows.n_found;
-    f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt &&
-                    (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
-                    !(rows.first_found > rows.first_learnt);
-    for (size_t k = 0; rows.n_learnt > 0 && k < settings->n_ranking_tasks; k++)
-        f->holds_rows &= (rows.labelled_tasks & learnt_task_bit(k)) != 0;
-    return ST_OK;
-}
-
-static enum status survey_labels(const struct session *s, struct scratch_facts *f,
-                                 struct error *err)
-{
-    const struct settings *settings = s->spec.settings;
+    const bool is_guess = have_moved && !s->learnt->after.timed.n;
     struct buffer present = {0};
     label_counts_raise(&present, &s->learnt->after, settings, false);
     const enum status st = packed_status(&present, "learnt labels", err);
@@ -152,6 +136,14 @@ static enum status survey_labels(const struct session *s, struct scratch_facts *
         const struct task_cfg *task = &settings->tasks[k];
         const double lost = label_counts_lost(&s->learnt->label_counts, &present, task);
         if (lost <= MOST_MISSING) continue;
+        if (is_guess) {
+            log_line(
+                LOG_WARN, "retrain",
+                "old rows have moved, so it is unknown whether labels of task %s have expired; "
+                "set data.time, or name the files so that new ones come last",
+                task->name);
+            continue;
+        }
         f->holds_rows = false;
         log_line(
             LOG_WARN, "retrain",
@@ -163,40 +155,27 @@ static enum status survey_labels(const struct session *s, struct scratch_facts *
     return st;
 }
 
-static bool has_labels_from_events(const struct schema *s)
+/* Compares the prepared rows with the inherited samples of learnt rows. Unread files are learnt and unchanged. */
+static enum status survey_rows(const struct session *s, struct scratch_facts *f,
+                               struct error *err)
 {
-    const struct settings *settings = s->settings;
-    const struct raw_columns all = schema_columns(s);
-    unsigned origins = 0;
-    for (size_t k = 0; k < settings->n_tasks; k++)
-        origins |= old_files_target_origins(&settings->data, &all, &settings->tasks[k]);
-    return (origins & OF_EVENTS) != 0;
-}
-
-/* If only counters read the event logs, no label shows that events have expired. The logs must then reach back to the
- * first learnt rows. */
-static enum status survey_events(const struct session *s, struct scratch_facts *f,
-                                 struct error *err)
-{
-    const struct data_cfg *data = &s->spec.settings->data;
-    enum status st = ST_OK;
-    double times[2];
-    if (f->files.reading != READ_ALL_AND_MERGE || has_labels_from_events(s->schema) ||
-        !learnt_times(s->learnt, times))
-        return ST_OK;
-    const double early = times[0] + MOST_MISSING * (times[1] - times[0]);
-    for (size_t j = 0; st == ST_OK && j < data->n_joins; j++) {
-        struct bad_rows ignored = {.max = INFINITY};
-        struct events *log;
-        if (!data->joins[j].events.given) continue;
-        TRY(events_create(&data->joins[j], NULL, 0, data->join_memory, &log, err));
-        st = events_read_finished(log, &ignored, err);
-        if (st == ST_OK) f->files.is_complete &= events_cover(log, early);
-        events_destroy(log);
-    }
-    return st == ST_NOMEM || st == ST_STOPPED
-               ? st
-               : ST_OK; /* nothing needs an unreadable log */
+    const struct settings *settings = s->spec.settings;
+    struct found_rows rows;
+    f->holds_rows = can_tell(s->learnt, settings->data.train.where.text) &&
+                    trains_all_parts(s->schema);
+    if (!f->holds_rows) return ST_OK;
+    if (f->files.reading == READ_NEW_FILES) return survey_labels(s, false, f, err);
+    TRY(find_rows(s, false, &rows, err));
+    /* A corrected row comes back as an unknown one, and a deleted row does not. The factor allows for the sample's
+     * noise. Once nights are refused, a few deleted rows no longer stand in the way. */
+    const double n_missing = rows.n_learnt - rows.n_found;
+    f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt &&
+                    (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
+                    !(rows.first_found > rows.first_learnt);
+    for (size_t k = 0; rows.n_learnt > 0 && k < settings->n_ranking_tasks; k++)
+        f->holds_rows &= (rows.labelled_tasks & learnt_task_bit(k)) != 0;
+    if (!f->holds_rows) return ST_OK;
+    return survey_labels(s, rows.n_inserted > 2 * n_missing, f, err);
 }
 
 static enum status find_repeats(const struct session *s, struct scratch_facts *f,
@@ -224,8 +203,6 @@ enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
     if (f.is_refused || from_scratch_decide(&f) == SCRATCH_IS_DUE)
         TRY(find_repeats(s, &f, err));
     if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_rows(s, &f, err));
-    if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_labels(s, &f, err));
-    if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(survey_events(s, &f, err));
     *out = from_scratch_decide(&f) == SCRATCH_IS_DUE;
     if (*out)
         log_line(

@@ -143,15 +143,33 @@ cp expired.csv likes/1.csv
 run "${liked[@]}"
 starts_from "  until they are restored" null
 
-rm -r runs served saved/*
+rm -r runs served likes/1.csv
 counted=("${night[@]}" --set 'data.counters=[{name: rate, of: video, mean: liked}]' --set 'features=[video, {name: rate, kind: dense}]')
-expect_exit 0 "only a counter reads the likes" "${counted[@]}"
+expect_exit 0 "only a counter reads the likes, which begin late" "${counted[@]}"
 for d in 5 6 7; do set_clicks $d 0 >log/$d.csv; done && day 8 >test.csv
 expect_exit 1 "  and a night is refused" "${counted[@]}" --set seed=11
-cp -a runs served log saved
 run "${counted[@]}" --set seed=12
 starts_from "  so the next one is repeated from scratch" null
-restore && rm likes/1.csv
-run "${counted[@]}" --set seed=12
-starts_from "  unless counted likes have expired" runs/run-1
+
+# Without times, the place of a row in the log is all that its labels are counted by.
+cat >job.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: log}
+features: [request, video]
+tasks: {click: {label: click}, like: {label: like}}
+model: {type: lr}
+guard: {tolerance: 0.5}
+YAML
+with_likes() { day "$1" | awk -v known="$2" '{ print $0 "," (NR == 1 ? "like" : known ? NR % 2 : "") }'; }
+rm -r runs served log/* saved/*
+with_likes 1 1 >log/7.csv && with_likes 2 1 >log/8.csv && with_likes 4 1 >test.csv
+expect_exit 0 "a log without times" "${night[@]}"
+cp -a runs served log saved
+with_likes 3 0 >log/10.csv
+run "${night[@]}" --set seed=11
+starts_from "  loses no likes when a new file sorts first" null
+restore && with_likes 1 0 >log/7.csv && with_likes 3 1 >log/9.csv
+run "${night[@]}" --set seed=11
+starts_from "  but does when an old file lacks them" runs/run-1
 finish

@@ -166,6 +166,7 @@ static void an_empty_column_costs_one_night(UNUSED void **state)
         {"a retired column", 4, {1, 1, 0, 0}, false, {1, 1, 1, 1}},
         {"its repair", 4, {1, 1, 0, 1}, false, {1, 1, 1, 1}},
         {"a steady column of most rows", 4, {0.7, 0.71, 0.7, 0.1}, true, {1, 1, 1, 1}},
+        {"the same in the third night", 3, {0.85, 0.86, 0.1}, true, {1, 1, 1}},
         {"few offers", 4, {0.3, 0.3, 0.3, 0.03}, false, {0.3, 0.3, 0.3, 0.03}},
         {"no offers", 4, {0.3, 0.3, 0.3, 0}, false, {0.3, 0.3, 0.3, 0}},
         {"many offers that vary", 4, {0.7, 0.6, 0.8, 0.05}, false, {0.7, 0.6, 0.8, 0.05}},
