@@ -53,21 +53,33 @@ static const char *obstacle_of_steps(const struct settings *s, uint64_t steps)
     return NULL;
 }
 
-/* The phases of a hot start are written in steps too. `steps` are those of the whole run. */
-static const char *obstacle_of_hot_start(const struct settings *s, uint64_t steps)
+static uint64_t steps_of_run(const struct settings *s, uint64_t rows, size_t batch)
 {
+    return (uint64_t)ceil(s->train.epochs * ceil((double)rows / (double)batch));
+}
+
+/* The phases of a hot start are written in steps too. */
+static const char *obstacle_of_hot_start(const struct settings *s, uint64_t rows,
+                                         size_t batch, size_t usual_batch)
+{
+    enum { RUNS_OF_A_YEAR = 365 };
+    const uint64_t steps = steps_of_run(s, rows, batch);
+    const uint64_t usual_steps = steps_of_run(s, rows, usual_batch);
     const struct hot_start_cfg *h = &s->hot_start;
     const struct new_task_cfg *n = &h->new_task;
     /* The next hot start counts these steps back through all earlier runs. */
-    if (h->rows.max_age) return "hot_start.rows.max_age would leave out more ids";
+    if (h->rows.max_age && h->rows.max_age < RUNS_OF_A_YEAR * steps)
+        return "hot_start.rows.max_age would leave out more ids";
     if (!h->from && !s->pretrain.given) return NULL;
     for (size_t i = 0; i < h->n_freeze; i++)
         if (h->freeze[i].until < steps) return "hot_start.freeze would cover fewer rows";
     if (n->only_new >= steps) return NULL; /* the later phases never begin */
     if (n->only_new) return "hot_start.new_task.only_new would cover fewer rows";
-    if (n->ramp && n->ramp < steps)
+    /* A rise that ends within the run at any batch is only a warm-up. */
+    if (n->ramp >= usual_steps && n->ramp < steps)
         return "hot_start.new_task.ramp would cover fewer rows";
-    if (config_given(s, "hot_start.new_task.open") && n->open < steps)
+    if (config_given(s, "hot_start.new_task.open") && n->open >= usual_steps &&
+        n->open < steps)
         return "hot_start.new_task.open would cover fewer rows";
     return NULL;
 }
@@ -86,8 +98,7 @@ struct small_batch small_batch_choose(const struct settings *s, uint64_t rows,
         const uint64_t steps = (rows + out.wanted - 1) / out.wanted;
         if (!out.obstacle) out.obstacle = obstacle_of_steps(s, steps);
         if (!out.obstacle)
-            out.obstacle =
-                obstacle_of_hot_start(s, (uint64_t)ceil(s->train.epochs * (double)steps));
+            out.obstacle = obstacle_of_hot_start(s, rows, out.wanted, shape.batch);
         if (out.obstacle) continue;
         lowered.train.batch_size = out.shape.batch = out.shape.base = out.wanted;
         if (settings_lanes_auto(s))

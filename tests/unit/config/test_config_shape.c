@@ -108,6 +108,8 @@ static void test_a_small_log_gets_more_steps(void **state)
     expect_lowered("", large, LONG);
     static const char *const unrelated[] = {
         "hot_start: {from: a, freeze: [{names: [table]}]}\n",
+        "hot_start: {from: a, rows: {max_age: 100000}}\n",
+        "hot_start: {from: a, new_task: {ramp: 5, open: 5}}\n",
         "hot_start: {from: a, new_task: {only_new: 110, ramp: 5}}\n",
         "hot_start: {from: a, new_task: {only_new: 55}}\ntrain: {epochs: 0.5}\n",
         "log: {every: 5 steps}\n",
