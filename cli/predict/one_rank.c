@@ -32,19 +32,27 @@ static bool is_among(const char *word, const char *const *names)
     return false;
 }
 
+/* The number of words that belong to this option of MPICH's mpirun. */
+static int count_values(const char *option, const char *next)
+{
+    static const char *const with_one[] = {
+        "f",        "hostfile", "machinefile", "host",     "hosts",   "bind-to", "map-by",
+        "launcher", "wdir",     "iface",       "genvlist", "envlist", NULL};
+    static const char *const with_pair[] = {"genv", "env", NULL};
+    if (*option != '-' || strchr(option, '=')) return 0;
+    const char *name = option + strspn(option, "-");
+    if (is_among(name, with_pair)) return strchr(next, '=') ? 1 : 2;
+    return is_among(name, with_one);
+}
+
 /* Whether this word, which stands before mtps, treats all ranks alike. Any unknown program may tell them apart. */
-static bool is_neutral(const char *before, const char *word)
+static bool is_neutral(const char *word)
 {
     static const char *const wrappers[] = {"time",  "timeout", "env",     "nice",
                                            "nohup", "numactl", "taskset", "stdbuf",
                                            "sh",    "bash",    "exec",    NULL};
-    static const char *const mpich_options[] = {
-        "f",       "hostfile", "machinefile", "host", "hosts",
-        "bind-to", "map-by",   "launcher",    "wdir", NULL};
-    if (strpbrk(word, "$`;&|<>(\n")) return false;
-    if (*before == '-' && is_among(before + strspn(before, "-"), mpich_options))
-        return true;
-    const bool is_number = !word[strspn(word, "0123456789,-.")];
+    const char *unit = word + strspn(word, "0123456789,-.");
+    const bool is_number = !*unit || (unit > word && !unit[1] && strchr("smhd", *unit));
     return *word == '-' || is_number || strchr(word, '=') || is_among(word, wrappers);
 }
 
@@ -52,11 +60,13 @@ static bool is_neutral(const char *before, const char *word)
 static bool starts_only_mtps(char *line)
 {
     char *rest;
-    const char *before = "", *word = strtok_r(line, " ", &rest);
+    const char *word = strtok_r(line, " ", &rest);
+    int n_values = 0;
     if (!word) return false;
-    for (const char *next; (next = strtok_r(NULL, " ", &rest));
-         before = word, word = next)
-        if (!is_neutral(before, word)) return false;
+    for (const char *next; (next = strtok_r(NULL, " ", &rest)); word = next) {
+        if (strpbrk(word, "$`;&|<>(\n") || (!n_values && !is_neutral(word))) return false;
+        n_values = n_values ? n_values - 1 : count_values(word, next);
+    }
     return is_among(word, (const char *const[]){program_invocation_short_name, NULL});
 }
 

@@ -71,4 +71,8 @@ same "  and the same words score both shards" "$(cat 4.scores 5.scores)" "$(cat 
 same "  also if they print" 402 "$("${inside[@]}" 2>"$err" </dev/null | wc -l)"
 same "a wrapper that treats all ranks alike prints once" "$(cat 4.scores)" \
     "$(ranks 2 nice -n 1 env A=b "$MTPS" predict hot.bundle 4.csv 2>"$err" </dev/null)"
+find_mpirun
+if [ "$mpi" = mpich ]; then words=(-genv A b -iface lo); else words=(timeout 9m); fi
+same "  also after ${words[*]}" "$(cat 4.scores)" \
+    "$("${mpirun[@]}" -n 2 "${words[@]}" "$MTPS" predict hot.bundle 4.csv 2>"$err" </dev/null)"
 finish
