@@ -344,6 +344,8 @@ class Run:
         return os.path.join(self._path, "config.yaml")
 
     def _rows(self, data: Optional[Data]) -> Any:
+        if not os.path.exists(self._config):  # scoring needs only the checkpoint
+            return data
         return former_names.in_rows(data, self._config, self._keys_under("tasks:"))
 
     def _ask(self, *words: str) -> Any:

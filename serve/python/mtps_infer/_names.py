@@ -4,7 +4,7 @@ That release wrote "_" for each letter of a task beyond ASCII, and called the nu
 and so on, where a model now has "x0" and "x1". A name that the model really has always comes first."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any
 
 
@@ -12,11 +12,11 @@ def former_task(name: str) -> str:
     return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
 
 
-def task(name: Any, tasks: Iterable[Any]) -> Any:
+def task(name: Any, tasks: Collection[Any]) -> Any:
     """The only task that once had this name, or else the name itself."""
-    if not isinstance(name, str):
+    if not isinstance(name, str) or name in tasks:
         return name
-    found = {own for own in tasks if isinstance(own, str) and name in (own, former_task(own))}
+    found = {own for own in tasks if isinstance(own, str) and name == former_task(own)}
     return found.pop() if len(found) == 1 else name
 
 
@@ -29,14 +29,14 @@ def former_inputs(names: Iterable[str]) -> dict[str, str]:
 class Scores(dict[str, float]):
     """The scores of a row, if a task has a former name."""
 
-    def __getitem__(self, name: str) -> float:
-        return super().__getitem__(task(name, self))
+    def __missing__(self, name: str) -> float:
+        return dict(self)[task(name, self.keys())]
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(task(name, self))
+        return super().__contains__(task(name, self.keys()))
 
     def get(self, name: str, default: Any = None) -> Any:
-        return super().get(task(name, self), default)
+        return super().get(task(name, self.keys()), default)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return dict, (dict(self),)  # the reader of a pickle may lack this package
@@ -46,10 +46,10 @@ class Tasks(list[str]):
     """The names of the tasks, if one has a former name."""
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(task(name, self))
+        return super().__contains__(task(name, list(self)))
 
     def index(self, name: str, *bounds: Any) -> int:
-        return super().index(task(name, self), *bounds)
+        return super().index(task(name, list(self)), *bounds)
 
 
 def have_former(tasks: Iterable[Any]) -> bool:

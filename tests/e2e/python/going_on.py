@@ -204,6 +204,8 @@ def test_a_task_has_the_names_of_both_releases():
     refuses(KeyError, "gr_e", row.__getitem__, "gr_e")
     added = model.add_task(X, {"late": 1 - rows.finish}, set={"tasks.gr__e.weight": 2})
     assert mtps.config.settings_of(added.config_, "tasks")["größe"]["weight"] == 2
+    os.remove("named/config.yaml")
+    assert run.predict(X).equals(frame)
 
 
 def test_doubtful_arguments_get_a_warning():
