@@ -16,7 +16,9 @@
 #include "common/config/load/yaml.h"
 #include "common/config/print/diff.h"
 #include "common/store/ckpt/ckpt_attach.h"
+#include "common/math/optim_convert.h"
 #include "common/store/earlier_run.h"
+#include "model/assemble/tables.h"
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
@@ -100,6 +102,31 @@ static bool calibrates_otherwise(const struct calibration_cfg *a,
     return strcmp(a->by.text ? a->by.text : "", b->by.text ? b->by.text : "") != 0;
 }
 
+static bool misreads_state(struct optimizer_cfg a, struct optimizer_cfg b)
+{
+    return a.kind == b.kind && a.lr != b.lr && optim_other_meaning(&a, &b);
+}
+
+/* Only the tables that `a` writes are compared. */
+static bool moves_weights(const struct settings *a, const struct settings *b)
+{
+    for (const struct table_cfg *t = a->tables; t < a->tables + a->n_tables; t++)
+        if (misreads_state(t->optimizer, model_tables_cfg(b, t->name).optimizer))
+            return true;
+    return misreads_state(a->train.optimizer, b->train.optimizer) ||
+           misreads_state(a->model.wide_optimizer, b->model.wide_optimizer);
+}
+
+/* A hot start converts the optimiser's state to a new rate, but a resume loads it as it is. */
+static void warn_of_jump(const struct settings *then, const struct settings *now)
+{
+    if (moves_weights(then, now) || moves_weights(now, then))
+        log_line(LOG_WARN, "train",
+                 "ftrl with l1 or l2 computes its weights from the learning rate, "
+                 "so the new rate makes them jump, and a lower one weakens the penalty; "
+                 "to keep the weights, change the rate in a hot start");
+}
+
 static enum status read_facts(const struct settings *then, const struct settings *now,
                               struct ckpt *ckpt, struct resume_facts *out,
                               struct error *err)
@@ -112,6 +139,7 @@ static enum status read_facts(const struct settings *then, const struct settings
     out->is_finished = state.step && (state.step >= last || state.stopped_early ||
                                       (now->data.one_pass && state.epoch >= 1));
     TRY(resume_changes_take_rates(then, now, ckpt, out->is_finished, err));
+    if (!out->is_finished) warn_of_jump(then, now);
     char *idle = NULL;
     size_t n_idle = 0;
     if (out->is_finished)

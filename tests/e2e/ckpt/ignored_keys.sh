@@ -67,4 +67,11 @@ check "  which needs no warning" test "$(grep -c 'no effect' "$err")" = 0
 same "  it ends as it would have" "$(digest whole)" "$(digest parts)"
 expect_exit 0 "  and its config.yaml trains" "$MTPS" train parts/config.yaml --run-dir anew
 same "  the same model" "$(digest whole)" "$(digest anew)"
+
+ftrl=("$MTPS" train m.yaml --run-dir ftrl --set tables.user.optimizer.ftrl.l2=1 --set tables.item.optimizer=ftrl)
+expect_exit 75 "a run with FTRL" "${ftrl[@]}" --until 2
+expect_exit 75 "  takes a new rate for a table without a penalty" "${ftrl[@]}" --set tables.item.optimizer.ftrl.lr=0.01 --until 3
+same "  whose weights stay" 0 "$(grep -c 'makes them jump' "$err")"
+expect_exit 0 "  and for one with a penalty" "${ftrl[@]}" --set tables.user.optimizer.ftrl.lr=0.01
+check "  with a warning" grep -q 'makes them jump' "$err"
 finish
