@@ -92,13 +92,15 @@ class Estimator:
         sample_weight: how many times each row counts, in all tasks
         run_dir: keeps the run there, with its report; by default it is temporary"""
         rows = given = inputs.training_rows(X, y)
-        if y is not None and inputs.is_frame_of_array(X) and not self._may_name_columns():
+        has_numbered_run, run_tasks = former_names.in_run(run_dir)
+        if y is not None and inputs.is_frame_of_array(X) and not (self._may_name_columns() or has_numbered_run):
             rows = inputs.table(rows, inputs.array_names(len(rows.columns)))  # it gets the model of its array
         labelled, weights, configured = rows, inputs.weights(sample_weight, rows), self._configured_tasks()
         tasks = {} if y is not None or self.label is None or self.config is None else hot.tasks_of(self.label)
         classes: Classes = {}
         if y is not None:
-            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, self.set)
+            named = {**dict.fromkeys(run_tasks), **(self.set or {})}
+            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, named)
         config: ConfigLike
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import functools
+import os
 import re
 from collections.abc import Collection, Mapping
-from typing import Any, Optional
+from typing import Any, Optional, Union
 
 from mtps import tables
 from mtps.config import Data, settings_of
-from mtps.program import import_pandas
+from mtps.program import Error, import_pandas
 from mtps_infer import _names
 
 
@@ -29,6 +30,21 @@ def in_rows(data: Optional[Data], config: str, tasks: Collection[str]) -> Any:
         return data
     table = tables.columns_of(data)
     return table.with_columns({today[name]: table[name] for name in lacking})
+
+
+def in_run(folder: Union[str, os.PathLike[str], None]) -> tuple[bool, list[str]]:
+    """Whether a begun run has numbers for the names of features, and its tasks if they may have former names.
+    The run resumes only with the same names."""
+    config = os.path.join(folder or "", "config.yaml")
+    if not folder or not os.path.isfile(config):
+        return False, []
+    try:
+        settings = settings_of(config)
+    except Error:  # training reports a damaged run
+        return False, []
+    tasks = [] if _names.have_former(settings["tasks"]) else list(settings["tasks"])
+    features = (name for entry in settings["features"] for name in entry.get("names") or [entry.get("name")])
+    return any(str(name).isdecimal() for name in features), tasks
 
 
 def in_keys(keys: Optional[Mapping[str, Any]], tasks: Collection[str]) -> dict[str, Any]:

@@ -188,7 +188,8 @@ class Run:
             for task, metrics in line.get("tasks", {}).items():
                 row.update({f"{kind}.{task}.{name}": value for name, value in metrics.items()})
         frame = import_pandas().DataFrame.from_dict(steps, orient="index").sort_index().rename_axis("step")
-        return frame[sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))]
+        names = sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))
+        return former_names.in_result(frame[names], names)
 
     def evaluate(self, data: Optional[Data] = None, *, by: Optional[str] = None, progress: bool = False) -> pandas.DataFrame:
         """The metrics on data (by default the evaluation data), with one row per task, as `mtps eval` gives them.

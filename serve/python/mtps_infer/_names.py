@@ -13,10 +13,10 @@ def former_task(name: str) -> str:
 
 
 def task(name: Any, tasks: Collection[Any]) -> Any:
-    """The only task that once had this name, or else the name itself."""
+    """The only task that once had this name, or else the name itself. It also finds columns such as loss.TASK."""
     if not isinstance(name, str) or name in tasks:
         return name
-    found = {own for own in tasks if isinstance(own, str) and name == former_task(own)}
+    found = {own for own in tasks if isinstance(own, str) and name == ".".join(map(former_task, own.split(".")))}
     return found.pop() if len(found) == 1 else name
 
 

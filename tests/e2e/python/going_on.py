@@ -201,11 +201,20 @@ def test_a_task_has_the_names_of_both_releases():
         assert model.model_.rank(None, X, 1, by=name)[0]["index"] == scores.argmax()
         assert abs(frame[name] - scores).max() < 1e-6 and getattr(frame, name).equals(frame[name])
         assert run.evaluate(X.assign(**{name: rows.click}, done=rows.finish)).loc[name, "auc"] > 0.7
+        assert run.history[f"loss.{name}"].min() > 0
     refuses(KeyError, "gr_e", row.__getitem__, "gr_e")
     added = model.add_task(X, {"late": 1 - rows.finish}, set={"tasks.gr__e.weight": 2})
     assert mtps.config.settings_of(added.config_, "tasks")["größe"]["weight"] == 2
     os.remove("named/config.yaml")
     assert run.predict(X).equals(frame)
+
+
+def test_a_begun_run_keeps_its_former_names():
+    rows = pd.DataFrame({0: np.arange(600) % 20, "größe": 1 * (np.arange(600) % 3 == 0)})
+    X, y = rows[[0]], rows["größe"]
+    begun = mtps.Estimator(quick=True, set=QUICK).fit(X.rename(columns=str), y.rename("gr__e"), run_dir="begun")
+    again = mtps.Estimator(quick=True, set=QUICK).fit(X, y, run_dir="begun")
+    assert (again.predict_proba(X) == begun.predict_proba(X)).all()
 
 
 def test_doubtful_arguments_get_a_warning():
@@ -278,6 +287,7 @@ test_a_draft_of_ordinary_frames()
 test_advice_fits_the_caller()
 test_calls_that_worked_in_the_last_release()
 test_a_task_has_the_names_of_both_releases()
+test_a_begun_run_keeps_its_former_names()
 test_doubtful_arguments_get_a_warning()
 test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()
