@@ -184,11 +184,13 @@ static enum status refuse_rates(const struct settings *s, const char *changes,
     error_set(err, ST_MISMATCH,
               "%s has already finished, so no step is left to take after a change of %s",
               s->run_dir, changes);
-    return earlier_run_hint(
-        err, ST_MISMATCH,
-        s->made_of ? "undo the change"
-                   : "undo the change, or raise train.epochs or train.max_steps",
-        s->run_dir);
+    const char *cure =
+        s->train.early_stop
+            ? "undo the change, or raise the limit that ended the run "
+              "(train.early_stop.patience, train.epochs or train.max_steps)"
+            : "undo the change, or raise train.epochs or train.max_steps";
+    return earlier_run_hint(err, ST_MISMATCH, s->made_of ? "undo the change" : cure,
+                            s->run_dir);
 }
 
 enum status resume_changes_take_rates(const struct settings *then,

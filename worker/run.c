@@ -78,7 +78,8 @@ static enum status check_diverged(const struct train_run *r, struct error *err)
               "gradient",
               (unsigned long long)r->state.step, LOOP_DIVERGED);
     return error_hint(err, ST_INTERNAL, "lower the learning rates, set train.clip_norm, or look "
-                                        "for huge values with `mtps data stats`");
+                                        "for huge values with `mtps data stats`; if the newest checkpoint "
+                                        "has diverged too, add --fresh");
 }
 
 /* Takes from the trainer how far one pass has come, and where it ends. */

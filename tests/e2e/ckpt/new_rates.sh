@@ -37,6 +37,13 @@ expect_error 78 'already finished.*lr from 0.01 to 0.05' "  but it refuses anoth
 same_bytes "  and keeps its configuration" stored.yaml run/config.yaml
 expect_exit 0 "  unless it gets more steps" "${train[@]}" --set train.epochs=2
 
+early=("$MTPS" train m.yaml --run-dir early --set data.valid=rows.csv --set train.epochs=50
+    --set train.early_stop.metric=rmse --set train.early_stop.patience=1)
+expect_exit 0 "a run that learns nothing stops early" "${early[@]}" --set train.optimizer.sgd.lr=0 --set tables.id.optimizer.sgd.lr=0
+expect_error 78 'already finished' "  and refuses other rates" "${early[@]}"
+check "  with a hint at the patience" grep -q 'raise.*train.early_stop.patience' "$err"
+expect_exit 75 "  which lets it go on" "${early[@]}" --set train.early_stop.patience=2 --until 20
+
 held=("$MTPS" train m.yaml --run-dir held --set data.eval=null --set 'data.holdout=n >= 48')
 expect_exit 75 "a run with data.holdout" "${held[@]}" --until 2
 expect_exit 0 "  takes another rate" "${held[@]}" "$dense"
