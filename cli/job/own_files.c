@@ -239,8 +239,10 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
         buffer_close(&why);
         st = earlier_run_hint(
             err, ST_MISMATCH,
-            "undo the change (moved files must keep their contents, their order "
-            "and their names within a folder)",
+            ckpt_find_state(s->spec->ckpt, DIGEST_PATHS_ARRAY)
+                ? "undo the change (moved files must keep their contents and their order)"
+                : "undo the change (moved files must keep their contents, their order "
+                  "and their names within a folder)",
             now->run_dir);
     }
     mem_free(lists);
@@ -248,6 +250,25 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
 }
 
 /* ---- moved files ---- */
+
+/* The patterns cannot tell the former names of renamed files. If the stored paths fit, they replace the guesses. */
+static bool fits_as_renamed(struct search *s, const struct session *session)
+{
+    struct former_paths guessed = s->files.former, *former = &s->files.former;
+    struct error ignored;
+    *former = (struct former_paths){0};
+    const bool does_fit =
+        run_files_pair_with_stored(&s->files, s->spec->ckpt, former, &ignored) == ST_OK &&
+        former->moved.n && fits(s, session);
+    former_paths_close(does_fit ? &guessed : former);
+    if (!does_fit) *former = guessed;
+    return does_fit;
+}
+
+static bool fits_as_moved(struct search *s, const struct session *session)
+{
+    return (s->files.former.moved.n && fits(s, session)) || fits_as_renamed(s, session);
+}
 
 static enum status accept_moved(const struct search *s, struct error *err)
 {
@@ -325,8 +346,7 @@ static enum status judge(struct search *s, const struct session *session, enum s
     if (st != ST_MISMATCH && st != ST_DATA && st != ST_NOINPUT && st != ST_USAGE)
         return st;
     const bool has_other_digest = st == ST_MISMATCH && session && session->train;
-    if (has_other_digest && s->files.former.moved.n && fits(s, session))
-        return accept_moved(s, err);
+    if (has_other_digest && fits_as_moved(s, session)) return accept_moved(s, err);
     s->is_found = false;
     if (has_other_digest && attempt != WITHOUT_FOUND) TRY(find_more(s, session, err));
     s->attempt = next_attempt(s, attempt, st, err);

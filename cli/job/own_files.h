@@ -1,7 +1,7 @@
 /* Lets a stopped run finish on its own files, after they have moved or others have arrived in their folders.
  *
  * The rows of a step follow from the data, so the run needs exactly the files that it began with.
- * Its checkpoint has their digest but not their names. So the leader guesses which files are new,
+ * Its checkpoint has their digest but may lack their names. So the leader guesses which files are new,
  * from their sizes and times, and all ranks leave those out (data/raw/listing/left_out.h). A guess
  * counts only if it gives the checkpoint's digest.
  *

@@ -10,6 +10,7 @@
 #include "common/base/containers/sets.h"
 #include "common/config/print/flat.h"
 #include "common/store/ckpt/manifest.h"
+#include "data/prepared/cache/digest.h"
 #include "data/raw/listing/left_out.h"
 #include "data/raw/raw.h"
 #include "data/raw/raw_path.h"
@@ -82,6 +83,22 @@ static enum status add_source(struct run_files *f, size_t i, struct error *err)
         if (source_guard_of_file(file.path, &file.state)) f->v[f->n++] = file;
     }
     return guess_former_paths(f, i, paths, n, err);
+}
+
+enum status run_files_pair_with_stored(const struct run_files *f, struct ckpt *ckpt,
+                                       struct former_paths *out, struct error *err)
+{
+    const struct named_array *stored = ckpt_find_state(ckpt, DIGEST_PATHS_ARRAY);
+    if (!stored || stored->type != DTYPE_U8 || !stored->rows) return ST_OK;
+    const char *former = stored->data, *end = former + stored->rows;
+    if (end[-1]) return ST_OK;
+    for (const struct run_file *file = f->v; file < f->v + f->n && former < end; file++) {
+        if (file->is_left_out) continue;
+        if (strcmp(file->path, former) != 0)
+            TRY(former_paths_add(out, file->source, file->path, former, err));
+        former += strlen(former) + 1;
+    }
+    return ST_OK;
 }
 
 /* ---- the record ---- */

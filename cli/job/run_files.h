@@ -1,6 +1,6 @@
 /* Compares the files that a run's sources have now with what one of its checkpoints says about
- * them. That is little: the sizes and samples of the training files, but no names
- * (data/prepared/learnt/record.h). Only the checkpoint's digest can confirm a guess. */
+ * them. That is the sizes and samples of the training files (data/prepared/learnt/record.h), and after
+ * release 0.10.0 the paths. Only the checkpoint's digest can confirm a guess. */
 #ifndef MTPS_CLI_JOB_RUN_FILES_H
 #define MTPS_CLI_JOB_RUN_FILES_H
 
@@ -41,6 +41,12 @@ struct run_files {
 enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
                            struct run_files *out, struct error *err) MUST_USE;
 void run_files_close(struct run_files *f);
+
+/* Gives the files without is_left_out the checkpoint's paths, in their order. `out` borrows these, and stays empty if
+ * the checkpoint has none. */
+enum status run_files_pair_with_stored(const struct run_files *f, struct ckpt *ckpt,
+                                       struct former_paths *out,
+                                       struct error *err) MUST_USE;
 
 /* Whether the training files are exactly those of the record, by their sizes and samples. */
 enum status run_files_match_record(struct run_files *f, bool *out,

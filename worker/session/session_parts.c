@@ -3,6 +3,7 @@
 
 #include "common/base/log.h"
 #include "common/config/decisions.h"
+#include "data/prepared/cache/digest.h"
 #include "model/assemble/assemble.h"
 #include "model/layer1/layer1_forms.h"
 #include "worker/hot/plan/hot_changes.h"
@@ -14,6 +15,14 @@
 #include "worker/state/train_state.h"
 
 /* ---- the layout ---- */
+
+static void store_paths(const struct session *s, struct state_arrays *out)
+{
+    const bool has_valid_files = s->spec.settings->data.valid.source.files.n > 0;
+    struct buffer paths = {0};
+    digest_list_paths(s->train, has_valid_files ? s->valid : NULL, &paths);
+    state_arrays_take(out, DIGEST_PATHS_ARRAY, &paths);
+}
 
 enum status store_layout(const struct run_parts *state, struct state_arrays *out,
                          struct error *err)
@@ -37,6 +46,7 @@ enum status store_layout(const struct run_parts *state, struct state_arrays *out
         state_arrays_copy(
             out, &(struct named_array){"later_rate", DTYPE_F64, 1, 0, 0, &rate}, 1);
     state_arrays_lend(out, s->lists, s->n_lists);
+    if (!session_follows(s)) store_paths(s, out);
     mem_free(names);
     return ST_OK;
 }

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/partition.h"
 #include "data/prepared/dataset_impl.h"
@@ -85,6 +86,21 @@ enum status digest_of_listed(const struct dataset *d, const struct former_paths 
     if (st == ST_OK) st = make(d, &listed, former, out, err);
     inputs_close(&listed);
     return st;
+}
+
+static void add_paths(const struct inputs *in, size_t first, size_t end,
+                      struct buffer *out)
+{
+    for (size_t i = first; i < end; i++)
+        buffer_add(out, in->files[i].path, strlen(in->files[i].path) + 1);
+}
+
+void digest_list_paths(const struct dataset *train, const struct dataset *valid,
+                       struct buffer *out)
+{
+    add_paths(&train->inputs, 0, train->inputs.n_files, out);
+    if (valid) add_paths(&valid->inputs, 0, valid->inputs.n_files, out);
+    add_paths(&train->inputs, train->inputs.n_files, train->inputs.n_all, out);
 }
 
 enum status dataset_released_digest(const struct dataset *d, bool side_filters,

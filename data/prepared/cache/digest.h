@@ -2,6 +2,7 @@
 #ifndef MTPS_DATA_PREPARED_CACHE_DIGEST_H
 #define MTPS_DATA_PREPARED_CACHE_DIGEST_H
 
+#include "common/base/containers/buffer.h"
 #include "data/prepared/dataset.h"
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/former_paths.h"
@@ -19,6 +20,12 @@ enum status digest_of_listed(const struct dataset *d, const struct former_paths 
 enum status digest_released(const struct dataset *d, const struct former_paths *former,
                             bool side_filters, char out[DATASET_DIGEST],
                             struct error *err) MUST_USE;
+
+/* Appends the paths that enter the digests of a training, each with its 0 byte: the training files, the validation
+ * files, and then those of side tables. `valid` may be NULL. Checkpoints store them in this array. */
+#define DIGEST_PATHS_ARRAY "data_paths"
+void digest_list_paths(const struct dataset *train, const struct dataset *valid,
+                       struct buffer *out);
 
 /* For this folder: the `meaning` of struct inputs. */
 enum status digest_meaning(const struct dataset_spec *spec,

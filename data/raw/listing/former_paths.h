@@ -1,7 +1,7 @@
 /* The paths that files had before they moved. A data set's digest includes its paths, so a run recognises its
  * moved files by computing the digest under these (cli/job/own_files.h).
  *
- * A checkpoint has only the patterns of its sources, and the old files may be gone. A former path is therefore a guess
+ * A checkpoint may have only the patterns of its sources, and the old files may be gone. A former path is then a guess
  * from the two lists of patterns. A wrong one gives another digest, and so cannot do harm. */
 #ifndef MTPS_DATA_RAW_LISTING_FORMER_PATHS_H
 #define MTPS_DATA_RAW_LISTING_FORMER_PATHS_H

@@ -118,6 +118,11 @@ run "${train[@]}" --until 7
 finishes "a new side file may be one that cannot be joined" items/c.csv
 again && items 40 60 >items/b.csv
 expect_error 78 'data.joins.0: .* items/b.csv was written after it' "a changed side table is named" "${train[@]}"
+again && for file in {log,valid,likes,items}/*.csv; do mv "$file" "${file%/*}/part-${file#*/}"; done
+mv log/part-2.csv log/part-9.csv
+expect_error 78 'files have changed' "renamed files in another order are refused" "${train[@]}"
+mv log/part-9.csv log/part-2.csv
+finishes "  but in their order, the files of all sources may be renamed" ""
 again && move . job=1
 expect_exit 75 "all sources move" "${train[@]}" "${moved[@]}" --until 9
 says 'files have moved'
@@ -141,6 +146,12 @@ mv parts/site=x site=y
 expect_error 78 "column 'site' another value" "another partition is other data" "${train[@]}" --set data.train.files=site=y
 mv site=y site=x
 finishes "  but partitions may move" "" --set data.train.files=site=x
+again && mv parts/site=x/day={2,3}
+expect_error 78 "column 'day' another value" "  and a renamed one is other data too" "${train[@]}"
+
+begin flattened plain.yaml --set data.train.files=parts
+mkdir flat && mv parts/*/*/p.csv flat
+finishes "files may leave partitions that nothing reads" "" --set data.train.files=flat
 
 begin pretrained plain.yaml --set 'pretrain={data: {files: valid}, labels: {click: click}, features: [item]}' \
     --set 'data.holdout=newest(ts, 0.2)'
