@@ -267,6 +267,8 @@ static bool fits_as_renamed(struct search *s, const struct session *session)
 
 static bool fits_as_moved(struct search *s, const struct session *session)
 {
+    /* The digest of one pass has samples of only some files. */
+    if (s->files.now->data.one_pass && run_files_lack_recorded(&s->files)) return false;
     return (s->files.former.moved.n && fits(s, session)) || fits_as_renamed(s, session);
 }
 

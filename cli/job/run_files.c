@@ -317,6 +317,14 @@ static bool explain_by_record(const struct run_files *f, struct buffer *out)
     return lost < n;
 }
 
+bool run_files_lack_recorded(const struct run_files *f)
+{
+    struct buffer why = {0};
+    const bool lacks = explain_by_record(f, &why);
+    buffer_close(&why);
+    return lacks;
+}
+
 static bool is_written_later(const struct run_files *f, const struct run_file *file)
 {
     /* A copy has a new time. */

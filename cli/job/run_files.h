@@ -48,6 +48,9 @@ enum status run_files_pair_with_stored(const struct run_files *f, struct ckpt *c
                                        struct former_paths *out,
                                        struct error *err) MUST_USE;
 
+/* Whether a file of the record is gone or has other samples. Unlike lacks_file, it always reads them. */
+bool run_files_lack_recorded(const struct run_files *f);
+
 /* Whether the training files are exactly those of the record, by their sizes and samples. */
 enum status run_files_match_record(struct run_files *f, bool *out,
                                    struct error *err) MUST_USE;

@@ -96,6 +96,11 @@ day 1 603 >log/1.csv
 finishes "one pass finishes on its own files" log/1.csv
 again && move . a
 finishes "  and on moved ones" "" "${moved[0]}"
+mkdir many && day 2 | awk 'NR == 1 { head = $0; next } NR < 130 { print head "\n" $0 >("many/" (100 + NR) ".csv") }'
+train+=(--run-dir of-many)
+expect_exit 75 "one pass over many files" "${train[@]}" --set data.train.files=many --until 1
+mv many edited && sed -i 2s/u/v/ edited/102.csv
+expect_error 78 'edited/102.csv is not the file' "  compares each moved one" "${train[@]}" --set data.train.files=edited
 
 begin holdout plain.yaml --set 'data.holdout=newest(ts, 0.2)'
 day 6 >log/6.csv
