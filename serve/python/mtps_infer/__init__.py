@@ -457,7 +457,7 @@ class Model:
         self._optional_names = {*own.names, *own.objects}
         tasks = [lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model))]
         self.tasks = [_text(t.name) for t in tasks]
-        self._scores = _names.Scores if _names.have_former(self.tasks) else dict
+        self._scores = _names.type_of_scores(self.tasks)
         self.probability_tasks = [_text(t.name) for t in tasks if t.kind == _PROBABILITY]
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]

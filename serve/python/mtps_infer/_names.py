@@ -4,6 +4,7 @@ That release wrote "_" for each letter of a task beyond ASCII, and called the nu
 and so on, where a model now has "x0" and "x1". A name that the model really has always comes first."""
 
 import re
+import sys
 from collections.abc import Collection, Iterable
 from typing import Any
 
@@ -50,6 +51,17 @@ class Tasks(list[str]):
 
     def index(self, name: str, *bounds: Any) -> int:
         return super().index(task(name, list(self)), *bounds)
+
+
+def type_of_scores(tasks: Iterable[str]) -> type:
+    if not have_former(tasks):
+        return dict
+    # PyYAML's safe_dump() refuses a subclass of dict or list that it has not been told of.
+    if yaml := sys.modules.get("yaml.representer"):
+        for writer in yaml.SafeRepresenter, yaml.Representer:
+            writer.add_representer(Scores, writer.represent_dict)
+            writer.add_representer(Tasks, writer.represent_list)
+    return Scores
 
 
 def have_former(tasks: Iterable[Any]) -> bool:

@@ -9,6 +9,7 @@ import mtps
 import numpy as np
 import polars
 import sklearn
+import yaml
 from sklearn.base import clone, is_classifier
 from sklearn.metrics import r2_score, roc_auc_score
 from sklearn.model_selection import KFold, cross_val_predict, cross_val_score
@@ -89,6 +90,13 @@ def test_polars():
     assert train(lazy, polars.scan_csv("items.csv")).equals(train("log.csv", "items.csv"))
 
 
+def test_scores_with_former_names_are_plain_yaml():
+    named = mtps.Estimator(SMALL).fit(X, {"cliqué": y.click})
+    results = [named.tasks_, named.model_.score([{}])]
+    assert yaml.safe_load(yaml.safe_dump(results)) == results
+
+
+test_scores_with_former_names_are_plain_yaml()
 test_scikit_learn()
 test_metadata_routing()
 test_saved_models()
