@@ -28,7 +28,8 @@ def now_works(call, old, new):
 
 def change(old, new, decision, default):
     """By how much a training's decision has risen."""
-    return new.get(f"train: decisions.{decision}", default) - old.get(f"train: decisions.{decision}", default)
+    names = [f"{command}: decisions.{decision}" for command in ("train", "retrain")]
+    return sum(new.get(name, default) - old.get(name, default) for name in names)
 
 
 # What follows from other weights, and what follows from another number of steps.
@@ -36,15 +37,17 @@ WEIGHTS = (r"\w+: (digest|scores\..*|true AUC\..*|result\.(test\.)?(eval|valid|c
            r"|says .*(than that of a constant|AUC|lower recall).*)")
 STEPS = r"\w+: (checkpoints|result\.(test\.)?(steps?|checkpoint)|decisions\.train\.steps)|export: printed\..*"
 NIGHTS = r"night \d|second night"
-VERDICT = r"retrain: (exit code|published versions|result.*|printed|says .*served.*)|(predict|recommend): (scores|true AUC)\..*"
+VERDICT = (r"retrain: (exit code|published versions|result.*|printed|says .*served.*)"
+           r"|(predict|recommend): ((scores|true AUC)\..*|says .* is stale.*)")
 UNMATCHED = "says .* of the rows get no values from the side table"
 REFUSED_RATE = "does not match the configuration: train.optimizer.adam.lr"
 STEP_COUNTS = {"hot_start.new_task.only_new", "hot_start.new_task.ramp", "hot_start.freeze"}
 
 INTENDED = [
     Intended("An added task's learning rate counts the steps of all epochs, because the task overfitted in later ones.",
-             "hot start", rf"train: decisions\.hot_start\.new_task\.lr_scale|{WEIGHTS}",
-             lambda drawn, old, new: drawn.get("train.epochs", 1) > 1 and change(old, new, "hot_start.new_task.lr_scale", 1) < 0),
+             f"hot start|{NIGHTS}", rf"\w+: decisions\.hot_start\.new_task\.lr_scale|{WEIGHTS}",
+             lambda drawn, old, new: (drawn.get("train.epochs", 1) > 1 or "two epochs" in drawn.get("habits", ()))
+             and change(old, new, "hot_start.new_task.lr_scale", 1) < 0),
     Intended("A hot start with step counts keeps its larger batch, because frozen weights thawed too early.",
              "hot start", rf"train: decisions\.(train\.(batch_size|lanes)|hot_start\.(converted\..*|new_task\.lr_scale))|{WEIGHTS}|{STEPS}",
              lambda drawn, old, new: drawn.keys() & STEP_COUNTS and change(old, new, "train.batch_size", 0) > 0),
@@ -81,6 +84,8 @@ INTENDED = [
     Intended("A draft gives joined numbers their mean, because items without a row got the highest scores.",
              "train|night 1", r"init: draft\.features\.(length|topic)\w*\.default",
              lambda drawn, old, new: all(new[name] == "mean" for name in new.keys() - old.keys() if name.endswith(".default"))),
+    Intended("That mean also changes the score of a row without an item in an estimator's draft.",
+             "fit", r"Model\.score: scores\..*", lambda drawn, old, new: drawn["joins"]),
     Intended("mtps warns if far fewer rows match a side table than in training, because nothing named the table.",
              "export|hot start|second night|python run", rf".*: {UNMATCHED} items.*",
              lambda drawn, old, new: drawn.get("has_new_items")),
