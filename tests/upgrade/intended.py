@@ -33,7 +33,7 @@ def change(old, new, decision, default):
 
 
 # What follows from other weights, and what follows from another number of steps.
-WEIGHTS = (r"\w+: (digest|scores\..*|true AUC\..*|result\.(test\.)?(eval|valid|calibration|health|old_tasks)\..*(?<!\.rows)"
+WEIGHTS = (r"\w+: (digest|scores\..*|true AUC\..*|result\.(test\.)?(eval|valid|calibration|health|old_tasks|comparison)\..*(?<!\.rows)"
            r"|says .*(than that of a constant|AUC|lower recall).*)")
 STEPS = r"\w+: (checkpoints|result\.(test\.)?(steps?|checkpoint)|decisions\.train\.steps)|export: printed\..*"
 NIGHTS = r"night \d|second night"
