@@ -13,10 +13,11 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-# The internals have an index of their own, and stay out of the menus and the search. They are built so
+# The specification and the internals have their own indexes, and stay out of the menus. They are built so
 # that links to them work. So are the linked files outside docs/, which the hooks put below tree/.
 not_in_nav: |
   /internals/
+  /spec/
   /tree/
 exclude_docs: |
   /runs/
@@ -42,17 +43,31 @@ markdown_extensions:
   - toc: {permalink: true, toc_depth: 3}
 
 nav:
-  - Home: [index.md, results.md, troubleshooting.md, upgrading.md, tree/CHANGELOG.md, tree/SECURITY.md]
-  - Start: [start/install.md, start/tutorial.md, start/feed.md, start/essentials.md, start/python.md]
-  - Train:
-      - Data: [train/data.md, train/joins.md, train/features.md, train/counters.md]
-      - Models: [train/models.md, train/blocks.md, train/sequences.md, train/tuning.md, train/compare.md]
-      - Jobs: [train/running.md, train/decisions.md, train/hot-start.md, train/tables.md, train/several-hosts.md, train/cluster.md, train/kubernetes.md]
-  - Serve:
-      - Scores and feeds: [serve/deployment.md, serve/ranking.md, serve/retrieval.md, serve/recommend.md, serve/new-videos.md, serve/impressions.md]
-      - Production: [serve/every-day.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]
+  - Home: index.md
+  - Manual:
+      - start/install.md
+      - start/tutorial.md
+      - start/essentials.md
+      - train/data.md
+      - train/features.md
+      - train/models.md
+      - train/running.md
+      - train/several-hosts.md
+      - train/cluster.md
+      - train/hot-start.md
+      - serve/every-day.md
+      - serve/deployment.md
+      - start/python.md
+      - reference/guarantees.md
+      - results.md
+  - Recipes:
+      - Data: [train/sources.md, train/joins.md, train/counters.md]
+      - Models: [train/tuning.md, train/compare.md, train/model-options.md, train/losses.md, train/blocks.md, train/sequences.md, train/pretraining.md]
+      - Jobs: [train/decisions.md, train/tables.md, train/kubernetes.md, start/python-recipes.md]
+      - Feeds: [start/feed.md, serve/ranking.md, serve/retrieval.md, serve/recommend.md, serve/new-videos.md, serve/impressions.md]
+      - Production: [serve/runtimes.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]
   - Reference:
-      - The program: [reference/commands.md, reference/init.md, reference/configuration.md, reference/block-kinds.md, reference/training-kinds.md, reference/combinations.md, reference/configs.md, reference/packages.md, reference/guarantees.md, reference/limits.md, reference/glossary.md]
-      - Data: [reference/values.md, reference/vectors.md, reference/split-rules.md, reference/expressions.md, reference/counter-rules.md, reference/storage-rules.md, reference/synth.md]
-      - Training: [reference/metrics.md, reference/decision-rules.md, reference/hot-start-rules.md, reference/retrain-rules.md, reference/follow-rules.md, reference/cluster-rules.md]
+      - Help: [troubleshooting.md, upgrading.md, reference/limits.md, reference/glossary.md, reference/packages.md, tree/CHANGELOG.md, tree/SECURITY.md]
+      - The program: [reference/commands.md, reference/init.md, reference/configuration.md, reference/block-kinds.md, reference/training-kinds.md, reference/metrics.md, reference/combinations.md, reference/configs.md]
+      - Input: [reference/values.md, reference/vectors.md, reference/expressions.md, reference/synth.md]
       - Interfaces: [reference/serving.md, reference/python-api.md]

@@ -85,7 +85,7 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
     # A search leaves out the internals, and shows the guide and the reference first.
     if page.file.src_uri.startswith("internals/"):
         page.meta["search"] = {"exclude": True}
-    elif page.file.src_uri.startswith("tree/"):
+    elif page.file.src_uri.startswith(("spec/", "tree/")):
         page.meta.setdefault("search", {"boost": 0.3})
     # MkDocs takes a block with a mark for the tests, such as "sh background", for ordinary text.
     markdown = FENCE_WITH_MARK.sub(r"\1", markdown)

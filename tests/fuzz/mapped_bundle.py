@@ -2,7 +2,7 @@
 """Writes the seed tests/fuzz/corpus/bundle/mapped from the seed int8.
 
 Its small tables get the sections that an export gives only to large ones: an index, frequent rows
-and the checksums of pieces (docs/internals/bundle-format.md).
+and the checksums of pieces (docs/spec/bundle-format.md).
 """
 
 import ctypes

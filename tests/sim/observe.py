@@ -101,7 +101,7 @@ def _request(inputs):
 
 
 def _bundle(path):
-    """The header and the sections of a file, as docs/internals/bundle-format.md lays them out."""
+    """The header and the sections of a file, as docs/spec/bundle-format.md lays them out."""
     with open(path, "rb") as file:
         data = file.read()
     at = 64 + struct.unpack_from("<Q", data, 16)[0]

@@ -30,7 +30,7 @@ from setup import CALM, COUNTERS, LIST_LENGTH, MAX_COUNTER, WAIT
 # a difference of this size at about three standard deviations.
 CLEARLY_WORSE = 0.12
 # A first pass cannot know when the event log began. It takes it to be there for as long before its first
-# event as it usually needs for 8 events (docs/reference/follow-rules.md), and so may miss about that many.
+# event as it usually needs for 8 events (docs/spec/follow-rules.md), and so may miss about that many.
 LIKES_AT_EDGE = 16
 MAX_FALSE_ALARMS = 4  # in one seed; more mean that the guard has not recovered
 

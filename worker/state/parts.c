@@ -1,4 +1,4 @@
-/* The table of a run's state. docs/internals/checkpoint-format.md describes the arrays. */
+/* The table of a run's state. docs/spec/checkpoint-format.md describes the arrays. */
 #include "worker/state/parts.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* Fits the ridge regression of docs/internals/retrieval.md to four fifths of the items, and scores it on
+/* Fits the ridge regression of docs/spec/retrieval.md to four fifths of the items, and scores it on
  * the others. Those are the newest, because the prediction serves items that come later still. */
 #include "cli/init/retrieval/feed_popularity.h"
 

@@ -77,7 +77,7 @@ static const struct option reading_rows[] = {
          "given as a list of arguments: [psql, -c, \"copy log to stdout csv header\"]. "
          "If an argument is \"{file}\", the command runs once for each file, "
          "with the file name in that place. A single string is split into arguments "
-         "by shell quoting rules, but no shell runs it (docs/train/data.md)."},
+         "by shell quoting rules, but no shell runs it (docs/train/sources.md)."},
 };
 static const struct option_group reading = {ROWS(reading_rows)};
 
@@ -120,7 +120,7 @@ static const struct option source_rows[] = {
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items),
      FLAG(source_cfg, items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
-     .help = "Explodes a list column into one row per item (docs/train/hot-start.md). "
+     .help = "Explodes a list column into one row per item (docs/train/pretraining.md). "
              "With this key, any unreadable row is an error."},
 };
 const struct option_group option_source = {ROWS(source_rows), .shared = &reading,
@@ -459,7 +459,7 @@ static const struct option data_rows[] = {
      .unhashed = "false",
      .help = "Reads all input files in full at every start to detect changes. "
              "Otherwise a known file is recognised by its size, "
-             "its modification time and a sample of its bytes (docs/train/data.md)."},
+             "its modification time and a sample of its bytes (docs/reference/values.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
      .help = "Memory limit for side tables. Counters may use the same amount, and use "
@@ -472,7 +472,7 @@ static const struct option data_rows[] = {
     {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle), .unhashed = "true",
      .help =
          "Shuffles the training rows. With false, every epoch reads them in file order, "
-         "which suits logs that are sorted by time (docs/train/models.md). "
+         "which suits logs that are sorted by time (docs/train/model-options.md). "
          "The rows of `pretrain` are always shuffled."},
     {"shuffle_window", OPTION_COUNT, .def = "65536", .min = 1, .max = 1e9, .unit = "rows",
      AT(data_cfg, shuffle_window),
@@ -486,7 +486,7 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
      .help = "Trains on each row once while the files are parsed. Training starts at "
              "once and nothing is cached, but the statistics come from a sample "
-             "(docs/train/data.md)."},
+             "(docs/train/sources.md)."},
 };
 const struct option_group option_data = {ROWS(data_rows), .shared = &reading,
                                          .shared_offset =

@@ -74,7 +74,7 @@ static const struct option feature_rows[] = {
      .help =
          "Separator between id and weight in list items such as `id:weight`. Its last "
          "occurrence in an item counts. An item without it has weight 1 "
-         "(docs/train/models.md)."},
+         "(docs/spec/formulas.md)."},
     {"keep", OPTION_ENUM, .def = "first", .names = keep_sides, AT(feature_cfg, keep),
      .kinds = ID, .help = "Which end of a list `max_len` keeps."},
     {"max_len", OPTION_COUNT, .def = "0", .max = 65536, .unit = "values",
@@ -170,7 +170,7 @@ static const struct option evict_rows[] = {
              "The dense layers keep their weights, "
              "so they can train for several epochs without overfitting on rare ids. "
              "A table that a hot start loads returns to its loaded values instead. "
-             "train.schedule does not apply to such a table (docs/train/models.md)."},
+             "train.schedule does not apply to such a table (docs/train/model-options.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};
 

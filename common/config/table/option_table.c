@@ -362,7 +362,7 @@ static const struct option root_rows[] = {
      FLAG(settings, pretrain.given), .def_text = "no pretraining",
      .shapes = SHAPES_TRAINING, .unhashed = "not given",
      .help = "Pretrains the embeddings on other data at the start of the run "
-             "(docs/train/hot-start.md). It is skipped when hot_start.from is set or hot_start.mode "
+             "(docs/train/pretraining.md). It is skipped when hot_start.from is set or hot_start.mode "
              "is cold."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "train from scratch",

@@ -1,4 +1,4 @@
-/* docs/internals/checkpoint-format.md describes the arrays. */
+/* docs/spec/checkpoint-format.md describes the arrays. */
 #include "common/store/ckpt/state_parts.h"
 
 #include <fnmatch.h>

@@ -1,4 +1,4 @@
-/* Builds the record, and converts it to and from bytes (docs/internals/checkpoint-format.md). */
+/* Builds the record, and converts it to and from bytes (docs/spec/checkpoint-format.md). */
 #include "data/prepared/learnt/record.h"
 
 #include <assert.h>

@@ -81,7 +81,7 @@ enum status source_foreign_check(const char *path, const char *head, size_t n,
                   "%s: the file is a TFRecord file, which mtps does not read", path);
         return error_hint(err, ST_DATA,
                           "set data.command to a program that prints its rows, such as "
-                          "the one in docs/train/data.md#tfrecord");
+                          "the one in docs/train/sources.md#tfrecord");
     }
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
         const struct foreign_format *f = &formats[i];

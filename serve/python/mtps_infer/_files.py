@@ -1,4 +1,4 @@
-"""The files of an open model, as a pickle holds them (docs/internals/bundle-format.md).
+"""The files of an open model, as a pickle holds them (docs/spec/bundle-format.md).
 
 A bundle may be deleted or replaced once it is open, and the library does not keep all of its bytes.
 So the files stay open as long as the model does, and are read again only for a pickle."""

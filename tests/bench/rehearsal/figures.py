@@ -70,7 +70,7 @@ def agree(*files):
 
 
 def fingerprints(states):
-    """Their number for all counters in the array counters_after (docs/internals/counter-states.md)."""
+    """Their number for all counters in the array counters_after (docs/spec/counter-rules.md)."""
     data, head, at, total = Path(states).read_bytes(), struct.Struct("<72xQ40x4Q"), 8, 0
     while at < len(data):
         marks, blocks, periods, prior, columns = head.unpack_from(data, at)

@@ -1,4 +1,4 @@
-"""Reads the keyed sections of bundles as docs/internals/bundle-format.md describes them, without mtps.
+"""Reads the keyed sections of bundles as docs/spec/bundle-format.md describes them, without mtps.
 
 bundle_keys.py list VERSION        a line `SECTION KEY CHECKSUM` for each embedding row and state that it serves
 bundle_keys.py own VERSION         the same for its newest file of rows alone; a removal has the checksum `-`

@@ -57,7 +57,7 @@ eventually "until the folder is back" has_value 0 a waiting_since_timestamp_seco
 stop TERM
 
 for kind in $(sed -n 's/^mtps_follow_notices_total.*kind="\([a-z_]*\)".*/\1/p' a/metrics.prom); do
-    check "the manual explains $kind" grep -qF "\`$kind\`" "$TOP/docs/reference/follow-rules.md"
+    check "the manual explains $kind" grep -qF "\`$kind\`" "$TOP/docs/spec/follow-rules.md"
 done
 if [ "$with" = promtool ]; then
     expect_exit 0 "the alerts are valid" promtool check rules --lint=all --lint-fatal "$TOP/launch/alerts.yaml"

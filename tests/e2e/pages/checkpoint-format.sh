@@ -1,4 +1,4 @@
-# docs/internals/checkpoint-format.md looks at the checkpoint that quickstart.sh leaves.
+# docs/spec/checkpoint-format.md looks at the checkpoint that quickstart.sh leaves.
 # shellcheck shell=bash
 before() {
     few_rows

@@ -1,4 +1,4 @@
-# docs/reference/counter-rules.md scores a bundle that lacks the states of its counter.
+# docs/spec/counter-rules.md scores a bundle that lacks the states of its counter.
 # shellcheck shell=bash
 before() {
     log_and_users

@@ -16,4 +16,10 @@ before() {
 
 after() {
     same_count "each day has published a version" 3 "$(find bundles/feed -name model.mtps | wc -l)"
+
+    mkdir incoming
+    mv newest.csv incoming
+    expect_exit 0 "online training goes on from the served run, as in docs/serve/follow.md" \
+        "$MTPS" train -c feed.yaml --follow --publish bundles/followed --set follow.stop_when_idle=0 \
+        --set data.train.files=incoming --set 'hot_start={from: runs/retrain/served, mode: all}'
 }

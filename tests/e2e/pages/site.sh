@@ -16,9 +16,9 @@ lacks() { # PATTERN FOLDER: no page matches. grep exits with 2 if it cannot read
 expect_exit 0 "the site builds without a warning" mkdocs build --config-file "$TOP/mkdocs.yml" --site-dir "$work/site"
 check "its search knows the guide" grep -q '"train/tuning.html#against-overfitting"' site/search/search_index.json
 expect_exit 1 "but not the internals" grep -q '"location": *"internals/' site/search/search_index.json
-for page in "$TOP"/docs/internals/*.md; do
+for page in "$TOP"/docs/{internals,spec}/*.md; do
     name=${page##*/}
-    [ "$name" = index.md ] || check "the index of the internals lists $name" grep -qF "]($name)" "$TOP/docs/internals/index.md"
+    [ "$name" = index.md ] || check "the index of its folder lists $name" grep -qF "]($name)" "${page%/*}/index.md"
 done
 check "a link that leaves docs/ leads to a page of the site" grep -q 'href="../tree/configs/kuairand-w2.yaml.html"' site/reference/configs.html
 check "which shows the file" grep -q 'is_click' site/tree/configs/kuairand-w2.yaml.html

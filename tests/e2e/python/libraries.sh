@@ -15,6 +15,6 @@ rows 2501 3000 | awk -F, -v OFS=, '{ print $2, $3, $5, $6, $7, NR == 1 ? "share"
     sed '1s/like/buy/' >latest.csv
 awk 'BEGIN { print "item,shop"; for (i = 0; i < 83; i++) print "i" i ",s" i % 7 }' >items.csv
 # The page's first example runs with the packages, in tests/e2e/packages.
-awk '/^```/ { inside = /^```python/ && n++; next } inside' "$TOP/docs/start/python.md" >page.py
+awk '/^```/ { inside = /^```python/ && n++; next } inside' "$TOP"/docs/start/python{,-recipes}.md >page.py
 expect_exit 0 "the page's examples give the right results" "$python" "$TOP/tests/e2e/python/libraries.py"
 finish

@@ -69,7 +69,7 @@ def measure(scores, catalogue, wanted, seen):
 
 
 def weigh_lately(train, catalogue):
-    """As docs/internals/retrieval.md defines it."""
+    """As docs/spec/retrieval.md defines it."""
     liked = sorted((int(row["time"]), row["user"], row["item"]) for row in train if row["liked"] == "1")
     latest = {(user, item): time for time, user, item in liked}
     rows = sorted((time, catalogue.index(item)) for (_, item), time in latest.items())

@@ -98,7 +98,7 @@ class World:
 
 
 def probabilities(world, scores, listed, case):
-    """The probability of each item of a list, as docs/internals/retrieval.md defines it."""
+    """The probability of each item of a list, as docs/spec/retrieval.md defines it."""
     how = {"temperature": 0.25, "new_share": 0.05, "new_if": "rows < 10"} | case["explore"]
     by, (column, most) = case.get("by", "feed"), next(iter(case.get("max_per", {"item": 1}).items()))
     dearest = int(case.get("filter", "price < 99").split()[-1])

@@ -1,4 +1,4 @@
-# A linear model as docs/internals/formulas.md defines it (type lr), trained in double precision by the formulas of
+# A linear model as docs/spec/formulas.md defines it (type lr), trained in double precision by the formulas of
 # the docs, with all rows in one batch: what formulas.sh holds the program against. Reads csv rows
 # with the columns user, tags, price, label, weight, length; prints each row's score.
 #

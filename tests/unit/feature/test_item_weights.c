@@ -135,7 +135,7 @@ static void write_files(const struct data_sample *s)
     free(text);
 }
 
-/* What row `from` has in a list, by the table of docs/internals/formulas.md. */
+/* What row `from` has in a list, by the table of docs/spec/formulas.md. */
 static void check_list(const struct data_sample *s, const struct batch *b, size_t r,
                        size_t from, size_t list)
 {

@@ -1,4 +1,4 @@
-/* docs/internals/bundle-format.md: every section of a bundle stands on the page, with its type and
+/* docs/spec/bundle-format.md: every section of a bundle stands on the page, with its type and
  * its number of dimensions. */
 #include <ctype.h>
 #include <setjmp.h>
@@ -25,7 +25,7 @@ struct page {
 /* Rows of the table under "| name | type, shape | meaning |". */
 static void read_page(struct page *p)
 {
-    FILE *f = fopen("docs/internals/bundle-format.md", "r");
+    FILE *f = fopen("docs/spec/bundle-format.md", "r");
     assert_non_null(f);
     char line[2000];
     bool inside = false;
