@@ -19,7 +19,7 @@
 
 # What depends most on a stack: the bits of a model, MPI's launcher, and each library.
 short_unit=(base_rng config_yaml h5 h5_hostile raw_compressed)
-short_e2e=(golden_digests mpirun rank_per_core serve_values)
+short_e2e=(golden_digests mpirun serve_values)
 # What --sanitize adds: code that parses input or manages memory by hand, and the main uses.
 sanitized_unit=(
     base_mem base_utf8 containers encoders threads config_errors wire table_snapshot server expr values
@@ -43,6 +43,8 @@ build_and_test() {
         units+=("${sanitized_unit[@]}") e2e+=("${sanitized_e2e[@]}") fuzz=fuzz programs+=(settings_probe)
         flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 "-DMTPS_SANITIZE=address,undefined" -DMTPS_SANITIZE_KERNELS=OFF)
         set_sanitizer_options
+    else
+        e2e+=(rank_per_core) # nine ranks under the sanitizers take over a minute of CPU time
     fi
     if [ "${mode[*]}" != --all ]; then
         targets=(-- "${programs[@]}" "${units[@]/#/test_unit_}" ${fuzz:+"$fuzz"})
