@@ -43,7 +43,7 @@ markdown_extensions:
   - toc: {permalink: true, toc_depth: 3}
 
 nav:
-  - Home: index.md
+  - Home: [index.md, measurements.md]
   - Manual:
       - start/install.md
       - start/tutorial.md

@@ -96,8 +96,8 @@ def system() -> Drawing:
 
 
 def table(header: str) -> list[Row]:
-    """The table of results.md whose first line begins with this text."""
-    lines = (IMAGES.parent / "results.md").read_text().splitlines()
+    """The table of results.md or measurements.md whose first line begins with this text."""
+    lines = "".join((IMAGES.parent / page).read_text() for page in ("results.md", "measurements.md")).splitlines()
     below = dropwhile(lambda line: not line.startswith(header), lines)
     names, _, *rows = (
         [cell.strip().replace("`", "") for cell in line.strip("|").split("|")]
