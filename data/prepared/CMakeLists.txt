@@ -12,7 +12,7 @@ mtps_library(prepared
     cache/shared_vectors.c
     read/block_order.c read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
     read/loader.c read/newest.c read/scan.c
-    read/select.c read/store.c read/survey.c read/times.c
+    read/select.c read/selected_rows.c read/store.c read/survey.c read/times.c
     fit/carried.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
     fit/carried_team.c fit/extremes.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c

@@ -140,6 +140,7 @@ void dataset_close(struct dataset *d)
     arena_close(&d->sampled);
     mem_free(d->segments);
     mem_free(d->before);
+    mem_free(d->selected);
     mem_free(d->positives);
     mem_free(d->overrides.excluded);
     mem_free(d->overrides.starts);

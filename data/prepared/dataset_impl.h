@@ -32,6 +32,7 @@ struct dataset {
     size_t n_blocks;
     uint64_t *before;               /* [n_blocks + 1] selected rows in earlier blocks */
     struct row_overrides overrides; /* owned */
+    struct selected_rows *selected; /* NULL if all are (read/selected_rows.h) */
     struct label_mask
         masks[MOST_MASKED_TASKS + 1]; /* owned; one without rows ends them */
     /* Of a pass of a followed log: its bytes, unless they are lent. */

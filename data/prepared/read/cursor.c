@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "data/prepared/cache/cache_file.h"
+#include "data/prepared/read/selected_rows.h"
 
 enum status cursor_open(const struct dataset *d, struct cursor **out, struct error *err)
 {
@@ -107,7 +108,8 @@ static enum status select_rows(struct cursor *c, struct error *err)
     struct page_slice s;
     assert(c->index != SIZE_MAX);
     if (c->selected.page) return ST_OK;
-    TRY(filter_page(&c->filter, &c->page, c->first_row, &s, err));
+    TRY(selected_rows_of_page(c->d->selected, &c->filter, &c->page, c->first_row, &s,
+                              err));
     c->selected = s;
     return ST_OK;
 }

@@ -4,11 +4,11 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "data/prepared/read/selected_rows.h"
 #include "data/prepared/read/survey.h"
 
 /* A segment's result has a bit for each row, since its blocks depend on the files before
- * it. Such bits follow for each counted task. Readers run the filter again, so only the counts are
- * kept in memory. */
+ * it. Such bits follow for each counted task. Only their counts are kept in memory. */
 struct selection {
     struct dataset *d;
     uint64_t *bits, first_row; /* of the segment that one thread computes */
@@ -161,8 +161,11 @@ static enum status begin_selection(struct dataset *d, bool *is_known, struct err
         return mem_error(err, "blocks of rows", d->n_blocks * sizeof *d->before);
     TRY(cursor_open(d, &c, err));
     *is_known = filter_selects_all(&c->filter) && !d->n_counted_tasks;
+    mem_free(d->selected);
+    enum status st =
+        selected_rows_create(&c->filter, dataset_rows_all(d), &d->selected, err);
     cursor_close(c);
-    return ST_OK;
+    return st;
 }
 
 enum status dataset_select(struct dataset *d, struct error *err)

@@ -2,6 +2,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "data/prepared/read/cursor.h"
+#include "data/prepared/read/selected_rows.h"
 #include "data/prepared/read/store.h"
 #include "tests/unit/prepared/checks.h"
 
@@ -191,6 +192,49 @@ static void test_store_of_few_rows(void **state)
     cursor_close(c);
 }
 
+static void expect_multiples(struct data_sample *s, struct selected_rows *remembered,
+                             struct filter *f, const struct page *p, uint64_t first_row,
+                             size_t of)
+{
+    struct page_slice slice;
+    expect_ok(s, selected_rows_of_page(remembered, f, p, first_row, &slice, &s->err));
+    assert_int_equal(slice.n, (p->n_rows + of - 1) / of);
+    for (size_t i = 0; i < slice.n; i++) assert_int_equal(slice.rows[i], i * of);
+}
+
+/* One page stands at several places, which share words. The filter is then changed behind the
+ * back of its hash, which shows whether it is evaluated again. */
+static void test_remembered_selection(void **state)
+{
+    enum { N = 75, LAST = MOST_REMEMBERED_ROWS - N };
+    static const uint64_t places[] = {2 * N, 0, N, LAST};
+    struct data_sample *s = *state;
+    struct cursor *c;
+    struct filter fifths;
+    struct selected_rows *remembered;
+    write_rows(s, &(struct shape){N, N, short_lists, 9});
+    data_sample_train(s, BODY, SETS("data.train.where=x % 3 == 0"));
+    struct source_cfg other = *s->data->spec.source;
+    other.where.text = "x % 5 == 0";
+    expect_ok(s, cursor_open(s->data, &c, &s->err));
+    expect_ok(s, cursor_seek(c, 0, &s->err));
+    expect_ok(s, filter_open(c->page.layout, &other, USE_TRAIN, &fifths, &s->err));
+    expect_ok(s,
+              selected_rows_create(&c->filter, UINT64_C(1) << 50, &remembered, &s->err));
+    for (size_t i = 0; i < 4; i++) {
+        expect_multiples(s, remembered, &c->filter, &c->page, places[i], 3);
+        expect_multiples(s, remembered, &fifths, &c->page, places[i], 5);
+    }
+    fifths.hash = c->filter.hash;
+    for (size_t i = 0; i < 4; i++)
+        expect_multiples(s, remembered, &fifths, &c->page, places[i], 3);
+    expect_multiples(s, remembered, &fifths, &c->page, 3 * N, 5);
+    expect_multiples(s, remembered, &fifths, &c->page, LAST + 1, 5);
+    mem_free(remembered);
+    filter_close(&fifths);
+    cursor_close(c);
+}
+
 /* A page of such rows ends long before PAGE_ROWS. */
 static void test_very_wide_rows(void **state)
 {
@@ -341,6 +385,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(test_round_trip),
                                        TEST(test_very_long_lists),
                                        TEST(test_store_of_few_rows),
+                                       TEST(test_remembered_selection),
                                        TEST(test_very_wide_rows),
                                        TEST(test_vectors_of_a_side_table),
                                        TEST(test_bad_rows_among_good_ones)};

@@ -1,0 +1,25 @@
+/* Remembers which rows a data set's filter selects. Training reads a page in every sweep of every
+ * epoch, and the filter costs several times as much as the reading.
+ *
+ * It takes at most 8 MiB, and so covers only the first rows of a large data set. Such a data set has
+ * one sweep (stream/mixing.h). Any number of threads may use it at once. */
+#ifndef MTPS_DATA_PREPARED_READ_SELECTED_ROWS_H
+#define MTPS_DATA_PREPARED_READ_SELECTED_ROWS_H
+
+#include "data/prepared/rows/filter.h"
+
+enum { MOST_REMEMBERED_ROWS = 1 << 25 };
+
+struct selected_rows;
+
+/* Gives NULL if the filter selects all rows. Free the result with mem_free(). */
+enum status selected_rows_create(const struct filter *f, uint64_t n_rows,
+                                 struct selected_rows **out, struct error *err) MUST_USE;
+
+/* Does what filter_page() does, but evaluates each page only once. If `s` is NULL or was made for
+ * a filter that selects other rows, the page is evaluated each time. */
+enum status selected_rows_of_page(struct selected_rows *s, struct filter *f,
+                                  const struct page *p, uint64_t first_row,
+                                  struct page_slice *out, struct error *err) MUST_USE;
+
+#endif
