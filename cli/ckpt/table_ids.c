@@ -134,7 +134,7 @@ static void choose_features(struct search *s, bool of_counters)
     const struct schema_plan *plan = s->schema->plan;
     for (size_t i = 0; i < s->schema->n_features; i++) {
         const struct feature_plan *p = &plan->features[i];
-        if (!reads_table(s->model, i) || p->store == STORE_NUMBER) continue;
+        if (!reads_table(s->model, i) || s->schema->features[i].cfg->bucketize) continue;
         bool is_counter = p->from == FROM_COLUMN &&
                           schema_computes(s->schema, plan->columns[p->column].name);
         if (is_counter != of_counters) continue;

@@ -17,6 +17,7 @@
 #include "common/base/os/file.h"
 #include "data/feature/feature.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/number_lists.h"
 #include "data/prepared/read/newest.h"
 #include "data/prepared/read/dataset_stats.h"
 #include "worker/session/data_warnings.h"
@@ -260,6 +261,18 @@ static json_t *float_json(float v)
     return isnan(v) ? json_null() : json_real((double)v);
 }
 
+static enum status number_list_json(const struct schema *s, size_t f, const struct raw_field *fields,
+                                    struct feature_scratch *x, json_t **out, struct error *err)
+{
+    struct feature_keys items = {0};
+    enum status st = feature_ids(s, f, fields, x, &items, err);
+    if (st == ST_OK) *out = json_array();
+    for (size_t i = 0; st == ST_OK && i < items.n; i++)
+        json_array_append_new(*out, float_json(number_list_number(items.v[i])));
+    mem_free(items.v);
+    return st;
+}
+
 /* A number, an array of numbers or texts, a text; null when missing. Items with weights are
  * pairs. */
 static enum status feature_json(const struct schema *s, size_t f,
@@ -267,6 +280,7 @@ static enum status feature_json(const struct schema *s, size_t f,
                                 float *numbers, json_t **out, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[f];
+    if (number_list_is(s->features[f].cfg)) return number_list_json(s, f, fields, x, out, err);
     if (p->store == STORE_NUMBER) {
         TRY(feature_numbers(s, f, fields, x, numbers, err));
         *out = p->width > 1 ? json_array() : float_json(numbers[0]);
@@ -449,7 +463,7 @@ static json_t *feature_stats_json(const struct schema *s, size_t f,
     json_object_set_new(doc, "fill",
                         json_real(share((double)t->filled, (double)d->rows)));
     json_object_set_new(doc, "values", integer(t->values));
-    if (s->plan->features[f].store == STORE_NUMBER) {
+    if (s->plan->features[f].store == STORE_NUMBER || number_list_is(s->features[f].cfg)) {
         json_object_set_new(doc, "low", json_real(t->low));
         json_object_set_new(doc, "high", json_real(t->high_value));
         json_object_set_new(doc, "mean", json_real(t->mean));
@@ -509,7 +523,7 @@ static void print_feature(const struct schema *s, size_t f, const struct dataset
     const struct feature_stats *t = &d->features[f];
     printf("%-28s %-8s %7.2f%% %12" PRIu64, s->features[f].name, kind_name(s, f),
            100 * share((double)t->filled, (double)d->rows), t->values);
-    if (s->plan->features[f].store == STORE_NUMBER)
+    if (s->plan->features[f].store == STORE_NUMBER || number_list_is(s->features[f].cfg))
         printf("  %g .. %g, mean %g\n", t->low, t->high_value, t->mean);
     else
         printf(" %10" PRIu64 " distinct\n", t->distinct);

@@ -13,6 +13,7 @@
 #include "data/feature/feature_notes.h"
 #include "data/feature/feature_uses.h"
 #include "data/feature/item_weights.h"
+#include "data/feature/number_lists.h"
 #include "data/feature/values/values.h"
 #include "data/feature/vector_tables.h"
 
@@ -64,9 +65,11 @@ uint64_t feature_missing_key(void)
 
 uint64_t feature_bucket_key(size_t bucket)
 {
-    char text[32];
-    int n = snprintf(text, sizeof text, "%zu", bucket);
-    return hash_id(text, (size_t)n);
+    /* Scoring calls this for each number of a list, and snprintf() is slow. */
+    char text[20], *end = text + sizeof text, *at = end;
+    do *--at = (char)('0' + bucket % 10);
+    while (bucket /= 10);
+    return hash_id(at, (size_t)(end - at));
 }
 
 /* ---- values of columns and expressions ---- */
@@ -412,6 +415,19 @@ static enum status copy_keys(const struct feature_cfg *c, const struct raw_typed
     return ST_OK;
 }
 
+static enum status list_numbers(const struct schema *s, size_t feature, const struct raw_field *fields,
+                                struct feature_scratch *x, struct feature_keys *out, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    char buf[ID_TEXT];
+    struct text t = {0};
+    if (p->from == FROM_EXPR) TRY(expression_id(s, &p->expr, fields, x, buf, &t, err));
+    const struct raw_field computed = {.v = &t, .n = t.s != NULL};
+    enum status st = number_list_read(s, feature, p->from == FROM_EXPR ? &computed : &fields[p->column], out, err);
+    if (st == ST_DATA) x->bad_column = column_at_fault(p);
+    return st;
+}
+
 enum status feature_ids(const struct schema *s, size_t feature,
                         const struct raw_field *fields, struct feature_scratch *x,
                         struct feature_keys *out, struct error *err)
@@ -421,6 +437,7 @@ enum status feature_ids(const struct schema *s, size_t feature,
     size_t n;
     const struct feature_plan *p = &s->plan->features[feature];
     const struct raw_typed *typed = p->from == FROM_COLUMN ? fields[p->column].typed : NULL;
+    if (c->bucketize) return list_numbers(s, feature, fields, x, out, err);
     if (typed && typed->keys) return copy_keys(c, typed, out, err);
     TRY(list_pieces(s, feature, fields, x, buf, &n, err));
     const struct text *pieces = kept_pieces(c, x, &n);

@@ -2,6 +2,7 @@
 #include "data/feature/feature_uses.h"
 
 #include "common/base/hash.h"
+#include "data/feature/number_lists.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
 
@@ -44,6 +45,7 @@ static enum column_use use_of_feature(const struct schema *s, size_t feature)
     const struct feature_plan *p = &s->plan->features[feature];
     const struct schema_feature *f = &s->features[feature];
     if (p->store == STORE_NUMBER) return p->width > 1 ? COLUMN_VECTOR : COLUMN_FLOAT;
+    if (number_list_is(f->cfg)) return COLUMN_VECTOR;
     if (p->store == STORE_SINGLE && f->cfg->key == KEY_HASH) return COLUMN_KEY;
     bool is_hashed_list = p->store == STORE_MULTI && f->cfg->key == KEY_HASH;
     if (is_hashed_list && schema_column_is_list(s, p->column) &&

@@ -111,7 +111,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     }
     size_t tasks = s->settings->n_tasks + 1;
     f->columns = arena_take(f->arena, s->n_dense + 1, sizeof *f->columns);
-    f->observed = arena_take(f->arena, s->plan->n_number + 1, sizeof *f->observed);
+    f->observed = arena_take(f->arena, s->plan->n_number + s->plan->n_multi + 1, sizeof *f->observed);
     f->borders = arena_take(f->arena, s->n_features + 1, sizeof *f->borders);
     f->levels = arena_take(f->arena, s->n_one_hot + 1, sizeof *f->levels);
     f->n_levels = arena_take(f->arena, s->n_one_hot + 1, sizeof *f->n_levels);

@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "data/feature/fit_impl.h"
 #include "data/feature/label_rules.h"
+#include "data/feature/number_lists.h"
 
 /* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK,
  * task_weight/TASK and observed/NAME. Everything is found by name, so the order of features may change. */
@@ -120,7 +121,7 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
                      f->n_levels[g->place], 0, f->levels[g->place]);
         if (!ok || !numbers_of(s, i)) continue;
         ok = add(f, observed_array(f, g->name), DTYPE_F64, numbers_of(s, i), OBSERVED,
-                 &f->observed[s->plan->features[i].at]);
+                 &f->observed[number_list_statistics_at(s, i)]);
     }
     for (size_t k = 0; ok && k < s->settings->n_tasks; k++) {
         const struct label_scale scale = f->label_scales[k];
@@ -230,7 +231,7 @@ static void restore_observed(struct fit *f, const struct fit_source *from, size_
     const struct schema *s = f->schema;
     size_t n = numbers_of(s, i);
     if (!n) return;
-    struct fit_observed *o = &f->observed[s->plan->features[i].at];
+    struct fit_observed *o = &f->observed[number_list_statistics_at(s, i)];
     const char *name = observed_array(f, s->features[i].name);
     const struct named_array *a = name ? from->find(from->arg, name) : NULL;
     if (a && a->type == DTYPE_F64 && a->rows == n && a->cols == OBSERVED)

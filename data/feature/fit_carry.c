@@ -8,6 +8,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/fit_values.h"
 #include "data/feature/label_rules.h"
+#include "data/feature/number_lists.h"
 
 enum {
     FEW_VALUES = 30,    /* statistics of fewer values give way to those of ... */
@@ -31,7 +32,7 @@ static const struct schema_feature *feature_of(const struct fit *f, size_t featu
 
 static struct fit_observed *observed(const struct fit *f, size_t feature, size_t j)
 {
-    return &f->observed[f->schema->plan->features[feature].at + j];
+    return &f->observed[number_list_statistics_at(f->schema, feature) + j];
 }
 
 static struct fit_column *column(const struct fit *f, size_t feature, size_t j)

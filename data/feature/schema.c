@@ -1,5 +1,6 @@
 #include "common/base/order.h"
 #include "common/config/config.h"
+#include "data/feature/number_lists.h"
 #include "data/feature/schema_plan.h"
 
 #include <fnmatch.h>
@@ -407,8 +408,9 @@ static enum status add_feature(struct schema *s, const struct feature_cfg *c,
         if (!source_is_sparse(s->settings->data.train.format) &&
             known_index(s->plan, column) == SIZE_MAX)
             return unknown_column(s, &c->at, "feature", name, column, err);
+        /* A list of numbers applies its `missing` to the elements. */
         p->column =
-            schema_column_add(s, column, c->has_missing ? &c->missing : NULL, err);
+            schema_column_add(s, column, c->has_missing && !number_list_is(c) ? &c->missing : NULL, err);
         if (p->column == SIZE_MAX) return ST_NOMEM;
         p->owner = s->plan->columns[p->column].owner;
     }
@@ -552,10 +554,10 @@ static void place_id(struct schema *s, struct schema_feature *f, struct feature_
     f->table = table_index(s, table_of(f));
     f->width = s->tables[f->table]->dim;
     bool is_list = p->from == FROM_COLUMN && schema_column_is_list(s, p->column);
-    f->multi = (c->multi || c->split || is_list) && !c->bucketize && p->from != FROM_CROSS;
+    f->multi = (c->split || ((c->multi || is_list) && !c->bucketize)) && p->from != FROM_CROSS;
     f->weighted = f->multi && c->weight_split;
     f->pool = c->pool;
-    if (c->bucketize) {
+    if (c->bucketize && !f->multi) {
         p->store = STORE_NUMBER; /* placed behind the dense columns */
         p->width = 1;
     } else if (f->multi) {

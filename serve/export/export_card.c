@@ -1,4 +1,5 @@
 /* The model card: what a bundle is, for the people who get it. */
+#include "data/feature/number_lists.h"
 #include "serve/export/export_impl.h"
 
 #include <inttypes.h>
@@ -18,6 +19,7 @@
 
 static const char *kind_name(const struct schema_feature *f)
 {
+    if (number_list_is(f->cfg)) return "list of numbers";
     if (f->kind == FEATURE_ID) return f->multi ? "list of ids" : "id";
     return f->kind == FEATURE_ONE_HOT ? "one_hot" : "number";
 }
@@ -172,6 +174,7 @@ static const char *key_name(const struct export *e, size_t i)
 {
     const struct schema_feature *f = &e->schema->features[i];
     if (e->schema->plan->features[i].from == FROM_CROSS) return "the combined keys of the two crossed features";
+    if (number_list_is(f->cfg)) return "XXH3-64 of the digits of the number's bucket (see above)";
     return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? "the number itself" : "XXH3-64 of the text";
 }
 
@@ -213,6 +216,19 @@ static void put_onnx_input(struct buffer *b, const struct export *e, const struc
     }
 }
 
+static void put_list_boundaries(struct buffer *b, const struct mtps_model *m)
+{
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        const struct schema_feature *f = &m->schema->features[i];
+        if (!number_list_is(f->cfg)) continue;
+        buffer_puts(b, "The bucket of a number in ");
+        export_put_cell(b, f->name);
+        buffer_puts(b, " is the count of these float32 boundaries that are at or below it:");
+        for (size_t k = 0; k + 1 < f->cfg->bucketize; k++) buffer_printf(b, " %.9g", (double)m->fit->borders[i][k]);
+        buffer_puts(b, "\n\n");
+    }
+}
+
 static void put_onnx_ranking(struct buffer *b, const struct ranking *r)
 {
     for (size_t c = 0; c < r->n_columns; c++) {
@@ -231,8 +247,9 @@ static void put_onnx(struct buffer *b, const struct export *e, const struct mtps
     buffer_puts(b, "\n## ONNX inputs\n\nThe graph takes ids as keys. A key is the XXH3-64 hash of the id's text, as "
                    "int64. With `key: uint64` it is the number itself, and for a cross it combines the keys of the "
                    "two features. A missing id has the key of `missing`. To compute all inputs from raw rows, open a "
-                   "bundle of the same checkpoint and call `mtps_make_keys` (C) or `Model.onnx_inputs` (Python).\n\n"
-                   "| input | shape | contents |\n| --- | --- | --- |\n");
+                   "bundle of the same checkpoint and call `mtps_make_keys` (C) or `Model.onnx_inputs` (Python).\n\n");
+    put_list_boundaries(b, m);
+    buffer_puts(b, "| input | shape | contents |\n| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
         if (!e->kinds->deep[i] && !e->kinds->wide[i]) continue;
         bool by_vector = e->schema->features[i].kind == FEATURE_ID &&

@@ -96,7 +96,7 @@ static void use_feature(struct mtps_model *m, size_t i)
     const struct feature_plan *p = &m->schema->plan->features[i];
     if (p->from == FROM_EXPR) use_expr(m, &p->expr);
     if (p->from != FROM_COLUMN) return;
-    use_column(m, p->column, p->store == STORE_NUMBER);
+    use_column(m, p->column, p->store == STORE_NUMBER || f->cfg->bucketize);
     struct loaded_column *l = &m->inputs.columns[p->column];
     bool vector = p->store == STORE_NUMBER && p->width > 1, many = f->multi || vector;
     if (f->multi && !f->cfg->split) l->list = true; /* the list of a counter has no separator */

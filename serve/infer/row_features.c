@@ -5,6 +5,7 @@
 
 #include "common/kinds/loss.h"
 #include "data/feature/item_weights.h"
+#include "data/feature/number_lists.h"
 #include "serve/infer/row_parser.h"
 #include "serve/infer/sent_vectors.h"
 
@@ -20,6 +21,7 @@ static enum status add_ids(struct row_parser *s, size_t feature, struct chunk *t
     if (f->multi) {
         TRY(feature_ids(schema, feature, s->fields, s->scratch, &s->list, err));
         n = s->list.n;
+        number_list_to_keys(s->model->fit, feature, s->list.v, n);
     }
     uint64_t *keys = chunk_ids_room(ids, n);
     if (!keys) return mem_error(err, "keys", n * sizeof *keys);
@@ -109,6 +111,7 @@ static enum status see_feature(struct row_parser *s, size_t i, row_see *see, voi
         break;
     case STORE_MULTI:
         TRY(feature_ids(schema, i, s->fields, s->scratch, &s->list, err));
+        number_list_to_keys(s->model->fit, i, s->list.v, s->list.n);
         see(arg, i, s->list.v, s->list.n, s->list.weights);
         break;
     case STORE_ONE_HOT:

@@ -11,7 +11,8 @@
 #include "common/base/text/number.h"
 #include "data/feature/feature.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
+#include "data/feature/number_lists.h"
+#include "data/feature/values/values_elements.h"
 #include "serve/infer/row_parser.h"
 
 enum { NUMBER_TEXT = VALUES_ID };
@@ -31,7 +32,7 @@ static size_t value_bytes(const struct mtps_value *v, size_t joint)
 {
     if (v->kind == MTPS_INTEGER || v->kind == MTPS_REAL) return NUMBER_TEXT + joint;
     if (v->kind == MTPS_TEXT) return joint ? 2 * v->n + 4 + joint : v->n;
-    size_t bytes = 2;
+    size_t bytes = v->kind == MTPS_MISSING ? sizeof VALUES_NO_ELEMENT + joint : 2;
     for (size_t i = 0; v->kind == MTPS_LIST && i < v->n; i++) bytes += value_bytes(&v->u.list[i], joint + 2);
     return bytes;
 }
@@ -147,18 +148,25 @@ static enum status put_pair(struct row_parser *s, const struct mtps_value *v,
     return ST_OK;
 }
 
+/* In a list of numbers, a missing element keeps its position. */
+static bool keeps_gaps(const struct row_parser *s, const struct loaded_column *c)
+{
+    return c->form.is_number && number_list_split(s->model->schema, c->form.name);
+}
+
 /* A list as the one text that a file would hold. */
 static enum status join(struct row_parser *s, const struct mtps_value *v,
                         const struct loaded_column *c, struct text *out, struct error *err)
 {
     size_t start = s->n_digits;
-    bool quotes = false;
+    const bool has_gaps = keeps_gaps(s, c);
+    bool quotes = has_gaps && values_normalized(c->values);
     for (size_t i = 0; values_normalized(c->values) && i < v->n; i++) quotes |= needs_quotes(c, &v->u.list[i]);
     if (quotes) put_bytes(s, "[", 1);
     for (size_t i = 0; i < v->n; i++) {
         const struct mtps_value *item = &v->u.list[i];
         bool quoted = quotes && (item->kind == MTPS_TEXT || item->kind == MTPS_LIST);
-        struct text t;
+        struct text t = {0};
         if (i) put_bytes(s, quotes ? "," : c->joint, quotes ? 1 : strlen(c->joint));
         if (quoted) put_bytes(s, "\"", 1);
         if (item->kind == MTPS_LIST)
@@ -167,6 +175,7 @@ static enum status join(struct row_parser *s, const struct mtps_value *v,
             TRY(scalar(s, item, c->sent, &t, err));
         if (item->kind == MTPS_TEXT && quotes) put_escaped(s, t);
         if (item->kind == MTPS_TEXT && !quotes) put_bytes(s, t.s, t.n);
+        if (has_gaps && item->kind != MTPS_LIST && !t.n) put_bytes(s, VALUES_NO_ELEMENT, strlen(VALUES_NO_ELEMENT));
         if (quoted) put_bytes(s, "\"", 1);
     }
     if (quotes) put_bytes(s, "]", 1);
@@ -220,6 +229,7 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
             TRY(scalar(s, one, c->sent, &t, err));
         }
         if (one->kind == MTPS_REAL) use_comma(s, c->values, t);
+        if (list && !t.n && keeps_gaps(s, c)) t = raw_text_of("[" VALUES_NO_ELEMENT "]");
         put_text(s, column, composed(s, c->values, t));
     }
     return ST_OK;

@@ -1,5 +1,6 @@
 /* Shows the features of a row. Texts, keys and numbers come from the functions that scoring uses,
  * so what is shown is what is scored. */
+#include "data/feature/number_lists.h"
 #include "data/feature/vector_tables.h"
 #include "serve/infer/shown.h"
 
@@ -110,6 +111,23 @@ static enum status show_list(const struct showing *s, size_t feature,
     return ST_OK;
 }
 
+static enum status show_number_list(const struct showing *s, size_t feature,
+                                    struct mtps_shown *out)
+{
+    struct feature_keys *list = &s->parser->list;
+    TRY(feature_ids(s->model->schema, feature, s->parser->fields, s->parser->scratch,
+                    list, s->err));
+    struct mtps_value *items = arena_take(s->arena, list->n + 1, sizeof *items);
+    if (!items) return no_memory(s);
+    for (size_t i = 0; i < list->n; i++) {
+        const float x = number_list_number(list->v[i]);
+        if (!isnan(x)) items[i] = mtps_real((double)x);
+    }
+    *out =
+        (struct mtps_shown){.value = mtps_list(items, list->n), .is_missing = !list->n};
+    return ST_OK;
+}
+
 /* Shows those that the parser holds. */
 static enum status show_numbers(const struct showing *s, size_t feature,
                                 struct mtps_shown *out)
@@ -148,6 +166,8 @@ static enum status show(const struct showing *s, size_t feature, struct mtps_sho
         return (s->model->features[feature].width ? show_vector : show_id)(s, feature,
                                                                            out);
     case STORE_MULTI:
+        if (number_list_is(s->model->schema->features[feature].cfg))
+            return show_number_list(s, feature, out);
         return show_list(s, feature, out);
     case STORE_ONE_HOT:
         return show_level(s, feature, out);

@@ -12,6 +12,7 @@
 #include "common/math/target.h"
 #include "data/feature/item_columns.h"
 #include "data/feature/negatives.h"
+#include "data/feature/number_lists.h"
 #include "data/prepared/read/cursor.h"
 
 #define WHAT "the guard's measurements"
@@ -122,7 +123,7 @@ static void describe_feature(struct profile *p, size_t feature)
     struct feature_profile *own = &p->features[feature];
     own->subject = hash_text(f->cfg->expr.text, hash_text(f->cfg->column, plan->store));
     own->subject = hash_text(f->name, own->subject);
-    own->is_number = plan->store == STORE_NUMBER;
+    own->is_number = plan->store == STORE_NUMBER || number_list_is(f->cfg);
     own->checked = plan->from != FROM_CROSS &&
                    !(census_feature_origins(p->schema, feature) & OF_COUNTER) &&
                    !settings_names_fit(&p->settings->guard.ignore, f->name);
@@ -253,7 +254,10 @@ static uint64_t value_of(const struct page *page, size_t feature, uint32_t row)
     }
     const uint32_t *starts = page_starts(page, plan->at);
     uint32_t n = starts[row + 1] - starts[row];
-    return n ? column_key(c, starts[row] + hash_mix(row) % n) : NO_VALUE;
+    if (!n) return NO_VALUE;
+    const uint64_t item = column_key(c, starts[row] + hash_mix(row) % n);
+    const bool is_number = number_list_is(page->layout->schema->features[feature].cfg);
+    return is_number && isnan(number_list_number(item)) ? NO_VALUE : item;
 }
 
 static void add_demand(struct profile *p, const struct page_slice *s)

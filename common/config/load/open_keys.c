@@ -224,7 +224,8 @@ static const char *kind_of(const struct node *feature)
 {
     const char *kind = text_of(child(feature, "kind")),
                *width = text_of(child(feature, "width"));
-    if (node_given(feature, "bucketize")) return "number";
+    if (node_given(feature, "bucketize") && !node_given(feature, "split"))
+        return "number";
     if (kind && !strcmp(kind, "dense"))
         return width && strcmp(width, "1") != 0 ? "vector" : "number";
     return node_given(feature, "split") ? "list" : "id";

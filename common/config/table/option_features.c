@@ -66,7 +66,8 @@ static const struct option feature_rows[] = {
      .def_text = "no buckets", AT(feature_cfg, bucketize), .kinds = ID,
      .help =
          "Turns a number into an id by quantile bucketing, with this many buckets. The "
-         "boundaries are fitted on the training rows."},
+         "boundaries are fitted on the training rows. With `split`, each number of the "
+         "list becomes an id."},
     {"split", OPTION_STRING, .def_text = "one value", AT(feature_cfg, split), .kinds = ID,
      .flags = OPTION_NOT_EMPTY, .help = "Separator that splits the value into a list."},
     {"weight_split", OPTION_STRING, .def_text = "items have no weights",

@@ -1,10 +1,13 @@
-/* Parses vectors of numbers, in the forms in which programs write them. */
+/* Parses vectors and lists of numbers, in the forms in which programs write them. */
 #include <math.h>
 #include <string.h>
 
-#include "data/feature/values/values.h"
+#include "data/feature/values/values_elements.h"
 
 enum { BY_SPACES = ' ' };
+
+static const struct values_cfg point = {.reading = READ_NORMALIZED,
+                                        .decimal = DECIMAL_POINT};
 
 static bool is_space(char c)
 {
@@ -48,8 +51,7 @@ static size_t element_length(struct text t, char separator)
     return n;
 }
 
-static enum values_result parse_element(const struct values_cfg *cfg, struct text t,
-                                        float *out)
+enum values_result values_element(const struct values_cfg *cfg, struct text t, float *out)
 {
     struct value v;
     double number;
@@ -64,11 +66,44 @@ static enum values_result parse_element(const struct values_cfg *cfg, struct tex
     return isfinite(*out) ? VALUES_OK : VALUES_INVALID;
 }
 
+struct values_elements values_elements(const struct values_cfg *cfg, struct text t,
+                                       const char *split)
+{
+    t = values_trim(t);
+    const bool enclosed = strip(&t, "[](){}");
+    const bool is_local = !enclosed && values_normalized(cfg) && !strchr(split, ',');
+    struct values_elements e = {.separator = BY_SPACES, .cfg = is_local ? cfg : &point};
+    if (!t.n) return e;
+    e.rest = t;
+    if (split[strspn(split, " \t")] &&
+        (!enclosed || memmem(t.s, t.n, split, strlen(split))))
+        e.split = split;
+    else if (enclosed)
+        e.separator = separator_of(t, false);
+    /* Python prints a tuple of one number as (1,). */
+    if (enclosed && t.s[-1] == '(' && t.s[t.n - 1] == ',') e.rest.n--;
+    return e;
+}
+
+bool values_next_element(struct values_elements *e, struct text *element)
+{
+    const struct text t = e->rest;
+    if (!t.s) return false;
+    const size_t width = e->split ? strlen(e->split) : 1;
+    const char *end = e->split ? memmem(t.s, t.n, e->split, width)
+                               : t.s + element_length(t, e->separator);
+    const size_t n = end ? (size_t)(end - t.s) : t.n;
+    *element = values_trim((struct text){t.s, n});
+    strip(element, "\"\"''");
+    e->rest =
+        n < t.n ? (struct text){t.s + n + width, t.n - n - width} : (struct text){0};
+    if (n < t.n && !e->split) e->rest = values_trim(e->rest);
+    return true;
+}
+
 struct values_vector values_vector(const struct values_cfg *cfg, struct text t,
                                    size_t width, float *out)
 {
-    static const struct values_cfg point = {.reading = READ_NORMALIZED,
-                                            .decimal = DECIMAL_POINT};
     struct values_vector v = {.result = VALUES_OK};
     t = values_trim(t);
     bool enclosed = strip(&t, "[](){}");
@@ -82,7 +117,7 @@ struct values_vector values_vector(const struct values_cfg *cfg, struct text t,
         size_t n = element_length(t, separator);
         float surplus;
         v.element = values_trim((struct text){t.s, n});
-        v.result = parse_element(cfg, v.element, v.n < width ? &out[v.n] : &surplus);
+        v.result = values_element(cfg, v.element, v.n < width ? &out[v.n] : &surplus);
         v.n++;
         if (v.result != VALUES_OK || n == t.n) return v;
         t = (struct text){t.s + n + 1, t.n - n - 1};

@@ -7,6 +7,7 @@
 #include "common/math/target.h"
 #include "data/feature/fit_values.h"
 #include "data/feature/label_rules.h"
+#include "data/feature/number_lists.h"
 #include "data/feature/task_columns.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/fit/repeats.h"
@@ -314,7 +315,7 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
 {
     const struct schema *schema = g->schema;
     struct fit *fit = g->fit;
-    for (size_t q = 0; q < schema->plan->n_number; q++) {
+    for (size_t q = 0; q < s->n_numbers; q++) {
         const struct number_summary *t = &s->numbers[q];
         fit->observed[q] = (struct fit_observed){(double)t->n, t->low, t->high};
         if (q < schema->n_dense && fit->columns[q].cfg->default_mean && t->n)
@@ -325,8 +326,8 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
         const struct feature_plan *p = &schema->plan->features[f];
         fit->mean_per_row[i] =
             p->store == STORE_MULTI ? (double)s->items[p->at] / (double)dataset_rows(g->d) : 1;
-        if (p->store != STORE_NUMBER) continue;
-        struct histogram *h = &s->histograms[p->at - schema->n_dense];
+        if (!schema->features[f].cfg->bucketize) continue;
+        struct histogram *h = &s->histograms[number_list_statistics_at(schema, f) - schema->n_dense];
         fit->borders[f] = arena_take(fit->arena, h->n_buckets, sizeof(float));
         if (!fit->borders[f] || !histogram_boundaries(h, fit->borders[f])) return no_memory(err);
     }
@@ -408,7 +409,7 @@ static enum status run(struct fitting *g, size_t lane_rows, struct error *err)
         summary_close(&s);
         TRY(st);
     } while (g->needs_round);
-    TRY(repeats_measure(g->d, lane_rows, g->fit->distinct_share, err));
+    TRY(repeats_measure(g->d, lane_rows, g->fit, err));
     return team_agree(team, fit_list_arrays(g->fit, err), err);
 }
 
@@ -429,5 +430,5 @@ enum status fit_compute(struct dataset *train, size_t lane_rows, const struct fi
 enum status fit_set_lane_rows(struct dataset *train, size_t lane_rows, struct fit *fit,
                               struct error *err)
 {
-    return repeats_measure(train, lane_rows, fit->distinct_share, err);
+    return repeats_measure(train, lane_rows, fit, err);
 }

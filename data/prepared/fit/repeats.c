@@ -2,6 +2,8 @@
 #include "data/prepared/fit/repeats.h"
 
 #include "common/base/partition.h"
+#include "data/feature/fit_impl.h"
+#include "data/feature/number_lists.h"
 #include "data/prepared/read/cursor.h"
 
 /* The sample is drawn from so many stretches of so many rows, whatever the data's size. */
@@ -9,6 +11,7 @@ enum { N_PLACES = 32, PLACE_ROWS = 2048 };
 
 struct sampling {
     const struct schema *schema;
+    const struct fit *fit;
     struct buffer found; /* pairs of an id feature and a key */
     /* Rows i * span / wanted of the current place are taken. */
     uint64_t span, wanted, seen, taken;
@@ -27,7 +30,8 @@ static void take_row(struct sampling *s, const struct page *p, size_t row)
             cells = (struct range){starts[0], starts[1]};
         }
         for (size_t i = cells.first; i < cells.end; i++) {
-            const uint64_t pair[] = {id, column_key(c, i)};
+            uint64_t pair[] = {id, column_key(c, i)};
+            number_list_to_keys(s->fit, plan->ids[id], &pair[1], 1);
             pack(&s->found, pair, sizeof pair);
         }
     }
@@ -85,7 +89,7 @@ static enum status count_keys(const struct sampling *s, size_t n, double *share,
     for (size_t id = 0; id < schema->n_ids; id++) {
         size_t f = schema->plan->ids[id],
                buckets = schema->features[f].cfg->bucketize + 1;
-        /* Buckets are not sampled: each one, and the missing value, is assumed to
+        /* The buckets of a single number are not sampled: each one, and the missing value, is assumed to
          * occur. */
         if (schema->plan->features[f].store == STORE_NUMBER)
             share[id] = (double)(buckets < n ? buckets : n);
@@ -94,15 +98,16 @@ static enum status count_keys(const struct sampling *s, size_t n, double *share,
     return ok ? ST_OK : mem_error(err, "statistics", s->found.n);
 }
 
-enum status repeats_measure(const struct dataset *d, size_t lane_rows, double *share,
+enum status repeats_measure(const struct dataset *d, size_t lane_rows, struct fit *fit,
                             struct error *err)
 {
     const struct team *team = d->spec.team;
-    struct sampling s = {.schema = d->spec.schema};
+    struct sampling s = {.schema = d->spec.schema, .fit = fit};
     size_t n = dataset_rows(d) < lane_rows ? dataset_rows(d) : lane_rows;
     enum status st = team_agree(team, read_places(d, &s, n, err), err);
     if (st == ST_OK) st = team_concatenate(team, &s.found, err);
-    if (st == ST_OK) st = team_agree(team, count_keys(&s, n, share, err), err);
+    if (st == ST_OK)
+        st = team_agree(team, count_keys(&s, n, fit->distinct_share, err), err);
     buffer_close(&s.found);
     return st;
 }

@@ -3,10 +3,11 @@
 #ifndef MTPS_DATA_PREPARED_FIT_REPEATS_H
 #define MTPS_DATA_PREPARED_FIT_REPEATS_H
 
+#include "data/feature/fit.h"
 #include "data/prepared/dataset.h"
 
-/* Collective. Sets share[n_ids], for fit_distinct_share(). */
-enum status repeats_measure(const struct dataset *d, size_t lane_rows, double *share,
+/* Collective. Sets what fit_distinct_share() gives. The fit has its buckets already. */
+enum status repeats_measure(const struct dataset *d, size_t lane_rows, struct fit *fit,
                             struct error *err) MUST_USE;
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/math/target.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
+#include "data/feature/number_lists.h"
 #include "data/prepared/read/survey.h"
 
 enum {
@@ -20,9 +21,17 @@ static const struct schema *schema_of(const struct summary *s)
     return s->request->fit->schema;
 }
 
-static size_t n_histograms(const struct schema *s)
+static size_t n_summarised_numbers(const struct schema *s)
 {
-    return s->plan->n_number - s->n_dense;
+    for (size_t m = 0; m < s->plan->n_multi; m++)
+        if (number_list_is(s->features[s->plan->multi[m]].cfg))
+            return s->plan->n_number + s->plan->n_multi;
+    return s->plan->n_number;
+}
+
+static size_t n_histograms(const struct summary *s)
+{
+    return s->n_numbers - schema_of(s)->n_dense;
 }
 
 static enum status no_memory(struct error *err)
@@ -35,19 +44,19 @@ static enum status summary_open(const struct summary_request *request, struct su
 {
     const struct schema *schema = request->fit->schema;
     const struct settings *settings = schema->settings;
-    *s = (struct summary){.request = request};
-    ARENA_ARRAY(&s->arena, s->numbers, schema->plan->n_number);
-    ARENA_ARRAY(&s->arena, s->histograms, n_histograms(schema));
+    *s = (struct summary){.request = request, .n_numbers = n_summarised_numbers(schema)};
+    ARENA_ARRAY(&s->arena, s->numbers, s->n_numbers);
+    ARENA_ARRAY(&s->arena, s->histograms, n_histograms(s));
     ARENA_ARRAY(&s->arena, s->levels, schema->n_one_hot);
     ARENA_ARRAY(&s->arena, s->labels, settings->n_tasks);
     ARENA_ARRAY(&s->arena, s->items, schema->plan->n_multi);
     ARENA_ARRAY(&s->arena, s->row_labels, settings->n_tasks);
     TRY(arena_status(&s->arena, "statistics", err));
     for (size_t f = 0; f < schema->n_features; f++) {
-        const struct feature_plan *p = &schema->plan->features[f];
-        if (p->store == STORE_NUMBER && p->at >= schema->n_dense)
-            s->histograms[p->at - schema->n_dense].n_buckets =
-                schema->features[f].cfg->bucketize;
+        const struct feature_cfg *c = schema->features[f].cfg;
+        const size_t q = number_list_statistics_at(schema, f);
+        if (c->kind == FEATURE_ID && c->bucketize)
+            s->histograms[q - schema->n_dense].n_buckets = c->bucketize;
     }
     size_t limit = settings->data.dictionary_limit;
     for (size_t o = 0; o < schema->n_one_hot; o++)
@@ -63,7 +72,7 @@ static enum status summary_open(const struct summary_request *request, struct su
 
 void summary_close(struct summary *s)
 {
-    for (size_t i = 0; s->histograms && i < n_histograms(schema_of(s)); i++)
+    for (size_t i = 0; s->histograms && i < n_histograms(s); i++)
         histogram_close(&s->histograms[i]);
     for (size_t o = 0; s->levels && o < schema_of(s)->n_one_hot; o++)
         level_count_close(&s->levels[o]);
@@ -108,6 +117,30 @@ static bool count_numbers(struct summary *s, const struct page_slice *slice, siz
         exact_sum_add_product(&t->squares, x, x, counts[v]);
     }
     return true;
+}
+
+static bool count_list_numbers(struct summary *s, const struct page_slice *slice,
+                               size_t m)
+{
+    const struct schema *schema = schema_of(s);
+    const size_t f = schema->plan->multi[m], q = number_list_statistics_at(schema, f);
+    if (!s->request->is_first || !number_list_is(schema->features[f].cfg)) return true;
+    const struct column *c = &slice->page->columns[slice->page->layout->items + m];
+    const uint32_t *starts = page_starts(slice->page, m);
+    uint32_t *counts = mem_zeroed(c->n_values + 1, sizeof *counts);
+    if (!counts) return false;
+    for (const uint32_t *row = slice->rows; row < slice->rows + slice->n; row++)
+        for (size_t i = starts[*row]; i < starts[*row + 1]; i++)
+            counts[column_code(c, i)]++;
+    bool ok = true;
+    for (size_t v = 0; ok && v < c->n_values; v++) {
+        const float x = number_list_number(c->keys[v]);
+        if (!counts[v] || isnan(x)) continue;
+        extend(&s->numbers[q], counts[v], (double)x, (double)x);
+        ok = histogram_add(&s->histograms[q - schema->n_dense], x, counts[v]);
+    }
+    mem_free(counts);
+    return ok;
 }
 
 static bool count_levels(struct summary *s, const struct page_slice *slice, size_t o)
@@ -180,6 +213,8 @@ static enum status count_slice(void *summary, const struct page_slice *slice,
     const struct schema_plan *plan = schema_of(s)->plan;
     for (size_t q = 0; q < plan->n_number; q++)
         if (!count_numbers(s, slice, q)) return no_memory(err);
+    for (size_t m = 0; m < plan->n_multi; m++)
+        if (!count_list_numbers(s, slice, m)) return no_memory(err);
     for (size_t o = 0; o < plan->n_one_hot; o++)
         if (!count_levels(s, slice, o)) return no_memory(err);
     if (!s->request->labels) return ST_OK;
@@ -198,11 +233,10 @@ static enum status count_slice(void *summary, const struct page_slice *slice,
 static void pack_summary(const struct summary *s, struct buffer *out)
 {
     const struct schema *schema = schema_of(s);
-    pack(out, s->numbers, schema->plan->n_number * sizeof *s->numbers);
+    pack(out, s->numbers, s->n_numbers * sizeof *s->numbers);
     pack(out, s->labels, schema->settings->n_tasks * sizeof *s->labels);
     pack(out, s->items, schema->plan->n_multi * sizeof *s->items);
-    for (size_t i = 0; i < n_histograms(schema); i++)
-        histogram_pack(&s->histograms[i], out);
+    for (size_t i = 0; i < n_histograms(s); i++) histogram_pack(&s->histograms[i], out);
     for (size_t o = 0; o < schema->n_one_hot; o++) level_count_pack(&s->levels[o], out);
 }
 
@@ -230,7 +264,7 @@ static void merge_labels(struct label_summary *t, const struct label_summary *mo
 static enum status merge(struct summary *s, struct unpacker *u, struct error *err)
 {
     const struct schema *schema = schema_of(s);
-    size_t n_numbers = schema->plan->n_number, n_tasks = schema->settings->n_tasks;
+    size_t n_numbers = s->n_numbers, n_tasks = schema->settings->n_tasks;
     const struct number_summary *numbers = unpack(u, n_numbers, sizeof *numbers);
     const struct label_summary *labels = unpack(u, n_tasks, sizeof *labels);
     for (size_t q = 0; numbers && q < n_numbers; q++) {
@@ -243,7 +277,7 @@ static enum status merge(struct summary *s, struct unpacker *u, struct error *er
     for (size_t k = 0; labels && k < n_tasks; k++)
         merge_labels(&s->labels[k], &labels[k]);
     for (size_t m = 0; m < schema->plan->n_multi; m++) s->items[m] += unpack_u64(u);
-    for (size_t i = 0; i < n_histograms(schema); i++)
+    for (size_t i = 0; i < n_histograms(s); i++)
         if (!histogram_merge(&s->histograms[i], u)) return no_memory(err);
     for (size_t o = 0; o < schema->n_one_hot; o++)
         if (!level_count_merge(&s->levels[o], u)) return no_memory(err);

@@ -55,8 +55,9 @@ struct label_summary {
 
 struct summary {
     const struct summary_request *request;
-    struct number_summary *numbers; /* [Q] */
-    struct histogram *histograms;   /* [Q - n_dense] of the bucketized features */
+    size_t n_numbers;               /* Q, or Q + M if some list has numbers */
+    struct number_summary *numbers; /* [n_numbers] */
+    struct histogram *histograms;   /* [n_numbers - n_dense] of the bucketized features */
     struct level_count *levels;     /* [n_one_hot] */
     struct label_summary *labels;   /* [n_tasks] */
     uint64_t *items;                /* [M] in all lists */

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "common/base/mem.h"
+#include "data/feature/number_lists.h"
 #include "data/prepared/read/cursor.h"
 
 struct counting {
@@ -26,19 +27,21 @@ static bool add_key(struct counting *c, size_t feature, uint64_t key)
     return key_set_add(&c->tables[f->table], key) != SET_NONE;
 }
 
+static bool count_number(struct feature_stats *t, double v)
+{
+    if (isnan(v)) return false;
+    if (!t->values || v < t->low) t->low = v;
+    if (!t->values || v > t->high_value) t->high_value = v;
+    t->mean += v; /* divided at the end */
+    t->values++;
+    return true;
+}
+
 static bool count_numbers(struct feature_stats *t, const struct column *columns,
                           size_t width, size_t row)
 {
     bool any = false;
-    for (size_t j = 0; j < width; j++) {
-        double v = column_number(&columns[j], row);
-        if (isnan(v)) continue;
-        if (!t->values || v < t->low) t->low = v;
-        if (!t->values || v > t->high_value) t->high_value = v;
-        t->mean += v; /* divided at the end */
-        t->values++;
-        any = true;
-    }
+    for (size_t j = 0; j < width; j++) any |= count_number(t, (double)column_number(&columns[j], row));
     return any;
 }
 
@@ -62,7 +65,10 @@ static bool count_feature(struct counting *c, const struct page_slice *s, size_t
         }
         t->filled += first < end;
         for (size_t cell = first; cell < end; cell++)
-            if (!add_key(c, feature, column_key(column, cell))) return false;
+            if (number_list_is(c->schema->features[feature].cfg))
+                count_number(t, (double)number_list_number(column_key(column, cell)));
+            else if (!add_key(c, feature, column_key(column, cell)))
+                return false;
     }
     return true;
 }
@@ -106,7 +112,7 @@ static void add_up(struct counting *c)
     for (size_t f = 0; f < s->n_features; f++) {
         struct feature_stats *t = &o->features[f];
         t->distinct = c->features[f].n;
-        if (s->plan->features[f].store == STORE_NUMBER && t->values)
+        if ((s->plan->features[f].store == STORE_NUMBER || number_list_is(s->features[f].cfg)) && t->values)
             t->mean /= (double)t->values;
         if (t->values) o->slots++;
         if (s->features[f].kind == FEATURE_ID) o->values += t->values;

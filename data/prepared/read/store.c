@@ -11,6 +11,7 @@
 #include "data/feature/batch.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
+#include "data/feature/number_lists.h"
 #include "data/prepared/retrieval/histories.h"
 #include "data/prepared/rows/page_vectors.h"
 #include "data/prepared/rows/row_labels.h"
@@ -50,15 +51,16 @@ struct store_writer {
 
 /* ---- records ---- */
 
-static enum status place_singles(struct record *r, struct error *err)
+static enum status place_ids(struct record *r, struct error *err)
 {
     const struct schema *s = r->schema;
     for (size_t id = 0; id < s->n_ids; id++) {
         size_t f = s->plan->ids[id], n = s->features[f].cfg->bucketize;
-        if (s->plan->features[f].store == STORE_MULTI) continue;
-        r->id_word[id] = r->levels;
-        r->levels += KEY_WORDS;
-        if (s->plan->features[f].store != STORE_NUMBER) continue;
+        if (!s->features[f].multi) {
+            r->id_word[id] = r->levels;
+            r->levels += KEY_WORDS;
+        }
+        if (!n) continue;
         uint64_t *keys = ARENA_WITH(mem_array, &r->arena, r->bucket_keys[id], n + 1);
         TRY(arena_status(&r->arena, "buckets", err));
         for (size_t b = 0; b < n; b++) keys[b] = feature_bucket_key(b);
@@ -95,7 +97,7 @@ enum status record_open(const struct schema *s, const struct fit *fit,
     ARENA_ARRAY(&r->arena, r->histories, s->n_ids);
     TRY(arena_status(&r->arena, "rows in memory", err));
     TRY(find_histories(r, err));
-    TRY(place_singles(r, err));
+    TRY(place_ids(r, err));
     /* Each offset is the end of the part before it. An absent part has no words, so a
      * record has a part if the next offset is larger than that part's own. */
     r->dense = r->levels + s->n_one_hot;
@@ -279,7 +281,7 @@ static bool reserve_fields(struct store_writer *w, const struct page *p)
     const struct layout *l = p->layout;
     size_t n_keys = 0, n_words = 0;
     for (size_t id = 0; id < r->schema->n_ids; id++)
-        if (r->bucket_keys[id])
+        if (r->bucket_keys[id] && !r->schema->features[r->schema->plan->ids[id]].multi)
             n_keys += p->columns[layout_column(l, r->schema->plan->ids[id])].n_values;
     for (size_t o = 0; o < r->schema->n_one_hot; o++)
         n_words += p->columns[l->levels + o].n_values;
@@ -503,6 +505,17 @@ ALWAYS_INLINE void copy_items(const struct column *column, size_t words, size_t 
                words * sizeof *to);
 }
 
+/* Replaces the n numbers of list feature f in a record by the keys of their buckets. */
+static void bucketize_items(const struct record *r, size_t f, size_t n, uint32_t *items)
+{
+    const uint64_t *keys = r->bucket_keys[r->schema->features[f].place];
+    for (uint32_t *at = items; at < items + KEY_WORDS * n; at += KEY_WORDS) {
+        uint64_t item;
+        memcpy(&item, at, sizeof item);
+        memcpy(at, &keys[bucket_of(r, f, number_list_number(item))], sizeof item);
+    }
+}
+
 static void copy_lists(const struct record *r, const struct tile *t)
 {
     const struct layout *l = t->page->layout;
@@ -511,10 +524,13 @@ static void copy_lists(const struct record *r, const struct tile *t)
         const struct column *items = &t->page->columns[l->items + m];
         const struct column *weights = &t->page->columns[l->item_weights + m];
         const uint32_t *starts = page_starts(t->page, m);
+        const size_t f = r->schema->plan->multi[m];
+        const bool has_numbers = number_list_is(r->schema->features[f].cfg);
         for (size_t i = 0; i < t->n; i++) {
             uint32_t *record = t->records[i], *bound = record + r->bounds + m;
             uint32_t first = starts[t->rows[i]], n = starts[t->rows[i] + 1] - first;
             copy_items(items, KEY_WORDS, first, n, record + bound[0]);
+            if (has_numbers) bucketize_items(r, f, n, record + bound[0]);
             bound[1] = bound[0] + KEY_WORDS * n;
             if (!weights->n) continue;
             copy_items(weights, 1, first, n, record + bound[1]);

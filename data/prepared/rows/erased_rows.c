@@ -15,6 +15,7 @@ const char *erased_key_column(const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->store != STORE_SINGLE && p->store != STORE_MULTI) return NULL;
+    if (s->features[feature].cfg->bucketize) return NULL;
     if (p->from == FROM_COLUMN) return s->plan->columns[p->column].name;
     const bool is_column = p->from == FROM_EXPR && expr_is_column(p->expr.expr);
     return is_column ? s->plan->columns[p->expr.inputs[0]].name : NULL;

@@ -6,7 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/values_elements.h"
 
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
                            struct error *err)
@@ -88,7 +88,7 @@ static unsigned find_readers(const struct source_cfg *source, const char *column
         bool numbers = f->kind == FEATURE_DENSE || f->bucketize;
         several |= f->expr.text && strstr(f->expr.text, column); /* item() takes a list */
         enum match match =
-            numbers && f->width <= 1 ? MATCH_NONE : match_column(f, column);
+            numbers && f->width <= 1 && !f->split ? MATCH_NONE : match_column(f, column);
         if (match == MATCH_NONE) continue;
         ids |= !numbers;
         named |= match == MATCH_NAME;
@@ -98,6 +98,17 @@ static unsigned find_readers(const struct source_cfg *source, const char *column
     }
     return (ids ? READ_AS_IDS : 0) | (named && !several ? READ_AS_SINGLE : 0) |
            (list && !weighted ? READ_AS_FLAT_LIST : 0);
+}
+
+const char *raw_cells_gap(const struct source_cfg *source, const char *column)
+{
+    for (size_t i = 0; i < source->n_features; i++) {
+        const struct feature_cfg *f = &source->features[i];
+        if (f->bucketize && f->split && match_column(f, column) != MATCH_NONE &&
+            !settings_names_fit(&f->except, column))
+            return VALUES_NO_ELEMENT;
+    }
+    return NULL;
 }
 
 unsigned raw_cells_readers(struct raw_cells *c, size_t index)

@@ -44,6 +44,9 @@ enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
 /* Sets every requested column with this name, unless the value means missing for it.
  * The value's bytes must last for the row, and may be changed in place. */
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
+/* The text for a null where the column's lists are joined. It is NULL if nulls are left out, as
+ * they are from lists of ids. */
+const char *raw_cells_gap(const struct source_cfg *source, const char *column);
 /* The flags of the column with this index in `names`. Without data.typed_values, which lets
  * them decide about a value, only READ_KNOWN is set. */
 unsigned raw_cells_readers(struct raw_cells *c, size_t index);

@@ -169,7 +169,7 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
     if (index == SIZE_MAX) {
         jsonin_skip(r);
     } else if (split && jsonin_peek(r) == JSONIN_ARRAY) {
-        if (raw_lists_read(&j->lists, r, split, &value))
+        if (raw_lists_read(&j->lists, r, index, &value))
             raw_cells_put(&j->cells, index, value, from);
     } else if (jsonin_peek(r) == JSONIN_NUMBER) {
         if (!raw_lists_value(r, &value)) return ST_OK;

@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
+#include "data/raw/format/raw_cells.h"
 
 static const char *split_of(const struct source_cfg *source, const char *column)
 {
@@ -26,10 +27,12 @@ static const char *split_of(const struct source_cfg *source, const char *column)
 enum status raw_lists_init(struct raw_lists *l, const struct source_cfg *source,
                            const struct raw_names *names, struct error *err)
 {
-    *l = (struct raw_lists){.split = mem_zeroed(names->n + 1, sizeof(void *))};
-    if (!l->split) return mem_error(err, "lists", names->n * sizeof(void *));
+    *l = (struct raw_lists){.split = mem_zeroed(names->n + 1, sizeof(void *)),
+                            .gap = mem_zeroed(names->n + 1, sizeof(void *))};
+    if (!l->split || !l->gap) return mem_error(err, "lists", names->n * sizeof(void *));
     for (size_t i = 0; i < names->n; i++) {
         l->split[i] = split_of(source, names->v[i]);
+        if (l->split[i]) l->gap[i] = raw_cells_gap(source, names->v[i]);
         size_t n = l->split[i] ? strlen(l->split[i]) : 0;
         if (n > l->longest) l->longest = n;
     }
@@ -39,10 +42,11 @@ enum status raw_lists_init(struct raw_lists *l, const struct source_cfg *source,
 void raw_lists_close(struct raw_lists *l)
 {
     mem_free((void *)l->split);
+    mem_free((void *)l->gap);
     mem_free(l->text);
 }
 
-/* Decoding never lengthens an item, and each byte between items becomes at most one
+/* An item at most doubles its length, when "" becomes a gap, and each byte between items becomes at most one
  * separator. */
 enum status raw_lists_begin(struct raw_lists *l, size_t bytes, struct error *err)
 {
@@ -64,15 +68,19 @@ bool raw_lists_value(struct jsonin *r, struct text *out)
     return good;
 }
 
-bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
+bool raw_lists_read(struct raw_lists *l, struct jsonin *r, size_t column,
                     struct text *out)
 {
     char *begin = l->text + l->n, *at = begin;
     struct text item;
     jsonin_array(r);
     while (jsonin_item(r)) {
-        if (!raw_lists_value(r, &item)) continue;
-        if (at > begin) at = stpcpy(at, split);
+        const bool is_there = raw_lists_value(r, &item);
+        if (l->gap[column] && !r->why && (!is_there || !item.n))
+            item = raw_text_of(l->gap[column]);
+        else if (!is_there)
+            continue;
+        if (at > begin) at = stpcpy(at, l->split[column]);
         at = mempcpy(at, item.s, item.n);
     }
     *out = (struct text){begin, (size_t)(at - begin)};

@@ -11,6 +11,7 @@
 
 struct raw_lists {
     const char **split; /* [names] NULL: not a list column */
+    const char **gap;   /* [names] from raw_cells_gap() */
     size_t longest;
     char *text; /* [capacity] of the row's lists */
     size_t n, capacity;
@@ -24,7 +25,7 @@ void raw_lists_close(struct raw_lists *l);
 enum status raw_lists_begin(struct raw_lists *l, size_t bytes,
                             struct error *err) MUST_USE;
 /* Reads the next array; the text is valid until the next row. False on invalid JSON. */
-bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
+bool raw_lists_read(struct raw_lists *l, struct jsonin *r, size_t column,
                     struct text *out);
 /* Reads any value as the text of a cell. False for null and on invalid JSON. */
 bool raw_lists_value(struct jsonin *r, struct text *out);

@@ -18,7 +18,7 @@ struct cell {
     const struct arrow_column *column; /* NULL if it is absent, or the key of a map */
     enum column_use use;
     struct raw_typed typed;
-    const char *split, *pair; /* of the features that read it as a list */
+    const char *split, *pair, *gap; /* of the features that read it as a list */
     struct buffer text;
     float *vector;
     float *of_half; /* [65536] the value of each float16 that has occurred, or 0 */
@@ -130,6 +130,7 @@ static enum status plan(struct arrow_rows *r, struct error *err)
         r->v[i].use = use_of(&r->cells, i);
         r->v[i].split = f ? f->split : NULL;
         r->v[i].pair = f ? f->weight_split : NULL;
+        r->v[i].gap = f ? raw_cells_gap(r->cells.want.source, name) : NULL;
         size_t index;
         for (const char *dot = name; (dot = strchr(dot, '.')); dot++)
             TRY(raw_names_add(&r->outer, (struct text){name, (size_t)(dot - name)},
@@ -462,7 +463,7 @@ static void write_nested(struct arrow_rows *r, struct cell *cell, struct arrow_v
 {
     bool normalized = values_normalized(r->values), list = arrow_is_list(v.column);
     if (!normalized && cell->split && (list || cell->pair))
-        arrow_text_joined(&r->writer, v, cell->split, cell->pair, &cell->text);
+        arrow_text_joined(&r->writer, v, cell->split, cell->pair, cell->gap, &cell->text);
     else
         arrow_text_json(&r->writer, v, cell->pair != NULL, &cell->text);
     if (normalized && cell->split && !cell->pair && (!list || has_nested_item(v)))

@@ -441,7 +441,7 @@ static void add_joined_members(struct arrow_writer *w, struct arrow_value v,
 }
 
 void arrow_text_joined(struct arrow_writer *w, struct arrow_value v, const char *split,
-                       const char *pair, struct buffer *out)
+                       const char *pair, const char *gap, struct buffer *out)
 {
     if (!arrow_is_list(v.column)) {
         add_joined_members(w, v, split, pair, out);
@@ -450,13 +450,15 @@ void arrow_text_joined(struct arrow_writer *w, struct arrow_value v, const char 
     struct arrow_span items = arrow_items(v);
     for (size_t i = items.begin, start = out->n; i < items.end && !is_full(out); i++) {
         struct arrow_value item = arrow_at(items.column, i), two[2];
-        if (!item.column) continue;
+        if (!item.column && !gap) continue;
         if (out->n > start) buffer_puts(out, split);
         if (pair && as_pair(w, item, two)) {
             add_plain(w, two[0], out);
             buffer_puts(out, pair);
             item = two[1];
         }
+        const size_t before = out->n;
         add_plain(w, item, out);
+        if (gap && out->n == before) buffer_puts(out, gap);
     }
 }

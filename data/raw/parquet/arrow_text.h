@@ -29,8 +29,9 @@ bool arrow_text_needs_comma(const struct arrow_writer *w, struct arrow_value v);
 void arrow_text_json(struct arrow_writer *w, struct arrow_value v, bool weighted,
                      struct buffer *out);
 /* Appends the items of a list with `split` between them. If `pair` is not NULL, it joins
- * ids and weights, and the value may also be a map or a struct. */
+ * ids and weights, and the value may also be a map or a struct. A missing item is written as
+ * `gap`, unless that is NULL. */
 void arrow_text_joined(struct arrow_writer *w, struct arrow_value v, const char *split,
-                       const char *pair, struct buffer *out);
+                       const char *pair, const char *gap, struct buffer *out);
 
 #endif

@@ -280,7 +280,7 @@ static const char *id_input(struct onnx_graph *g, size_t input, size_t i)
     const struct schema_feature *f = &g->m->schema->features[i];
     const struct model_input *in = &g->m->model->inputs[input];
     const struct lookup *t = &g->m->tables.v[in->table];
-    if (f->cfg->bucketize) return bucket(g, i, t);
+    if (f->cfg->bucketize && !f->multi) return bucket(g, i, t);
     if (sent_vectors_takes_numbers(g->m, i) && input == g->m->kinds->deep_input[i]) {
         declare(g, i, f->name, ONNX_FLOAT, "batch", t->dim);
         return onnx_sent_vector(g, i, g->rows[input]);

@@ -269,7 +269,7 @@ void onnx_rows(struct onnx_graph *g)
     if (g->o->failed) return;
     for (size_t i = 0; i < m->schema->n_features; i++) {
         const struct schema_feature *f = &m->schema->features[i];
-        if (f->kind != FEATURE_ID || f->cfg->bucketize) continue;
+        if (f->kind != FEATURE_ID || (f->cfg->bucketize && !f->multi)) continue;
         f = &m->schema->features[sent_vectors_key_feature(m, i)];
         if (f == &m->schema->features[i] && sent_vectors_takes_numbers(m, i)) continue;
         if (m->kinds->deep[i])

@@ -7,8 +7,9 @@
 #include "common/base/text/float_text.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/number_lists.h"
 #include "data/feature/schema_plan.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/values_elements.h"
 #include "serve/infer/loaded.h"
 
 /* ---- forms ---- */
@@ -62,7 +63,9 @@ struct logged_form list_values_form(const struct mtps_model *m, struct text name
         if (!c->form.name || !raw_text_equal(raw_text_of(c->form.name), name)) continue;
         if (c->vector || c->form.is_list) {
             form.type = c->vector || c->form.is_number ? LOGGED_VECTOR : LOGGED_LIST;
-            form.split = c->joint;
+            form.split = form.type == LOGGED_VECTOR
+                             ? number_list_split(m->schema, c->form.name)
+                             : c->joint;
             form.pair = c->pair;
             return form;
         }
@@ -281,6 +284,18 @@ static void put_numbers_of_text(struct buffer *out, const struct logged_form *fo
     mem_free(numbers);
 }
 
+static void put_number_list_of_text(struct buffer *out, const struct logged_form *form,
+                                    struct text t)
+{
+    if (values_missing(values_trim(t))) return;
+    struct values_elements e = values_elements(form->values, t, form->split);
+    for (size_t i = 0; values_next_element(&e, &t); i++) {
+        float x;
+        if (i) buffer_puts(out, ",");
+        list_values_put_float(out, values_element(e.cfg, t, &x) == VALUES_OK ? x : NAN);
+    }
+}
+
 static void put_elements(struct buffer *out, const struct logged_form *form,
                          const struct mtps_value *v, size_t n)
 {
@@ -298,7 +313,8 @@ static void put_array(struct buffer *out, const struct logged_form *form,
     if (v->kind == MTPS_LIST)
         put_elements(out, form, v->u.list, v->n);
     else if (v->kind == MTPS_TEXT && form->type == LOGGED_VECTOR)
-        put_numbers_of_text(out, form, text_of(v));
+        (form->split ? put_number_list_of_text : put_numbers_of_text)(out, form,
+                                                                      text_of(v));
     else if (v->kind == MTPS_TEXT && form->split && values_normalized(form->values))
         put_items_of_text(out, form, values_trim(text_of(v)));
     else

@@ -1,12 +1,15 @@
 #include "serve/http/protocol/kserve.h"
 
+#include <math.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/number_lists.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/tensor.h"
+#include "serve/infer/loaded.h"
 
 static const char lengths_end[] = ".lengths", events_begin[] = "events.";
 
@@ -320,6 +323,18 @@ static enum ask_status fill_single(struct reading *in, size_t input, struct tens
     return ASK_OK;
 }
 
+/* At the ends of a list of numbers, padding looks like a missing number, which has a position. */
+static bool may_be_padded(const struct reading *in, size_t input, const struct mtps_value *list, size_t n)
+{
+    const struct names *names = in->a->names;
+    for (size_t end = 0; n && is_vector(in, input) && end < 2; end++) {
+        const struct mtps_value *v = &list[end ? n - 1 : 0];
+        if (is_padding(v) || (v->kind == MTPS_REAL && isnan(v->u.real)))
+            return number_list_split(names->model->schema, names->forms[input].name) != NULL;
+    }
+    return false;
+}
+
 /* shape [n, k]: k elements a row, less padding. A vector has none. */
 static enum ask_status fill_padded(struct reading *in, size_t input, struct tensor *t, struct error *err)
 {
@@ -331,6 +346,9 @@ static enum ask_status fill_padded(struct reading *in, size_t input, struct tens
             ASK_TRY(ask_at_row(tensor_next(t, &list[n], err), row, err));
             n += is_vector(in, input) || !is_padding(&list[n]);
         }
+        if (may_be_padded(in, input, list, n))
+            return tensor_bad(t, err, "a list of numbers cannot be padded; send its values in one dimension, with %s.lengths",
+                              in->a->names->forms[input].name);
         *ask_value(in->a, row, input) = mtps_list(list, n);
         list += n;
     }

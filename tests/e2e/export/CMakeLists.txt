@@ -4,6 +4,8 @@ mtps_e2e(packages packages EXTENDED "builds packages" TIMEOUT 600 ROOMS cli serv
 mtps_e2e(onnx onnx)
 mtps_e2e(onnx_runtime onnx ARGS runtime EXTENDED "needs ONNX Runtime" COST 15)
 mtps_e2e(onnx_sequences onnx_sequences EXTENDED "needs ONNX Runtime" COST 5 ROOMS model serve)
+mtps_e2e(number_lists number_lists COST 4 ROOMS data serve)
+mtps_e2e(number_lists_runtime number_lists ARGS onnxruntime EXTENDED "needs ONNX Runtime" ROOMS serve)
 mtps_e2e(delta delta)
 mtps_e2e(mapped mapped)
 mtps_e2e(side_keys side_keys)
