@@ -277,7 +277,7 @@ static void tell(const struct args *a, struct guess *g)
     if (outcomes) log_line(LOG_INFO, "init", "dropped columns that are named like outcomes: %s; --ids COLUMN keeps one as a feature, and --label COLUMN predicts it", outcomes);
     for (size_t k = 0; k < g->n_tasks; k++)
         if (g->tasks[k].loss == LOSS_LOG_MSE) log_line(LOG_INFO, "init", "%s", guess_log_mse_note(g, g->tasks[k].name));
-    import_tell_lost(g);
+    if (a->paddlerec || a->easyrec) import_tell_lost(g);
     guess_vectors_tell(g);
     drafted_counters_tell(g);
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)

@@ -179,6 +179,8 @@ struct guess_plan {
     /* Only importers set these. Each is YAML, or NULL when it is not written. */
     const char *wide_optimizer, *l2, *warmup_steps;
     const char *user_tower, *item_tower, *temperature;
+    const char *blocks; /* the lines below model.blocks */
+    const char *bottom_keys, *expert_keys, *gate_keys, *tower_keys; /* as ", norm: layer" */
 };
 
 struct guess {

@@ -6,12 +6,28 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/import/lost_parts.h"
 #include "common/base/text/number.h"
 
 bool easyrec_is(struct proto *m, const char *name, const char *text)
 {
-    const char *found = proto_text(m, name);
-    return found && !strcasecmp(found, text);
+    struct proto *f = proto_peek(m, name);
+    if (!f || !f->text || strcasecmp(f->text, text) != 0) return false;
+    return f->used = true;
+}
+
+double easyrec_real(struct proto *m, const char *name, double otherwise)
+{
+    struct proto *f = proto_peek(m, name);
+    double x;
+    if (!f || !f->text || !number_real(f->text, &x)) return otherwise;
+    f->used = true;
+    return x;
+}
+
+const char *easyrec_either(const char *text, const char *other)
+{
+    return text ? text : other;
 }
 
 size_t easyrec_repeats(struct proto *m, const char *name)
@@ -68,8 +84,8 @@ static enum status import_files(struct easyrec *e, const char *key,
     if (!path || !*path) return ST_OK;
     if (!strstr(path, "://")) return split_list(e->g, path, ",", ",", files, err);
     if (e->g->data.train.files.n) { /* Training is possible without evaluation data. */
-        guess_unsupported(e->g, key, path,
-                          "remote tables cannot be read; pass local files with --eval");
+        import_lose(e->g, key, path,
+                    "remote tables cannot be read; pass local files with --eval");
         return ST_OK;
     }
     error_set(err, ST_USAGE, "%s: %s is the remote table '%s', which mtps cannot read",
@@ -131,11 +147,12 @@ static void import_loss(struct guess_task *t, struct proto *m)
 {
     struct proto *losses = proto_get(m, "losses"), *type = proto_get(m, "loss_type");
     struct proto *other = proto_get(losses, "loss_type");
-    if (!type) type = other;
+    if (other) type = other; /* `losses` overrides loss_type */
     if ((type && type->text && !strcmp(type->text, "L2_LOSS")) ||
         proto_get(losses, "l2_loss"))
         t->loss = LOSS_MSE;
-    else if (type && type->text && strcmp(type->text, "CLASSIFICATION") != 0)
+    else if (type && type->text && strcmp(type->text, "CLASSIFICATION") != 0 &&
+             strcmp(type->text, "BINARY_CROSS_ENTROPY_LOSS") != 0)
         type->used = false; /* The draft lists it as not imported. */
     proto_get(losses, "binary_cross_entropy");
 }
@@ -151,18 +168,38 @@ static const char *task_space_weight(struct easyrec *e, struct proto *tower)
                        in ? in : "1", out ? out : "1");
 }
 
-/* Imports the task's loss weight and its column of example weights. */
-static void import_weights(struct easyrec *e, size_t k)
+/* The weight of the task's examples, or NULL. `common` is that of all tasks, or NULL. */
+static const char *row_weight_of(struct easyrec *e, struct proto *tower,
+                                 const char *common)
 {
-    const char *weight = proto_text(e->towers[k], "weight");
-    const char *column = proto_text(e->towers[k], "sample_weight_name");
-    double x;
-    const char *rows = column ? guess_quoted(e->g, column) : NULL;
-    const char *space = task_space_weight(e, e->towers[k]);
-    if (space) rows = guess_append(e->g, rows ? rows : e->g->weight, " * ", space);
-    if (rows) easyrec_task_option(e, k, "row_weight", guess_print(e->g, "\"%s\"", rows));
-    if (weight && number_real(weight, &x) && x >= 0)
-        easyrec_task_option(e, k, "weight", weight);
+    const char *column = proto_text(tower, "sample_weight_name");
+    const char *space = task_space_weight(e, tower), *rows = common;
+    proto_agree(e->data, "sample_weight_fields", column);
+    if (column) rows = guess_quoted(e->g, column);
+    if (easyrec_is(tower, "use_sample_weight", "false")) rows = NULL;
+    return space ? guess_append(e->g, rows, " * ", space) : rows;
+}
+
+/* Imports the weights of the tasks and of their examples. */
+static void import_weights(struct easyrec *e)
+{
+    struct guess *g = e->g;
+    const char *column = proto_text(e->data, "sample_weight"), *rows[EASYREC_TASKS] = {0};
+    if (!column && !e->towers[0]) column = proto_text(e->data, "sample_weight_fields");
+    const char *common = g->weight = column ? guess_quoted(g, column) : NULL;
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        rows[k] = row_weight_of(e, e->towers[k], common);
+        if (rows[k] != common) g->weight = NULL;
+    }
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        if (rows[k] && !g->weight)
+            easyrec_task_option(e, k, "row_weight", guess_print(g, "\"%s\"", rows[k]));
+        if (rows[k] && e->torch)
+            import_lose(g, "scale of the example weights of", g->tasks[k].name,
+                        "the draft does not divide them by their mean in each batch");
+        if (easyrec_real(e->towers[k], "weight", -1) >= 0)
+            easyrec_task_option(e, k, "weight", proto_text(e->towers[k], "weight"));
+    }
 }
 
 static enum status import_tasks(struct easyrec *e, struct error *err)
@@ -184,13 +221,9 @@ static enum status import_tasks(struct easyrec *e, struct error *err)
     for (struct proto *l = g->n_tasks ? NULL : labels; l;
          l = e->which == SIZE_MAX ? proto_more(l) : NULL)
         TRY(add_task(e, NULL, l->text, NULL, err));
-    const char *weight = proto_text(e->data, "sample_weight");
-    if (!weight && !e->towers[0]) weight = proto_text(e->data, "sample_weight_fields");
-    if (weight) g->weight = guess_quoted(g, weight);
-    for (size_t k = 0; k < g->n_tasks; k++) {
+    for (size_t k = 0; k < g->n_tasks; k++)
         import_loss(&g->tasks[k], e->towers[k] ? e->towers[k] : e->model);
-        import_weights(e, k);
-    }
+    import_weights(e);
     if (g->n_tasks) return ST_OK;
     return error_set(
         err, ST_USAGE,
@@ -218,7 +251,6 @@ static enum status import_all(struct easyrec *e, const struct guess_request *q,
             "%s: train_input_path is missing; pass the training files with --data",
             e->file);
     TRY(easyrec_features(e, err));
-    e->g->features = guess_take(e->g, &e->features);
     TRY(import_tasks(e, err));
     TRY(easyrec_model(e, err));
     easyrec_train(e);
@@ -231,8 +263,8 @@ enum status easyrec_draft(const char *file, const struct guess_request *q,
     struct easyrec e = {.file = file};
     TRY(guess_create(&e.g, err));
     enum status st = guess_status(e.g, import_all(&e, q, err), err);
-    mem_free(e.written);
-    buffer_close(&e.features);
+    mem_free(e.features);
+    buffer_close(&e.entries);
     if (st != ST_OK) {
         guess_destroy(e.g);
         return st;

@@ -1,10 +1,15 @@
 /* Imports a configuration of EasyRec or TorchEasyRec: columns, features with their
- * dimensions and separators, labels, the model and the optimizers. The draft lists every
- * field that was not imported.
+ * dimensions and separators, labels, the model and the optimizers. A field is marked as used
+ * only if the draft obeys it, or if the code that reads it reports the difference. All other
+ * fields are reported at the end.
  *
  *   easyrec.c              data and labels
  *   easyrec_expand.c       ranges of names, and shared features
- *   easyrec_features.c     features
+ *   easyrec_features.c     which features the draft gets
+ *   easyrec_inputs.c       their columns, and whether these are raw or encoded
+ *   easyrec_sequences.c    their pooling and attention
+ *   easyrec_entries.c      their entries in the draft
+ *   easyrec_networks.c     layers, activation, norm and dropout of one network
  *   easyrec_model.c        model type and layers
  *   easyrec_train.c        optimizers, schedule and epochs
  *   easyrec_unsupported.c  fields that no other part has read */
@@ -17,7 +22,7 @@
 #include "cli/init/import/prototext.h"
 #include "common/base/containers/buffer.h"
 
-/* Data files in q replace those of the configuration. The data are not read, because the
+/* Data files in q replace those of the configuration. The data need not exist, because the
  * configuration describes them. Gives ST_NOINPUT or ST_USAGE for a bad file. The caller frees
  * the result with guess_destroy(). */
 enum status easyrec_draft(const char *file, const struct guess_request *q,
@@ -26,6 +31,8 @@ enum status easyrec_draft(const char *file, const struct guess_request *q,
 /* ---- private to easyrec*.c ---- */
 
 enum { EASYREC_TASKS = 64 };
+/* The last of plan.blocks, which the first layers of the model read. */
+#define EASYREC_INPUT "all_inputs"
 
 struct easyrec {
     const char *file;
@@ -34,10 +41,11 @@ struct easyrec {
     struct proto *sides[2]; /* feature groups of the user and item towers, or NULL */
     size_t which;           /* index of the known model, or SIZE_MAX */
     bool torch;             /* The file is for TorchEasyRec. */
+    bool is_encoded;        /* Its fg_mode is FG_NONE. */
     struct guess *g;
-    struct buffer features; /* the entries of `features:` */
-    const char **written;   /* [n_written] their names */
-    size_t n_written, capacity;
+    struct buffer entries; /* of `features:` */
+    struct easyrec_feature *features;
+    size_t n_features, capacity;
     struct proto *towers[EASYREC_TASKS]; /* each task's tower message, or NULL */
 };
 
@@ -53,15 +61,34 @@ enum status easyrec_unsupported(struct easyrec *e, struct error *err) MUST_USE;
 const char *easyrec_count(struct proto *m, const char *name);
 /* The first of the repeated messages that describe features, or NULL. */
 struct proto *easyrec_first_feature(struct easyrec *e);
-/* The first hidden_units below m, as "512, 256", or NULL. */
-const char *easyrec_units(struct easyrec *e, struct proto *m);
+/* The field's number, or `otherwise` if it has none. */
+double easyrec_real(struct proto *m, const char *name, double otherwise);
+/* The text, or `other` if it is NULL. */
+const char *easyrec_either(const char *text, const char *other);
 /* Whether a feature group or an attention map below m names the feature. */
 bool easyrec_names(struct proto *m, const char *name);
-/* Whether the field has this text, ignoring case. */
+/* Whether the field has this text, ignoring case. Only then is it marked as used. */
 bool easyrec_is(struct proto *m, const char *name, const char *text);
 /* The number of fields of m with this name. */
 size_t easyrec_repeats(struct proto *m, const char *name);
 /* Adds "key: value" to the entry of task k. */
 void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const char *value);
+
+/* Whether the draft's model can read blocks, and whether it has a factorization machine. */
+bool easyrec_takes_blocks(const struct easyrec *e);
+bool easyrec_has_fm(const struct easyrec *e);
+
+/* The first network at or below m, or NULL. The next functions take NULL too. */
+struct proto *easyrec_network(struct proto *m);
+/* Its layers as "512, 256", or NULL. */
+const char *easyrec_layers(struct easyrec *e, struct proto *net);
+/* Its activation, or NULL for relu and for one that mtps lacks. */
+const char *easyrec_activation(struct proto *net);
+/* Its activation, norm and dropout as YAML, each after ", ". */
+const char *easyrec_network_keys(struct easyrec *e, struct proto *net,
+                                 bool with_defaults);
+/* Marks the networks at or below m that have these layers and keys as imported. */
+void easyrec_mark_same(struct easyrec *e, struct proto *m, const char *layers,
+                       const char *keys);
 
 #endif

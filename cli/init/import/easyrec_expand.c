@@ -32,19 +32,11 @@ static bool parse_range(const char *name, struct name_range *r)
     return *at == ']' && r->first <= r->last;
 }
 
-/* The field `name` of a message, without marking it as used. */
-static struct proto *member(struct proto *m, const char *name)
-{
-    struct proto *f = m->first;
-    while (f && strcmp(f->name, name) != 0) f = f->next;
-    return f;
-}
-
 /* If the field is a range, or its member `inner` is, repeats the field once for each name. */
 static enum status expand_field(struct easyrec *e, struct proto *field, const char *inner,
                                 struct error *err)
 {
-    struct proto *scalar = inner ? member(field, inner) : field;
+    struct proto *scalar = inner ? proto_peek(field, inner) : field;
     struct name_range r;
     if (!scalar || !scalar->text || !parse_range(scalar->text, &r)) return ST_OK;
     if (r.last - r.first >= MAX_RANGE)

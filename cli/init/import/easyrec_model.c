@@ -3,11 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/init/import/easyrec.h"
+#include "cli/init/import/easyrec_feature.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/import/lost_parts.h"
 #include "cli/init/write/guess_text.h"
-#include "common/base/text/number.h"
 
 /* Known models, by the name of their message or by the model_name of a backbone. `lost` says
  * how the draft differs from the original. */
@@ -17,9 +16,9 @@ static const struct {
     {"fm", "fm", NULL},
     {"deepfm", "deepfm", NULL},
     {"wide_and_deep", "wide_deep", NULL},
-    {"dcn", "dnn", NULL},
-    {"dcn_v1", "dnn", NULL},
-    {"dcn_v2", "dnn", NULL},
+    {"dcn", "dnn", IMPORT_STACKED_CROSS},
+    {"dcn_v1", "dnn", IMPORT_STACKED_CROSS},
+    {"dcn_v2", "dnn", IMPORT_STACKED_CROSS},
     {"multi_tower", "dnn",
      "the towers per feature group are replaced by one network over all features"},
     {"multi_tower_din", "dnn",
@@ -38,16 +37,11 @@ static const struct {
     {"dbmtl", "share_bottom", "the connections between task towers are omitted"},
     {"simple_multi_task", "share_bottom", NULL}};
 
-static const char *either(const char *text, const char *other)
-{
-    return text ? text : other;
-}
-
 /* The feature group of a tower: the one that its `input` names, or else the one named
  * like the side. */
 static struct proto *side_group(struct easyrec *e, struct proto *tower, const char *side)
 {
-    const char *input = either(proto_text(tower, "input"), side);
+    const char *input = easyrec_either(proto_text(tower, "input"), side);
     for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g))
         if (easyrec_is(g, "group_name", input)) return g;
     return NULL;
@@ -74,118 +68,149 @@ void easyrec_kind(struct easyrec *e)
     e->sides[1] = side_group(e, proto_get(e->kind, "item_tower"), "item");
 }
 
+static const char *name_of_model(const struct easyrec *e)
+{
+    return e->which == SIZE_MAX ? "" : models[e->which].name;
+}
+
+static const char *type_of_model(const struct easyrec *e)
+{
+    return e->which == SIZE_MAX ? "dnn" : models[e->which].type;
+}
+
+bool easyrec_has_fm(const struct easyrec *e)
+{
+    return !strcmp(type_of_model(e), "fm") || !strcmp(type_of_model(e), "deepfm");
+}
+
+/* Cross layers and the sides of two towers read only features. */
+bool easyrec_takes_blocks(const struct easyrec *e)
+{
+    return strcmp(type_of_model(e), "fm") != 0 &&
+           strcmp(type_of_model(e), "two_tower") != 0 &&
+           strncmp(name_of_model(e), "dcn", 3) != 0;
+}
+
 /* ---- layers ---- */
 
-/* The hidden_units of m itself, as "512, 256". With `mark`, they count as imported. */
-static const char *own_units(struct easyrec *e, struct proto *m, bool mark)
+/* The network below the first of m's fields that has one. The names end with NULL. */
+static struct proto *network_in(struct proto *m, const char *const *names)
 {
-    const char *text = NULL;
-    uint64_t size;
-    for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
-        if (strcmp(f->name, "hidden_units") != 0 || !f->text ||
-            !number_count(f->text, &size) || size < 1 || size > 65536)
-            continue;
-        f->used |= mark;
-        text = guess_append(e->g, text, ", ", f->text);
-    }
-    return text;
+    struct proto *net = NULL;
+    while (*names && !net) net = easyrec_network(proto_get(m, *names++));
+    return net;
 }
 
-/* Skips final_dnn and its kin. They follow the sum of the model's parts, and mtps has no
- * layers there. */
-const char *easyrec_units(struct easyrec *e, struct proto *m)
-{
-    const char *text = own_units(e, m, true);
-    for (struct proto *f = m ? m->first : NULL; f && !text; f = f->next)
-        if (!f->text && strncmp(f->name, "final", 5) != 0) text = easyrec_units(e, f);
-    return text;
-}
-
-/* Marks the networks below m that have these layers as imported. */
-static void mark_same_layers(struct easyrec *e, struct proto *m, const char *layers)
-{
-    const char *own = own_units(e, m, false);
-    if (own && !strcmp(own, layers)) own_units(e, m, true);
-    for (struct proto *f = m ? m->first : NULL; f; f = f->next)
-        if (!f->text) mark_same_layers(e, f, layers);
-}
+#define NETWORK_IN(m, ...) network_in(m, (const char *const[]){__VA_ARGS__, NULL})
 
 static size_t number(const char *text, size_t otherwise)
 {
     return text ? (size_t)strtoul(text, NULL, 10) : otherwise;
 }
 
-static void import_experts(struct easyrec *e, bool ple)
+static void count_experts(struct easyrec *e, struct proto *m)
 {
-    static const char *const own[] = {"expert_mlp", "expert_dnn", "experts",
-                                      "extraction_networks"};
+    const char *n =
+        easyrec_either(easyrec_count(m, "num_expert"), easyrec_count(m, "expert_num"));
+    const size_t listed = easyrec_repeats(m, "experts");
+    e->g->plan.experts = number(n, listed ? listed : e->torch ? 3 : 4);
+    proto_agree(m, "num_task", guess_print(e->g, "%zu", e->g->n_tasks));
+}
+
+static void count_levels(struct easyrec *e)
+{
     struct guess_plan *p = &e->g->plan;
-    struct proto *net = proto_get(e->kind, "extraction_networks");
-    for (size_t i = 0; i < 4 && !p->expert; i++)
-        p->expert = easyrec_units(e, proto_get(e->kind, own[i]));
-    p->expert = either(p->expert, "64");
-    for (size_t i = 0; i < 4; i++)
-        for (struct proto *x = proto_get(e->kind, own[i]); x; x = proto_more(x))
-            mark_same_layers(e, x, p->expert);
-    p->gates = "";
-    if (!ple) {
-        const char *n = easyrec_count(e->kind, "num_expert");
-        size_t listed = 0;
-        for (struct proto *x = proto_get(e->kind, "experts"); x; x = proto_more(x)) {
-            proto_text(x, "expert_name");
-            listed++;
-        }
-        p->experts =
-            number(either(n, easyrec_count(e->kind, "expert_num")), listed ? listed : 4);
-        return;
-    }
-    const char *each = easyrec_count(net, "expert_num_per_task"),
-               *shared = easyrec_count(net, "share_num");
+    struct proto *first = proto_get(e->kind, "extraction_networks");
+    const char *each = easyrec_count(first, "expert_num_per_task"),
+               *shared = easyrec_count(first, "share_num");
     p->own = number(each, 2);
-    p->shared = number(shared, 2);
-    for (struct proto *x = net; x; x = proto_more(x)) {
+    p->shared = number(shared, first ? 0 : 2);
+    for (struct proto *x = first; x; x = proto_more(x)) {
         proto_agree(x, "expert_num_per_task", each);
         proto_agree(x, "share_num", shared);
         p->levels++;
     }
 }
 
-/* The shared layers between the inputs and the towers or outputs, or NULL. */
-static const char *bottom_of(struct easyrec *e, const char *type)
+static void import_experts(struct easyrec *e, bool ple)
 {
-    struct proto *blocks = proto_get(e->model, "backbone");
-    struct proto *groups = proto_get(e->kind, "groups");
-    bool towers = e->towers[0] != NULL;
-    if (!strcmp(type, "fm") || !strcmp(type, "mmoe") || !strcmp(type, "ple")) return NULL;
-    if (!strcmp(type, "esmm"))
-        return groups && !proto_more(groups) ? easyrec_units(e, groups) : NULL;
-    if (blocks) return either(easyrec_units(e, blocks), "256, 128");
-    if (towers) {
-        const char *own = easyrec_units(e, proto_get(e->kind, "bottom_dnn"));
-        return either(own, either(easyrec_units(e, proto_get(e->kind, "bottom_mlp")),
-                                  !strcmp(type, "aitm") ? "256, 128" : ""));
-    }
-    const char *top = easyrec_units(e, proto_get(e->kind, "top_dnn"));
-    return either(top, either(easyrec_units(e, e->kind), "256, 128"));
+    static const char *const own[] = {"expert_mlp", "expert_dnn", "experts",
+                                      "extraction_networks", NULL};
+    struct guess_plan *p = &e->g->plan;
+    struct proto *layer = proto_find_message(proto_peek(e->model, "backbone"), "mmoe");
+    struct proto *m = layer ? layer : e->kind;
+    struct proto *net = network_in(m, own), *gate = NETWORK_IN(m, "gate_mlp");
+    p->expert = easyrec_either(easyrec_layers(e, net), "64");
+    p->expert_keys = easyrec_network_keys(e, net, false);
+    for (size_t i = 0; own[i]; i++)
+        for (struct proto *x = proto_get(m, own[i]); x; x = proto_more(x))
+            easyrec_mark_same(e, x, p->expert, p->expert_keys);
+    p->gates = easyrec_either(easyrec_layers(e, gate), "");
+    p->gate_keys = easyrec_network_keys(e, gate, false);
+    if (ple)
+        count_levels(e);
+    else
+        count_experts(e, m);
 }
 
-/* The first task's tower becomes the default. A task with other layers gets its own
- * entry. */
+/* Imports the shared layers between the inputs and the towers or outputs. */
+static void import_bottom(struct easyrec *e, const char *type)
+{
+    struct proto *blocks = proto_get(e->model, "backbone"), *net;
+    struct proto *groups = proto_get(e->kind, "groups");
+    const char *usual = "256, 128";
+    if (!strcmp(type, "fm") || !strcmp(type, "mmoe") || !strcmp(type, "ple")) return;
+    if (!strcmp(type, "esmm")) {
+        net = groups && !proto_more(groups) ? easyrec_network(groups) : NULL;
+        usual = NULL;
+    } else if (blocks) {
+        net = easyrec_network(blocks);
+    } else if (e->towers[0]) {
+        net = NETWORK_IN(e->kind, "bottom_dnn", "bottom_mlp");
+        if (strcmp(type, "aitm") != 0) usual = "";
+    } else {
+        net = NETWORK_IN(e->kind, "top_dnn", "deep");
+        if (!net) net = easyrec_network(e->kind);
+    }
+    e->g->plan.bottom = easyrec_either(easyrec_layers(e, net), usual);
+    e->g->plan.bottom_keys = easyrec_network_keys(e, net, false);
+}
+
+/* The first task's tower becomes the default. A task with another tower gets its own entry. */
 static void import_towers(struct easyrec *e, const char *type)
 {
     struct guess_plan *p = &e->g->plan;
     bool aitm = !strcmp(type, "aitm"); /* needs equal, non-empty towers */
-    p->tower = "64";
-    for (size_t k = 0; k < e->g->n_tasks && e->towers[k]; k++) {
-        struct proto *net = proto_get(e->towers[k], "dnn");
-        const char *own =
-            own_units(e, net ? net : proto_get(e->towers[k], "mlp"), !aitm || !k);
-        if (!k) p->tower = either(own, aitm ? "64" : "");
-        if (aitm) mark_same_layers(e, e->towers[k], p->tower);
-        if (!k || aitm || !strcmp(either(own, ""), p->tower)) continue;
-        easyrec_task_option(e, k, "tower",
-                            guess_print(e->g, "{layers: [%s]}", either(own, "")));
+    struct proto *net = NETWORK_IN(e->towers[0], "dnn", "mlp");
+    p->tower = easyrec_either(easyrec_layers(e, net), aitm || !e->towers[0] ? "64" : "");
+    p->tower_keys = easyrec_network_keys(e, net, false);
+    for (size_t k = 1; k < e->g->n_tasks && e->towers[k]; k++) {
+        net = NETWORK_IN(e->towers[k], "dnn", "mlp");
+        const char *layers = easyrec_either(easyrec_layers(e, net), "");
+        bool same_keys = !strcmp(easyrec_network_keys(e, net, false), p->tower_keys);
+        if (aitm)
+            easyrec_mark_same(e, net, p->tower, p->tower_keys);
+        else if (!same_keys || strcmp(layers, p->tower) != 0)
+            easyrec_task_option(e, k, "tower",
+                                guess_print(e->g, "{layers: [%s]%s}", layers,
+                                            easyrec_network_keys(e, net, !same_keys)));
     }
+}
+
+/* Lets the first layers read the blocks of the sequences, in place of the features. */
+static void connect_blocks(struct easyrec *e)
+{
+    struct guess_plan *p = &e->g->plan;
+    const char **first = p->expert   ? &p->expert_keys
+                         : p->bottom ? &p->bottom_keys
+                                     : &p->tower_keys;
+    *first = guess_print(e->g, "%s, of: " EASYREC_INPUT, *first);
+    if (p->expert)
+        p->gate_keys = guess_print(e->g, "%s, of: " EASYREC_INPUT, p->gate_keys);
+    if (p->levels > 1)
+        import_lose(
+            e->g, "inputs of the upper gates", NULL,
+            "with attention in model.blocks, the gates of all levels read the model's input");
 }
 
 /* ---- wide part and cross layers ---- */
@@ -194,13 +219,13 @@ static void import_towers(struct easyrec *e, const char *type)
 static const char *names_of(struct easyrec *e, struct proto *group, struct proto *others)
 {
     struct buffer b = {0};
-    for (size_t i = 0; i < e->n_written; i++) {
-        if (!easyrec_names(group, e->written[i])) continue;
-        if (easyrec_names(others, e->written[i]))
-            import_lose(e->g, "feature", e->written[i],
+    for (size_t i = 0; i < e->n_features; i++) {
+        if (!easyrec_names(group, e->features[i].name)) continue;
+        if (easyrec_names(others, e->features[i].name))
+            import_lose(e->g, "feature", e->features[i].name,
                         "both towers use it; the draft keeps it in the user tower only");
         else
-            text_entry(&b, b.n ? ", " : "", e->written[i], "");
+            text_entry(&b, b.n ? ", " : "", e->features[i].name, "");
     }
     return guess_take(e->g, &b);
 }
@@ -215,7 +240,7 @@ static const char *wide_names(struct easyrec *e)
         const char *names = wide ? names_of(e, g, NULL) : "";
         if (*names) all = guess_append(e->g, all, ", ", names);
     }
-    return either(all, "\"*\"");
+    return easyrec_either(all, "\"*\"");
 }
 
 /* Imports cross layers. DCN v1 has weight vectors instead of matrices, which is rank
@@ -228,10 +253,11 @@ static void import_cross(struct easyrec *e, const char *model)
     struct guess_plan *p = &e->g->plan;
     const char *cross = proto_find(e->kind, counts), *rank = proto_find(e->kind, ranks);
     const char *version = proto_find(e->kind, versions);
-    if (!cross) return;
+    if (!cross && !proto_get(e->kind, "cross") && !proto_get(e->kind, "cross_tower"))
+        return;
     bool second = !strcmp(model, "dcn_v2") || (version && !strcmp(version, "2"));
-    p->cross = number(cross, 0);
-    p->cross_rank = !second ? 1 : number(rank, 0);
+    p->cross = number(cross, 3);
+    p->cross_rank = !second ? 1 : number(rank, e->torch ? 32 : 0);
 }
 
 /* ---- two towers ---- */
@@ -240,8 +266,8 @@ static void import_cross(struct easyrec *e, const char *model)
 static enum status import_side(struct easyrec *e, const char *side, struct proto *group,
                                struct proto *others, const char **out, struct error *err)
 {
-    const char *layers =
-        easyrec_units(e, proto_get(e->kind, guess_print(e->g, "%s_tower", side)));
+    struct proto *net = NETWORK_IN(e->kind, guess_print(e->g, "%s_tower", side));
+    const char *layers = easyrec_layers(e, net);
     const char *width = easyrec_count(e->kind, "output_dim");
     const char *names = names_of(e, group, others);
     if (width) layers = guess_append(e->g, layers, ", ", width);
@@ -250,59 +276,26 @@ static enum status import_side(struct easyrec *e, const char *side, struct proto
                          e->file, side,
                          *names ? "layers (hidden_units or output_dim)"
                                 : "feature that mtps can import");
-    *out = guess_print(e->g, "{features: [%s], layers: [%s]}", names, layers);
+    *out = guess_print(e->g, "{features: [%s], layers: [%s]%s}", names, layers,
+                       easyrec_network_keys(e, net, false));
     return ST_OK;
 }
 
 static enum status import_two_tower(struct easyrec *e, struct error *err)
 {
     struct guess_plan *p = &e->g->plan;
-    const char *similarity = proto_text(e->kind, "similarity"), *scale = NULL;
-    double x;
-    if (similarity && !strcasecmp(similarity, "COSINE"))
-        scale = proto_text(e->kind, "temperature");
-    else if (similarity) /* The draft lists it as not imported. */
-        proto_get(e->kind, "similarity")->used = false;
-    if (easyrec_is(e->kind, "simi_func", "INNER_PRODUCT"))
-        proto_get(e->kind, "simi_func")->used = false;
-    if (scale && number_real(scale, &x) && x > 0 && x <= 1000)
-        p->temperature = scale;
+    const bool is_cosine = easyrec_is(e->kind, "similarity", "COSINE");
+    const double x = is_cosine ? easyrec_real(e->kind, "temperature", 0) : 0;
+    if (x > 0 && x <= 1000)
+        p->temperature = proto_text(e->kind, "temperature");
     else
-        import_lose(
-            e->g, "model_config.dssm", NULL,
-            "the similarity scale is fixed, not learned; set it with model.temperature");
+        import_lose(e->g, "the similarity of model_config.dssm", NULL,
+                    "the draft divides a cosine by the default of model.temperature");
     TRY(import_side(e, "item", e->sides[1], e->sides[0], &p->item_tower, err));
     return import_side(e, "user", e->sides[0], NULL, &p->user_tower, err);
 }
 
 /* ---- the model ---- */
-
-static void import_dropout(struct easyrec *e)
-{
-    static const char *const drops[] = {"dropout_ratio", NULL};
-    const char *drop = proto_find(e->kind, drops);
-    double rate;
-    if (!drop || !number_real(drop, &rate) || rate <= 0 || rate >= 0.95) return;
-    e->g->plan.dropout = rate;
-    proto_agree(e->kind, "dropout_ratio", drop);
-}
-
-/* A use_bn that is written stays unread, so the draft lists it like any other field. */
-static bool has_field(const struct proto *m, const char *name)
-{
-    for (const struct proto *f = m->first; f; f = f->next)
-        if (!strcmp(f->name, name) || has_field(f, name)) return true;
-    return false;
-}
-
-static void note_batch_norm(struct easyrec *e)
-{
-    if (e->torch || !has_field(e->model, "hidden_units") || has_field(e->model, "use_bn"))
-        return;
-    import_lose(e->g, "use_bn: true (the default)", NULL,
-                "batch normalization is not supported; `norm: layer` gives layer "
-                "normalization");
-}
 
 /* Marks the layers of a backbone that the draft's type has too. The others are listed as lost. */
 static void mark_kept_layers(struct easyrec *e, const char *type)
@@ -314,36 +307,50 @@ static void mark_kept_layers(struct easyrec *e, const char *type)
         proto_agree(e->model, "class_name", "FM");
 }
 
-/* With one deep group, the draft's network reads what the original reads. */
-static void mark_only_group(struct easyrec *e)
+/* The draft's networks read all features. So they read more than a deep group that lacks one,
+ * unless that feature belongs to the attention of a sequence. */
+static void check_groups(struct easyrec *e)
 {
-    if (easyrec_repeats(e->model, "feature_groups") != 1) return;
-    proto_agree(e->model, "wide_deep", "DEEP");
-    proto_agree(e->model, "group_type", "DEEP");
+    for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g)) {
+        bool is_wide =
+            easyrec_is(g, "wide_deep", "WIDE") || easyrec_is(g, "group_type", "WIDE");
+        if (easyrec_is(g, "group_type", "SEQUENCE") || (is_wide && e->g->plan.wide))
+            continue;
+        size_t i = 0;
+        while (i < e->n_features &&
+               (e->features[i].has_encoder || easyrec_names(g, e->features[i].name)))
+            i++;
+        if (i < e->n_features)
+            import_lose(e->g, "feature group", proto_text(g, "group_name"),
+                        "every part of the model gets all imported features");
+    }
 }
 
 enum status easyrec_model(struct easyrec *e, struct error *err)
 {
     struct guess_plan *p = &e->g->plan;
     size_t which = e->which;
-    assert(e->g->n_tasks > 0 && e->n_written > 0);
-    const char *type = which == SIZE_MAX ? "dnn" : models[which].type;
+    assert(e->g->n_tasks > 0 && e->n_features > 0);
+    const char *type = type_of_model(e);
     bool several = e->g->n_tasks > 1;
     if (several && !strcmp(type, "dnn")) type = "share_bottom";
     if (!several && (!strcmp(type, "esmm") || !strcmp(type, "aitm"))) type = "dnn";
-    *p = (struct guess_plan){.type = type, .dim = 16};
-    note_batch_norm(e);
+    p->type = type;
+    p->dim = 16;
+    if (!e->torch && proto_peek(e->model, name_of_model(e)) &&
+        !proto_peek(e->kind, "l2_regularization"))
+        import_lose(e->g, "l2_regularization (the default)", NULL, IMPORT_NO_DENSE_L2);
     mark_kept_layers(e, type);
-    mark_only_group(e);
     if (!strcmp(type, "two_tower")) return import_two_tower(e, err);
     p->funnel = !strcmp(type, "esmm") || !strcmp(type, "aitm");
-    p->bottom = bottom_of(e, type);
+    import_bottom(e, type);
     if (!strcmp(type, "mmoe") || !strcmp(type, "ple"))
         import_experts(e, !strcmp(type, "ple"));
     if (p->expert || p->funnel || !strcmp(type, "share_bottom")) import_towers(e, type);
     if (!strcmp(type, "wide_deep")) p->wide = wide_names(e);
-    import_dropout(e);
-    import_cross(e, which == SIZE_MAX ? "" : models[which].name);
+    if (p->blocks) connect_blocks(e);
+    check_groups(e);
+    import_cross(e, name_of_model(e));
     if (which == SIZE_MAX)
         import_lose(e->g, "model_config", proto_text(e->model, "model_class"),
                     "this model type is not supported; the draft uses a plain MLP");

@@ -6,6 +6,7 @@
 
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/import/lost_parts.h"
 #include "common/base/text/number.h"
 
 /* Optimizers by the name of their message, for embeddings and for dense parameters. */
@@ -44,11 +45,14 @@ static const char *options(struct easyrec *e, const char *text, const char *kind
     /* Only AdamW decouples the weight decay as mtps does. Others add it to the gradient. */
     if (torch && dense && !strcmp(own->name, "adamw_optimizer"))
         text = option(e, text, own, "weight_decay", "weight_decay");
-    if (strstr(kind, "adagrad"))
+    if (strstr(kind, "adagrad") && proto_peek(own, "initial_accumulator_value"))
+        text = option(e, text, own, "initial_accumulator_value", "initial_accumulator");
+    else if (strstr(kind, "adagrad") && (dense || !torch))
         text =
-            torch || proto_get(own, "initial_accumulator_value")
-                ? option(e, text, own, "initial_accumulator_value", "initial_accumulator")
-                : guess_print(e->g, "%s, initial_accumulator: 0.1", text);
+            guess_print(e->g, "%s, initial_accumulator: %s", text, torch ? "0" : "0.1");
+    if (torch && dense && !strcmp(kind, "sgd") && !proto_peek(own, "momentum"))
+        import_lose(e->g, "momentum: 0.9 (the default)", NULL,
+                    "the draft uses plain SGD");
     if (strcmp(kind, "ftrl") != 0) return text;
     text = option(e, text, own, "l1_reg", "l1");
     /* TensorFlow's penalty is l2 * w^2, and that of mtps is l2 * w^2 / 2. */
@@ -89,8 +93,8 @@ static const char *optimizer_text(struct easyrec *e, struct proto *m, bool dense
         if (!strcmp(own->name, optimizers[i].name))
             kind = dense ? optimizers[i].dense : optimizers[i].sparse;
     if (own && !kind)
-        guess_unsupported(e->g, "train_config", own->name,
-                          "this optimizer is not supported; the draft uses adam");
+        import_lose(e->g, "train_config", own->name,
+                    "this optimizer is not supported; the draft uses adam");
     if (!kind) kind = "adam";
     const char *text = guess_print(e->g, "%s: {lr: %s", kind, lr);
     if (own)
@@ -152,6 +156,9 @@ static void import_exponential(struct easyrec *e, struct proto *train,
     /* Without a rate of its own, a burn-in keeps the base rate. */
     bool rises = setting(train, m, "burnin_learning_rate", 0) > 0;
     set_warmup(e, setting(train, m, rises ? "burnin_steps" : "warmup_size", 0));
+    if (rises)
+        import_lose(e->g, "train_config", "burnin_learning_rate",
+                    "the draft warms up from 0");
     if (every < 1) every = 4000000;
     if (factor <= 0 || factor >= 1 || least >= 1) return;
     if (easyrec_is(m, "staircase", "false")) {
@@ -170,10 +177,9 @@ static void import_cosine(struct easyrec *e, struct proto *train, struct proto *
     const char *steps = easyrec_count(train, "num_steps");
     set_warmup(e, setting(train, m, "warmup_steps", 10000));
     if (!steps || !easyrec_is(m, "total_steps", steps)) {
-        guess_unsupported(
-            e->g, "train_config", m->name,
-            "its total_steps is not num_steps; the draft keeps the learning "
-            "rate constant after the warm-up");
+        import_lose(e->g, "train_config", m->name,
+                    "its total_steps is not num_steps; the draft keeps the learning "
+                    "rate constant after the warm-up");
         return;
     }
     proto_agree(train, "total_steps", steps);
@@ -187,9 +193,9 @@ static void import_schedule(struct easyrec *e, struct proto *train)
     static const char *const units[] = {"by_epoch", NULL};
     const char *by_epoch = proto_find(train, units);
     if (by_epoch && !strcasecmp(by_epoch, "true")) {
-        guess_unsupported(e->g, "train_config", "by_epoch",
-                          "train.schedule counts steps, not epochs; the draft keeps the "
-                          "learning rate constant");
+        import_lose(e->g, "train_config", "by_epoch",
+                    "train.schedule counts steps, not epochs; the draft keeps the "
+                    "learning rate constant");
         return;
     }
     struct proto *decaying = NULL;
@@ -201,8 +207,8 @@ static void import_schedule(struct easyrec *e, struct proto *train)
     else if (cosine)
         import_cosine(e, train, cosine);
     if (e->g->plan.schedule && proto_find_message(train, "constant_learning_rate"))
-        guess_unsupported(e->g, "train_config", "constant_learning_rate",
-                          "the draft has one schedule for all parameters");
+        import_lose(e->g, "train_config", "constant_learning_rate",
+                    "the draft has one schedule for all parameters");
 }
 
 /* ---- the rest ---- */
@@ -214,9 +220,9 @@ static void import_penalty(struct easyrec *e)
     const char *l2 = proto_text(e->model, "embedding_regularization");
     if (!l2 || !number_real(l2, &x) || x <= 0 || x > 1000) return;
     e->g->plan.l2 = l2;
-    guess_unsupported(e->g, "model_config.embedding_regularization:", l2,
-                      "imported as tables.default.l2, which penalizes an embedding once "
-                      "per batch, not once per occurrence");
+    import_lose(e->g, "model_config.embedding_regularization:", l2,
+                "imported as tables.default.l2, which penalizes an embedding once "
+                "per batch, not once per occurrence");
 }
 
 void easyrec_train(struct easyrec *e)

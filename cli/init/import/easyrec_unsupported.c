@@ -5,6 +5,10 @@
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/import/lost_parts.h"
+#include "common/base/text/number.h"
+
+static const char OWN_EMBEDDING[] =
+    "every id gets its own embedding; see the section tables for limits";
 
 /* The first entry whose names occur consecutively in a field's path applies. An empty reason
  * hides the field: it is only a name, or has no effect in EasyRec either. */
@@ -18,10 +22,18 @@ static const struct {
     {"class_name", "the draft has no such layer; write it in model.blocks"},
     {"feature_group_name", ""},
     {"blocks.name", ""},
+    {"sequence_encoders.din_encoder.attn_mlp",
+     "the draft's attention network lacks this"},
+    {"sequence_encoders", "the draft has no such encoder; write it in model.blocks"},
+    {"sequence_combiner", "the draft has no such encoder; write it in model.blocks"},
+    {"expert_name", ""},
+    {"sequence_pk", ""},
+    {"fg_value_type", ""},
     {"input", ""},
     {"sub_feature_type", ""},
     {"user_tower.id", ""},
     {"item_tower.id", ""},
+    {"part_optimizers", "the draft has one optimizer for all dense parameters"},
     {"constant_learning_rate", ""},
     {"data_config.input_type",
      "the draft reads CSV or Parquet; convert the data to one of them"},
@@ -37,22 +49,21 @@ static const struct {
     {"model_dir", "set the output folder with run_dir"},
     {"eval_input_path", "replaced by --eval"},
     {"train_input_path", "replaced by --data"},
-    {"hash_bucket_size", "not needed: embedding tables grow as new ids appear"},
+    {"hash_bucket_size", OWN_EMBEDDING},
     {"num_buckets", "not needed: embedding tables grow as new ids appear"},
-    {"vocab_list", "not needed: embedding tables grow as new ids appear"},
-    {"vocab_dict", "not needed: embedding tables grow as new ids appear"},
-    {"vocab_file", "not needed: embedding tables grow as new ids appear"},
-    {"zch", "not needed: embedding tables grow as new ids appear"},
-    {"dynamicemb", "not needed: embedding tables grow as new ids appear"},
-    {"ev_params", "not needed: embedding tables grow as new ids appear"},
+    {"vocab_list", OWN_EMBEDDING},
+    {"vocab_dict", OWN_EMBEDDING},
+    {"vocab_file", OWN_EMBEDDING},
+    {"zch", OWN_EMBEDDING},
+    {"dynamicemb", OWN_EMBEDDING},
+    {"ev_params", OWN_EMBEDDING},
     {"use_embedding_variable", "not needed: embedding tables grow as new ids appear"},
     {"max_partitions", "not needed: embedding tables are sharded automatically"},
     {"input_names",
      "weights in a separate column are not supported; write them as id:weight"},
     {"normalizer",
      "this normalizer is not supported; write it as an expression in features[].expr"},
-    {"l2_regularization",
-     "dense layers have no L2 penalty; use weight_decay in train.optimizer"},
+    {"l2_regularization", IMPORT_NO_DENSE_L2},
     {"weight_decay",
      "mtps has only decoupled weight decay, as in AdamW; see train.optimizer"},
     {"embedding_learning_rate_multiplier",
@@ -76,8 +87,7 @@ static const struct {
     {"sync_replicas", "training is synchronous by default; see train.staleness"},
     {"train_distribute", "for distributed training, start mtps with mpirun"},
     {"fine_tune_checkpoint", "EasyRec checkpoints cannot be loaded"},
-    {"use_bn",
-     "batch normalization is not supported; `norm: layer` gives layer normalization"},
+    {"use_bn", IMPORT_NO_BATCH_NORM},
     {"activation", "the draft uses relu; change it with model.*.activation"},
     {"final_dnn",
      "there are no final layers: the outputs of the model's parts are summed"},
@@ -85,8 +95,8 @@ static const struct {
     {"relation_tower_names", "connections between task towers are not supported"},
     {"relation_dnn", "connections between task towers are not supported"},
     {"relation_mlp", "connections between task towers are not supported"},
-    {"default_val", "not needed: a missing id gets its own embedding"},
-    {"default_value", "not needed: a missing id gets its own embedding"},
+    {"default_val", "a missing id gets its own embedding"},
+    {"default_value", "a missing id gets its own embedding"},
     {"wide_deep", "every part of the model gets all imported features"},
     {"group_type", "every part of the model gets all imported features"},
     {"towers", "one network gets the features of all groups"},
@@ -95,32 +105,100 @@ static const struct {
     {"similarity", "two_tower always uses cosine similarity"},
     {"negative_sampler",
      "negative sampling is not supported; the data must contain rows with label 0"},
+    {"hidden_units", "the draft has no network with these layers and settings"},
+    {"dropout_ratio",
+     "a network of the draft has one dropout rate, that of its first layer"},
+    {"embedding_dim",
+     "a number without buckets has no embedding, and a shared table has one dimension"},
+    {"losses",
+     "a task of the draft has one loss, bce or mse; see tasks.TASK.loss_expression"},
     {"in_batch_negative",
      "negative sampling is not supported; the data must contain rows with label 0"},
 };
 
+static bool has_part(const char *path, const char *part)
+{
+    size_t n = strlen(part);
+    for (const char *at = path; (at = strstr(at, part)); at++)
+        if ((at == path || at[-1] == '.') && (!at[n] || at[n] == '.')) return true;
+    return false;
+}
+
 static const char *reason_of(const char *path)
 {
-    for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
-        size_t n = strlen(reasons[i].path);
-        for (const char *at = path; (at = strstr(at, reasons[i].path)); at++)
-            if ((at == path || at[-1] == '.') && (!at[n] || at[n] == '.'))
-                return reasons[i].why;
-    }
+    for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
+        if (has_part(path, reasons[i].path)) return reasons[i].why;
     return "no known equivalent in mtps";
 }
 
-/* Whether the field describes the network, its inputs or its loss, and mtps has nothing in its
- * place. */
-static bool changes_model(const char *path, const char *why)
+/* The short name of a field that hardly bears on what the model learns, or NULL. */
+static const char *minor_name(const char *path)
 {
-    static const char *const sections[] = {"model_config.", "feature_config",
-                                           "data_config.negative_sampler",
-                                           "data_config.hard_negative_sampler"};
-    if (!strncmp(why, "not needed", strlen("not needed")) || strstr(path, "metrics"))
-        return false;
-    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++)
-        if (!strncmp(path, sections[i], strlen(sections[i]))) return true;
+    static const char *const names[] = {
+        "model_dir",
+        "eval_config",
+        "export_config",
+        "metrics",
+        "metrics_set",
+        "train_metrics",
+        "eval_batch_size",
+        "save_checkpoints_steps",
+        "save_checkpoints_secs",
+        "save_checkpoints_epochs",
+        "keep_checkpoint_max",
+        "save_summary_steps",
+        "use_tensorboard",
+        "tf_summary",
+        "sync_replicas",
+        "train_distribute",
+        "shuffle_buffer_size",
+        "odps_data_quota_name",
+        "hash_bucket_size",
+        "default_val",
+        "default_value",
+        "fg_encoded_default_value",
+        "fg_encoded_multival_sep",
+    };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (has_part(path, names[i])) return names[i];
+    return NULL;
+}
+
+/* Whether the field's value asks for what a draft does anyway. */
+static bool is_neutral(const struct proto *f)
+{
+    static const char *const values[][2] = {
+        {"use_bn", "false"},
+        {"use_ln", "false"},
+        {"bias", "true"},
+        {"use_bias", "true"},
+        {"num_class", "1"},
+        {"weight", "1"},
+        {"use_sample_weight", "true"},
+        {"trainable", "true"},
+        {"weighted", "false"},
+        {"use_mask", "false"},
+        {"value_dim", "1"},
+        {"pooling", "sum"},
+        {"combiner", "sum"},
+        {"wide_deep", "DEEP"},
+        {"group_type", "DEEP"},
+        {"simi_func", "COSINE"},
+        {"l2_regularization", "0"},
+        {"weight_decay", "0"},
+        {"momentum", "0"},
+        {"shuffle", "true"},
+        {"with_header", "false"},
+        {"auto_expand_input_fields", "false"},
+        {"need_key_feature", "true"},
+        {"allow_key_search", "true"},
+        {"use_moving_average", "false"},
+    };
+    double x, y;
+    for (size_t i = 0; f->text && i < sizeof values / sizeof *values; i++)
+        if (!strcmp(f->name, values[i][0]))
+            return !strcasecmp(f->text, values[i][1]) ||
+                   (number_real(f->text, &x) && number_real(values[i][1], &y) && x == y);
     return false;
 }
 
@@ -160,7 +238,7 @@ static enum status collect(struct easyrec *e, struct unread_fields *list,
                            const struct proto *m, const char *above, struct error *err)
 {
     for (const struct proto *f = m->first; f; f = f->next) {
-        if (f->used && !f->first) continue;
+        if ((f->used && !f->first) || is_neutral(f)) continue;
         const char *path = guess_print(e->g, "%s%s%s", above, *above ? "." : "", f->name);
         if (f->first)
             TRY(collect(e, list, f, path, err));
@@ -183,11 +261,7 @@ enum status easyrec_unsupported(struct easyrec *e, struct error *err)
                                strlen(one->values[k]) > 40 ? "..." : "");
         if (one->occurrences > one->n_values)
             text = guess_print(e->g, "%s (%zu times)", text, one->occurrences);
-        const char *why = reason_of(one->path);
-        if (changes_model(one->path, why))
-            import_lose(e->g, text, NULL, why);
-        else
-            guess_unsupported(e->g, text, NULL, why);
+        import_unread(e->g, text, reason_of(one->path), minor_name(one->path));
     }
     return ST_OK;
 }

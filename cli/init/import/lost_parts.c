@@ -6,36 +6,61 @@
 #include "cli/init/write/guess_text.h"
 #include "common/base/log.h"
 
-enum { PARTS_SHOWN = 6 };
+/* More parts than fit into this many bytes begin another message, because the log cuts long ones. */
+enum { MESSAGE_BYTES = 500 };
+
+static const char MINOR[] = "minor";
 
 struct lost_parts {
     const char *why, *parts;
-    size_t n_parts;
     struct lost_parts *next;
 };
 
-void import_lose(struct guess *g, const char *what, const char *name, const char *why)
+static void remember(struct guess *g, const char *text, const char *why)
 {
+    struct buffer b = {0};
+    text_clean(&b, text);
+    const char *part = guess_take(g, &b);
     struct lost_parts **at = &g->lost;
-    const size_t n_listed = g->unsupported.n;
-    guess_unsupported(g, what, name, why);
-    if (g->unsupported.n == n_listed) return; /* it was lost before */
-    while (*at && strcmp((*at)->why, why) != 0) at = &(*at)->next;
+    while (*at && (strcmp((*at)->why, why) != 0 || strlen((*at)->parts) > MESSAGE_BYTES))
+        at = &(*at)->next;
     if (!*at) *at = arena_take(g->arena, 1, sizeof **at);
     struct lost_parts *lost = *at;
     if (!lost) return; /* guess_status() reports the arena's failure */
+    if (why == MINOR && lost->parts && strstr(lost->parts, part)) return;
     lost->why = why;
-    if (lost->n_parts++ >= PARTS_SHOWN) return;
-    struct buffer part = {0};
-    text_clean(&part, name ? guess_append(g, what, " ", name) : what);
-    lost->parts = guess_append(g, lost->parts, "; ", guess_take(g, &part));
+    lost->parts = guess_append(g, lost->parts, "; ", part);
+}
+
+void import_lose(struct guess *g, const char *what, const char *name, const char *why)
+{
+    const size_t n_listed = g->unsupported.n;
+    guess_unsupported(g, what, name, why);
+    if (g->unsupported.n == n_listed) return; /* it was lost before */
+    remember(g, name ? guess_append(g, what, " ", name) : what, why);
+}
+
+void import_unread(struct guess *g, const char *what, const char *why,
+                   const char *minor_name)
+{
+    guess_unsupported(g, what, NULL, why);
+    if (!strncmp(why, "not needed", strlen("not needed"))) return;
+    remember(g, minor_name ? minor_name : what, minor_name ? MINOR : why);
 }
 
 void import_tell_lost(const struct guess *g)
 {
     for (const struct lost_parts *lost = g->lost; lost; lost = lost->next)
-        log_line(LOG_WARN, "init", "not imported: %s%s (%s)", lost->parts,
-                 lost->n_parts > PARTS_SHOWN ? "; and more" : "", lost->why);
+        if (lost->why != MINOR)
+            log_line(LOG_WARN, "init", "not imported: %s (%s)", lost->parts, lost->why);
+    for (const struct lost_parts *lost = g->lost; lost; lost = lost->next)
+        if (lost->why == MINOR)
+            log_line(LOG_INFO, "init", "minor settings that the draft leaves out: %s",
+                     lost->parts);
+    log_line(
+        LOG_INFO, "init",
+        "the draft follows mtps in its initial weights, in shuffling, and in the weight of a "
+        "rare task or a regression that has none");
     if (g->unsupported.n)
         log_line(LOG_INFO, "init",
                  "the end of the draft lists all settings that were not imported");

@@ -5,10 +5,23 @@
 
 #include "cli/init/guess.h"
 
+#define IMPORT_NO_BATCH_NORM                                                             \
+    "batch normalization is not supported; `norm: layer` gives layer normalization"
+#define IMPORT_NO_DENSE_L2                                                               \
+    "dense layers have no L2 penalty; use weight_decay in train.optimizer"
+#define IMPORT_STACKED_CROSS                                                             \
+    "the MLP is stacked on the cross layers, instead of standing beside them"
+
 /* Does what guess_unsupported() does, and remembers the part. The name may be NULL. */
 void import_lose(struct guess *g, const char *what, const char *name, const char *why);
 
-/* Logs a warning for each reason, with the parts that it applies to. */
+/* Reports a setting that the importer has not read. It is lost, with two exceptions. If its
+ * reason begins with "not needed", mtps does that by itself, and only the draft lists it. If it
+ * has a minor_name, it hardly bears on the model, and the terminal shows only that name. */
+void import_unread(struct guess *g, const char *what, const char *why,
+                   const char *minor_name);
+
+/* Logs a warning for each reason, with all parts that it applies to, and then the minor names. */
 void import_tell_lost(const struct guess *g);
 
 #endif

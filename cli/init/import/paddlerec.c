@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/import/lost_parts.h"
@@ -91,8 +92,7 @@ static const struct {
     {"hyper_parameters.global_w", "the counterfactual loss is not supported"},
     {"hyper_parameters.drop_prob",
      "the draft uses the last of these dropout rates for all layers"},
-    {"hyper_parameters.dnn_use_bn",
-     "batch normalization is not supported; `norm: layer` gives layer normalization"},
+    {"hyper_parameters.dnn_use_bn", IMPORT_NO_BATCH_NORM},
     {"hyper_parameters.l2_reg_cross",
      "a separate L2 penalty for the cross layers is not supported"},
     {"hyper_parameters.reg",
@@ -207,7 +207,15 @@ size_t paddlerec_count(struct paddlerec *p, const char *path)
 {
     const char *text = paddlerec_text(p, path);
     uint64_t n;
-    return text && number_count(text, &n) && n <= UINT32_MAX ? (size_t)n : 0;
+    if (text && number_count(text, &n) && n <= UINT32_MAX) return (size_t)n;
+    paddlerec_leave(p, path);
+    return 0;
+}
+
+void paddlerec_leave(struct paddlerec *p, const char *path)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (is_path(p->keys[i].path, path)) p->keys[i].used = node_is_null(p->keys[i].value);
 }
 
 bool paddlerec_has(const struct paddlerec *p, const char *path)
@@ -219,6 +227,25 @@ bool paddlerec_has(const struct paddlerec *p, const char *path)
 
 /* ---- what is left ---- */
 
+/* Whether the key says how the job runs, and not what the model learns or starts from. */
+static bool is_minor(const char *path)
+{
+    if (fits("runner.*init*", path) || fits("runner.warmup*", path)) return false;
+    return fits("runner.*", path) || fits(HYPER "optimizer.strategy", path);
+}
+
+/* Whether the key's value asks for what a draft does anyway. */
+static bool is_neutral(const struct paddlerec_key *k)
+{
+    static const char *const values[][2] = {{HYPER "act", "relu"},
+                                            {HYPER "dnn_use_bn", "false"},
+                                            {HYPER "is_Stacked", "true"}};
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
+        if (!strcmp(k->path, values[i][0]) && k->value->kind == NODE_SCALAR)
+            return !strcasecmp(k->value->text, values[i][1]);
+    return false;
+}
+
 static void list_unused(struct paddlerec *p, struct guess *g)
 {
     const char *lost;
@@ -226,16 +253,15 @@ static void list_unused(struct paddlerec *p, struct guess *g)
     if (lost) import_lose(g, "model.py", NULL, lost);
     for (size_t i = 0; i < p->n; i++) {
         const struct paddlerec_key *k = &p->keys[i];
-        if (k->used) continue;
+        if (k->used || is_neutral(k)) continue;
         bool old = !strncmp(k->path, "dygraph.", 8);
         const char *value = k->value->kind == NODE_SCALAR ? k->value->text
                             : k->value->n                 ? "[...]"
                                                           : "[]";
         const char *what = guess_print(g, "%s: %.40s%s", k->path, value,
                                        strlen(value) > 40 ? "..." : "");
-        guess_unsupported(
-            g, what, NULL,
-            reason_of(old ? guess_print(g, "runner.%s", k->path + 8) : k->path));
+        const char *path = old ? guess_print(g, "runner.%s", k->path + 8) : k->path;
+        import_unread(g, what, reason_of(path), is_minor(path) ? k->path : NULL);
     }
 }
 

@@ -44,6 +44,8 @@ const char *paddlerec_text(struct paddlerec *p, const char *path);
 const struct node *paddlerec_value(struct paddlerec *p, const char *path);
 /* A whole number; 0 when it is not written or none. */
 size_t paddlerec_count(struct paddlerec *p, const char *path);
+/* The key was read, but the draft says something else: it is named as not taken over. */
+void paddlerec_leave(struct paddlerec *p, const char *path);
 bool paddlerec_has(const struct paddlerec *p, const char *path);
 
 /* What the file's model is here. */

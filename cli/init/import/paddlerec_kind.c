@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/init/import/lost_parts.h"
 #include "cli/init/import/paddlerec.h"
 
 #define NEXT "it predicts the next item of a session"
@@ -43,7 +44,7 @@ static const struct {
     {"autofis", KIND_DEEPFM,
      "the selection of interactions is omitted: all pairs are kept"},
     {"wide_deep", KIND_WIDE_DEEP, NULL},
-    {"dcn", KIND_DCN, NULL},
+    {"dcn", KIND_DCN, IMPORT_STACKED_CROSS},
     {"dcn_v2", KIND_DCN_V2, NULL},
     {"autoint", KIND_DCN_V2,
      "the self-attention over fields is replaced by cross layers"},
@@ -52,7 +53,8 @@ static const struct {
     {"escm2", KIND_ESMM,
      "the counterfactual loss and the experts are omitted, which leaves plain ESMM"},
     {"aitm", KIND_AITM, NULL},
-    {"din", KIND_DIN, NULL},
+    {"din", KIND_DIN,
+     "each history attends to its own target, without a softmax, and the item's bias is omitted"},
     {"dien", KIND_DIN,
      "the recurrent network over the user history is replaced by target attention (DIN)"},
     {"bst", KIND_DIN,

@@ -9,13 +9,6 @@
 #include "cli/init/import/paddlerec.h"
 #include "common/base/text/number.h"
 
-/* The key was read, but the draft says something else: it is named as not taken over. */
-static void name_key(struct paddlerec *p, const char *path)
-{
-    for (size_t i = 0; i < p->n; i++)
-        if (!strcmp(p->keys[i].path, path)) p->keys[i].used = node_is_null(p->keys[i].value);
-}
-
 /* ---- sizes ---- */
 
 /* "512, 256" of a list of whole numbers, or of one; NULL when it is not given. */
@@ -60,7 +53,7 @@ static enum status dnn_layers(struct paddlerec *p, struct guess *g, struct error
         const char *one = NULL;
         TRY(layers(p, g, keys[i], &one, err));
         if (one && !found) found = one;
-        if (one && strcmp(one, found) != 0) name_key(p, keys[i]);
+        if (one && strcmp(one, found) != 0) paddlerec_leave(p, keys[i]);
     }
     if (found) g->plan.bottom = without_output(g, found);
     g->plan.expert = g->plan.tower = g->plan.gates = NULL;
@@ -79,14 +72,14 @@ static enum status funnel(struct paddlerec *p, struct guess *g, const char *type
     TRY(layers(p, g, sizes, &plan->tower, err));
     const char *buy = NULL;
     TRY(layers(p, g, HYPER "cvr_fc_sizes", &buy, err));
-    if (buy && strcmp(buy, plan->tower) != 0) name_key(p, HYPER "cvr_fc_sizes");
+    if (buy && strcmp(buy, plan->tower) != 0) paddlerec_leave(p, HYPER "cvr_fc_sizes");
     const struct node *drop = paddlerec_value(p, HYPER "drop_prob");
     double share;
     if (drop && drop->kind == NODE_LIST && drop->n &&
         drop->items[drop->n - 1]->kind == NODE_SCALAR &&
         number_real(drop->items[drop->n - 1]->text, &share) && share >= 0 && share < 0.95)
         plan->dropout = share;
-    name_key(p, HYPER "drop_prob"); /* one share stands for several */
+    paddlerec_leave(p, HYPER "drop_prob"); /* one share stands for several */
     return ST_OK;
 }
 
@@ -94,7 +87,7 @@ static enum status funnel(struct paddlerec *p, struct guess *g, const char *type
 static void cross(struct paddlerec *p, struct guess *g, bool first_version)
 {
     g->plan.cross = paddlerec_count(p, HYPER "cross_num");
-    if (!g->plan.cross) g->plan.cross = 2;
+    if (!paddlerec_has(p, HYPER "cross_num")) g->plan.cross = 2;
     const char *low = paddlerec_text(p, HYPER "use_low_rank_mixture");
     size_t rank = paddlerec_count(p, HYPER "low_rank");
     g->plan.cross_rank = first_version ? 1 : low && !strcasecmp(low, "false") ? 0 : rank;
@@ -152,7 +145,9 @@ static const char *number(struct paddlerec *p, const char *path, const char *fal
 {
     const char *text = paddlerec_text(p, path);
     double x;
-    return text && number_real(text, &x) && x >= 0 ? text : fallback;
+    if (text && number_real(text, &x) && x >= 0) return text;
+    paddlerec_leave(p, path);
+    return fallback;
 }
 
 static const char *rule(struct guess *g, const char *kind, const char *lr)
@@ -171,8 +166,8 @@ static void optimizers(struct paddlerec *p, struct guess *g)
     if (!lr) lr = number(p, HYPER "learning_rate", "0.001");
     const char *kind = class ? kind_of(class) : "adam";
     if (class && !strcmp(kind, "adam") && strcasecmp(class, "adam") != 0) {
-        name_key(p, HYPER "optimizer.class");
-        name_key(p, HYPER "optimizer");
+        paddlerec_leave(p, HYPER "optimizer.class");
+        paddlerec_leave(p, HYPER "optimizer");
     }
     g->plan.optimizer = g->plan.table_optimizer = rule(g, kind, lr);
 }
@@ -272,7 +267,7 @@ static enum status by_kind(struct paddlerec *p, struct guess *g, struct error *e
     g->plan.type = types[kind];
     if (kind == KIND_LR || kind == KIND_FM) {
         g->plan.bottom = NULL;
-        name_key(p, HYPER "fc_sizes");
+        paddlerec_leave(p, HYPER "fc_sizes");
     }
     if (kind == KIND_DCN || kind == KIND_DCN_V2) cross(p, g, kind == KIND_DCN);
     if (kind == KIND_WIDE_DEEP) g->plan.wide = dense_names(g);
@@ -298,12 +293,12 @@ enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct error *
     }
     for (size_t i = 0; i < sizeof dims / sizeof *dims; i++) {
         size_t dim = paddlerec_count(p, dims[i]);
-        if (dim && dim != g->plan.dim) name_key(p, dims[i]);
+        if (dim && dim != g->plan.dim) paddlerec_leave(p, dims[i]);
     }
     TRY(by_kind(p, g, err));
     if (guess_has_wide_part(&g->plan)) g->plan.wide_optimizer = g->plan.table_optimizer;
     /* They say how many labels there are. */
-    paddlerec_count(p, HYPER "task_num");
-    paddlerec_count(p, HYPER "gate_num");
+    if (paddlerec_count(p, HYPER "task_num") != g->n_tasks) paddlerec_leave(p, HYPER "task_num");
+    if (paddlerec_count(p, HYPER "gate_num") != g->n_tasks) paddlerec_leave(p, HYPER "gate_num");
     return ST_OK;
 }

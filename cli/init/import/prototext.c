@@ -140,7 +140,7 @@ static enum status read_fields(struct proto_reader *r, struct proto *m, char end
         r->at += n;
         bool colon = accept_char(r, ':');
         skip(r);
-        if (!colon && *r->at != '{' && *r->at != '<')
+        if (!colon && *r->at != '{' && *r->at != '<' && *r->at != '[')
             return unexpected(r, "':' or '{'", err);
         if (accept_char(r, '[')) {
             while (!accept_char(r, ']')) {
@@ -170,14 +170,18 @@ enum status proto_read(struct arena *a, const char *path, struct proto **out,
     return st;
 }
 
+struct proto *proto_peek(struct proto *m, const char *name)
+{
+    struct proto *f = m ? m->first : NULL;
+    while (f && strcmp(f->name, name) != 0) f = f->next;
+    return f;
+}
+
 struct proto *proto_get(struct proto *m, const char *name)
 {
-    for (struct proto *f = m ? m->first : NULL; f; f = f->next)
-        if (!strcmp(f->name, name)) {
-            f->used = true;
-            return f;
-        }
-    return NULL;
+    struct proto *f = proto_peek(m, name);
+    if (f) f->used = true;
+    return f;
 }
 
 struct proto *proto_more(struct proto *field)

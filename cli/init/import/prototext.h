@@ -27,6 +27,8 @@ enum status proto_read(struct arena *a, const char *path, struct proto **out,
 
 /* The first field of m with this name, or NULL. Here and below, m may be NULL. */
 struct proto *proto_get(struct proto *m, const char *name);
+/* The same, without marking the field as used. */
+struct proto *proto_peek(struct proto *m, const char *name);
 /* The next field with the same name, or NULL. */
 struct proto *proto_more(struct proto *field);
 /* The first scalar of m with this name, or NULL. */

@@ -315,8 +315,9 @@ static void write_tasks(const struct guess *g, struct buffer *b)
     buffer_puts(b, "\n");
 }
 
-static void write_dropout(const struct guess_plan *p, struct buffer *b)
+static void write_dropout(const struct guess_plan *p, const char *more_keys, struct buffer *b)
 {
+    if (more_keys) buffer_puts(b, more_keys);
     if (p->dropout > 0) buffer_printf(b, ", dropout: %g", p->dropout);
     buffer_puts(b, "}\n");
 }
@@ -331,6 +332,7 @@ static void write_model(struct guess *g, struct buffer *b)
     }
     if (p->members)
         buffer_printf(b, "  members: %zu                      # an ensemble, which costs little on small data\n", p->members);
+    if (p->blocks) buffer_printf(b, "  blocks:\n%s", p->blocks);
     if (p->user_tower) buffer_printf(b, "  user: %s\n", p->user_tower);
     if (p->item_tower) buffer_printf(b, "  item: %s\n", p->item_tower);
     if (p->temperature) buffer_printf(b, "  temperature: %s\n", p->temperature);
@@ -347,19 +349,19 @@ static void write_model(struct guess *g, struct buffer *b)
         if (p->own) buffer_printf(b, "own: %zu, shared: %zu, ", p->own, p->shared);
         if (p->levels) buffer_printf(b, "levels: %zu, ", p->levels);
         buffer_printf(b, "layers: [%s]", p->expert);
-        write_dropout(p, b);
+        write_dropout(p, p->expert_keys, b);
     }
-    if (p->gates) buffer_printf(b, "  gates: {layers: [%s]}\n", p->gates);
+    if (p->gates) buffer_printf(b, "  gates: {layers: [%s]%s}\n", p->gates, p->gate_keys ? p->gate_keys : "");
     if (p->tower) {
         buffer_printf(b, "  towers: {layers: [%s]%s", p->tower, p->smooth_towers ? ", activation: silu" : "");
-        write_dropout(p->expert || p->bottom ? &(struct guess_plan){0} : p, b);
+        write_dropout(p->expert || p->bottom ? &(struct guess_plan){0} : p, p->tower_keys, b);
     }
     if (p->bottom) {
         /* Cross layers and experts read the features themselves. */
         const char *inputs = p->cross || p->expert ? NULL : guess_vectors_write_blocks(g, b);
         buffer_printf(b, "  bottom: {layers: [%s]", p->bottom);
         if (inputs) text_entry(b, ", of: ", inputs, "");
-        write_dropout(p, b);
+        write_dropout(p, p->bottom_keys, b);
     }
     if (p->cross && p->cross_rank)
         buffer_printf(b, "  cross: {layers: %zu, rank: %zu}\n", p->cross, p->cross_rank);

@@ -139,7 +139,7 @@ data_config { batch_size: 64 dataset_type: CsvDataset delimiter: "," with_header
 feature_configs { id_feature { feature_name: "user" expression: "user:user" value_dim: 1 num_buckets: 100 embedding_dim: 4 } }
 feature_configs { id_feature { feature_name: "tags" expression: "item:tags" hash_bucket_size: 1000 embedding_dim: 4 } }
 feature_configs { raw_feature { feature_name: "price" expression: "item:price" normalizer: "method=minmax,min=2,max=12" } }
-feature_configs { raw_feature { feature_name: "log" expression: "item:price" normalizer: "method=log10,threshold=1e-10,default=-10" } }
+feature_configs { raw_feature { feature_name: "log" expression: "item:price" normalizer: "method=expression,expr=sign(x)" } }
 model_config {
   feature_groups { group_name: "all" feature_names: "user" feature_names: "tags" feature_names: "price" feature_names: "log" group_type: DEEP }
   mmoe {
@@ -156,7 +156,7 @@ has "but one id where it says so" lists 'name: user, dim: 4'
 has "a range is the file's" lists 'name: price, expr: "\(price - 2\) / 10", kind: dense'
 has "a task has its weight, its rows' and its tower" lists '^  cvr: \{label: buy, row_weight: "w", weight: 0.25, tower: \{layers: \[4\]\}\}'
 has "the dense part its decay" lists '^  optimizer: \{adam: \{lr: 0.004, weight_decay: 0.01\}\}'
-has "what has no counterpart is named" lists '^#   feature_configs.raw_feature.normalizer: method=log10'
+has "what has no counterpart is named" lists '^#   feature_configs.raw_feature.normalizer: method=expression'
 has "with all its values" lists '^#   feature_configs.id_feature.hash_bucket_size: 1000 '
 expect_exit 0 "the draft trains" "$MTPS" train -q -c lists.yaml --run-dir runs/lists
 expect_exit 0 "its rows are scored" "$MTPS" predict --ckpt runs/lists --data lists.csv --keep clk -o lists.scores

@@ -115,6 +115,13 @@ awk 'BEGIN { for (i = 0; i < 40; i++) print i % 7 " 3;" i % 3 " 1;1 2;" i % 7 ";
 sed 's/class: Adam/class: Momentum/' models/fm/config.yaml >models/fm/momentum.yaml
 drafts "an optimiser without a counterpart" momentum --from-paddlerec models/fm/momentum.yaml
 has "is named" momentum '^#   hyper_parameters.optimizer.class: Momentum +this optimizer is not supported; the draft uses adam'
+run "$MTPS" init --from-paddlerec models/fm/momentum.yaml
+check "on the terminal too" grep -q '^warning: not imported: .*optimizer.class: Momentum' "$err"
+sed 's/task_num: 2/&, gate_num: 3, novel_key: 7/; s/learning_rate: 0.1/learning_rate: [0.1, 0.01]/' mmoe.yaml >odd.yaml
+run "$MTPS" init --from-paddlerec odd.yaml
+for key in gate_num novel_key optimizer.learning_rate; do
+    check "the terminal names $key, which the draft does not obey" grep -q "^warning: not imported: .*$key" "$err"
+done
 has "as are layers that the model has not" momentum '^#   hyper_parameters.fc_sizes: '
 
 # 0.1 * sqrt(4) is 0.2, and 4 / 16^2 is 0.015625.

@@ -1,0 +1,49 @@
+/* A feature of EasyRec or TorchEasyRec, between reading its message and writing its entry. */
+#ifndef MTPS_CLI_INIT_IMPORT_EASYREC_FEATURE_H
+#define MTPS_CLI_INIT_IMPORT_EASYREC_FEATURE_H
+
+#include "cli/init/import/easyrec.h"
+
+/* How much of TorchEasyRec's feature generation has run before the data were written. From
+ * INPUT_GENERATED on, a feature of any type is a column under the feature's name. */
+enum input_stage {
+    INPUT_RAW,       /* FG_DAG, FG_NORMAL, and all of EasyRec */
+    INPUT_GENERATED, /* FG_BUCKETIZE: values are looked up, crossed and normalized */
+    INPUT_ENCODED    /* FG_NONE: numbers with boundaries are bucket numbers too */
+};
+
+enum imported_form { IMPORT_IDS, IMPORT_CROSS, IMPORT_BUCKETS, IMPORT_DENSE };
+
+struct easyrec_feature {
+    struct proto *own;      /* the feature's message */
+    struct proto *sequence; /* the message that makes it a sequence, or NULL */
+    const char *type, *name, *column;
+    const char *member; /* its short name within a sequence_feature, or NULL */
+    enum input_stage stage;
+    enum imported_form form;
+
+    /* easyrec_sequences() sets the rest. */
+    bool has_encoder, is_target, is_in_block;
+    const char *pool; /* the YAML of the key `pool`, or NULL for the feature's own */
+    const struct easyrec_feature *partner; /* the target whose table a sequence shares */
+    size_t max_len;                        /* 0: no limit */
+};
+
+/* Sets the stage and the column of each feature. It looks at the training files if they are
+ * there. The column becomes NULL if they lack a feature that mtps cannot compute. */
+enum status easyrec_inputs(struct easyrec *e, struct error *err) MUST_USE;
+/* Decides how each sequence is pooled, and sets plan.blocks. */
+void easyrec_sequences(struct easyrec *e);
+/* Sets e->g->features. */
+void easyrec_entries(struct easyrec *e);
+
+/* Whether the type's name has this word, as "raw" in RawFeature and sequence_raw_feature. */
+bool easyrec_type_has(const struct easyrec_feature *f, const char *word);
+/* TorchEasyRec writes a column as "user:age". */
+const char *easyrec_without_side(const char *expression);
+/* The number of values of one example or item, if it is written and above 1; or NULL. */
+const char *easyrec_width(const struct easyrec_feature *f);
+/* The separator between the items of a sequence, or else between the values of a cell. */
+const char *easyrec_separator(struct easyrec *e, const struct easyrec_feature *f);
+
+#endif
