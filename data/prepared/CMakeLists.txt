@@ -3,7 +3,7 @@ mtps_library(prepared
   SOURCES
     dataset.c
     rows/filter.c rows/layout.c rows/page_read.c rows/page_vectors.c rows/page_write.c rows/parser.c rows/report.c
-    rows/erased_rows.c rows/kept_counter.c rows/runs.c rows/shown_columns.c
+    rows/erased_rows.c rows/kept_counter.c rows/runs.c rows/shown_columns.c rows/unix_times.c
     retrieval/catalogue.c retrieval/histories.c retrieval/latest_rows.c retrieval/latest_users.c
     retrieval/others.c retrieval/popularity.c
     items/collect_rows.c items/collect_share.c items/earlier_rows.c items/collect_tables.c items/item_rows.c items/queries.c

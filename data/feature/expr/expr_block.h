@@ -41,6 +41,12 @@ enum status expr_eval_block(const struct expr *e, const struct expr_numbers *col
                             size_t n, struct expr_block *b, const double **out,
                             struct error *err) MUST_USE;
 
+/* Whether any part of the expression is a text. A time that a function reads from a column does not count. */
+bool expr_uses_texts(const struct expr *e);
+/* Whether the expression reaches its result without reading a column, as if(1, 2, x) does. */
+bool expr_find_constant(const struct expr *e, struct expr_scratch *scratch,
+                        struct value *out);
+
 struct expr_range {
     double low, high;
 };

@@ -365,6 +365,7 @@ static enum status load_column(const struct expr *e, const struct expr_instr *at
                                struct expr_cell *out, struct error *err)
 {
     if (in->texts) return column_of_text(e, at, in->texts[at->arg], scratch, out, err);
+    if (UNLIKELY(!in->values)) return ST_DATA; /* see expr_find_constant() */
     return column_of_value(e, at, &in->values[at->arg], scratch, out, err);
 }
 
@@ -501,6 +502,12 @@ enum status expr_eval_values(const struct expr *e, const struct value *columns,
                              struct error *err)
 {
     return run_row(e, &(struct eval_inputs){.values = columns}, scratch, out, err);
+}
+
+bool expr_find_constant(const struct expr *e, struct expr_scratch *scratch, struct value *out)
+{
+    struct error ignored;
+    return run_row(e, &(struct eval_inputs){0}, scratch, out, &ignored) == ST_OK && !expr_unread_time(scratch);
 }
 
 enum status expr_eval_within(const struct expr *e, const struct value *columns,

@@ -91,6 +91,15 @@ static bool is_of_numbers(const struct expr *e, const struct expr_instr *now)
     return now->op <= OP_IS_MISSING || (now->op >= OP_HOUR && now->op <= OP_SECONDS);
 }
 
+bool expr_uses_texts(const struct expr *e)
+{
+    for (const struct expr_instr *now = e->code; now < e->code + e->n_code; now++)
+        if (now->op == OP_COLUMN ? e->columns[now->arg].is_string
+                                 : !is_of_numbers(e, now))
+            return true;
+    return false;
+}
+
 static struct expr_range of_constant(const struct expr_cell *c)
 {
     const double x = c->kind == VALUE_MISSING ? 0 : expr_cell_number(c);

@@ -121,6 +121,15 @@ static void wake_rows(struct expr_block *b, const struct expr *e, uint32_t at)
 
 /* ---- instructions ---- */
 
+/* seconds() leaves a Unix time of ten digits as it is, however values are read. */
+static bool keep_seconds(struct expr_lanes *times, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (times->v.x[i] < 1e9 || times->v.x[i] >= 1e10) return false;
+    times->has_whole = false;
+    return true;
+}
+
 static bool run_by_vectors(struct expr_block *b, const struct expr *e,
                            const struct expr_instr *now,
                            const struct expr_numbers *columns)
@@ -140,6 +149,7 @@ static bool run_by_vectors(struct expr_block *b, const struct expr *e,
         if (fits_lane(c)) expr_vector_fill(to, b->n, number_of(c), c->kind == VALUE_INT);
         return fits_lane(c);
     }
+    if (op == OP_SECONDS) return b->is_in_lanes[first] && keep_seconds(to, b->n);
     if (op < OP_AND || op > OP_IS_MISSING) return false;
     for (size_t level = first; level < b->depth; level++)
         if (!move_to_lanes(b, level)) return false;

@@ -20,11 +20,19 @@ enum { MOST_NAMED_LISTS = 200 };
 #define LIST_KEY "abs(hash(%.*s) %% 1000000000000)"
 #define TEXT(t) (int)(t).n, (t).s
 
+struct sorted {
+    struct row_value *v;
+    size_t n;
+};
+
 struct resolver {
     struct settings *settings;
     struct dataset_spec spec;
     struct dataset *rows; /* of which shares are taken */
     const struct text_cfg *where;
+    /* Both sides of a split ask for the same times. The text is NULL until they are collected. */
+    const char *time;
+    struct sorted times;
     struct arena arena;
 };
 
@@ -104,11 +112,6 @@ static uint64_t key_of_value(const struct row_value *row)
 
 KEY_SORT_DEFINE(sort_by_value, struct row_value, key_of_value)
 
-struct sorted {
-    struct row_value *v;
-    size_t n;
-};
-
 /* Gives every worker the values of all workers. The text is NULL if memory was short. */
 static enum status collect(struct resolver *r, const char *text, uint64_t one_in,
                            struct sorted *out, struct error *err)
@@ -130,6 +133,15 @@ static enum status collect(struct resolver *r, const char *text, uint64_t one_in
     cpu_account_mark(before);
     TRY(st);
     return team_agree(team, arena_status(&r->arena, "times of rows", err), err);
+}
+
+static enum status need_times(struct resolver *r, struct text time, struct error *err)
+{
+    const char *text = arena_printf(&r->arena, "seconds(%.*s)", TEXT(time));
+    TRY(team_agree(r->spec.team, text ? ST_OK : mem_error(err, "newest()", 0), err));
+    if (text && r->time && !strcmp(text, r->time)) return ST_OK;
+    r->time = text;
+    return collect(r, text, 1 + dataset_rows(r->rows) / SAMPLED_ROWS, &r->times, err);
 }
 
 /* ---- one call ---- */
@@ -249,17 +261,15 @@ static enum status put_resolved(struct resolver *r, const struct expr_call *call
                                 struct buffer *out, struct error *err)
 {
     const struct text time = call->arguments[0], list = call->arguments[2];
-    struct sorted times;
     double share = 0;
     TRY(read_share(r, call->arguments[1], &share, err));
-    TRY(collect(r, arena_printf(&r->arena, "seconds(%.*s)", TEXT(time)),
-                1 + dataset_rows(r->rows) / SAMPLED_ROWS, &times, err));
-    double limit = find_limit(times, share);
+    TRY(need_times(r, time, err));
+    double limit = find_limit(r->times, share);
     if (isnan(limit)) {
         put_by_chance(r, call, share, out);
         return ST_OK;
     }
-    TRY(leave_labels_to_learn(r, times, share, &limit, err));
+    TRY(leave_labels_to_learn(r, r->times, share, &limit, err));
     const char *is_newer =
         arena_printf(&r->arena, "coalesce(seconds(%.*s) >= %.17g, 0)", TEXT(time), limit);
     TRY(team_agree(r->spec.team, is_newer ? ST_OK : mem_error(err, "newest()", 0), err));
@@ -342,6 +352,7 @@ static enum status open_rows(struct resolver *r, struct error *err)
     bad_rows_init(&bad, &r->settings->data);
     dataset_close(r->rows);
     r->rows = NULL;
+    r->time = NULL;
     return dataset_open(&r->spec, &bad, &r->rows, err);
 }
 

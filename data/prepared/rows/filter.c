@@ -7,9 +7,11 @@
 #include "common/base/hash.h"
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/key.h"
+#include "data/feature/expr/expr_block.h"
 #include "data/feature/negatives.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/erased_rows.h"
+#include "data/prepared/rows/unix_times.h"
 
 enum {
     MOST_TEXTS = 2 * PAGE_ROWS + 1
@@ -23,6 +25,7 @@ enum status row_expr_open(const struct layout *l, const struct text_cfg *text,
     *out = (struct row_expr){.what = what, .values = text->values};
     if (!text->text) return ST_OK;
     TRY(expr_parse(text, l->kept_names, l->n_kept, &out->expr, err));
+    out->is_column = expr_is_column(out->expr);
     out->n = expr_n_columns(out->expr);
     ARENA_ARRAY(&out->arena, out->columns, out->n);
     ARENA_WITH(mem_array, &out->arena, out->parsed, out->n * MOST_TEXTS);
@@ -36,6 +39,7 @@ enum status row_expr_open(const struct layout *l, const struct text_cfg *text,
                              expr_column(out->expr, i));
         out->columns[i] = l->texts + kept;
     }
+    TRY(unix_times_create(out->expr, MOST_TEXTS, &out->unix_times, err));
     return expr_scratch_create(&out->scratch, err);
 }
 
@@ -43,6 +47,7 @@ void row_expr_close(struct row_expr *e)
 {
     arena_close(&e->arena);
     expr_scratch_destroy(e->scratch);
+    unix_times_destroy(e->unix_times);
     expr_destroy(e->expr);
     *e = (struct row_expr){0};
 }
@@ -50,19 +55,25 @@ void row_expr_close(struct row_expr *e)
 void row_expr_begin(struct row_expr *e, const struct page *p)
 {
     e->page = p;
+    e->has_tried_results = e->is_parsed = false;
+    if (e->truth) memset(e->truth, 0, p->columns[e->columns[0]].n_values);
+}
+
+static void parse_values(struct row_expr *e)
+{
+    e->is_parsed = true;
     for (size_t i = 0; i < e->n; i++) {
-        const struct column *c = &p->columns[e->columns[i]];
+        const struct column *c = &e->page->columns[e->columns[i]];
         struct value *v = e->parsed + i * MOST_TEXTS;
         /* A bare column is a number where its text is one. */
         bool as_text = values_normalized(e->values) ||
-                       (expr_column_is_string(e->expr, i) && !expr_is_column(e->expr));
+                       (expr_column_is_string(e->expr, i) && !e->is_column);
         v[0] = (struct value){.kind = VALUE_MISSING};
         for (uint32_t code = 1; code < c->n_values; code++) {
             struct text t = column_text(c, code);
             if (as_text || !text_number(t, &v[code]))
                 v[code] = (struct value){.kind = VALUE_STRING, .s = t};
         }
-        if (e->truth) memset(e->truth, 0, c->n_values);
     }
 }
 
@@ -71,12 +82,25 @@ static uint32_t code_of(const struct row_expr *e, size_t i, size_t row)
     return column_code(&e->page->columns[e->columns[i]], row);
 }
 
+/* Gives the row's value if the whole page can be evaluated at once. */
+ALWAYS_INLINE bool find_result(struct row_expr *e, size_t row, double *out)
+{
+    if (!e->unix_times) return false;
+    const struct column *c = &e->page->columns[e->columns[0]];
+    if (!e->has_tried_results) e->results = unix_times_evaluate(e->unix_times, c);
+    e->has_tried_results = true;
+    if (!e->results) return false;
+    *out = e->results[column_code(c, row)];
+    return true;
+}
+
 static enum status evaluate(struct row_expr *e, size_t row, struct value *out,
                             struct error *err)
 {
+    if (!e->is_parsed) parse_values(e);
     for (size_t i = 0; i < e->n; i++)
         e->inputs[i] = e->parsed[i * MOST_TEXTS + code_of(e, i, row)];
-    if (expr_is_column(e->expr)) {
+    if (e->is_column) {
         *out = e->inputs[0];
         return ST_OK;
     }
@@ -90,8 +114,8 @@ static enum status evaluate(struct row_expr *e, size_t row, struct value *out,
     return st == ST_OK ? st : error_wrap(err, st, "%s", e->what);
 }
 
-/* A missing value is false. */
-static enum status is_true(struct row_expr *e, size_t row, bool *out, struct error *err)
+static enum status find_truth(struct row_expr *e, size_t row, bool *out,
+                              struct error *err)
 {
     int8_t unknown = 0, *truth = e->truth ? &e->truth[code_of(e, 0, row)] : &unknown;
     if (!*truth) {
@@ -105,11 +129,21 @@ static enum status is_true(struct row_expr *e, size_t row, bool *out, struct err
     return ST_OK;
 }
 
+/* A missing value is false. A bare column may be a text, which has its own rules. */
+ALWAYS_INLINE enum status is_true(struct row_expr *e, size_t row, bool *out,
+                                  struct error *err)
+{
+    double x;
+    if (e->is_column || !find_result(e, row, &x)) return find_truth(e, row, out, err);
+    *out = fabs(x) > 0;
+    return ST_OK;
+}
+
 enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
                           struct error *err)
 {
     *out = (struct text){"missing", strlen("missing")};
-    if (expr_is_column(e->expr)) {
+    if (e->is_column) {
         /* The id is the column's text, not its number. */
         struct text t = column_text(&e->page->columns[e->columns[0]], code_of(e, 0, row));
         if (t.s) *out = values_id_by(e->values, t, e->text);
@@ -125,6 +159,7 @@ enum status row_expr_number(struct row_expr *e, size_t row, double *out,
                             struct error *err)
 {
     struct value v;
+    if (!e->is_column && find_result(e, row, out)) return ST_OK;
     TRY(evaluate(e, row, &v, err));
     if (!value_number(&v, out)) *out = NAN;
     return ST_OK;
@@ -146,6 +181,10 @@ double row_expr_time(struct row_expr *e, size_t row)
     struct value v;
     struct error ignored;
     double time;
+    if (find_result(e, row, &time))
+        return !isnan(time) && values_time_of_number(time, &time) == VALUES_OK
+                   ? time
+                   : (double)NAN;
     if (!e->expr || evaluate(e, row, &v, &ignored) != ST_OK) return NAN;
     return counter_time(e->values, &v, &time, &ignored) == ST_OK ? time : (double)NAN;
 }
@@ -172,6 +211,14 @@ void filter_drop_negatives(struct filter *f, const struct settings *s)
     source_hash_add(&f->hash, &s->seed, sizeof s->seed);
 }
 
+/* newest() surveys the rows through such a condition (read/newest.c). */
+static bool is_always_true(const struct row_expr *e)
+{
+    struct value v;
+    return e->expr && expr_find_constant(e->expr, e->scratch, &v) &&
+           v.kind == VALUE_INT && v.i;
+}
+
 enum status filter_open(const struct layout *l, const struct source_cfg *source,
                         enum use use, struct filter *out, struct error *err)
 {
@@ -181,6 +228,7 @@ enum status filter_open(const struct layout *l, const struct source_cfg *source,
     for (uint32_t i = 0; i < PAGE_ROWS; i++) out->rows[i] = i;
     if (!source) return ST_OK;
     TRY(open_part(out, l, &source->where, "where", &out->where, err));
+    if (is_always_true(&out->where)) row_expr_close(&out->where);
     if (use == USE_TRAIN) filter_drop_negatives(out, s);
     /* data.valid without files of its own divides the training files between both uses. */
     bool splits_training = v->given && !v->source.files.n;
@@ -261,19 +309,38 @@ bool filter_uses_numbers(const struct filter *f)
     return (f->fraction > 0 && !f->by.expr) || f->negatives || f->overrides.excluded;
 }
 
-static enum status is_validation_row(struct filter *f, size_t row, uint64_t number,
-                                     bool *out, struct error *err)
+static enum status is_validation_row(struct filter *f, size_t row, bool *out,
+                                     struct error *err)
 {
     *out = false;
     if (f->overrides.is_unsplit) return ST_OK;
     if (f->valid.expr) return is_true(&f->valid, row, out, err);
-    if (f->by.expr) {
-        struct text t;
-        TRY(row_expr_text(&f->by, row, &t, err));
-        number = hash_id(t.s, t.n);
-    }
-    *out = rng_uniform(&f->rng, number, 0) < f->fraction;
+    struct text t;
+    TRY(row_expr_text(&f->by, row, &t, err));
+    *out = rng_uniform(&f->rng, hash_id(t.s, t.n), 0) < f->fraction;
     return ST_OK;
+}
+
+static bool splits_by_numbers(const struct filter *f)
+{
+    return f->fraction > 0 && !f->valid.expr && !f->by.expr && !f->overrides.is_unsplit;
+}
+
+/* Keeps those of f->rows[n] that are on the wanted side of the split, and gives their count. */
+static size_t split_by_numbers(struct filter *f, size_t n, uint64_t first_number)
+{
+    static const uint32_t zeros[PAGE_ROWS];
+    uint64_t numbers[PAGE_ROWS];
+    double chances[PAGE_ROWS];
+    size_t n_kept = 0;
+    if (!n) return 0;
+    for (size_t i = 0; i < n; i++) numbers[i] = first_number + f->rows[i];
+    rng_uniforms(&f->rng, n, numbers, zeros, chances);
+    for (size_t i = 0; i < n; i++) {
+        f->rows[n_kept] = f->rows[i];
+        n_kept += (chances[i] < f->fraction) == f->wants_valid;
+    }
+    return n_kept;
 }
 
 bool filter_drops(const struct filter *f, const struct page *p, size_t row,
@@ -298,19 +365,20 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
     row_expr_begin(&f->where, p);
     row_expr_begin(&f->valid, p);
     row_expr_begin(&f->by, p);
-    const uint64_t split_number = split_number_of(&f->overrides, first_row);
+    const bool splits_by_values = filter_splits(f) && !splits_by_numbers(f);
     out->n = 0;
     for (uint32_t row = 0; row < p->n_rows; row++) {
         bool selected = true, valid = f->wants_valid;
-        if (filter_drops(f, p, row, first_row + row)) continue;
+        if (f->negatives && filter_drops(f, p, row, first_row + row)) continue;
         if (is_excluded(f, first_row + row)) continue;
         if (f->overrides.ranges && is_excluded_in_pass(f, row, first_row + row)) continue;
         if (f->overrides.erased && is_old(f, p, row)) continue;
         if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
-        if (selected && filter_splits(f))
-            TRY(is_validation_row(f, row, split_number + row, &valid, err));
+        if (selected && splits_by_values) TRY(is_validation_row(f, row, &valid, err));
         if (selected && valid == f->wants_valid) f->rows[out->n++] = row;
     }
+    if (splits_by_numbers(f))
+        out->n = split_by_numbers(f, out->n, split_number_of(&f->overrides, first_row));
     return ST_OK;
 }
 

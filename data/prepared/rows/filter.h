@@ -17,12 +17,17 @@ struct row_expr {
     const char *what; /* names it in errors */
     const struct values_cfg *values;
     struct expr *expr; /* NULL: not given */
+    bool is_column;
     size_t n;
     size_t *columns;      /* [n] of the page */
     struct value *parsed; /* [n, 2 * PAGE_ROWS + 1] by code */
     struct value *inputs; /* [n] */
     int8_t *truth;        /* by code, if there is one column: 1, -1, or 0 for unknown */
     const struct page *page;
+    struct unix_times *unix_times; /* or NULL */
+    const double *results;         /* by code; NULL unless the page has only Unix times */
+    /* `results` and `parsed` are made when a row of the page first needs them. */
+    bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
     char text[ROW_EXPR_TEXT];
     char warning[FILTER_WARNING]; /* about a time that cannot be parsed, or "" */
