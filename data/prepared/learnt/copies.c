@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <math.h>
 
+#include "common/base/smaller.h"
+
 #define WHAT "the search for learnt rows"
 
 /* Matches count only if they are far more than chance gives. */
@@ -68,8 +70,11 @@ static void add_stretch(struct copied_stretch *to, struct copied_stretch s)
 static enum status need_index(struct learnt_copies *c, struct error *err)
 {
     if (c->sampled.n) return ST_OK;
-    for (size_t i = 0; i < c->sample->n; i++)
-        if (key_set_add(&c->sampled, c->sample->v[i]) == SET_NONE)
+    enum { GROUP = 1024 };
+    uint32_t unused[GROUP];
+    for (size_t i = 0, n = c->sample->n; i < n; i += GROUP)
+        if (!key_set_add_all(&c->sampled, c->sample->v + i, smaller(GROUP, n - i),
+                             unused))
             return mem_error(err, WHAT, c->sample->n * sizeof *c->sample->v);
     return ST_OK;
 }

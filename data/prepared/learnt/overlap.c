@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/parallel.h"
 #include "common/base/partition.h"
 #include "data/prepared/learnt/copies.h"
 #include "data/prepared/learnt/match.h"
@@ -30,20 +31,32 @@ struct search {
     struct buffer message; /* from the leader */
     struct learnt *splits; /* a record without files */
     const struct learnt_span *spans;
-    size_t n_spans, next_span;
-    struct filter *
-        *filters; /* by split; NULL if no span has it, or if it cannot be applied */
+    size_t n_spans;
+    bool *applies;        /* by split: a span has it, and it fits these files */
     const char **columns; /* that the splits read and the data set does not keep */
     size_t n_columns, max_columns;
     struct learnt_copies copies[LEARNT_MOST_SAMPLES];
-    struct fingerprinter
-        *fingerprinters[LEARNT_MOST_SAMPLES]; /* of those that are found */
+    struct buffer marks;
+    bool is_uncertain;
+    struct arena arena;
+};
+
+/* Marks a stretch of this worker's rows, on one thread. */
+struct marker {
+    const struct search *search;
+    struct range rows;
+    size_t next_span;
+    struct filter **filters; /* by split; NULL until a span needs it */
+    /* One for each sample whose copies are found. */
+    struct fingerprinter *fingerprinters[LEARNT_MOST_SAMPLES];
     struct cursor *cursor;
     struct buffer marks;
     struct marks last;
     bool is_uncertain;
-    struct arena arena;
 };
+
+/* Fewer rows are not worth a thread. */
+enum { LEAST_MARKED_ROWS = 4 * BLOCK_ROWS };
 
 /* ---- spans ---- */
 
@@ -103,11 +116,11 @@ static enum status list_columns(struct search *s, const char *text, struct error
 
 static enum status plan_filters(struct search *s, struct error *err)
 {
-    s->filters = arena_take(&s->arena, s->splits->n_splits, sizeof(struct filter *));
-    for (size_t i = 0; s->filters && i < s->n_spans; i++) {
+    ARENA_ARRAY(&s->arena, s->applies, s->splits->n_splits);
+    for (size_t i = 0; s->applies && i < s->n_spans; i++) {
         uint32_t k = s->spans[i].split;
-        if (s->filters[k]) continue;
-        s->filters[k] = arena_take(&s->arena, 1, sizeof(struct filter));
+        if (s->applies[k]) continue;
+        s->applies[k] = true;
         TRY(list_columns(s, s->splits->splits[k].where, err));
         TRY(list_columns(s, s->splits->splits[k].valid_where, err));
         TRY(list_columns(s, s->splits->splits[k].valid_by, err));
@@ -135,14 +148,20 @@ static enum status open_wider(struct search *s, struct error *err)
     return ST_OK;
 }
 
-static enum status open_filter(const struct search *s, const struct layout *l, size_t k,
+static const struct dataset *searched_rows(const struct search *s)
+{
+    return s->wider ? s->wider : s->data;
+}
+
+/* Close the filter also after a failure. */
+static enum status open_filter(const struct search *s, size_t k, struct filter *f,
                                struct error *err)
 {
     const struct learnt_split *split = &s->splits->splits[k];
     const struct text_cfg where = expression(s, split->where);
     const struct text_cfg valid = expression(s, split->valid_where);
     const struct text_cfg by = expression(s, split->valid_by);
-    struct filter *f = s->filters[k];
+    const struct layout *l = &searched_rows(s)->inputs.layout;
     TRY(filter_open(l, NULL, USE_TRAIN, f, err));
     f->rng = rng_make(split->seed, RNG_VALID, 0);
     TRY(row_expr_open(l, &where, WHAT, &f->where, err));
@@ -150,18 +169,26 @@ static enum status open_filter(const struct search *s, const struct layout *l, s
     return row_expr_open(l, &by, WHAT, &f->by, err);
 }
 
-static enum status open_filters(struct search *s, const struct layout *l,
-                                struct error *err)
+static enum status try_filters(struct search *s, struct error *err)
 {
     for (size_t k = 0; k < s->splits->n_splits; k++) {
-        enum status st = s->filters[k] ? open_filter(s, l, k, err) : ST_OK;
+        struct filter f;
+        if (!s->applies[k]) continue;
+        const enum status st = open_filter(s, k, &f, err);
+        filter_close(&f);
         if (st == ST_NOMEM) return st;
-        if (st == ST_OK) continue;
-        filter_close(s->filters[k]);
-        s->filters[k] = NULL;
-        s->is_uncertain = true;
+        s->applies[k] = st == ST_OK;
+        s->is_uncertain |= st != ST_OK;
     }
     return ST_OK;
+}
+
+static enum status need_filter(struct marker *m, size_t k, struct error *err)
+{
+    if (m->filters[k]) return ST_OK;
+    m->filters[k] = mem_alloc(sizeof(struct filter));
+    if (!m->filters[k]) return mem_error(err, WHAT, sizeof(struct filter));
+    return open_filter(m->search, k, m->filters[k], err);
 }
 
 /* ---- marking rows ---- */
@@ -175,22 +202,24 @@ enum {
     IN_KNOWN_FILE = 16
 };
 
-static enum status apply_span(struct search *s, const struct learnt_span *span,
+static enum status apply_span(struct marker *m, const struct learnt_span *span,
                               const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
                               struct error *err)
 {
+    const struct search *s = m->search;
     uint64_t in_file = rows->first_row - span->file_row;
     struct page_slice chosen;
-    struct filter *f = s->filters[span->split];
     uint8_t mark = span->is_earlier ? BY_EARLIER_RUN : BY_OWN_RUN;
     if (span->is_guess) mark = PERHAPS;
-    if (in_file >= span->end || !f) return ST_OK;
+    if (in_file >= span->end || !s->applies[span->split]) return ST_OK;
+    TRY(need_filter(m, span->split, err));
+    struct filter *f = m->filters[span->split];
     bool lacks_numbers = span->is_guess && !f->by.expr;
     f->fraction = lacks_numbers ? 0 : s->splits->splits[span->split].valid_fraction;
     /* A filter that selects all rows gives its list as it is. */
     for (uint32_t row = 0; row < PAGE_ROWS; row++) f->rows[row] = row;
     enum status st = filter_page(f, rows->page, span->number + in_file, &chosen, err);
-    s->is_uncertain |= st != ST_OK;
+    m->is_uncertain |= st != ST_OK;
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     for (size_t i = 0; i < chosen.n; i++) {
         uint64_t row = in_file + chosen.rows[i];
@@ -203,9 +232,10 @@ static enum status apply_span(struct search *s, const struct learnt_span *span,
 }
 
 /* Metrics can spare a row that is probably learnt, but training must not lose a new one. */
-static enum status apply_sample(struct search *s, size_t k, const struct page_slice *rows,
+static enum status apply_sample(struct marker *m, size_t k, const struct page_slice *rows,
                                 uint8_t learnt[PAGE_ROWS], struct error *err)
 {
+    const struct search *s = m->search;
     const uint8_t by = k < s->splits->n_earlier_samples ? BY_EARLIER_RUN : BY_OWN_RUN;
     const uint8_t marks[] = {[COPY_AMONG_FEW] = PERHAPS,
                              [COPY_AMONG_MOST] =
@@ -213,7 +243,7 @@ static enum status apply_sample(struct search *s, size_t k, const struct page_sl
                              [COPY_AMONG_ALL] = by,
                              [COPY_SAMPLED] = by};
     const struct fingerprints *f;
-    TRY(fingerprinter_run(s->fingerprinters[k], s->cursor, rows, &f, err));
+    TRY(fingerprinter_run(m->fingerprinters[k], m->cursor, rows, &f, err));
     for (size_t i = 0; i < rows->n; i++) {
         enum copy_verdict v = learnt_copies_judge(&s->copies[k], rows, f, i);
         uint8_t *mark = &learnt[rows->rows[i]];
@@ -222,10 +252,10 @@ static enum status apply_sample(struct search *s, size_t k, const struct page_sl
     return ST_OK;
 }
 
-static void flush_marks(struct search *s, uint64_t next_word, uint32_t file)
+static void flush_marks(struct marker *m, uint64_t next_word, uint32_t file)
 {
-    if (s->last.learnt || s->last.doubtful) pack(&s->marks, &s->last, sizeof s->last);
-    s->last = (struct marks){.word = next_word, .file = file};
+    if (m->last.learnt || m->last.doubtful) pack(&m->marks, &m->last, sizeof m->last);
+    m->last = (struct marks){.word = next_word, .file = file};
 }
 
 static bool has_new_label(const struct search *s, const struct page *p, size_t row)
@@ -239,59 +269,104 @@ static bool has_new_label(const struct search *s, const struct page *p, size_t r
 }
 
 /* A page has rows of one file only, and the pages come in order. */
-static enum status mark_slice(void *search, const struct page_slice *rows,
+static enum status mark_slice(void *marker, const struct page_slice *rows,
                               struct error *err)
 {
-    struct search *s = search;
+    struct marker *m = marker;
+    const struct search *s = m->search;
     uint8_t learnt[PAGE_ROWS] = {0};
-    const uint32_t file = (uint32_t)s->cursor->d->inputs.ranges[s->cursor->segment].file;
+    const uint32_t file = (uint32_t)m->cursor->d->inputs.ranges[m->cursor->segment].file;
     TRY(dataset_check_stop(&s->data->spec, err));
-    for (; s->next_span < s->n_spans; s->next_span++)
-        if (s->spans[s->next_span].file_row + s->spans[s->next_span].end >
+    for (; m->next_span < s->n_spans; m->next_span++)
+        if (s->spans[m->next_span].file_row + s->spans[m->next_span].end >
             rows->first_row)
             break;
-    for (size_t i = s->next_span;
+    for (size_t i = m->next_span;
          i < s->n_spans && s->spans[i].file_row <= rows->first_row; i++)
-        TRY(apply_span(s, &s->spans[i], rows, learnt, err));
+        TRY(apply_span(m, &s->spans[i], rows, learnt, err));
     for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
-        if (s->fingerprinters[k]) TRY(apply_sample(s, k, rows, learnt, err));
+        if (m->fingerprinters[k]) TRY(apply_sample(m, k, rows, learnt, err));
     for (size_t i = 0; i < rows->n; i++) {
         uint64_t row = rows->first_row + rows->rows[i], bit = UINT64_C(1) << row % 64;
-        if (row / 64 != s->last.word || file != s->last.file)
-            flush_marks(s, row / 64, file);
+        if (row / 64 != m->last.word || file != m->last.file)
+            flush_marks(m, row / 64, file);
         uint8_t mark = learnt[rows->rows[i]];
         if (mark & BY_ANY_RUN)
-            s->last.has_new_label |= has_new_label(s, rows->page, rows->rows[i]);
-        if (mark & BY_OWN_RUN) s->last.own |= bit;
+            m->last.has_new_label |= has_new_label(s, rows->page, rows->rows[i]);
+        if (mark & BY_OWN_RUN) m->last.own |= bit;
         if (mark & BY_ANY_RUN)
-            s->last.learnt |= bit;
+            m->last.learnt |= bit;
         else if (mark & DOUBTFUL)
-            s->last.doubtful |= bit;
+            m->last.doubtful |= bit;
         else if (mark & PERHAPS)
-            s->is_uncertain = true;
+            m->is_uncertain = true;
     }
     return ST_OK;
 }
 
-static enum status mark_share(struct search *s, struct error *err)
+static bool reads_all(const struct search *s)
 {
-    const struct dataset *d = s->wider ? s->wider : s->data;
-    const struct team *team = d->spec.team;
-    const bool reads_all = s->by_files || s->by_samples;
-    const struct range own =
-        partition_part(reads_all ? dataset_rows_all(d) : dataset_rows(d), team_self(team),
-                       team_size(team));
-    TRY(open_filters(s, &d->inputs.layout, err));
+    return s->by_files || s->by_samples;
+}
+
+static enum status mark_stretch(struct marker *m, struct error *err)
+{
+    const struct search *s = m->search;
+    const struct dataset *d = searched_rows(s);
+    m->filters = mem_zeroed(s->splits->n_splits + 1, sizeof(struct filter *));
+    if (!m->filters) return mem_error(err, WHAT, s->splits->n_splits);
     for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
         if (s->copies[k].are_found)
             TRY(fingerprinter_create(d, s->splits->samples[k].head.kind,
-                                     &s->fingerprinters[k], err));
-    TRY(cursor_open(d, &s->cursor, err));
-    enum status st =
-        reads_all ? cursor_walk_all(s->cursor, own.first, own.end, mark_slice, s, err)
-                  : cursor_walk(s->cursor, NULL, own.first, own.end, mark_slice, s, err);
-    cursor_close(s->cursor);
-    flush_marks(s, 0, 0);
+                                     &m->fingerprinters[k], err));
+    TRY(cursor_open(d, &m->cursor, err));
+    const struct range r = m->rows;
+    TRY(reads_all(s) ? cursor_walk_all(m->cursor, r.first, r.end, mark_slice, m, err)
+                     : cursor_walk(m->cursor, NULL, r.first, r.end, mark_slice, m, err));
+    flush_marks(m, 0, 0);
+    return packed_status(&m->marks, WHAT, err);
+}
+
+static enum status run_marker(void *markers, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    struct marker *m = (struct marker *)markers + i;
+    const enum status st = mark_stretch(m, err);
+    for (size_t k = 0; m->filters && k < m->search->splits->n_splits; k++) {
+        if (m->filters[k]) filter_close(m->filters[k]);
+        mem_free(m->filters[k]);
+    }
+    mem_free(m->filters);
+    for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++)
+        fingerprinter_destroy(m->fingerprinters[k]);
+    cursor_close(m->cursor);
+    return st;
+}
+
+static enum status mark_share(struct search *s, struct error *err)
+{
+    const struct dataset *d = searched_rows(s);
+    const struct team *team = d->spec.team;
+    const struct range own =
+        partition_part(reads_all(s) ? dataset_rows_all(d) : dataset_rows(d),
+                       team_self(team), team_size(team));
+    const size_t n = parallel_threads(
+        d->spec.threads, dataset_rows_all(d) / team_size(team) / LEAST_MARKED_ROWS);
+    struct marker *markers;
+    TRY(try_filters(s, err));
+    ARENA_ARRAY(&s->arena, markers, n);
+    TRY(arena_status(&s->arena, WHAT, err));
+    for (size_t i = 0; i < n; i++) {
+        const struct range part = partition_part(own.end - own.first, i, n);
+        markers[i] = (struct marker){
+            .search = s, .rows = {own.first + part.first, own.first + part.end}};
+    }
+    const enum status st = parallel_for(n, n, run_marker, markers, err);
+    for (struct marker *m = markers; m < markers + n; m++) {
+        if (m->marks.n) pack(&s->marks, m->marks.text, m->marks.n);
+        s->is_uncertain |= m->is_uncertain;
+        buffer_close(&m->marks);
+    }
     return st;
 }
 
@@ -382,12 +457,7 @@ static enum status find(const struct learnt *l, struct search s,
 {
     enum status st = mark_rows(l, &s, err);
     if (st == ST_OK) st = conclude(&s, out, err);
-    for (size_t k = 0; s.filters && k < s.splits->n_splits; k++)
-        if (s.filters[k]) filter_close(s.filters[k]);
-    for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++) {
-        fingerprinter_destroy(s.fingerprinters[k]);
-        learnt_copies_close(&s.copies[k]);
-    }
+    for (size_t k = 0; k < LEARNT_MOST_SAMPLES; k++) learnt_copies_close(&s.copies[k]);
     if (s.wider) s.wider->overrides = (struct row_overrides){0};
     dataset_close(s.wider);
     learnt_destroy(s.splits);

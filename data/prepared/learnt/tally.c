@@ -112,6 +112,16 @@ static size_t place_of(const struct tally *t, double time, size_t file)
     return 2 * low;
 }
 
+/* A row mostly lies in the slot of the row before it, whose place is *last. */
+static size_t next_place(const struct tally *t, double time, size_t file, size_t *last)
+{
+    const struct learnt_slots *p = t->record;
+    if (!isfinite(time)) return tally_place_of_file(t, file);
+    const struct learnt_slot *s = *last % 2 ? slots_at(p, &p->timed, *last / 2) : NULL;
+    if (!s || time < s->first || time > s->last) *last = place_of(t, time, file);
+    return *last;
+}
+
 static bool is_listed(const struct tally *t, uint64_t row)
 {
     return t->listed && t->listed[row / 64] >> row % 64 & 1;
@@ -205,7 +215,7 @@ static void table_merge(struct table *t, struct unpacker *packed)
 
 struct reader {
     const struct dataset *data;
-    size_t file;
+    size_t file, last_place;
     uint64_t first_row;
     struct table table;
     size_t features[SLOTS_FEATURES], n_features;
@@ -312,7 +322,7 @@ static void add_row(struct reader *r, const struct page_slice *all, size_t i)
     const uint64_t number = all->first_row + i;
     const double time = row_expr_time(&r->time, i);
     const double at = isfinite(time) ? time : (double)r->chunk_start;
-    const struct tally_entry e = {place_of(t, time, r->file),
+    const struct tally_entry e = {next_place(t, time, r->file, &r->last_place),
                                   r->kinds[i],
                                   at,
                                   at,
@@ -625,7 +635,7 @@ struct marking {
         *words; /* of each segment: the index of its first word, and its words */
     /* In a segment's own copy. */
     struct row_expr time;
-    size_t file, n_files;
+    size_t file, n_files, last_place;
     uint64_t *bits, first_word;
 };
 
@@ -636,8 +646,8 @@ static enum status mark_slice(void *marking, const struct page_slice *s,
     row_expr_begin(&m->time, s->page);
     for (size_t i = 0; i < s->n; i++) {
         const uint64_t row = s->first_row + s->rows[i];
-        uint8_t skipped =
-            m->skipped[place_of(m->tally, row_expr_time(&m->time, s->rows[i]), m->file)];
+        const double time = row_expr_time(&m->time, s->rows[i]);
+        uint8_t skipped = m->skipped[next_place(m->tally, time, m->file, &m->last_place)];
         if (skipped == TALLY_BY_CHUNK)
             skipped = m->skipped[tally_place_of_file(m->tally, m->n_files) +
                                  tally_chunk_of(m->tally, row)];
