@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "common/base/step_shapes.h"
 #include "ps/server_impl.h"
 
@@ -55,14 +56,10 @@ enum status each_epoch_copy(const struct server *s, struct shard *h, size_t tabl
 }
 
 static enum status restore_row(const struct server *s, struct shard *h, size_t table,
-                               uint64_t key, struct error *err)
+                               struct row *row, struct row *copy, struct error *err)
 {
     const struct server_table *info = &s->tables[table];
     struct table *rows = h->tables[table];
-    struct row *row, *copy;
-    table_find(rows, 1, &key, &row);
-    if (!row) return table_remove(h->copies[table], key, err);
-    table_find(h->copies[table], 1, &key, &copy);
     assert(copy);
     const float *old_state;
     const float *old = table_read(h->copies[table], copy, h->before, &old_state);
@@ -74,6 +71,20 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     return ST_OK;
 }
 
+/* Keys are looked up together, so that their cache misses overlap. */
+static enum status restore_keys(const struct server *s, struct shard *h, size_t table,
+                                const uint64_t *keys, size_t n, struct error *err)
+{
+    struct row *rows[TABLE_SEARCH_KEYS], *copies[TABLE_SEARCH_KEYS];
+    table_find(h->tables[table], n, keys, rows);
+    table_find(h->copies[table], n, keys, copies);
+    for (size_t i = 0; i < n; i++)
+        if (rows[i]) TRY(restore_row(s, h, table, rows[i], copies[i], err));
+    for (size_t i = 0; i < n; i++)
+        if (!rows[i]) TRY(table_remove(h->copies[table], keys[i], err));
+    return ST_OK;
+}
+
 static enum status restore(const struct server *s, struct shard *h, size_t table,
                            struct error *err)
 {
@@ -81,8 +92,8 @@ static enum status restore(const struct server *s, struct shard *h, size_t table
     size_t n;
     TRY(table_list_keys(h->copies[table], &keys, &n, err));
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < n; i++)
-        st = restore_row(s, h, table, keys[i], err);
+    for (size_t i = 0; st == ST_OK && i < n; i += TABLE_SEARCH_KEYS)
+        st = restore_keys(s, h, table, keys + i, smaller(n - i, TABLE_SEARCH_KEYS), err);
     mem_free(keys);
     return st;
 }

@@ -87,30 +87,29 @@ static void watch_mix(const struct net *net, const struct net_mix *m,
                       const struct level_chunk *c, double *values)
 {
     size_t ld = net->buffers[m->gate_buf].width;
-    for (size_t r = 0; r < c->n; r++) {
-        const float *g = c->act[m->gate_buf] + r * ld + m->gate_col;
-        double entropy = 0;
-        for (size_t i = 0; i < m->n; i++) {
-            double weight = (double)g[i];
-            values[i] += weight;
-            if (weight > 0) entropy -= weight * fmath_log(weight);
-        }
-        values[m->n] += entropy;
+    double logs[NET_CHUNK], entropy[NET_CHUNK] = {0};
+    for (size_t i = 0; i < m->n; i++) {
+        const float *g = c->act[m->gate_buf] + m->gate_col + i;
+        for (size_t r = 0; r < c->n; r++) values[i] += logs[r] = (double)g[r * ld];
+        fmath_logs(c->n, logs);
+        for (size_t r = 0; r < c->n; r++)
+            if (g[r * ld] > 0) entropy[r] -= (double)g[r * ld] * logs[r];
     }
+    for (size_t r = 0; r < c->n; r++) values[m->n] += entropy[r];
 }
 
-/* Relu's values are not below 0, so a sum of them tells. */
+/* Only the units that have not been active so far are read. */
 static void watch_layer(const struct net *net, const struct net_layer *l,
                         const struct level_chunk *c, uint8_t *alive, size_t *dead)
 {
     size_t ld = net->buffers[l->dst].width;
-    for (size_t r = 0; r < c->n && *dead > 0; r++) {
-        const float *y = c->act[l->dst] + r * ld + l->dst_col;
-        for (size_t j = 0; j < l->out; j++) {
-            if (alive[j] || !(y[j] > 0)) continue;
-            alive[j] = 1;
-            --*dead;
-        }
+    for (size_t j = 0; j < l->out && *dead > 0; j++) {
+        const float *y = c->act[l->dst] + l->dst_col + j;
+        if (alive[j]) continue;
+        size_t r = 0;
+        while (r < c->n && !(y[r * ld] > 0)) r++;
+        alive[j] = r < c->n;
+        *dead -= alive[j];
     }
 }
 

@@ -7,12 +7,14 @@
 #include "common/base/cpu_account.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "common/kinds/optimizer.h"
 #include "common/math/row_init.h"
 #include "data/feature/feature.h"
 #include "data/feature/vector_tables.h"
 
 enum { MIN_IDS = 20 }; /* fewer ids are too small a sample */
+enum { GROUP = 256 };  /* ids whose first values are drawn together */
 
 struct unseen {
     const struct session *session;
@@ -66,13 +68,22 @@ static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
     struct rng rng = row_init_rng(s->spec.settings->seed, tables->name[t]);
     const struct batch_id *ids = &b->ids[f->place];
     const size_t dim = tables->dim[t];
+    uint64_t keys[GROUP];
+    float firsts[GROUP];
     for (size_t i = 0; i < ids->n_distinct; i++) {
-        size_t at = ids->row[i], occurrences = ids->t_off[i + 1] - ids->t_off[i];
-        uint64_t key = b->tables[t].keys[at];
-        if (key == feature_missing_key()) continue;
-        row_init(&cfg.init, &rng, key, dim, u->initial);
+        /* The first value tells nearly every trained row from its initial one. */
+        if (i % GROUP == 0) {
+            const size_t n = smaller(GROUP, ids->n_distinct - i);
+            for (size_t k = 0; k < n; k++) keys[k] = b->tables[t].keys[ids->row[i + k]];
+            row_init_many(&cfg.init, &rng, n, keys, 1, firsts);
+        }
+        const size_t occurrences = ids->t_off[i + 1] - ids->t_off[i];
+        const float *row = rows[t] + ids->row[i] * dim;
+        if (keys[i % GROUP] == feature_missing_key()) continue;
+        const bool differs = dim && *row != firsts[i % GROUP];
+        if (!differs) row_init(&cfg.init, &rng, keys[i % GROUP], dim, u->initial);
         u->counts[feature].total += occurrences;
-        if (memcmp(u->initial, rows[t] + at * dim, dim * sizeof(float)) != 0)
+        if (differs || memcmp(u->initial, row, dim * sizeof(float)) != 0)
             u->counts[feature].known += occurrences;
     }
 }

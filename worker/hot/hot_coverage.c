@@ -96,7 +96,7 @@ static enum status count_rows(struct covering *c, struct error *err)
     size_t n = c->out->n_tables * COUNTED_PARTS;
     c->counted = mem_zeroed(n, sizeof *c->counted);
     if (!c->counted) return no_memory(err);
-    TRY(parallel_for(0, n, count_part, c, err));
+    TRY(parallel_for(c->s->spec.threads, n, count_part, c, err));
     for (size_t i = 0; i < n; i++) c->out->rows[i / COUNTED_PARTS] += c->counted[i];
     return check_some(c, err);
 }
@@ -261,7 +261,7 @@ static enum status cover(struct covering *c, struct error *err)
 {
     TRY(count_rows(c, err));
     TRY(read_data(c, err));
-    TRY(parallel_for(0, c->out->n_tables, cover_table, c, err));
+    TRY(parallel_for(c->s->spec.threads, c->out->n_tables, cover_table, c, err));
     warn_of_unused_rows(c->h->plan, c->out);
     if (c->h->plan->n_loaded) warn_of_lost_imports(c->h->plan, c->out);
     return ST_OK;
