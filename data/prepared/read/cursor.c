@@ -124,6 +124,11 @@ enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *ta
     TRY(open_segment(c, segment, err));
     for (size_t i = 0; i < c->reader.n_pages; i++) {
         TRY(dataset_check_stop(&c->d->spec, err));
+        const struct page_entry *e = &c->reader.index[i];
+        if (selected_rows_are_none(c->d->selected, &c->filter,
+                                   s->first_row + e[0].first_row,
+                                   s->first_row + e[1].first_row))
+            continue;
         TRY(load_page(c, i, err));
         TRY(select_rows(c, err));
         if (c->selected.n) TRY(take(arg, &c->selected, err));

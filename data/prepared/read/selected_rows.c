@@ -57,6 +57,17 @@ static bool recall(const struct selected_rows *s, uint64_t first, uint64_t end,
     return true;
 }
 
+bool selected_rows_are_none(const struct selected_rows *s, const struct filter *f,
+                            uint64_t first, uint64_t end)
+{
+    if (!covers(s, f, end)) return false;
+    for (uint64_t at = first - first % WORD_ROWS; at < end; at += WORD_ROWS) {
+        const uint64_t word = s->words[at / WORD_ROWS];
+        if ((word | ~word >> WORD_ROWS) & bits_in_word(at, first, end)) return false;
+    }
+    return true;
+}
+
 static void remember(struct selected_rows *s, const struct page_slice *slice)
 {
     const uint64_t first = slice->first_row, end = first + slice->page->n_rows;
