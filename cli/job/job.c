@@ -291,7 +291,7 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
     if (spec->uses & SESSION_TRAIN) TRY(compare_kernels(j, err));
     struct session_spec own = *spec;
     own.crew = &j->crew;
-    own.threads = j->net ? threads_size(j->threads) : 0;
+    own.threads = j->threads ? threads_size(j->threads) : j->settings->cluster.threads;
     if (!j->is_server) st = session_open(&own, &j->session, err);
     return st == ST_PEER ? st : job_agree(j, st, "preparing data", err);
 }

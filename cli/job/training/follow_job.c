@@ -165,7 +165,7 @@ static enum status start_intake(struct following *g, struct error *err)
 {
     const struct job *j = g->j;
     TRY(stage_start(&g->stage, &g->request, j->settings, state_origin_of(g), g->journal,
-                    j->net ? threads_size(j->threads) : 0, err));
+                    threads_size(j->threads), err));
     if (g->stage.start.builds_model && g->stage.next == g->stage.start.end) {
         log_line(LOG_INFO, "follow", "the model will be built with the next pass from %s",
                  j->settings->data.train.files.v[0]);
