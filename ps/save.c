@@ -3,7 +3,8 @@
  * the save began (ps/table/snapshot.h).
  *
  * There is a thread for each shard, unless there are fewer files. Each writes a run of
- * neighbouring files, so two threads need the same shard only where their runs meet. */
+ * neighbouring files, so two threads need the same shard only where their runs meet. If
+ * enough threads are left over, each writer gets helpers (ckpt_sparse.h). */
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -11,12 +12,13 @@
 #include "common/base/background.h"
 #include "common/base/mem.h"
 #include "common/base/parallel.h"
-#include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_sparse.h"
 #include "ps/table/snapshot.h"
 #include "ps/server_impl.h"
 
 enum {
     CHUNK_ROWS = 2048,         /* stay in the cache until they are written */
+    THREAD_ROWS = 1 << 14,     /* fewer are not worth starting a thread */
     COPY_BUDGET_DIVISOR = 4,   /* copies may take a quarter of the tables' memory, */
     MIN_COPY_BUDGET = 16 << 20 /* but at least this many bytes */
 };
@@ -41,6 +43,7 @@ struct writer {
     struct source *held; /* that shard's, or NULL */
     uint64_t *removed;   /* the removed keys of the current table */
     struct chunk chunk;
+    struct chunk given; /* the chunk before it, which the helpers still read */
 };
 
 struct save {
@@ -61,6 +64,7 @@ struct save {
 
     struct writer *writers;
     size_t n_writers;
+    size_t n_threads; /* that the rows are worth; at most one for each shard */
     struct ckpt_file_info *info; /* [how.files] */
     enum status status;          /* the first failure */
     struct error err;
@@ -109,6 +113,11 @@ static struct range file_buckets(const struct save *save, size_t file)
 static enum status cancelled(struct error *err)
 {
     return error_set(err, ST_IO, "writing the checkpoint was cancelled");
+}
+
+static bool has_helpers(const struct save *save)
+{
+    return save->n_threads >= CKPT_SPARSE_THREADS * save->n_writers;
 }
 
 struct gathering {
@@ -214,6 +223,11 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
     struct writer *w = arg;
     const struct chunk *c = &w->chunk;
     if (atomic_load(&w->save->stop)) return cancelled(err);
+    if (has_helpers(w->save)) {
+        const struct chunk unused = w->given;
+        w->given = w->chunk;
+        w->chunk = unused;
+    }
     TRY(fill_chunk(w, table, err));
     *rows = (struct ckpt_rows){.n = c->n,
                                .keys = c->keys,
@@ -272,12 +286,16 @@ static enum status write_run(void *arg, UNUSED size_t thread, size_t i, struct e
                                          .removed =
                                              save->how.changes ? removed_keys : NULL,
                                          .count = count_rows};
+    struct threads *pool = NULL;
+    if (has_helpers(save) && threads_create(CKPT_SPARSE_THREADS, &pool, NULL) != ST_OK)
+        pool = NULL; /* the writer can do it all */
     enum status st = ST_OK;
     for (w->file = files.first; w->file < files.end && st == ST_OK; w->file++)
-        st =
-            ckpt_sparse_write(save->temp, save->how.first + w->file, save->how.all,
-                              save->tables, save->n_tables, &rows, save->server->progress,
-                              save->server->progress_arg, &save->info[w->file], err);
+        st = ckpt_sparse_write_on(pool, save->temp, save->how.first + w->file,
+                                  save->how.all, save->tables, save->n_tables, &rows,
+                                  save->server->progress, save->server->progress_arg,
+                                  &save->info[w->file], err);
+    threads_destroy(pool);
     bool follows_another = st != ST_OK && atomic_exchange(&save->stop, true);
     release_source(w);
     mem_free(w->removed);
@@ -314,12 +332,17 @@ static void make_chunk(struct save *save, struct chunk *c)
 
 static void make_writers(struct save *save)
 {
-    size_t n_shards = save->server->spec.n_shards;
+    size_t n_shards = save->server->spec.n_shards, n_rows = 0;
+    for (size_t t = 0; t < save->n_tables; t++)
+        for (size_t i = 0; i < n_shards; i++)
+            n_rows += table_rows(table_of(save->server, i, t));
+    save->n_threads = parallel_threads(n_shards, n_rows / THREAD_ROWS);
     save->n_writers = parallel_threads(n_shards, save->how.files);
     ARENA_ARRAY(&save->arena, save->writers, save->n_writers);
     for (size_t i = 0; save->writers && i < save->n_writers; i++) {
         save->writers[i].save = save;
         make_chunk(save, &save->writers[i].chunk);
+        if (has_helpers(save)) make_chunk(save, &save->writers[i].given);
     }
     ARENA_ARRAY(&save->arena, save->sources, save->n_tables * n_shards);
     while (save->sources && save->n_sources < save->n_tables * n_shards)
@@ -376,13 +399,24 @@ static enum status start(struct save *save, const char *temp, struct error *err)
                             err);
 }
 
+/* This also removes the rows that were evicted during the save. After an epoch, these may be all. */
+static enum status end_snapshots(void *arg, UNUSED size_t thread, size_t shard,
+                                 UNUSED struct error *err)
+{
+    const struct save *save = arg;
+    for (size_t t = 0; t < save->n_tables; t++)
+        snapshot_end(table_of(save->server, shard, t));
+    return ST_OK;
+}
+
 /* Waits for the thread and ends the snapshots. */
 static void close_save(struct server *s)
 {
     struct save *save = s->save;
     background_join(&save->thread);
-    for (size_t t = 0; save->sources && t < save->n_tables; t++)
-        for (size_t i = 0; i < s->spec.n_shards; i++) snapshot_end(table_of(s, i, t));
+    const size_t n = s->spec.n_shards;
+    if (save->sources && parallel_for(save->n_threads, n, end_snapshots, save, NULL) != ST_OK)
+        for (size_t i = 0; i < n; i++) end_snapshots(save, 0, i, NULL);
     if (save->budget.limit) snapshot_budget_close(&save->budget);
     for (size_t i = 0; save->sources && i < save->n_sources; i++)
         pthread_mutex_destroy(&save->sources[i].lock);

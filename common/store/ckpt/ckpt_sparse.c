@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/store/ckpt/ckpt_sparse.h"
 #include "common/store/ckpt/list_writer.h"
 
 struct writer {
+    struct threads *pool; /* or NULL */
     struct list_writer *file;
     const struct ckpt_row_source *source;
     void (*progress)(void *, uint64_t);
@@ -102,16 +104,66 @@ static enum status end_removed(struct writer *w, const struct ckpt_table *t, str
     return list_writer_end(w->file, err);
 }
 
-static enum status append_rows(struct writer *w, const struct ckpt_table *t,
-                               const struct ckpt_rows *rows, struct error *err)
+/* ---- the rows of a table ---- */
+
+/* The stages of a chunk share nothing that they change, so they may run at once. */
+struct table_rows {
+    struct writer *w;
+    const struct ckpt_table *table;
+    size_t index;
+    struct ckpt_order order;
+    struct ckpt_rows rows, next;
+    enum status status[CKPT_SPARSE_THREADS]; /* by stage */
+    struct error why[CKPT_SPARSE_THREADS];
+};
+
+static enum status digest_chunk(struct table_rows *t, struct error *err)
 {
+    struct writer *w = t->w;
+    const struct ckpt_rows *rows = &t->rows;
+    TRY(check_rows(t->table, rows, &t->order, err));
+    for (size_t i = 0; i < rows->n && w->n_passed < w->removed.n; i++) pass_removed(w, &rows->keys[i]);
+    ckpt_digest_rows(&w->info->digest, t->table, rows, w->scratch);
+    return ST_OK;
+}
+
+static enum status append_chunk(struct table_rows *t, struct error *err)
+{
+    const struct ckpt_rows *rows = &t->rows;
     const void *parts[CKPT_COLUMNS] = {rows->keys,    rows->last_step, rows->count,
                                        rows->weights, rows->slots[0],  rows->slots[1]};
-    TRY(list_writer_append(w->file, parts, rows->n, err));
-    for (size_t i = 0; i < rows->n && w->n_passed < w->removed.n; i++) pass_removed(w, &rows->keys[i]);
-    ckpt_digest_rows(&w->info->digest, t, rows, w->scratch);
-    w->info->rows += rows->n;
-    w->bytes += rows->n * (3 * sizeof(uint64_t) + ckpt_row_floats(t) * sizeof(float));
+    return list_writer_append(t->w->file, parts, rows->n, err);
+}
+
+static enum status fetch_chunk(struct table_rows *t, struct error *err)
+{
+    t->next = (struct ckpt_rows){0};
+    return t->w->source->next(t->w->source->arg, t->index, &t->next, err);
+}
+
+static enum status (*const STAGES[CKPT_SPARSE_THREADS])(struct table_rows *, struct error *) = {
+    digest_chunk, append_chunk, fetch_chunk};
+
+/* The caller fetches, because a source may hold a lock from one call to the next. */
+static void run_stage(void *arg, size_t thread)
+{
+    struct table_rows *t = arg;
+    const size_t stage = CKPT_SPARSE_THREADS - 1 - thread;
+    t->status[stage] = STAGES[stage](t, &t->why[stage]);
+}
+
+static enum status write_chunk(struct table_rows *t, struct error *err)
+{
+    struct writer *w = t->w;
+    t->rows = t->next;
+    if (w->pool) threads_run(w->pool, "save", run_stage, t);
+    for (size_t i = 0; i < CKPT_SPARSE_THREADS; i++) {
+        if (!w->pool) t->status[i] = STAGES[i](t, &t->why[i]);
+        if (t->status[i] != ST_OK && err) *err = t->why[i];
+        TRY(t->status[i]);
+    }
+    w->info->rows += t->rows.n;
+    w->bytes += t->rows.n * (3 * sizeof(uint64_t) + ckpt_row_floats(t->table) * sizeof(float));
     if (w->progress) w->progress(w->progress_arg, w->bytes);
     return ST_OK;
 }
@@ -121,20 +173,16 @@ static enum status write_rows(struct writer *w, const struct ckpt_table *t, size
 {
     const struct ckpt_row_source *source = w->source;
     struct ckpt_column columns[CKPT_COLUMNS];
-    struct ckpt_order order = {.buckets = w->buckets};
+    struct table_rows rows = {.w = w, .table = t, .index = index, .order.buckets = w->buckets};
     size_t n_columns = ckpt_columns(t, columns);
     uint64_t most_rows = 0;
     if (n_columns == 0)
         return error_set(err, ST_CANTCREATE, "table %s: the name is too long", t->name);
     if (source->count) TRY(source->count(source->arg, index, &most_rows, err));
     list_writer_begin(w->file, columns, n_columns, most_rows);
-    for (;;) {
-        struct ckpt_rows rows = {0};
-        TRY(source->next(source->arg, index, &rows, err));
-        if (!rows.n) return list_writer_end(w->file, err);
-        TRY(check_rows(t, &rows, &order, err));
-        TRY(append_rows(w, t, &rows, err));
-    }
+    TRY(fetch_chunk(&rows, err));
+    while (rows.next.n) TRY(write_chunk(&rows, err));
+    return list_writer_end(w->file, err);
 }
 
 static enum status write_table(struct writer *w, const struct ckpt_table *t, size_t index,
@@ -178,11 +226,22 @@ enum status ckpt_sparse_write(const char *temp, size_t index, size_t n_servers,
                               void (*progress)(void *, uint64_t), void *progress_arg,
                               struct ckpt_file_info *info, struct error *err)
 {
+    return ckpt_sparse_write_on(NULL, temp, index, n_servers, tables, n_tables, source,
+                                progress, progress_arg, info, err);
+}
+
+enum status ckpt_sparse_write_on(struct threads *pool, const char *temp, size_t index,
+                                 size_t n_servers, const struct ckpt_table *tables,
+                                 size_t n_tables, const struct ckpt_row_source *source,
+                                 void (*progress)(void *, uint64_t), void *progress_arg,
+                                 struct ckpt_file_info *info, struct error *err)
+{
     char path[CKPT_PATH];
     *info = (struct ckpt_file_info){0};
     manifest_sparse_name(index, n_servers, info->name);
     TRY(manifest_path(temp, info->name, path, sizeof path, err));
-    struct writer w = {.source = source,
+    struct writer w = {.pool = pool,
+                       .source = source,
                        .progress = progress,
                        .progress_arg = progress_arg,
                        .info = info,
