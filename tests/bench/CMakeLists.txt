@@ -18,6 +18,8 @@ target_link_libraries(bench_shared_disk PRIVATE mtps_options ${CMAKE_DL_LIBS})
 set_target_properties(bench_shared_disk PROPERTIES C_VISIBILITY_PRESET default)
 
 # For the warnings and linters; scaling/rank_per_core.sh compiles its own copy.
+add_library(bench_own_cores MODULE scaling/own_cores.c)
+target_link_libraries(bench_own_cores PRIVATE mtps_options ${CMAKE_DL_LIBS})
 add_library(bench_more_cores MODULE scaling/more_cores.c)
 target_link_libraries(bench_more_cores PRIVATE mtps_options ${CMAKE_DL_LIBS})
 
