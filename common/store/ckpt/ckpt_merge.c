@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- dense and state files ---- */
+/* ---- the dense file ---- */
 
 /* Tensors may have different optimizers, so a slot may cover only some tensors. */
 static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size_t n,
@@ -45,15 +45,6 @@ enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_i
     mem_free(arrays);
     mem_free(slots);
     return st;
-}
-
-enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
-                            struct error *err)
-{
-    size_t n;
-    TRY(ckpt_read_state(c, err));
-    const struct named_array *all = ckpt_state(c, &n);
-    return ckpt_state_write(temp, all, n, info, err);
 }
 
 /* ---- rows ---- */

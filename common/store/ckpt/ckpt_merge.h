@@ -4,11 +4,8 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-/* Copy the dense file or the state file of a checkpoint into the temporary folder of a
- * save. */
+/* Copies the dense file of a checkpoint into the temporary folder of a save. */
 enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
-                            struct error *err) MUST_USE;
-enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
                             struct error *err) MUST_USE;
 
 /* Writes the verified contents of c and its bases as one full checkpoint in `dir`. The

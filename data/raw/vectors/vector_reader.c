@@ -212,16 +212,6 @@ enum status vector_read(const struct vector_source *source, vector_visitor *visi
     return st;
 }
 
-enum status vector_files_check(const struct schema *schema, size_t join,
-                               const struct join_cfg *files, struct error *err)
-{
-    struct vector_source source = {.schema = schema, .files = files};
-    for (; source.table < schema->n_tables; source.table++)
-        if (vector_table_join(schema, source.table) == join)
-            TRY(vector_read(&source, NULL, NULL, err));
-    return ST_OK;
-}
-
 /* ---- the mean ---- */
 
 struct vector_sum {

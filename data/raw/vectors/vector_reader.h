@@ -35,8 +35,4 @@ enum status vector_read(const struct vector_source *source, vector_visitor *visi
 enum status vector_read_mean(struct vector_source source, float *mean,
                              struct error *err) MUST_USE;
 
-/* Reads `files` for all tables of this join, and only looks for errors. */
-enum status vector_files_check(const struct schema *schema, size_t join,
-                               const struct join_cfg *files, struct error *err) MUST_USE;
-
 #endif
