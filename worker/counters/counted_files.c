@@ -45,13 +45,14 @@ static enum status read_list(struct comparison *c, struct ckpt *ckpt, struct err
     uint64_t is_complete;
     TRY(ckpt_read_state(ckpt, err));
     const struct text list = carried_stored_counted(ckpt);
-    if (list.n % sizeof *c->facts.then != sizeof is_complete) return ST_OK;
+    if (list.n % sizeof *c->facts.stored_entries != sizeof is_complete) return ST_OK;
     memcpy(&is_complete, list.s, sizeof is_complete);
     c->facts.was_complete = is_complete;
-    c->facts.n_then = list.n / sizeof *c->facts.then;
-    ARENA_ARRAY(&c->arena, c->facts.then, c->facts.n_then + 1);
-    if (c->facts.then)
-        memcpy(c->facts.then, list.s + sizeof is_complete, list.n - sizeof is_complete);
+    c->facts.n_stored = list.n / sizeof *c->facts.stored_entries;
+    ARENA_ARRAY(&c->arena, c->facts.stored_entries, c->facts.n_stored + 1);
+    if (c->facts.stored_entries)
+        memcpy(c->facts.stored_entries, list.s + sizeof is_complete,
+               list.n - sizeof is_complete);
     return arena_status(&c->arena, WHAT, err);
 }
 
@@ -60,17 +61,17 @@ static void describe(struct file_facts *c, const struct classified_file *found,
                      struct present_file *f)
 {
     const struct file_match m = found->match;
-    if (m.relation) f->then = &c->then[m.entry];
+    if (m.relation) f->stored = &c->stored_entries[m.entry];
     f->is_unchanged = m.relation == FILE_SAME && m.is_proven;
-    if (f->is_unchanged) f->now = c->then[m.entry];
+    if (f->is_unchanged) f->now = c->stored_entries[m.entry];
     f->now.is_left_out = false;
     f->now.name = hash_bytes(f->path, strlen(f->path), 0);
     f->now.bytes = found->state.bytes;
     f->now.stamp = learnt_stamp(f->path, &found->state);
     f->now.hash = found->hash;
     c->n_unchanged += f->is_unchanged;
-    c->n_new += !f->then;
-    if (f->then) c->is_named[m.entry] = true;
+    c->n_new += !f->stored;
+    if (f->stored) c->is_named[m.entry] = true;
 }
 
 static enum status list_files(struct comparison *c, struct error *err)
@@ -81,21 +82,21 @@ static enum status list_files(struct comparison *c, struct error *err)
     uint64_t *names;
     TRY(raw_expand(&c->s->data.train, &c->paths, &f->n, err));
     c->paths = arena_own(&c->arena, (void *)c->paths, f->n, sizeof *c->paths);
-    ARENA_ARRAY(&c->arena, entries, f->n_then + 1);
-    ARENA_ARRAY(&c->arena, names, f->n_then + 1);
-    ARENA_ARRAY(&c->arena, f->is_named, f->n_then + 1);
-    ARENA_ARRAY(&c->arena, f->is_kept, f->n_then + 1);
+    ARENA_ARRAY(&c->arena, entries, f->n_stored + 1);
+    ARENA_ARRAY(&c->arena, names, f->n_stored + 1);
+    ARENA_ARRAY(&c->arena, f->is_named, f->n_stored + 1);
+    ARENA_ARRAY(&c->arena, f->is_kept, f->n_stored + 1);
     ARENA_ARRAY(&c->arena, f->files, f->n + 1);
     TRY(arena_status(&c->arena, WHAT, err));
-    for (size_t i = 0; i < f->n_then; i++) {
-        const struct counted_entry *e = &f->then[i];
+    for (size_t i = 0; i < f->n_stored; i++) {
+        const struct counted_entry *e = &f->stored_entries[i];
         entries[i] = (struct learnt_file){e->bytes, e->hash, .stamp = e->stamp};
         names[i] = e->name;
-        if (e->n_head) f->opening = fmin(f->opening, e->head_last);
+        if (e->n_head) f->earliest_head_end = fmin(f->earliest_head_end, e->head_last);
     }
-    TRY(file_classes_make((struct file_index){entries, f->n_then, .names = names},
+    TRY(file_classes_make((struct file_index){entries, f->n_stored, .names = names},
                           c->paths, f->n, &c->arena, &found, err));
-    for (size_t i = 0; i < f->n_then; i++)
+    for (size_t i = 0; i < f->n_stored; i++)
         f->is_kept[i] = !entries[i].bytes || found.fates[i].closest == FILE_SAME;
     for (size_t i = 0; i < f->n; i++) {
         f->files[i].path = c->paths[i];
@@ -132,10 +133,10 @@ static enum status read_counters(struct comparison *c, struct ckpt *hot,
         c->facts.latest = fmax(c->facts.latest, s.times.latest);
         c->facts.folded = fmax(c->facts.folded, s.times.folded);
     }
-    for (size_t i = 0; st == ST_OK && i < c->facts.n_then; i++)
-        c->facts.then[i].outcomes =
+    for (size_t i = 0; st == ST_OK && i < c->facts.n_stored; i++)
+        c->facts.stored_entries[i].outcomes =
             c->facts.can_recount
-                ? renumber(&c->s->data, &fates, c->facts.then[i].outcomes)
+                ? renumber(&c->s->data, &fates, c->facts.stored_entries[i].outcomes)
                 : 0;
     counter_fates_close(&fates);
     return st;
@@ -147,16 +148,16 @@ static enum status glance_at_file(struct comparison *c, struct present_file *f,
     char pattern[2 * PATH_MAX];
     struct glance g;
     log_file_pattern(f->path, pattern);
-    const struct glance_spec spec = {pattern, reads_all,
-                                     c->facts.latest - SLOTS_OVERLAP_S,
-                                     c->facts.latest + SLOTS_OVERLAP_S, c->facts.opening};
+    const struct glance_spec spec = {
+        pattern, reads_all, c->facts.latest - SLOTS_OVERLAP_S,
+        c->facts.latest + SLOTS_OVERLAP_S, c->facts.earliest_head_end};
     TRY(glance_at(&c->glancer, spec, &g, err));
     f->now.head = g.heads[g.n_head];
     f->now.n_head = g.n_head;
     f->now.head_last = g.head_last;
     f->now.outcomes = g.rows.outcomes;
-    f->keeps_head = f->then && f->then->n_head <= g.n_head &&
-                    g.heads[f->then->n_head] == f->then->head;
+    f->keeps_head = f->stored && f->stored->n_head <= g.n_head &&
+                    g.heads[f->stored->n_head] == f->stored->head;
     f->is_read_whole = reads_all;
     f->rows = g.rows;
     return ST_OK;
@@ -167,7 +168,7 @@ static enum status glance_at_others(struct comparison *c, struct error *err)
 {
     bool is_any_gone = false;
     c->glancer = (struct glancer){&c->s->data, .finds_outcomes = c->facts.can_recount};
-    for (size_t i = 0; i < c->facts.n_then; i++)
+    for (size_t i = 0; i < c->facts.n_stored; i++)
         is_any_gone |= !c->facts.is_kept[i] && !c->facts.is_named[i];
     for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++) {
         if (f->is_unchanged || !f->now.bytes) continue;
@@ -248,7 +249,8 @@ static enum status plan(struct comparison *c, struct ckpt *hot, bool keeps_setti
     if (hot) TRY(read_list(c, hot, err));
     if (hot) TRY(read_counters(c, hot, err));
     TRY(list_files(c, err));
-    if (hot && !c->facts.then) TRY(has_learnt_files(c, hot, &c->facts.was_complete, err));
+    if (hot && !c->facts.stored_entries)
+        TRY(has_learnt_files(c, hot, &c->facts.was_complete, err));
     if (keeps_settings && !isnan(c->facts.latest))
         TRY(old_files_can_be_skipped(c->s, hot, &c->facts.can_skip, err));
     TRY(glance_at_others(c, err));
@@ -281,7 +283,8 @@ enum status counted_files_plan(const struct settings *s, struct ckpt *hot,
                                struct error *err)
 {
     struct comparison c = {
-        .s = s, .facts = {.origin = NAN, .latest = NAN, .folded = NAN, .opening = NAN}};
+        .s = s,
+        .facts = {.origin = NAN, .latest = NAN, .folded = NAN, .earliest_head_end = NAN}};
     struct error why = {0};
     if (!keeps_list(&s->data)) return ST_OK;
     return finish(&c, plan(&c, hot, keeps_settings, out, &why), &why, out, err);
@@ -291,10 +294,10 @@ static enum status recall(struct comparison *c, struct ckpt *resumed,
                           struct counted_files *out, struct error *err)
 {
     TRY(read_list(c, resumed, err));
-    if (!c->facts.n_then) return ST_OK;
+    if (!c->facts.n_stored) return ST_OK;
     TRY(list_files(c, err));
     for (struct present_file *f = c->facts.files; f < c->facts.files + c->facts.n; f++)
-        f->now.is_left_out = f->is_unchanged && f->then->is_left_out;
+        f->now.is_left_out = f->is_unchanged && f->stored->is_left_out;
     return write_lists(c, c->facts.was_complete, out, err);
 }
 

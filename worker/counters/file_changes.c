@@ -18,10 +18,10 @@ static bool has_only_old_rows(const struct present_file *f)
  * may begin with other rows too, but it keeps its period among other files. */
 static bool keeps_period(const struct file_facts *c, const struct present_file *f)
 {
-    const double latest_start = f->then->head_last + ZONE_S;
-    if (f->keeps_head || c->n_then < 2) return f->keeps_head;
+    const double latest_start = f->stored->head_last + ZONE_S;
+    if (f->keeps_head || c->n_stored < 2) return f->keeps_head;
     if (c->n_unchanged && f->now.head_last <= c->latest &&
-        f->rows.head_middle <= (c->n_new ? latest_start : f->then->head_last))
+        f->rows.head_middle <= (c->n_new ? latest_start : f->stored->head_last))
         return true;
     /* The head says little if the rows have another order. */
     return has_only_old_rows(f) && f->rows.first <= latest_start;
@@ -30,9 +30,10 @@ static bool keeps_period(const struct file_facts *c, const struct present_file *
 enum file_change file_changes_classify(const struct file_facts *c,
                                        const struct present_file *f)
 {
-    if (!f->then) return FILE_IS_NEW;
+    if (!f->stored) return FILE_IS_NEW;
     if (f->is_unchanged) return FILE_IS_UNCHANGED;
-    if (!f->now.bytes || f->then->outcomes & ~f->rows.outcomes) return FILE_HAS_LOST_DATA;
+    if (!f->now.bytes || f->stored->outcomes & ~f->rows.outcomes)
+        return FILE_HAS_LOST_DATA;
     return keeps_period(c, f) ? FILE_IS_REWRITTEN : FILE_HAS_LOST_DATA;
 }
 
@@ -40,14 +41,14 @@ enum file_change file_changes_classify(const struct file_facts *c,
 
 static bool may_replace(const struct present_file *f)
 {
-    return !f->then && has_only_old_rows(f);
+    return !f->stored && has_only_old_rows(f);
 }
 
 /* With its time zone repaired, the last period may reach beyond the counted time. But it still begins within it. */
 static bool is_shifted(const struct file_facts *c, const struct present_file *f,
                        const struct counted_entry *gone)
 {
-    return !f->then && f->is_read_whole && f->now.head_last <= c->latest &&
+    return !f->stored && f->is_read_whole && f->now.head_last <= c->latest &&
            f->rows.last <= c->latest + ZONE_S &&
            fabs(f->rows.head_middle - gone->head_last) <= ZONE_S &&
            gone->bytes <= MOST_SHRINKING * f->now.bytes;
@@ -60,15 +61,15 @@ static bool has_oldest_head(const struct file_facts *c)
     uint64_t n = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++)
         n += may_replace(f) ? f->rows.n_opening : 0;
-    return 2 * n > GLANCE_HEAD_ROWS && c->origin < c->opening &&
-           c->opening < c->origin + DAY_S;
+    return 2 * n > GLANCE_HEAD_ROWS && c->origin < c->earliest_head_end &&
+           c->earliest_head_end < c->origin + DAY_S;
 }
 
 /* The times prove nothing if all rows have one date, and little if the log was a single file. */
 static bool begins_log(const struct file_facts *c, const struct present_file *f,
                        const struct counted_entry *gone)
 {
-    if (c->n_then < 2 || c->origin == c->latest) return f->now.head == gone->head;
+    if (c->n_stored < 2 || c->origin == c->latest) return f->now.head == gone->head;
     return f->rows.first == c->origin &&
            (f->rows.head_middle <= gone->head_last + ZONE_S || has_oldest_head(c));
 }
@@ -81,7 +82,7 @@ static bool is_replaced(const struct file_facts *c, const struct counted_entry *
     uint32_t outcomes = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
         /* Retention deletes the oldest days, whose late rows may remain in the files of later ones. */
-        has_start |= f->then && f->then->head_last < gone->head_last;
+        has_start |= f->stored && f->stored->head_last < gone->head_last;
         has_moved |= is_shifted(c, f, gone) && !(gone->outcomes & ~f->rows.outcomes);
         if (!may_replace(f)) continue;
         has_start |= begins_log(c, f, gone);
@@ -99,14 +100,14 @@ static bool holds_all_rows(const struct file_facts *c)
 {
     uint64_t gone_bytes = 0, replacing_bytes = 0;
     for (const struct present_file *f = c->files; f < c->files + c->n; f++) {
-        if (f->then && !c->is_kept[f->then - c->then] &&
+        if (f->stored && !c->is_kept[f->stored - c->stored_entries] &&
             file_changes_classify(c, f) == FILE_HAS_LOST_DATA)
             return false;
         if (may_replace(f)) replacing_bytes += f->now.bytes;
     }
-    for (size_t i = 0; i < c->n_then; i++)
+    for (size_t i = 0; i < c->n_stored; i++)
         if (!c->is_named[i] && !c->is_kept[i] &&
-            !is_replaced(c, &c->then[i], &gone_bytes))
+            !is_replaced(c, &c->stored_entries[i], &gone_bytes))
             return false;
     return gone_bytes <= MOST_SHRINKING * replacing_bytes;
 }
@@ -115,7 +116,7 @@ static bool holds_all_rows(const struct file_facts *c)
 
 bool file_changes_only_add(const struct file_facts *c)
 {
-    return c->can_skip && c->was_complete && c->n_then && c->n_unchanged == c->n_then;
+    return c->can_skip && c->was_complete && c->n_stored && c->n_unchanged == c->n_stored;
 }
 
 /* If more than a few new rows are late, training needs the rest of their days. */

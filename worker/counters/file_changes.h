@@ -27,24 +27,24 @@ _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 struct present_file {
     const char *path;
     struct counted_entry now;
-    const struct counted_entry *then; /* of the same name, or NULL */
+    const struct counted_entry *stored; /* of the same name, or NULL */
     bool is_unchanged;
     /* The rest is set only for new and changed files. */
-    bool keeps_head; /* it begins with the rows with which `then` began */
+    bool keeps_head; /* it begins with the rows with which the stored file began */
     bool is_read_whole;
     struct glance_rows rows;
 };
 
 struct file_facts {
-    struct counted_entry *then;
-    bool *is_named; /* [n_then] some file has its name */
-    bool *is_kept;  /* [n_then] some file has its bytes, or it was empty */
-    size_t n_then;
+    struct counted_entry *stored_entries;
+    bool *is_named; /* [n_stored] some file has its name */
+    bool *is_kept;  /* [n_stored] some file has its bytes, or it was empty */
+    size_t n_stored;
     struct present_file *files;
     size_t n, n_unchanged, n_new;
     bool was_complete;
     double origin, latest, folded; /* as in struct snapshot_times, over all counters */
-    double opening;                /* the earliest head_last of `then` */
+    double earliest_head_end;      /* the least head_last of the stored entries */
     bool can_skip, can_recount;    /* from worker/counters/old_files.h */
 };
 

@@ -98,7 +98,7 @@ static struct present_file present(const struct written_file *w,
     const double head = w->is_unsorted ? w->last - w->first : 2;
     return (struct present_file){
         .now = {.bytes = w->n_rows, .head_last = (w->first + head) * HOUR},
-        .then = w->name == 'n' ? NULL : &c->then[w->name - 'A'],
+        .stored = w->name == 'n' ? NULL : &c->stored_entries[w->name - 'A'],
         .is_read_whole = true,
         .rows = {.head_middle = (w->first + head / 2) * HOUR,
                  .first = w->first * HOUR,
@@ -126,7 +126,7 @@ static struct file_decision decide(const struct change *change, bool was_complet
                            .was_complete = was_complete,
                            .latest = 72 * HOUR,
                            .folded = 40 * HOUR,
-                           .opening = 2 * HOUR,
+                           .earliest_head_end = 2 * HOUR,
                            .can_skip = can_skip,
                            .can_recount = can_recount};
     for (int i = 0; i < N_DAYS; i++)
@@ -135,8 +135,8 @@ static struct file_decision decide(const struct change *change, bool was_complet
     for (const char *name = change->unchanged; *name; name++) {
         const int i = *name - 'a';
         is_named[i] = is_kept[i] = true;
-        files[c.n++] =
-            (struct present_file){.now = then[i], .then = &then[i], .is_unchanged = true};
+        files[c.n++] = (struct present_file){
+            .now = then[i], .stored = &then[i], .is_unchanged = true};
     }
     c.n_unchanged = c.n;
     for (const struct written_file *w = change->written; w->name; w++) {
