@@ -207,12 +207,12 @@ static void judge_times(struct row_selection *j)
 
 /* A file is found by the sum of its rows. Slot i has the links 2i + 1 and 2i + 2, for its learnt and its
  * offered rows, and 0 ends the list of a sum. */
-struct file_index {
+struct slots_by_sum {
     struct key_set sums;
     uint32_t *first, *next;
 };
 
-static void judge_file(struct row_selection *j, const struct file_index *index,
+static void judge_file(struct row_selection *j, const struct slots_by_sum *index,
                        struct group *g)
 {
     for (size_t set = 0; set <= LISTED; set++) {
@@ -231,7 +231,7 @@ static enum status judge_files(struct row_selection *j, struct error *err)
 {
     const struct learnt_slots *p = j->record;
     const size_t n = slots_count(p, &p->files);
-    struct file_index index = {0};
+    struct slots_by_sum index = {0};
     ARENA_ARRAY(&j->arena, j->is_replaced, n + 1);
     ARENA_ARRAY(&j->arena, index.first, 2 * n + 1);
     ARENA_ARRAY(&j->arena, index.next, 2 * n + 1);

@@ -1,5 +1,15 @@
 /* Compares a tally with its record, and decides which rows a hot start may skip. Local, and the same at
- * every worker. */
+ * every worker. The invariants go on from those of cli/retrain/from_scratch.h, and tests/unit/prepared/test_row_verdict.c has
+ * stories for each:
+ *
+ *  10. A task skips the rows that it has learnt with their present labels, in any file and, with times, in any order.
+ *  11. Rows of a new time are never skipped.
+ *  12. Changed labels are never learnt alone. Their task repeats the whole period, or skips them if they are few and
+ *      the run has new rows.
+ *  13. A task repeats no row because of another task's labels, or because its own are gone.
+ *  14. Late rows are learnt without their period, unless they would bias the task. If nothing tells them from the learnt
+ *      rows, their slots are repeated, or skipped if that would add much to the run.
+ *  15. The next record covers all of today's training rows, so the same files again have nothing to learn. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_VERDICT_H
 #define MTPS_DATA_PREPARED_LEARNT_VERDICT_H
 
