@@ -7,12 +7,15 @@
 #include "cli/retrain/broken_tables.h"
 #include "cli/retrain/lost_labels.h"
 #include "cli/retrain/misplaced_labels.h"
+#include "cli/retrain/unread_rows.h"
 #include "common/base/log.h"
 #include "common/base/log_clock.h"
 #include "common/base/os/file.h"
 #include "common/kinds/loss.h"
 #include "data/feature/negatives.h"
+#include "data/prepared/learnt/record.h"
 #include "data/prepared/read/cursor.h"
+#include "worker/counters/counted_files.h"
 #include "worker/judge/arrival.h"
 
 #define TESTS "tests"
@@ -26,6 +29,8 @@ enum { MOST_BLOCKS = 256, PERIODS = 20, MOST_PARTS = 32 };
 struct sample {
     const struct session *session;
     size_t n, n_tasks;
+    size_t
+        n_unread; /* so many of the first rows stand for files that the run has not read */
     double stride, negative_weight; /* a row stands for so many */
     double *times, *weights;        /* [n] */
     float *labels;                  /* [n, n_tasks]; NaN if there is none */
@@ -34,34 +39,41 @@ struct sample {
     struct row_expr time;
 };
 
+/* The row's labels are in place. */
+static void finish_row(struct sample *to, double time)
+{
+    const struct negatives_cfg *negatives = &to->session->spec.settings->data.negatives;
+    const float *labels = to->labels + to->n * to->n_tasks;
+    to->weights[to->n] = negatives_include(negatives, labels) ? to->negative_weight : 1;
+    to->times[to->n++] = time;
+    if (isfinite(time)) to->sorted[to->n_timed++] = time;
+}
+
 static enum status add_rows(void *sample, const struct page_slice *s,
                             UNUSED struct error *err)
 {
     struct sample *to = sample;
     const struct column *columns = s->page->columns + s->page->layout->labels;
-    const struct negatives_cfg *negatives = &to->session->spec.settings->data.negatives;
     row_expr_begin(&to->time, s->page);
-    for (const uint32_t *row = s->rows; row < s->rows + s->n; row++, to->n++) {
+    for (const uint32_t *row = s->rows; row < s->rows + s->n; row++) {
         float *labels = to->labels + to->n * to->n_tasks;
         for (size_t k = 0; k < to->n_tasks; k++) {
             labels[k] = column_number(&columns[k], *row);
             if (fit_is_extreme(fit_limits(to->session->fit, k), labels[k], 0))
                 labels[k] = NAN;
         }
-        to->weights[to->n] =
-            negatives_include(negatives, labels) ? to->negative_weight : 1;
-        const double time = to->times[to->n] = row_expr_time(&to->time, *row);
-        if (isfinite(time)) to->sorted[to->n_timed++] = time;
+        finish_row(to, row_expr_time(&to->time, *row));
     }
     return ST_OK;
 }
 
 static enum status take_sample(const struct session *s, const struct dataset *d,
-                               struct arena *arena, struct sample *out, struct error *err)
+                               struct unread_rows unread, struct arena *arena,
+                               struct sample *out, struct error *err)
 {
     const uint64_t n_rows = dataset_rows_all(d);
-    const uint64_t stride = n_rows / ((uint64_t)MOST_BLOCKS * PAGE_ROWS) + 1;
-    const size_t most = n_rows / stride + PAGE_ROWS;
+    const uint64_t stride = (n_rows + unread.n) / ((uint64_t)MOST_BLOCKS * PAGE_ROWS) + 1;
+    const size_t most = (n_rows + unread.n) / stride + PAGE_ROWS;
     const struct settings *settings = s->spec.settings;
     struct cursor *cursor = NULL;
     *out = (struct sample){
@@ -77,6 +89,9 @@ static enum status take_sample(const struct session *s, const struct dataset *d,
     ARENA_ARRAY(arena, out->sorted, most);
     ARENA_ARRAY(arena, out->labels, most * out->n_tasks);
     TRY(arena_status(arena, WHAT, err));
+    for (out->n_unread = unread.n / stride; out->n < out->n_unread;)
+        finish_row(
+            out, unread_rows_next(&unread, stride, out->labels + out->n * out->n_tasks));
     enum status st = row_expr_open_time(&d->inputs.layout, &out->time, err);
     if (st == ST_OK) st = cursor_open(d, &cursor, err);
     for (uint64_t i = 0; st == ST_OK && i < n_rows; i += stride * PAGE_ROWS)
@@ -94,11 +109,11 @@ static double quantile(const struct sample *s, double share)
                       : (double)NAN;
 }
 
-static double rows_within(const struct sample *s, struct time_span period)
+static double rows_within(const struct sample *s, size_t first, struct time_span period)
 {
     double n = 0;
-    for (size_t i = 0; i < s->n_timed; i++)
-        n += s->sorted[i] >= period.first && s->sorted[i] <= period.last;
+    for (size_t i = first; i < s->n; i++)
+        n += s->times[i] >= period.first && s->times[i] <= period.last;
     return n * s->stride;
 }
 
@@ -154,7 +169,8 @@ static double find_log_end(const struct survey *v)
     for (size_t i = 0; i < PERIODS; i++) {
         const struct time_span part = {quantile(test, (double)i / PERIODS),
                                        quantile(test, (double)(i + 1) / PERIODS)};
-        const bool is_covered = 2 * rows_within(log, part) >= rows_within(test, part);
+        const bool is_covered =
+            2 * rows_within(log, 0, part) >= rows_within(test, 0, part);
         if (is_covered) end = fmax(end, fmin(part.last, quantile(log, 1)));
     }
     return end;
@@ -205,14 +221,15 @@ static json_t *describe_test(const struct survey *v)
                      "labels", labels, "arrived");
 }
 
-/* Without times, only the last test can be found: it is the end of the log. */
+/* Without times, only the last test can be found: it is the end of the log. Unread files are unchanged, so their
+ * tests keep what an earlier night has found. */
 static void look_up_test(const struct survey *v, json_t *test, bool is_last)
 {
     const struct time_span period = period_of(test);
     const double n = number_of(test, "rows");
-    struct range rows = {0, v->log.n};
+    struct range rows = {v->log.n_unread, v->log.n};
     if (!(n > 0)) return;
-    if (!isnan(period.first) && 2 * rows_within(&v->log, period) < n) return;
+    if (!isnan(period.first) && 2 * rows_within(&v->log, rows.first, period) < n) return;
     if (isnan(period.first) && !is_last) return;
     if (isnan(period.first))
         rows.first = (size_t)fmax((double)v->log.n - n / v->log.stride, 0);
@@ -375,13 +392,53 @@ static enum status check_and_remember(const struct survey *v,
 
 /* ---- the whole ---- */
 
+/* The mean label that the earlier tests' rows had in the log, as far as that is known. Tests without any label are left
+ * out, because theirs may have come later. */
+static double usual_mean(const json_t *tests, const char *task)
+{
+    double means[ARRIVAL_TESTS];
+    size_t n = 0;
+    for (size_t i = 0; i < json_array_size(tests) && n < ARRIVAL_TESTS; i++) {
+        const json_t *test = json_array_get(tests, i);
+        const double arrived = number_of(json_object_get(test, "arrived"), task);
+        if (n && isnan(arrived)) continue;
+        means[n] = number_of(json_object_get(test, "labels"), task) /
+                   (isnan(arrived) ? 1 : arrived);
+        n += isnormal(means[n]) != 0;
+    }
+    times_sort(means, n);
+    return n ? means[(n - 1) / 2] : (double)NAN;
+}
+
+static enum status sample_log(const struct session *s, struct arena *arena,
+                              struct survey *v, struct error *err)
+{
+    struct unread_rows unread = {0};
+    if (counted_files_decision(&v->settings->data, s->spec.carried).reading ==
+        READ_NEW_FILES) {
+        double *sizes;
+        ARENA_ARRAY(arena, sizes, v->settings->n_tasks);
+        TRY(arena_status(arena, WHAT, err));
+        unread = unread_rows_of(&s->learnt->before, sizes);
+        for (size_t k = 0; k < v->settings->n_tasks; k++) {
+            const struct task_cfg *t = &v->settings->tasks[k];
+            sizes[k] = loss_is_binary(t->loss)
+                           ? 1
+                           : usual_mean(v->tests, t->name) /
+                                 unread_rows_positive_share(&unread, k);
+        }
+    }
+    return take_sample(s, s->train, unread, arena, &v->log, err);
+}
+
 enum status survey_test(const struct session *s, const struct run_series *runs,
                         struct test_facts *out, struct error *err)
 {
     struct arena arena = {0};
     struct survey v = {.settings = s->spec.settings, .tests = read_tests(runs)};
-    enum status st = take_sample(s, s->train, &arena, &v.log, err);
-    if (st == ST_OK) st = take_sample(s, s->eval, &arena, &v.test, err);
+    enum status st = sample_log(s, &arena, &v, err);
+    if (st == ST_OK)
+        st = take_sample(s, s->eval, (struct unread_rows){0}, &arena, &v.test, err);
     if (st == ST_OK) {
         /* The ends may be late rows, or have wrong clocks. */
         v.period = (struct time_span){quantile(&v.test, 0.1), quantile(&v.test, 0.9)};
