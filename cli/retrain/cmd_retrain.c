@@ -240,6 +240,17 @@ static void print_text(const struct retraining *r)
         printf("%s is published in %s.\n", r->runs.current, p->options->publish);
 }
 
+/* Each hot start after a refusal shuffles the refused days among the later ones. In their order, the last day would set
+ * the level of the scores. */
+static const char *hint_about_order(const struct retraining *r)
+{
+    if (!r->config.options.hot || !r->settings->data.shuffle ||
+        runs_since_source(&r->runs) < 2)
+        return "";
+    return "; if an earlier day was unusual but right, such as a sale, "
+           "retrain once with --set data.shuffle=false, which learns the files in their order";
+}
+
 static void print_result(const struct retraining *r)
 {
     log_progress_end();
@@ -248,8 +259,8 @@ static void print_result(const struct retraining *r)
     fflush(stdout);
     fprintf(stderr,
             "error: retrain: %s is worse than the served model, which stays\n"
-            "hint: check the newest files, or use --force\n",
-            r->runs.current);
+            "hint: check the newest files, or use --force%s\n",
+            r->runs.current, hint_about_order(r));
 }
 
 /* The servers leave first, so that all ranks learn how the test has ended. */

@@ -106,6 +106,28 @@ for d in 1 2 3; do
     expect_exit 0 "counters that know none of the test's videos are no such fault on day $d" night --hot --count-test --set guard.tolerance=1
 done
 
+# ---- with counters, the old files stay unread
+unread=('data.counters=[{name: views, of: video}]' publish.with_counters=true)
+begin "${unread[@]}" 'tasks.watch={label: seconds, loss: log_mse}' && day 2 >test.csv
+run night --hot
+day 2 | edit '$6 = 0' >log/2.csv && day 3 | edit '$6 = 0' >test.csv
+expect_error 65 'task watch has 0% positive labels' "two days without watch times are refused" night --hot
+check "  although the sound day is not read" grep -qF '"rows.skipped": {"value": 0,' runs/retrain/current/decisions.json
+begin "${unread[@]}" && day 2 >log/2.csv && young 3 >test.csv
+run night --hot
+day 3 >log/3.csv && young 4 >test.csv
+expect_exit 0 "unread days show that a test is young" night --hot --json
+check "  and by how much" is_near "$(json arrived <"$out")" 0.5 0.1
+
+# ---- a sale
+begin && day 2 >log/2.csv
+run night --hot
+day 3 | edit '$4 = $4 || NR % 2' >log/3.csv && day 4 >test.csv
+expect_exit 1 "a model that has learnt a sale is refused" night --hot
+mv test.csv log/4.csv && day 5 >test.csv
+expect_exit 1 "  also on the next night" night --hot
+expect_exit 0 "  until the hint is followed" night --hot --set "$(grep -o 'data.shuffle=[a-z]*' "$err")"
+
 # ---- a label changes its unit for good
 both='tasks={click: {label: click}, watch: {label: seconds, loss: mse}}'
 begin "$both" && day 2 >log/2.csv
