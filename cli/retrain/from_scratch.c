@@ -178,14 +178,16 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     return survey_labels(s, rows.n_inserted > 2 * n_missing, f, err);
 }
 
+/* Added features learn the old rows only from scratch, so those rows count as repeated even if they are skipped. */
 static enum status find_repeats(const struct session *s, struct scratch_facts *f,
                                 struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");
-    const uint64_t n_skipped = decided ? decided->count : 0;
+    const bool needs_all = s->learnt->adds_features;
+    const uint64_t n_skipped = decided && !needs_all ? decided->count : 0;
     struct found_rows rows = {0};
     if (f->is_refused || dataset_rows(s->train) > n_skipped)
-        TRY(find_rows(s, true, &rows, err));
+        TRY(find_rows(s, !needs_all, &rows, err));
     f->repeats_some = rows.n_found > MOST_MISSING * rows.n_learnt;
     f->repeats_most = f->repeats_some && rows.n_found > (double)n_skipped;
     return ST_OK;

@@ -75,6 +75,23 @@ static void hand_on(struct session *s, const struct settings *then, bool is_fini
     }
 }
 
+static enum status forget_periods(struct session *s, struct error *err)
+{
+    struct learnt *l = s->learnt;
+    learnt_hand_on_periods(l, false, false);
+    l->tasks_of_files = 0;
+    l->adds_features = false;
+    return slots_set_tasks(&l->before, s->spec.settings, err);
+}
+
+/* An added feature starts without effect, so what was learnt stays learnt. A run without steps would leave the choice
+ * of rows to its resume, which does not know that features were added. */
+static bool may_add_features(const struct settings *s)
+{
+    return s->hot_start.has_relearn && !s->hot_start.relearn && !s->follow.enabled &&
+           !(s->train.has_max_steps && !s->train.max_steps);
+}
+
 enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -83,13 +100,16 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     bool keeps_model;
     s->learnt->frozen_tasks = frozen_tasks(now, from, 0);
     if (!from || !now->hot_start.from || !old_files_stay_learnt(&now->hot_start)) {
-        learnt_hand_on_periods(s->learnt, false, false);
         s->learnt->plan = (struct learnt_plan){0};
-        return slots_set_tasks(&s->learnt->before, now, err);
+        return forget_periods(s, err);
     }
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
-    enum status st = hot_keeps_model(s->schema, then, from, &keeps_model, err);
+    enum status st = hot_keeps_model(s->schema, then, from, false, &keeps_model, err);
+    if (st == ST_OK && !keeps_model && may_add_features(now)) {
+        st = hot_keeps_model(s->schema, then, from, true, &keeps_model, err);
+        s->learnt->adds_features = keeps_model;
+    }
     if (st == ST_OK)
         hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
                 frozen_tasks(then, from, progress.step * then->train.batch_size));
@@ -106,11 +126,11 @@ struct choice {
     struct learnt_plan *plan;
     struct learnt_slots before;
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
-    bool lacks_learnt_files;
+    bool lacks_learnt_files, adds_features;
     struct learnt *files; /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
-    bool may_mask;
+    bool may_mask, starts_over;
     struct tally tally;
     struct learnt_verdict verdict, partial; /* for all tasks, and for some */
 };
@@ -125,6 +145,7 @@ static enum status share_record(struct choice *c, struct error *err)
         const struct file_decision files =
             counted_files_decision(&s->spec.settings->data, s->spec.carried);
         pack_u64(&c->message, files.reading == READ_NEW_FILES);
+        pack_u64(&c->message, s->learnt->adds_features);
         slots_pack(&s->learnt->before, &c->message);
     }
     TRY(team_tell(s->team, &c->message, err));
@@ -133,6 +154,7 @@ static enum status share_record(struct choice *c, struct error *err)
     c->frozen_in_files = unpack_u64(&u);
     c->tasks_of_files = unpack_u64(&u);
     c->lacks_learnt_files = unpack_u64(&u) != 0;
+    c->adds_features = unpack_u64(&u) != 0;
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n)
         st = slots_set_tasks(&c->before, s->spec.settings, err);
@@ -491,6 +513,19 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
+/* A model with added features continues only if it gets both new and learnt rows. Otherwise it is trained on all rows,
+ * like any changed model. */
+static enum status review_added_features(struct choice *c, struct error *err)
+{
+    struct session *s = c->session;
+    TRY(judge(c, 0, &c->partial, err));
+    if (c->plan->skips && c->partial.has_news) return ST_OK;
+    *c->plan = (struct learnt_plan){.new_tasks = c->plan->new_tasks};
+    c->starts_over = true;
+    s->repeats_rows = false;
+    return team_agree(s->team, s->learnt ? forget_periods(s, err) : ST_OK, err);
+}
+
 /* One pass reads its files a second time only if it is told to skip rows. */
 static enum status choose(struct choice *c, struct error *err)
 {
@@ -503,6 +538,8 @@ static enum status choose(struct choice *c, struct error *err)
         if (c->tasks_of_files) TRY(recover_sums(c, err));
         TRY(compare(c, err));
         TRY(decide(c, err));
+        if (c->adds_features) TRY(review_added_features(c, err));
+        if (c->starts_over) return ST_OK;
         TRY(record_frozen(c, err));
         TRY(apply(c, err));
     }
@@ -516,10 +553,9 @@ static enum status choose(struct choice *c, struct error *err)
     return look_for_repeats(c, may_skip, err);
 }
 
-enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
-                            struct error *err)
+static enum status select_rows(struct choice c, bool resumes, bool *starts_over,
+                               struct error *err)
 {
-    struct choice c = {.session = s, .plan = plan};
     enum status st = share_record(&c, err);
     if (st == ST_OK) st = resumes ? restore(&c, err) : choose(&c, err);
     slots_close(&c.before);
@@ -529,7 +565,17 @@ enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan 
     tally_release(&c.tally);
     learnt_verdict_close(&c.verdict);
     learnt_verdict_close(&c.partial);
+    *starts_over = c.starts_over;
     return st;
+}
+
+enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
+                            struct error *err)
+{
+    for (bool again = true; again;)
+        TRY(select_rows((struct choice){.session = s, .plan = plan}, resumes, &again,
+                        err));
+    return ST_OK;
 }
 
 /* The start of a run reports a record that cannot be read. */

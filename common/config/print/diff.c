@@ -306,8 +306,48 @@ static void ignore_harmless(struct flat *f, const struct settings *a, const stru
             l->effect.shapes = 0;
 }
 
+static bool is_added_feature(const struct diff_side *old, const struct diff_side *new, const char *name, size_t n)
+{
+    char key[512];
+    snprintf(key, sizeof key, "features.%.*s", (int)n, name);
+    const struct flat_line *line = find_line(&new->sorted, key);
+    return line && !strcmp(line->option->key, "features") && !look_up(&old->sorted, key);
+}
+
+/* Whether the list `now` is the list `then` with some added features. */
+static bool only_gains_features(const struct diff_side *old, const struct diff_side *new, const char *then,
+                                const char *now)
+{
+    static const char separators[] = ", []";
+    for (size_t n;; now += n) {
+        then += strspn(then, separators);
+        now += strspn(now, separators);
+        if (!(n = strcspn(now, separators))) return !*then;
+        if (n == strcspn(then, separators) && !strncmp(then, now, n))
+            then += n;
+        else if (!is_added_feature(old, new, now, n))
+            return false;
+    }
+}
+
+/* Ignores their own keys, those of their tables, and their names in the lists of inputs. */
+static void ignore_added_features(struct diff_side *old, struct diff_side *new)
+{
+    for (struct flat_line *l = new->lines.lines; l < new->lines.lines + new->lines.n; l++) {
+        if (!is_under(l->key, "features") && !is_under(l->key, "tables")) continue;
+        const char *name = strchr(l->key, '.') + 1;
+        for (size_t n = 1; n <= strlen(name); n++)
+            if ((!name[n] || name[n] == '.') && is_added_feature(old, new, name, n)) l->effect.shapes = 0;
+    }
+    for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n; l++) {
+        const char *now = look_up(&new->sorted, l->key);
+        const bool may_list_inputs = is_under(l->key, "model") || strstr(l->key, ".retrieve.");
+        if (may_list_inputs && now && *l->value && only_gains_features(old, new, l->value, now)) l->effect.shapes = 0;
+    }
+}
+
 enum status settings_keep_model(const struct settings *checkpoint, const struct settings *now,
-                                bool *out, struct error *err)
+                                bool may_add_features, bool *out, struct error *err)
 {
     struct arena a = {0};
     struct buffer text = {0};
@@ -316,6 +356,7 @@ enum status settings_keep_model(const struct settings *checkpoint, const struct 
     if (st == ST_OK) st = make_side(&a, now, &new, err);
     ignore_harmless(&old.lines, checkpoint, now);
     ignore_harmless(&new.lines, checkpoint, now);
+    if (st == ST_OK && may_add_features) ignore_added_features(&old, &new);
     bool unused = false;
     *out = st == ST_OK && !compare(&old, &new, false, compared_for_model, &unused, &text) &&
            !compare(&new, &old, true, compared_for_model, &unused, &text) &&

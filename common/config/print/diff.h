@@ -4,10 +4,11 @@
 
 #include "common/config/settings.h"
 
-/* Whether both define the same model, apart from data.one_pass and the tasks that only one of them has. */
+/* Whether both define the same model, apart from data.one_pass and the tasks that only one of them has. With
+ * may_add_features, the features that only `now` has do not count either. */
 enum status settings_keep_model(const struct settings *checkpoint,
-                                const struct settings *now, bool *out,
-                                struct error *err) MUST_USE;
+                                const struct settings *now, bool may_add_features,
+                                bool *out, struct error *err) MUST_USE;
 
 enum diff_part {
     /* These two make up settings_diff_resume(). A resume accepts other lists of files if they give

@@ -94,8 +94,9 @@ struct learnt {
      * run before, and the tasks that were frozen in it. */
     uint64_t tasks_of_files, frozen_in_files;
     bool was_cut_short; /* that run did not finish an epoch */
-    bool
-        needs_stamps; /* set by learnt_read_own_files(); releases up to 0.7.0 have none */
+    bool adds_features; /* the periods hold although the model has gained features */
+    /* learnt_read_own_files() sets this. Releases up to 0.7.0 have no stamps. */
+    bool needs_stamps;
     struct arena texts;
 };
 

@@ -28,6 +28,8 @@ night=("$MTPS" retrain -q job.yaml --hot --test test.csv --publish served --runs
 restore() { rm -rf runs served log && cp -a saved/* .; }
 runs_are() { same "$1" "run-$2 run-$3" "$(readlink runs/served runs/current | xargs)"; } # WHAT SERVED CURRENT
 starts_from() { same "$1" "$2" "$("$MTPS" config get runs/current/config.yaml hot_start.from | xargs)"; }
+skips() { check "$1" grep -qF "\"rows.skipped\": {\"value\": $2," runs/current/decisions.json; }
+scores() { "$MTPS" predict -q served -i test.csv -o - 2>/dev/null | checksum; }
 set_clicks() { day "$1" | awk -F, -v OFS=, "NR > 1 { \$4 = $2 } 1"; }
 
 mkdir log saved
@@ -48,11 +50,25 @@ for batch in 58 60 62 62; do expect_exit 1 "  is refused with a batch of $batch"
 runs_are "  of which only the fourth run is repeated from scratch" 1 6
 starts_from "  without a hot start" null
 
-# A changed model learns all rows again.
+# An added feature learns the old rows from scratch, or not at all.
 sed -i 's/video]/video, tab]/' job.yaml
 restore && rm log/1.csv
-expect_exit 1 "a night overfits after a small old file was deleted" "${night[@]}"
-starts_from "  and keeps what only the model knows" runs/run-1
+expect_exit 0 "a feature is added after a small old file was deleted" "${night[@]}"
+starts_from "  which keeps what only the model knows" runs/run-1
+skips "  and repeats no row" 6000
+whole=$(scores)
+restore && rm log/1.csv
+expect_exit 75 "  stops on three ranks" ranks 3 "${night[@]}" --servers 1 --until 5
+run "${night[@]}"
+same "  and resumes to the same scores" "$whole" "$(scores)"
+restore && rm log/1.csv
+run "${night[@]}" --set data.train=log/4.csv
+check "  is a changed model if only the new day is named" grep -q 'only if an unchanged model' runs/current/decisions.json
+restore && rm log/[14].csv
+run "${night[@]}"
+skips "  and learns all rows if none is new" 0
+restore && rm log/1.csv
+expect_exit 1 "another change of the model overfits" "${night[@]}" --set seed=11
 restore && sed -i 100,199d log/2.csv
 run "${night[@]}"
 starts_from "  as it does if a few later rows are gone" runs/run-1
@@ -139,11 +155,15 @@ for run in 1 2; do
     check "  says so" grep -q '25% of the labels that task like has learnt are gone' "$err"
     starts_from "  and keeps them" runs/run-$run
 done
+cp test.csv log/5.csv && day 6 >test.csv
+liked+=(--set 'features=[{name: tab, dim: 2}, video]')
+expect_exit 0 "  gains a feature, before the others and with a table of its own" "${liked[@]}" --set seed=12
+skips "  and learns only the new day" 12000
 cp expired.csv likes/1.csv
 run "${liked[@]}"
 starts_from "  until they are restored" null
 
-rm -r runs served likes/1.csv
+rm -r runs served likes/1.csv && mv log/5.csv test.csv
 counted=("${night[@]}" --set 'data.counters=[{name: rate, of: video, mean: liked}]' --set 'features=[video, {name: rate, kind: dense}]')
 expect_exit 0 "only a counter reads the likes, which begin late" "${counted[@]}"
 for d in 5 6 7; do set_clicks $d 0 >log/$d.csv; done && day 8 >test.csv

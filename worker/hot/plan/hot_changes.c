@@ -692,7 +692,8 @@ static struct feature_cfg aligned_entry(struct feature_cfg old, size_t name,
 }
 
 enum status hot_keeps_model(const struct schema *now, const struct settings *then,
-                            struct ckpt *ckpt, bool *out, struct error *err)
+                            struct ckpt *ckpt, bool may_add_features, bool *out,
+                            struct error *err)
 {
     size_t n = 0;
     for (size_t i = 0; i < then->n_features; i++) n += then->features[i].names.n;
@@ -703,7 +704,8 @@ enum status hot_keeps_model(const struct schema *now, const struct settings *the
         for (size_t k = 0; k < then->features[i].names.n; k++)
             view.features[view.n_features++] =
                 aligned_entry(then->features[i], k, now, ckpt);
-    enum status st = settings_keep_model(&view, now->settings, out, err);
+    enum status st =
+        settings_keep_model(&view, now->settings, may_add_features, out, err);
     mem_free(view.features);
     return st;
 }

@@ -68,7 +68,8 @@ bool hot_is_imported(struct ckpt *ckpt);
 /* settings_keep_model(), for which a default that no learnt row has needed is no change. The checkpoint's
  * state is read. */
 enum status hot_keeps_model(const struct schema *now, const struct settings *then,
-                            struct ckpt *ckpt, bool *out, struct error *err) MUST_USE;
+                            struct ckpt *ckpt, bool may_add_features, bool *out,
+                            struct error *err) MUST_USE;
 
 /* The feature of the new run with this name, or NULL. */
 const struct hot_feature *hot_changes_feature(const struct hot_changes *c,
