@@ -26,6 +26,10 @@ def now_works(call, old, new):
     return old.get(f"{call}: raises") != new.get(f"{call}: raises") == "nothing"
 
 
+def adds_feature(drawn):
+    return "added feature" in drawn.get("habits", ()) or "new-column" in drawn.get("story", "")
+
+
 def change(old, new, decision, default):
     """By how much a training's decision has risen."""
     names = [f"{command}: decisions.{decision}" for command in ("train", "retrain")]
@@ -55,6 +59,16 @@ INTENDED = [
              NIGHTS, rf"retrain: (decisions\..*|says .*(from scratch|--hot|training rows have).*)|{WEIGHTS}|{STEPS}|{VERDICT}",
              lambda drawn, old, new: "expiring events" in drawn.get("habits", ()) and new["retrain: exit code"] in (0, 1)
              and says(old, "is trained from scratch") and not says(new, "is trained from scratch")),
+    Intended("A hot night with an added feature learns only the new rows, because repeating the old ones overfitted.",
+             NIGHTS, rf"retrain: (decisions\..*|says .*(a second time|from scratch|--hot).*)|{WEIGHTS}|{STEPS}|{VERDICT}",
+             lambda drawn, old, new: adds_feature(drawn) and new["retrain: exit code"] in (0, 1)
+             and "retrain: decisions.rows.new" in new.keys() - old.keys()),
+    Intended("Such a night does not warn of repeated rows before it trains from scratch, because it would repeat none.",
+             NIGHTS, "retrain: says .*are learnt a second time.*",
+             lambda drawn, old, new: adds_feature(drawn) and says(new, "is trained from scratch")),
+    Intended("A night's checks see the files that counters leave unread, because a young test passed for a complete one.",
+             NIGHTS, r"retrain: result\.comparison\..*late_labels.*",
+             lambda drawn, old, new: "late-" in drawn.get("story", "") and new.get("retrain: decisions.rows.skipped") == 0),
     Intended("A sparse side table may shrink, because that refused sound nights.",
              NIGHTS, rf"{VERDICT}|retrain: says .*",  # the release ends before it compares the models
              lambda drawn, old, new: any(says(old, text) and not says(new, text) for text in
