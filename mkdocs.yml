@@ -65,7 +65,7 @@ nav:
       - Models: [train/tuning.md, train/compare.md, train/model-options.md, train/losses.md, train/blocks.md, train/sequences.md, train/pretraining.md]
       - Jobs: [train/decisions.md, train/tables.md, train/kubernetes.md, start/python-recipes.md]
       - Feeds: [start/feed.md, serve/ranking.md, serve/retrieval.md, serve/recommend.md, serve/new-videos.md, serve/impressions.md]
-      - Production: [serve/runtimes.md, serve/follow.md, serve/object-storage.md, serve/erasing.md]
+      - Production: [serve/runtimes.md, serve/follow.md, serve/object-storage.md, serve/erasing.md, serve/late-labels.md]
   - Reference:
       - Help: [troubleshooting.md, upgrading.md, reference/limits.md, reference/glossary.md, reference/packages.md, tree/CHANGELOG.md, tree/SECURITY.md]
       - The program: [reference/commands.md, reference/init.md, reference/configuration.md, reference/block-kinds.md, reference/training-kinds.md, reference/metrics.md, reference/combinations.md, reference/configs.md]
