@@ -410,6 +410,18 @@ static double usual_mean(const json_t *tests, const char *task)
     return n ? means[(n - 1) / 2] : (double)NAN;
 }
 
+/* The value of a positive label in the unread rows. Labels that had not arrived make either estimate too low. */
+static double label_size(const struct survey *v, const struct unread_rows *unread,
+                         size_t task)
+{
+    const struct task_cfg *t = &v->settings->tasks[task];
+    if (loss_is_binary(t->loss)) return 1;
+    const struct label_sums tonight =
+        sum_labels(&v->test, task, (struct range){0, v->test.n}, ALL_TIMES);
+    return fmax(usual_mean(v->tests, t->name) / unread_rows_positive_share(unread, task),
+                tonight.labels / tonight.nonzero);
+}
+
 static enum status sample_log(const struct session *s, struct arena *arena,
                               struct survey *v, struct error *err)
 {
@@ -420,13 +432,8 @@ static enum status sample_log(const struct session *s, struct arena *arena,
         ARENA_ARRAY(arena, sizes, v->settings->n_tasks);
         TRY(arena_status(arena, WHAT, err));
         unread = unread_rows_of(&s->learnt->before, sizes);
-        for (size_t k = 0; k < v->settings->n_tasks; k++) {
-            const struct task_cfg *t = &v->settings->tasks[k];
-            sizes[k] = loss_is_binary(t->loss)
-                           ? 1
-                           : usual_mean(v->tests, t->name) /
-                                 unread_rows_positive_share(&unread, k);
-        }
+        for (size_t k = 0; k < v->settings->n_tasks; k++)
+            sizes[k] = label_size(v, &unread, k);
     }
     return take_sample(s, s->train, unread, arena, &v->log, err);
 }
@@ -436,9 +443,9 @@ enum status survey_test(const struct session *s, const struct run_series *runs,
 {
     struct arena arena = {0};
     struct survey v = {.settings = s->spec.settings, .tests = read_tests(runs)};
-    enum status st = sample_log(s, &arena, &v, err);
-    if (st == ST_OK)
-        st = take_sample(s, s->eval, (struct unread_rows){0}, &arena, &v.test, err);
+    enum status st =
+        take_sample(s, s->eval, (struct unread_rows){0}, &arena, &v.test, err);
+    if (st == ST_OK) st = sample_log(s, &arena, &v, err);
     if (st == ST_OK) {
         /* The ends may be late rows, or have wrong clocks. */
         v.period = (struct time_span){quantile(&v.test, 0.1), quantile(&v.test, 0.9)};

@@ -107,7 +107,8 @@ for d in 1 2 3; do
 done
 
 # ---- with counters, the old files stay unread
-unread=('data.counters=[{name: views, of: video}]' publish.with_counters=true)
+unread=('data.counters=[{name: views, of: video}]' 'features=[video, {name: views, kind: dense, transform: [log1p]}]'
+    data.eval_counters=continued publish.with_counters=true)
 begin "${unread[@]}" 'tasks.watch={label: seconds, loss: log_mse}' && day 2 >test.csv
 run night --hot
 day 2 | edit '$6 = 0' >log/2.csv && day 3 | edit '$6 = 0' >test.csv
