@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/short_copy.h"
 #include "common/net/wire.h"
 
 void pulls_make(struct arena *a, size_t depth, size_t n_tables, struct pulls *p)
@@ -77,7 +78,7 @@ static void answer_search(struct group *g, size_t k)
     table_initial_many(s->table, n, keys, g->drawn);
     for (size_t i = 0; i < n; i++, g->drawn += dim) {
         g->initial[k][missing[i]] = g->drawn;
-        memcpy(g->weights[k] + missing[i] * dim, g->drawn, dim * sizeof *g->drawn);
+        short_copy(dim, g->drawn, g->weights[k] + missing[i] * dim);
     }
 }
 

@@ -6,9 +6,10 @@
 
 #include "common/base/compiler.h"
 
-enum { VECTOR = 8, PIECE = 2 * VECTOR, MAX_LEVELS = 32 };
+enum { HALF = 4, VECTOR = 8, PIECE = 2 * VECTOR, MAX_LEVELS = 32 };
 
 typedef float floats LOOSE_VECTOR_OF(VECTOR * sizeof(float));
+typedef float half LOOSE_VECTOR_OF(HALF * sizeof(float));
 typedef uint32_t words LOOSE_VECTOR_OF(VECTOR * sizeof(uint32_t));
 
 /* As bfloat16_upper_of_number(). A NaN that travelled as bf16, or that a sum made, has no low
@@ -20,7 +21,7 @@ ALWAYS_INLINE void round_if(bool bf16, floats *x)
 }
 
 /* The floats [first, first + width) go up the tree together, in registers. The width is a constant:
- * PIECE, VECTOR or 1. */
+ * PIECE, VECTOR, HALF or 1. */
 ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t first,
                              size_t width, bool bf16, float *out)
 {
@@ -29,7 +30,12 @@ ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t fir
     for (size_t i = 0, top = 0;; i++) {
         const float *grad = terms[i].grad + first;
         const uint64_t next = i + 1 < n ? terms[i].lane ^ terms[i + 1].lane : UINT64_MAX;
-        low = width == 1 ? (floats){*grad} : *(const floats *)grad;
+        if (width == HALF) {
+            const half h = *(const half *)grad;
+            low = (floats){h[0], h[1], h[2], h[3], h[0], h[1], h[2], h[3]};
+        } else {
+            low = width == 1 ? (floats){*grad} : *(const floats *)grad;
+        }
         if (width == PIECE) high = *(const floats *)(grad + VECTOR);
         for (;; top--) {
             round_if(bf16, &low);
@@ -45,7 +51,8 @@ ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t fir
         meets[top++] = next;
     }
     if (width == 1) out[first] = low[0];
-    if (width > 1) *(floats *)(out + first) = low;
+    if (width == HALF) *(half *)(out + first) = (half){low[0], low[1], low[2], low[3]};
+    if (width > HALF) *(floats *)(out + first) = low;
     if (width == PIECE) *(floats *)(out + first + VECTOR) = high;
 }
 
@@ -55,6 +62,7 @@ ALWAYS_INLINE void sum_pieces(const struct lane_term *terms, size_t n, size_t di
     size_t at = 0;
     for (; at + PIECE <= dim; at += PIECE) sum_piece(terms, n, at, PIECE, bf16, out);
     for (; at + VECTOR <= dim; at += VECTOR) sum_piece(terms, n, at, VECTOR, bf16, out);
+    for (; at + HALF <= dim; at += HALF) sum_piece(terms, n, at, HALF, bf16, out);
     for (; at < dim; at++) sum_piece(terms, n, at, 1, bf16, out);
 }
 

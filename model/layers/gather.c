@@ -116,6 +116,18 @@ static void pool_floats(const struct batch_id *f, const struct model_input *in, 
     }
 }
 
+/* Single ids with rows of four floats, as a task's own embeddings have. The loop is so short that
+ * its cache misses overlap without prefetches. */
+static void gather_fours(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
+                         struct range examples, float *out, size_t ld)
+{
+    typedef float v4 LOOSE_VECTOR_OF(16);
+    const struct short_rows s = short_rows_of(4, in->table, f, rows);
+    const uint32_t *idx = f->idx;
+    for (size_t r = examples.first; r < examples.end; r++, out += ld)
+        *(v4 *)out = 0.0f + *(const v4 *)short_row(&s, idx[r]);
+}
+
 VECTOR_CLONES
 void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
@@ -138,6 +150,10 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
     }
     if (f->off != NULL || f->factor != NULL) {
         for (size_t r = 0; r < n; r++) gather_pooled(f, in, rows, first + r, out + r * ld);
+        return;
+    }
+    if (width == 4) {
+        gather_fours(f, in, rows, (struct range){first, first + n}, out, ld);
         return;
     }
     typedef float v8 LOOSE_VECTOR_OF(32);

@@ -6,12 +6,19 @@
 #include "common/math/activation.h"
 #include "common/math/tiny.h"
 #include "common/math/vec.h"
+#include "common/math/vec_sums.h"
 
 /* ---- product ---- */
 
 static bool is_column(const struct matrix *w)
 {
     return w->bf16 == NULL && w->out == 1 && w->ldw == 1;
+}
+
+VECTOR_CLONES static void column_forward(const struct layers_dense *d, float *restrict y, size_t ldy)
+{
+    const float *w = d->params + d->w.w, bias = d->b != NULL ? d->b[0] : 0;
+    for (size_t r = 0; r < d->rows; r++) y[r * ldy] = vec_dot_inline(d->w.in, d->x + r * d->ldx, w) + bias;
 }
 
 void layers_dense_forward(const struct layers_dense *d, enum product kind, bool relu, float *y,
@@ -24,8 +31,7 @@ void layers_dense_forward(const struct layers_dense *d, enum product kind, bool 
     if (w->bf16 == NULL && kind == PRODUCT_SCORING) {
         gemm_chain(&g);
     } else if (is_column(w)) {
-        for (size_t r = 0; r < g.m; r++)
-            y[r * ldy] = vec_dot(g.k, d->x + r * d->ldx, g.b.v) + (d->b != NULL ? d->b[0] : 0);
+        column_forward(d, y, ldy);
         if (relu) layers_activate(ACT_RELU, g.m, g.n, y, NULL, ldy);
     } else {
         matrix_forward(w, d->params, g, (struct bf16_operands){.a = d->x16, .c = d->y16});

@@ -69,6 +69,11 @@ void row_grads_set_pool(struct row_grads *g, const struct row_grads *pool)
 ALWAYS_INLINE void add_row(size_t n, float a, const float *x, float *y)
 {
     typedef float v8 LOOSE_VECTOR_OF(32);
+    typedef float v4 LOOSE_VECTOR_OF(16);
+    if (n == 4) {
+        *(v4 *)y += a * *(const v4 *)x;
+        return;
+    }
     size_t i = 0;
     for (; i + 8 <= n; i += 8) *(v8 *)(y + i) += a * *(const v8 *)(x + i);
     for (; i < n; i++) y[i] += a * x[i];
@@ -89,7 +94,7 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
             return;
         }
         for (size_t r = 0; r < end; r++) {
-            if (width > 1) PREFETCH(d + (r + AHEAD) * ld);
+            if (width != 1 && width != 4) PREFETCH(d + (r + AHEAD) * ld);
             add_row(width, 1, d + r * ld,
                     to.rows + (has_all ? idx[r] : row[idx[r]]) * to.ld);
         }
@@ -112,6 +117,8 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
     if (id->off == NULL && id->factor == NULL) {
         if (width == 1)
             add_singles(1, s, id, distinct, to);
+        else if (width == 4)
+            add_singles(4, s, id, distinct, to);
         else if (width == 16)
             add_singles(16, s, id, distinct, to);
         else

@@ -118,8 +118,22 @@ enum status table_evict(struct table *t, uint64_t *evicted, struct error *err)
     return st;
 }
 
+static enum status evict_at_once(struct table *t, struct error *err)
+{
+    assert(!t->n_removed);
+    for (size_t i = 0; (t->removals.tracking || t->changes.since) && i < t->n_rows; i++) {
+        const uint64_t key = block_row(t->blocks, t->stride, i)->key;
+        TRY(removals_add(&t->removals, key, err));
+        if (t->changes.since) changes_add(t, key);
+    }
+    table_drop_rows(t);
+    return ST_OK;
+}
+
 enum status table_evict_all(struct table *t, struct error *err)
 {
+    const bool has_copies = t->copies && table_rows(t->copies);
+    if (!t->snapshot && !has_copies) return evict_at_once(t, err);
     for (size_t i = 0; i < t->n_parts; i++) {
         const struct index_part *p = &t->parts[i];
         struct row_use *uses = mem_array(p->n_rows + 1, sizeof *uses);

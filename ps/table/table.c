@@ -13,6 +13,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/row_bytes.h"
+#include "common/base/short_copy.h"
 #include "common/math/row_init.h"
 #include "ps/table/table_impl.h"
 
@@ -152,16 +153,24 @@ void table_destroy(struct table *t)
     mem_free(t);
 }
 
-void table_clear(struct table *t)
+void table_drop_rows(struct table *t)
 {
     assert(!t->snapshot);
-    free_blocks(t);
     for (size_t i = 0; i < t->n_parts; i++) {
         struct index_part *p = &t->parts[i];
         memset(p->slots, 0, p->n_slots * sizeof *p->slots);
         p->n_rows = 0;
     }
-    t->n_rows = t->most_rows = 0;
+    spill_close(&t->spill);
+    t->moves++;
+    t->n_rows = 0;
+}
+
+void table_clear(struct table *t)
+{
+    table_drop_rows(t);
+    free_blocks(t);
+    t->most_rows = 0;
     t->over = false;
     removals_close(&t->removals);
     changes_stop(t);
@@ -243,7 +252,7 @@ uint32_t table_row_number(const struct table *t, const struct row *r)
 }
 
 /* The index of the first slot of s[SLOT_WINDOW] that has this hash or is free, or SLOT_WINDOW. */
-static size_t match_window(const struct index_slot *s, uint32_t hash)
+ALWAYS_INLINE size_t match_window(const struct index_slot *s, uint32_t hash)
 {
 #ifdef __SSE2__
     const __m128i *pairs = (const void *)s, wanted = _mm_set1_epi64x(hash); /* and row 0 */
@@ -265,6 +274,13 @@ static size_t match_window(const struct index_slot *s, uint32_t hash)
     while (i < SLOT_WINDOW && s[i].row && s[i].hash != hash) i++;
     return i;
 #endif
+}
+
+/* likely() from a home slot, which seldom needs a branch on the slots' contents. */
+ALWAYS_INLINE struct index_slot *likely_from_home(const struct index_part *p, struct index_slot *s, uint32_t hash)
+{
+    size_t at = match_window(s, hash);
+    return UNLIKELY(at == SLOT_WINDOW || s + at >= p->slots + p->n_slots) ? likely(p, s, hash) : s + at;
 }
 
 /* A key in the course of a search. Prefetches go to the second-level cache, which can wait for
@@ -300,13 +316,8 @@ static size_t match_slots(const struct table_search *s, const struct sought *sou
     size_t n = 0;
     for (size_t i = 0; i < s->n; i++) {
         const struct index_part *p = part_of(s->table, sought[i].hash);
-        uint32_t hash = (uint32_t)sought[i].hash;
-        size_t at = match_window(sought[i].home, hash);
-        const struct index_slot *slot = sought[i].home + at;
-        if (UNLIKELY(at == SLOT_WINDOW || slot >= p->slots + p->n_slots))
-            slot = likely(p, sought[i].home, hash);
+        rows[i] = likely_from_home(p, sought[i].home, (uint32_t)sought[i].hash)->row;
         s->rows[i] = NULL;
-        rows[i] = slot->row;
     }
     /* Where a match goes depends on its slot. In the loop above, that would hold up later loads. */
     for (size_t i = 0; i < s->n; i++) {
@@ -528,7 +539,8 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
     struct index_part *p = part_of(t, hash);
     TRY(make_slot(t, p, err));
     if (t->n_rows == capacity(t)) TRY(grow_slab(t, err));
-    struct index_slot *s = slot_of(t, key, hash);
+    struct index_slot *s = likely_from_home(p, home(p, (uint32_t)hash), (uint32_t)hash);
+    if (s->row) s = probe(t, p, s, key, (uint32_t)hash);
     if (s->row) { /* the key stood twice in one request */
         *out = row_at(t, s->row - 1);
         return ST_OK;
@@ -541,14 +553,15 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
     r->key = key;
     r->short_step = r->short_count = 0;
     float *state = r->values + (t->n_values - t->n_state);
-    for (size_t i = 0; i < t->n_state; i++) state[i] = t->initial_state;
+    const float initial_state = t->initial_state;
+    for (size_t i = 0; i < t->n_state; i++) state[i] = initial_state;
     *out = r;
     assert(weights || !t->bf16);
     if (t->bf16) {
         if (t->dim % 2) r->values[t->dim / 2] = 0; /* half of it is padding */
         bfloat16_from_floats(t->dim, weights, (uint16_t *)(void *)r->values);
     } else if (weights) {
-        memcpy(r->values, weights, t->dim * sizeof *weights);
+        short_copy(t->dim, weights, r->values);
     } else if (t->dim) {
         table_initial(t, key, r->values);
     }
@@ -680,6 +693,9 @@ size_t table_copy_weights(const struct table *t, size_t n, struct row *const *ro
     switch (t->bf16 ? 0 : dim) {
     case 1:
         copy_narrow(n, rows, 1, out);
+        break;
+    case 4:
+        copy_narrow(n, rows, 4, out);
         break;
     case 8:
         copy_narrow(n, rows, 8, out);

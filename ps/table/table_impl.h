@@ -103,6 +103,9 @@ enum status table_add_parts(struct table *t, struct range buckets,
 enum status table_shrink(struct table *t, struct index_part *p,
                          struct error *err) MUST_USE;
 
+/* Takes all rows out, keeps their memory, and notes no key. No snapshot may be at work. */
+void table_drop_rows(struct table *t);
+
 /* Fills the gaps left by the rows that were removed during a snapshot. */
 void table_fill_removed(struct table *t);
 
