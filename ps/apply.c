@@ -118,7 +118,7 @@ static enum status apply_tables(struct server *s, struct shard *h)
 {
     size_t used = h->heap.used;
     for (size_t t = 0; t < s->spec.n_tables; t++) {
-        TRY(server_apply_rows(s, h, t, &h->err));
+        if (s->chains[t].first == t) TRY(server_apply_rows(s, h, t, &h->err));
         if (s->tables[t].has_max_rows) TRY(evict(h, t));
     }
     if (s->spec.table_memory)

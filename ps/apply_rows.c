@@ -58,17 +58,23 @@ static const struct pulled_table *pull_of(const struct update *u, size_t i)
 
 static void recall_rows(struct update *u, struct missing *m)
 {
-    uint64_t moves = table_moves(u->table);
+    const uint64_t moves = table_moves(u->table);
+    const struct pulled_table *p = pull_of(u, 0);
+    if (u->server->plan.n_parts == 1 && p && p->moves == moves) {
+        memcpy(u->rows, p->rows + u->in.from[0].index, u->in.n * sizeof(struct row *));
+    } else {
+        for (size_t i = 0; i < u->in.n; i++) {
+            p = pull_of(u, i);
+            u->rows[i] = p && p->moves == moves ? p->rows[u->in.from[i].index] : NULL;
+        }
+    }
+    table_prefetch(u->table, u->in.n, u->rows);
     size_t n = 0;
     for (size_t i = 0; i < u->in.n; i++) {
-        const struct pulled_table *p = pull_of(u, i);
-        struct row *r = p && p->moves == moves ? p->rows[u->in.from[i].index] : NULL;
-        u->rows[i] = r;
         m->at[n] = (uint32_t)i;
-        n += !r;
+        n += !u->rows[i];
     }
     m->n = n;
-    table_prefetch(u->table, u->in.n, u->rows);
 }
 
 /* Whether the keys had no rows at their pull, and get them without waiting. A search would then
@@ -126,6 +132,11 @@ static enum status admit(const struct update *u, struct missing *m, uint64_t *se
 static void initial_weights(const struct update *u, const struct missing *m,
                             const float **initial)
 {
+    if (!table_starts_at_random(u->table)) {
+        table_initial(u->table, 0, u->shard->drawn);
+        for (size_t k = 0; k < m->n; k++) initial[k] = u->shard->drawn;
+        return;
+    }
     uint64_t keys[JOIN_KEYS];
     size_t n = 0;
     for (size_t k = 0; k < m->n; k++) {
@@ -228,6 +239,51 @@ static enum status apply_group(struct update *u, struct error *err)
     return ST_OK;
 }
 
+/* Turns to a table of the chain that begins with `first`. */
+static void turn_to(struct update *u, size_t first, size_t table)
+{
+    const struct server *s = u->server;
+    struct shard *h = u->shard;
+    u->index = table;
+    u->info = &s->tables[table];
+    u->table = h->tables[table];
+    u->rate = rates_of_table(s, table);
+    u->copies_rows = u->rate.kind != RATE_FROZEN && each_epoch_restores(s, table);
+    for (size_t i = 0; i < s->plan.n_parts; i++)
+        h->recalled[i] = pulls_recall_later(h->recalled_first[i], table - first);
+}
+
+/* The tables of a chain take turns, so the processor does not see that each reads its arrays in order. */
+ALWAYS_INLINE void prefetch_chain(const struct update *u, size_t first)
+{
+    enum { LINE = 64 };
+    const struct server *s = u->server;
+    const struct wire_run *runs = s->plan.parts[0]->runs;
+    const size_t at = (size_t)(u->in.keys - runs[first].keys);
+    for (size_t t = s->chains[first].next; t; t = s->chains[t].next) {
+        const struct pulled_table *p = pulls_recall_later(pull_of(u, 0), t - first);
+        const size_t dim = s->tables[t].dim;
+        for (size_t i = 0; p && i < u->in.n; i += LINE / sizeof(struct row *))
+            PREFETCH_FAR(p->rows + u->in.from[i].index);
+        for (size_t i = 0; i < u->in.n * dim; i += LINE / sizeof(float))
+            PREFETCH_FAR(runs[t].grads + at * dim + i);
+    }
+}
+
+static enum status apply_to_chain(struct update *u, size_t first, struct error *err)
+{
+    const struct server *s = u->server;
+    if (s->plan.n_parts == 1) prefetch_chain(u, first);
+    TRY(apply_group(u, err));
+    for (size_t t = s->chains[first].next; t; t = s->chains[t].next) {
+        turn_to(u, first, t);
+        join_runs_again(&s->plan, &u->shard->work, t, u->info->dim, &u->in);
+        TRY(apply_group(u, err));
+    }
+    if (u->index != first) turn_to(u, first, first);
+    return ST_OK;
+}
+
 enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
                               struct error *err)
 {
@@ -236,20 +292,16 @@ enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
         struct range r = join_runs_range(&h->work, i);
         const uint64_t *keys = s->plan.parts[i]->runs[table].keys;
         const struct pulls *pulls = &h->pulls[s->sender_of_part[i]];
-        h->recalled[i] = r.end > r.first
-                             ? pulls_recall(pulls, table, r.end - r.first, keys + r.first)
-                             : NULL;
+        h->recalled_first[i] =
+            r.end > r.first ? pulls_recall(pulls, table, r.end - r.first, keys + r.first)
+                            : NULL;
     }
     struct update u;
     u.server = s;
     u.shard = h;
-    u.index = table;
-    u.info = &s->tables[table];
-    u.table = h->tables[table];
     u.step = s->past.steps + s->step;
-    u.rate = rates_of_table(s, table);
-    u.copies_rows = u.rate.kind != RATE_FROZEN && each_epoch_restores(s, table);
+    turn_to(&u, table, table);
     while (join_runs_next(&s->plan, &h->work, u.info->dim, &u.in))
-        TRY(apply_group(&u, err));
+        TRY(apply_to_chain(&u, table, err));
     return ST_OK;
 }

@@ -6,6 +6,7 @@
 #include "common/base/bfloat16.h"
 #include "common/base/bucket_range.h"
 #include "common/base/mem.h"
+#include "common/net/same_keys.h"
 
 /* ---- plan ---- */
 
@@ -93,6 +94,23 @@ enum status join_plan_finish(struct join_plan *p, struct error *err)
     return ST_OK;
 }
 
+void join_plan_chains(const struct join_plan *p, size_t n_tables, struct join_chain *chains)
+{
+    struct same_keys same;
+    same_keys_begin(&same, n_tables);
+    for (size_t t = 0; t < n_tables; t++) {
+        struct wire_keys some = {0};
+        for (size_t i = 0; !some.n && i < p->n_parts; i++)
+            some = (struct wire_keys){p->parts[i]->runs[t].n, p->parts[i]->runs[t].keys};
+        const size_t earlier = same_keys_add(&same, t, some);
+        bool follows = earlier != t;
+        for (size_t i = 0; follows && i < p->n_parts; i++)
+            follows = same_keys_in_runs(&p->parts[i]->runs[earlier], &p->parts[i]->runs[t]);
+        chains[t] = (struct join_chain){follows ? chains[earlier].first : t, 0};
+        if (follows) chains[earlier].next = t;
+    }
+}
+
 /* ---- sums ---- */
 
 void join_work_make(struct arena *a, size_t n_lanes, size_t max_dim, struct join_work *w)
@@ -100,6 +118,8 @@ void join_work_make(struct arena *a, size_t n_lanes, size_t max_dim, struct join
     size_t depth = tree_levels(n_lanes) + 1;
     ARENA_ARRAY(a, w->stack, depth * DENSE_BLOCK);
     ARENA_ARRAY(a, w->terms, n_lanes);
+    ARENA_WITH(mem_array, a, w->taken, JOIN_KEYS * n_lanes);
+    w->n_taken[0] = 0;
     ARENA_ARRAY(a, w->sums, JOIN_KEYS * max_dim);
     ARENA_ARRAY(a, w->slots, depth);
     key_merge_make(a, n_lanes, &w->merge);
@@ -212,6 +232,7 @@ static bool single_next(const struct wire_run *run, struct key_list *c, size_t d
 static struct join_source take_key(const struct join_plan *p, struct join_work *w, size_t dim, size_t i)
 {
     const uint64_t key = w->keys[i] = key_merge_key(&w->merge);
+    struct join_source *taken = w->taken + w->n_taken[i];
     struct key_source from;
     uint32_t count = 0;
     size_t n = 0;
@@ -223,9 +244,11 @@ static struct join_source take_key(const struct join_plan *p, struct join_work *
         PREFETCH(grad + 2 * dim);
         count += run->counts[from.index];
         assert(n < p->n_parts); /* a part has a key only once */
+        taken[n] = (struct join_source){(uint32_t)from.list, (uint32_t)from.index};
         w->terms[n++] = (struct lane_term){(uint32_t)first_lane(part), grad};
     } while (key_merge_is_at(&w->merge, key));
     w->counts[i] = count;
+    w->n_taken[i + 1] = w->n_taken[i] + (uint32_t)n;
     lane_sum(w->terms, n, dim, p->bf16, w->sums + i * dim);
     return (struct join_source){(uint32_t)from.list, (uint32_t)(from.index - w->merge.lists[from.list].first)};
 }
@@ -241,4 +264,22 @@ bool join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,
     out->counts = w->counts;
     out->grads = w->sums;
     return n > 0;
+}
+
+void join_runs_again(const struct join_plan *p, struct join_work *w, size_t table, size_t dim,
+                     struct join_rows *rows)
+{
+    if (p->n_parts == 1) {
+        rows->grads = p->parts[0]->runs[table].grads + (w->merge.lists->at - rows->n) * dim;
+        return;
+    }
+    for (size_t i = 0; i < rows->n; i++) {
+        const struct join_source *taken = w->taken + w->n_taken[i];
+        const size_t n = w->n_taken[i + 1] - w->n_taken[i];
+        for (size_t k = 0; k < n; k++) {
+            const struct wire_part *part = p->parts[taken[k].part];
+            w->terms[k] = (struct lane_term){(uint32_t)first_lane(part), part->runs[table].grads + taken[k].index * dim};
+        }
+        lane_sum(w->terms, n, dim, p->bf16, w->sums + i * dim);
+    }
 }

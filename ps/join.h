@@ -36,6 +36,12 @@ enum status join_plan_add(struct join_plan *p, const struct wire_part *part,
 /* After the last part. ST_PEER when two parts hold the same lane. */
 enum status join_plan_finish(struct join_plan *p, struct error *err) MUST_USE;
 
+/* Tables that have the same keys and counts in every part form a chain, which needs only one merge. */
+struct join_chain {
+    size_t first, next; /* tables; next is 0 at the end */
+};
+void join_plan_chains(const struct join_plan *p, size_t n_tables, struct join_chain *chains);
+
 /* Memory for joining, one per thread. */
 enum { JOIN_KEYS = 64 };
 struct join_work {
@@ -47,6 +53,8 @@ struct join_work {
     size_t table;                /* of the merge */
     struct key_merge merge;      /* a list for each part */
     struct lane_term *terms;     /* [n_lanes] */
+    struct join_source *taken;   /* [JOIN_KEYS * n_lanes] the terms of the last keys, by index in their runs */
+    uint32_t n_taken[JOIN_KEYS + 1]; /* before each key */
 };
 void join_work_make(struct arena *a, size_t n_lanes, size_t max_dim, struct join_work *w);
 
@@ -75,5 +83,8 @@ struct join_rows {
 /* False at the end. */
 bool join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,
                     struct join_rows *out);
+/* Replaces the gradients of those keys by the ones of a later table of the chain. */
+void join_runs_again(const struct join_plan *p, struct join_work *w, size_t table, size_t dim,
+                     struct join_rows *rows);
 
 #endif

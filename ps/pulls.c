@@ -6,7 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/short_copy.h"
-#include "common/net/wire.h"
+#include "common/net/same_keys.h"
 
 void pulls_make(struct arena *a, size_t depth, size_t n_tables, struct pulls *p)
 {
@@ -21,6 +21,41 @@ void pulls_close(struct pulls *p)
     for (size_t i = 0; p->ring && i < p->depth; i++) buffer_close(&p->ring[i].memory);
 }
 
+/* Lets table t take the numbers of its rows from an earlier twin with the same keys, if there is
+ * one. `room` has space for them. */
+static void follow_twin(struct pulled_table *pulled, struct table *const *tables,
+                        size_t t, uint32_t *room)
+{
+    for (size_t twin = t; pulled[twin].earlier != twin;) {
+        twin = pulled[twin].earlier;
+        if (!table_is_twin(tables[twin], tables[t])) continue;
+        if (!pulled[twin].numbers) pulled[twin].numbers = room;
+        pulled[t].numbers = pulled[twin].numbers;
+        pulled[t].has_numbers = true;
+        return;
+    }
+}
+
+/* Copies each list of keys once. `numbers` has space for all keys of the pull. */
+static void take_keys(struct pulled_table *pulled, size_t n_tables,
+                      struct table *const *tables, const struct pull_request *requests,
+                      uint32_t *numbers)
+{
+    struct same_keys same;
+    same_keys_begin(&same, n_tables);
+    for (size_t t = 0; t < n_tables; numbers += requests[t++].n) {
+        const struct wire_keys list = {requests[t].n, requests[t].keys};
+        const size_t earlier = same_keys_add(&same, t, list);
+        if (earlier != t && requests[earlier].n == list.n) {
+            pulled[t].earlier = earlier;
+            pulled[t].keys = pulled[earlier].keys;
+            follow_twin(pulled, tables, t, numbers);
+        } else if (list.n) {
+            memcpy(pulled[t].keys, list.keys, list.n * sizeof *list.keys);
+        }
+    }
+}
+
 /* Lays out the arrays of a pull and copies its keys. *drawn: space for the initial weights of
  * all its keys. */
 static enum status begin_pull(struct pull *pull, size_t n_tables,
@@ -28,7 +63,8 @@ static enum status begin_pull(struct pull *pull, size_t n_tables,
                               const struct pull_request *requests, float **drawn,
                               struct error *err)
 {
-    enum { KEY_BYTES = sizeof(uint64_t) + 2 * sizeof(void *), SPARE_KEYS = 64 };
+    enum { KEY_BYTES = sizeof(uint64_t) + 2 * sizeof(void *) + sizeof(uint32_t) };
+    enum { SPARE_KEYS = 64 };
     size_t n = 0, bytes = 0, spare = 0;
     for (size_t t = 0; t < n_tables; t++) {
         pull->tables[t].n = 0;
@@ -47,13 +83,18 @@ static enum status begin_pull(struct pull *pull, size_t n_tables,
     }
     struct row **rows = (void *)(keys + n);
     const float **initial = (void *)(rows + n);
-    *drawn = (void *)(initial + n);
+    uint32_t *numbers = (void *)(initial + n);
+    *drawn = (void *)(numbers + n);
     for (size_t t = 0, at = 0; t < n_tables; at += requests[t++].n) {
         if (!requests[t].n) continue;
-        pull->tables[t] = (struct pulled_table){requests[t].n, keys + at, rows + at,
-                                                initial + at, table_moves(tables[t])};
-        memcpy(keys + at, requests[t].keys, requests[t].n * sizeof *keys);
+        pull->tables[t] = (struct pulled_table){.n = requests[t].n,
+                                                .keys = keys + at,
+                                                .rows = rows + at,
+                                                .initial = initial + at,
+                                                .moves = table_moves(tables[t]),
+                                                .earlier = t};
     }
+    take_keys(pull->tables, n_tables, tables, requests, numbers);
     return ST_OK;
 }
 
@@ -74,6 +115,12 @@ static void answer_search(struct group *g, size_t k)
     if (!n) return;
     uint64_t keys[TABLE_SEARCH_KEYS];
     size_t dim = table_dim(s->table);
+    if (!table_starts_at_random(s->table)) {
+        table_initial(s->table, 0, g->drawn);
+        for (size_t i = 0; i < n; i++)
+            short_copy(dim, g->drawn, g->weights[k] + missing[i] * dim);
+        return;
+    }
     for (size_t i = 0; i < n; i++) keys[i] = s->keys[missing[i]];
     table_initial_many(s->table, n, keys, g->drawn);
     for (size_t i = 0; i < n; i++, g->drawn += dim) {
@@ -105,7 +152,12 @@ enum status pulls_answer(struct pulls *p, struct table *const *tables,
             g.weights[g.n] = requests[t].weights + at * table_dim(tables[t]);
             g.initial[g.n] = to->initial + at;
             g.searches[g.n++] =
-                (struct table_search){tables[t], n, to->keys + at, to->rows + at};
+                (struct table_search){tables[t],
+                                      n,
+                                      to->keys + at,
+                                      to->rows + at,
+                                      to->numbers ? to->numbers + at : NULL,
+                                      to->has_numbers};
             g.n_keys += n;
             if (g.n_keys == TABLE_SEARCH_KEYS) answer_group(&g);
         }

@@ -13,10 +13,14 @@
 /* The shard's keys of one table in a pull. */
 struct pulled_table {
     size_t n;
-    uint64_t *keys;        /* [n] a copy */
-    struct row **rows;     /* [n]; NULL: the key had no row */
-    const float **initial; /* [n] weights; set only where the key had no row */
-    uint64_t moves;        /* table_moves() at the pull */
+    uint64_t *keys;    /* [n] a copy, which tables with the same keys share */
+    struct row **rows; /* [n]; NULL: the key had no row */
+    /* [n] weights; set only if they are random and the key had no row */
+    const float **initial;
+    uint64_t moves;    /* table_moves() at the pull */
+    size_t earlier;    /* the last table before it with the same keys, or itself */
+    uint32_t *numbers; /* [n] or NULL; these two are as in struct table_search */
+    bool has_numbers;
 };
 
 struct pull {
@@ -53,5 +57,12 @@ void pulls_prefetch(const struct pulls *p, struct table *const *tables);
 /* The record of the pull that had exactly these keys in this table, or NULL. */
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n,
                                         const uint64_t *keys);
+
+/* The record so many tables after p in its pull. NULL if p is NULL, or has other keys. */
+static inline const struct pulled_table *pulls_recall_later(const struct pulled_table *p,
+                                                            size_t tables)
+{
+    return p && p[tables].n == p->n && p[tables].keys == p->keys ? p + tables : NULL;
+}
 
 #endif

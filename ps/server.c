@@ -133,6 +133,7 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     ARENA_WITH(mem_array, a, h->drawn, JOIN_KEYS * max_dim);
     ARENA_ARRAY(a, h->requests, spec->n_tables);
     ARENA_ARRAY(a, h->recalled, spec->n_lanes);
+    ARENA_ARRAY(a, h->recalled_first, spec->n_lanes);
     ARENA_ARRAY(a, h->pulls, spec->n_workers);
     for (size_t w = 0; h->pulls && w < spec->n_workers; w++)
         pulls_make(a, spec->staleness + 1, spec->n_tables, &h->pulls[w]);
@@ -201,6 +202,7 @@ static enum status fill(struct server *s, const struct server_spec *spec,
         ARENA_ARRAY(a, s->workers[w].answer, spec->n_tables);
         ARENA_ARRAY(a, s->workers[w].n_rows, spec->n_tables);
     }
+    ARENA_ARRAY(a, s->chains, spec->n_tables);
     join_plan_make(a, spec->n_lanes, spec->bf16, &s->plan);
     ARENA_ARRAY(a, s->sender_of_part, spec->n_lanes);
     TRY(arena_status(a, "server", err));
@@ -331,6 +333,7 @@ static enum status plan_step(struct server *s, struct error *err)
             TRY(join_plan_add(&s->plan, &m->parts[i], err));
     }
     TRY(join_plan_finish(&s->plan, err));
+    join_plan_chains(&s->plan, s->spec.n_tables, s->chains);
     find_senders(s);
     const struct server_spec *spec = &s->spec;
     uint64_t t = s->updates + 1;

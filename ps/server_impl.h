@@ -48,6 +48,7 @@ struct shard {
     struct pulls *pulls;                  /* [n_workers] by sender */
     struct pull_request *requests;        /* [n_tables] of the pull at work */
     const struct pulled_table **recalled; /* [n_lanes] by part of the plan, for the table at work */
+    const struct pulled_table **recalled_first; /* the same for the first table of its chain */
     struct join_work work;
     float *drawn; /* [JOIN_KEYS, largest dim] initial weights */
     float *grad; /* [widest row] with l2 added */
@@ -103,6 +104,7 @@ struct server {
     struct worker_slot *workers;
     size_t n_senders; /* slots in use: a relay stands for all workers of its host */
     struct join_plan plan;
+    struct join_chain *chains; /* [n_tables] of the plan */
     size_t *sender_of_part; /* [n_lanes] by part of the plan */
     struct optim dense_step, part_step;
 
@@ -134,7 +136,8 @@ void step_sync_arrive(struct server *s, size_t worker, const struct wire_step *m
 bool step_sync_awaits(const struct server *s, size_t worker);
 void step_sync_leave(struct server *s, size_t worker);
 
-/* Joins the pushes for a shard's part of a table, and updates its rows (apply_rows.c). */
+/* Joins the pushes for a shard's part of the chain that begins with this table, and updates the rows of
+ * its tables (apply_rows.c). */
 enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
                               struct error *err) MUST_USE;
 /* Empties or restores the tables with evict.each_epoch, if this step begins an epoch (each_epoch.c). */

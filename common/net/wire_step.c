@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "common/net/key_order.h"
 #include "common/net/outbox.h"
+#include "common/net/same_keys.h"
 #include "common/net/step_halves.h"
 #include "common/net/wire_impl.h"
 
@@ -125,37 +126,64 @@ enum status wire_send(const struct wire_pieces *p, struct transport *t, struct i
 #define PUT_FIELD(name) wire_put(head, m->name);
 #define GET_FIELD(name) uint64_t name = wire_get(&r);
 
+/* The length of a list of keys has 32 bits. If an earlier table has the same list, the bits above say
+ * how many tables earlier, and the message leaves out the keys and their counts. */
+enum { LENGTH_BITS = 32 };
+
+static uint64_t run_length(struct same_keys *same, const struct wire_run *runs, size_t t)
+{
+    size_t earlier = same_keys_add(same, t, (struct wire_keys){runs[t].n, runs[t].keys});
+    uint64_t back = same_keys_in_runs(&runs[earlier], &runs[t]) ? t - earlier : 0;
+    return back << LENGTH_BITS | runs[t].n;
+}
+
+static uint64_t pull_length(struct same_keys *same, const struct wire_keys *pulls, size_t t)
+{
+    size_t earlier = same_keys_add(same, t, pulls[t]);
+    uint64_t back = same_keys_in_pulls(&pulls[earlier], &pulls[t]) ? t - earlier : 0;
+    return back << LENGTH_BITS | pulls[t].n;
+}
+
 /* Per part: node and run lengths; then the lengths of the pulls. */
 static void put_step_head(struct buffer *head, const struct wire_step *m)
 {
+    struct same_keys same;
     wire_begin(head, WIRE_STEP);
     STEP_FIELDS(PUT_FIELD)
     for (size_t i = 0; i < m->n_parts; i++) {
         wire_put(head, m->parts[i].node.level);
         wire_put(head, m->parts[i].node.index);
-        for (size_t t = 0; t < m->n_tables; t++) wire_put(head, m->parts[i].runs[t].n);
+        same_keys_begin(&same, m->n_tables);
+        for (size_t t = 0; t < m->n_tables; t++) wire_put(head, run_length(&same, m->parts[i].runs, t));
     }
-    for (size_t t = 0; t < m->n_tables; t++) wire_put(head, m->pulls ? m->pulls[t].n : 0);
+    same_keys_begin(&same, m->n_tables);
+    for (size_t t = 0; t < m->n_tables; t++) wire_put(head, m->pulls ? pull_length(&same, m->pulls, t) : 0);
 }
 
 enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
                              struct wire_pieces *out, struct error *err)
 {
+    struct same_keys same;
     size_t n_runs = m->n_parts * m->n_tables;
     TRY(reserve_pieces(out, 1 + 2 * (m->n_parts + 3 * n_runs + m->n_tables), err));
     put_step_head(&out->head, m);
     TRY(put_head(out, m->flags, err));
     for (size_t i = 0; i < m->n_parts; i++) {
         put_floats(out, m->parts[i].dense, m->n_dense, out->bf16);
+        same_keys_begin(&same, m->n_tables);
         for (size_t t = 0; t < m->n_tables; t++) {
             const struct wire_run *run = &m->parts[i].runs[t];
-            put_section(out, run->keys, run->n * sizeof *run->keys);
-            put_section(out, run->counts, run->n * sizeof *run->counts);
+            if (run_length(&same, m->parts[i].runs, t) == run->n) {
+                put_section(out, run->keys, run->n * sizeof *run->keys);
+                put_section(out, run->counts, run->n * sizeof *run->counts);
+            }
             put_floats(out, run->grads, run->n * dims[t], out->bf16);
         }
     }
+    same_keys_begin(&same, m->n_tables);
     for (size_t t = 0; m->pulls && t < m->n_tables; t++)
-        put_section(out, m->pulls[t].keys, m->pulls[t].n * sizeof *m->pulls[t].keys);
+        if (pull_length(&same, m->pulls, t) == m->pulls[t].n)
+            put_section(out, m->pulls[t].keys, m->pulls[t].n * sizeof *m->pulls[t].keys);
     wire_put_prefix(out->head.text, WIRE_STEP, out->bytes);
     return ST_OK;
 }
@@ -301,6 +329,30 @@ static void get_step_head(struct wire_reader *r, struct wire_room *room, size_t 
     for (size_t t = 0; t < room->n_tables; t++) room->pulls[t].n = (size_t)wire_get(r);
 }
 
+/* Leaves only the length in *n. Gives how many tables before table t its keys are, or 0. */
+static size_t split_length(struct wire_reader *r, size_t t, size_t *n)
+{
+    const size_t back = *n >> LENGTH_BITS;
+    *n = (uint32_t)*n;
+    r->bad |= back > t;
+    return r->bad ? 0 : back;
+}
+
+static void get_run_keys(struct wire_reader *r, size_t t, struct wire_run *run)
+{
+    const struct wire_run *earlier = run - split_length(r, t, &run->n);
+    r->bad |= earlier->n != run->n;
+    run->keys = earlier < run ? earlier->keys : wire_get_array(r, run->n, sizeof *run->keys);
+    run->counts = earlier < run ? earlier->counts : wire_get_array(r, run->n, sizeof *run->counts);
+}
+
+static void get_pull_keys(struct wire_reader *r, size_t t, struct wire_keys *pull)
+{
+    const struct wire_keys *earlier = pull - split_length(r, t, &pull->n);
+    r->bad |= earlier->n != pull->n;
+    pull->keys = earlier < pull ? earlier->keys : wire_get_array(r, pull->n, sizeof *pull->keys);
+}
+
 static void get_step_sections(struct wire_reader *r, struct wire_room *room, uint64_t flags,
                               size_t n_parts, size_t n_dense, const size_t *dims)
 {
@@ -310,15 +362,12 @@ static void get_step_sections(struct wire_reader *r, struct wire_room *room, uin
         get_in_place(r, flags & WIRE_BF16, n_dense, 1, &room->parts[i].dense, &room->parts[i].dense16);
         for (size_t t = 0; t < room->n_tables; t++) {
             struct wire_run *run = &room->runs[i * room->n_tables + t];
-            run->keys = wire_get_array(r, run->n, sizeof *run->keys);
-            run->counts = wire_get_array(r, run->n, sizeof *run->counts);
+            get_run_keys(r, t, run);
             run->grads = get_floats(r, room, flags, run->n, dims[t], &widening);
         }
     }
     copies_finish(&widening);
-    for (size_t t = 0; t < room->n_tables; t++)
-        room->pulls[t].keys =
-            wire_get_array(r, room->pulls[t].n, sizeof *room->pulls[t].keys);
+    for (size_t t = 0; t < room->n_tables; t++) get_pull_keys(r, t, &room->pulls[t]);
 }
 
 enum status wire_decode_step(const struct message *msg, const size_t *dims,

@@ -116,16 +116,19 @@ static void pool_floats(const struct batch_id *f, const struct model_input *in, 
     }
 }
 
-/* Single ids with rows of four floats, as a task's own embeddings have. The loop is so short that
- * its cache misses overlap without prefetches. */
+/* Single ids with rows of four floats, as a task's own embeddings have. */
 static void gather_fours(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
                          struct range examples, float *out, size_t ld)
 {
     typedef float v4 LOOSE_VECTOR_OF(16);
     const struct short_rows s = short_rows_of(4, in->table, f, rows);
     const uint32_t *idx = f->idx;
-    for (size_t r = examples.first; r < examples.end; r++, out += ld)
+    const size_t n = f->n;
+    for (size_t r = examples.first; r < examples.end; r++, out += ld) {
+        if (r + BAND < n) PREFETCH_FAR(short_row(&s, idx[r + BAND]));
+        PREFETCH_FAR(out + BAND * ld);
         *(v4 *)out = 0.0f + *(const v4 *)short_row(&s, idx[r]);
+    }
 }
 
 VECTOR_CLONES

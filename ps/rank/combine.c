@@ -8,6 +8,7 @@
 
 #include "common/base/bucket_range.h"
 #include "common/base/mem.h"
+#include "common/net/same_keys.h"
 #include "common/net/step_halves.h"
 #include "ps/join.h"
 
@@ -55,6 +56,7 @@ struct combine {
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
     struct wire_keys *keys;     /* [n_tables] */
+    struct join_chain *chains;  /* [n_tables] of the subtree at work */
     struct combiner *combiners; /* [n_threads] */
     size_t n_threads;
 
@@ -82,6 +84,7 @@ static enum status fill(struct combine *c, struct error *err)
     size_t max_dim = 1;
     c->n_threads = threads_size(spec->threads);
     ARENA_ARRAY(&c->arena, c->keys, spec->n_tables);
+    ARENA_ARRAY(&c->arena, c->chains, spec->n_tables);
     ARENA_ARRAY(&c->arena, c->combiners, c->n_threads);
     for (size_t t = 0; t < spec->n_tables; t++)
         if (spec->dim[t] > max_dim) max_dim = spec->dim[t];
@@ -338,6 +341,32 @@ static enum status plan(struct combine *c, uint32_t *flags, struct error *err)
     return ST_OK;
 }
 
+/* Tables that came with one list of keys also go on with one. */
+static void share_runs(const struct combine *c, const struct subtree *s)
+{
+    join_plan_chains(&s->plan, c->spec.n_tables, c->chains);
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        s->runs[t].keys = s->runs[c->chains[t].first].keys;
+        s->runs[t].counts = s->runs[c->chains[t].first].counts;
+    }
+}
+
+static void share_pulls(const struct combine *c)
+{
+    const struct wire_step *end = c->in + c->spec.n_workers;
+    struct same_keys same;
+    same_keys_begin(&same, c->spec.n_tables);
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        const struct wire_step *m = c->in;
+        while (m + 1 < end && !m->pulls[t].n) m++;
+        const size_t earlier = same_keys_add(&same, t, m->pulls[t]);
+        bool follows = earlier != t;
+        for (m = c->in; follows && m < end; m++)
+            follows = same_keys_in_pulls(&m->pulls[earlier], &m->pulls[t]);
+        if (follows) c->keys[t] = c->keys[earlier];
+    }
+}
+
 enum status combine_steps(struct combine *c, const struct wire_step *in,
                           struct combine_pull *pulls, struct wire_step *out,
                           struct error *err)
@@ -356,6 +385,8 @@ enum status combine_steps(struct combine *c, const struct wire_step *in,
         TRY(reserve_pull(c, t, err));
     }
     threads_run(c->spec.threads, "combine", combine_phases, c);
+    for (size_t i = 0; i < c->n_subtrees; i++) share_runs(c, &c->subtrees[i]);
+    share_pulls(c);
     for (const struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
         if (s->plan.n_parts)
             c->parts[out->n_parts++] =

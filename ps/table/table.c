@@ -163,7 +163,7 @@ void table_drop_rows(struct table *t)
     }
     spill_close(&t->spill);
     t->moves++;
-    t->n_rows = 0;
+    t->n_rows = t->history = 0;
 }
 
 void table_clear(struct table *t)
@@ -302,51 +302,41 @@ static void fetch_slots(const struct table_search *s, struct sought *restrict so
     }
 }
 
-struct match {
-    uint32_t key; /* its index in the search */
-    uint32_t row; /* as in its slot */
-};
-
-/* Lists the keys whose hashes point to a row, which may be that of another key, and returns their
- * number. No processor can predict whether a key has a row, so that decides no branch. */
-static size_t match_slots(const struct table_search *s, const struct sought *sought,
-                          struct match *restrict matches)
+/* The number + 1 of the row to which each key's hash points, which may be that of another key. */
+static void match_slots(const struct table_search *s, const struct sought *sought, uint32_t *restrict numbers)
 {
-    uint32_t rows[TABLE_SEARCH_KEYS];
-    size_t n = 0;
     for (size_t i = 0; i < s->n; i++) {
         const struct index_part *p = part_of(s->table, sought[i].hash);
-        rows[i] = likely_from_home(p, sought[i].home, (uint32_t)sought[i].hash)->row;
-        s->rows[i] = NULL;
+        numbers[i] = likely_from_home(p, sought[i].home, (uint32_t)sought[i].hash)->row;
     }
-    /* Where a match goes depends on its slot. In the loop above, that would hold up later loads. */
-    for (size_t i = 0; i < s->n; i++) {
-        matches[n] = (struct match){(uint32_t)i, rows[i]};
-        n += rows[i] != 0;
-    }
-    return n;
 }
 
+/* No processor can predict whether a key has a row, so that decides no branch. */
 static void fetch_rows(const struct table_search *s, const struct sought *sought)
 {
     const struct table *t = s->table;
-    size_t last = last_line(t, weights_end(t));
-    struct match matches[TABLE_SEARCH_KEYS];
-    size_t n = match_slots(s, sought, matches);
+    uint32_t found[TABLE_SEARCH_KEYS], room[TABLE_SEARCH_KEYS], *numbers = s->numbers ? s->numbers : room;
+    size_t last = last_line(t, weights_end(t)), n = 0;
+    if (!s->has_numbers) match_slots(s, sought, numbers);
+    for (size_t i = 0; i < s->n; i++) {
+        s->rows[i] = NULL;
+        found[n] = (uint32_t)i;
+        n += numbers[i] != 0;
+    }
     for (size_t k = 0; k < n; k++) {
-        struct row *r = s->rows[matches[k].key] = row_at(t, matches[k].row - 1);
+        struct row *r = s->rows[found[k]] = row_at(t, numbers[found[k]] - 1);
         PREFETCH_FAR(r);
         if (last > LINE) PREFETCH_FAR((const char *)r + LINE);
         PREFETCH_FAR((const char *)r + last);
     }
 }
 
-static void check_rows(const struct table_search *s, const struct sought *sought)
+static void check_rows(const struct table_search *s)
 {
     for (size_t i = 0; i < s->n; i++) {
         const row_key *key = s->rows[i] ? &s->rows[i]->key : &s->keys[i];
         if (LIKELY(*key == s->keys[i])) continue;
-        const struct index_slot *slot = slot_of(s->table, s->keys[i], sought[i].hash);
+        const struct index_slot *slot = slot_of(s->table, s->keys[i], hash_mix(s->keys[i]));
         s->rows[i] = slot->row ? row_at(s->table, slot->row - 1) : NULL;
     }
 }
@@ -356,17 +346,29 @@ void table_search(size_t n, const struct table_search *searches)
     struct sought sought[TABLE_SEARCH_KEYS];
     for (size_t i = 0, at = 0; i < n; at += searches[i++].n) {
         assert(at + searches[i].n <= TABLE_SEARCH_KEYS);
-        fetch_slots(&searches[i], sought + at);
+        if (!searches[i].has_numbers) fetch_slots(&searches[i], sought + at);
     }
     for (size_t i = 0, at = 0; i < n; at += searches[i++].n) fetch_rows(&searches[i], sought + at);
-    for (size_t i = 0, at = 0; i < n; at += searches[i++].n) check_rows(&searches[i], sought + at);
+    for (size_t i = 0; i < n; i++) check_rows(&searches[i]);
+}
+
+enum event { KEY_ADDED = 1, KEY_REMOVED, PLACE_FILLED };
+
+static void add_to_history(struct table *t, enum event event, uint64_t hash)
+{
+    t->history = hash_mix(t->history + event) ^ hash;
+}
+
+bool table_is_twin(const struct table *a, const struct table *b)
+{
+    return a->history == b->history && a->n_rows == b->n_rows;
 }
 
 void table_find(const struct table *t, size_t n, const uint64_t *keys, struct row **rows)
 {
     for (size_t i = 0; i < n; i += TABLE_SEARCH_KEYS) {
         size_t some = n - i < TABLE_SEARCH_KEYS ? n - i : TABLE_SEARCH_KEYS;
-        table_search(1, &(struct table_search){t, some, keys + i, rows + i});
+        table_search(1, &(struct table_search){t, some, keys + i, rows + i, NULL, false});
     }
 }
 
@@ -550,6 +552,7 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
     if (t->n_rows > t->most_rows) t->most_rows = t->n_rows;
     p->n_rows++;
     if (t->max_rows && p->n_rows > bucket_limit(t, hash >> 54)) t->over = true;
+    add_to_history(t, KEY_ADDED, hash);
     r->key = key;
     r->short_step = r->short_count = 0;
     float *state = r->values + (t->n_values - t->n_state);
@@ -589,6 +592,7 @@ static void close_gap(const struct index_part *p, struct index_slot *gap)
 static void fill_place(struct table *t, size_t number)
 {
     size_t last = --t->n_rows;
+    add_to_history(t, PLACE_FILLED, hash_mix(number));
     t->moves++;
     spill_release(&t->spill, row_at(t, number));
     if (number == last) return;
@@ -617,6 +621,7 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err)
     if (t->snapshot) TRY(remove_later(t, number, err));
     if (t->changes.since) changes_add(t, key);
     close_gap(p, s);
+    add_to_history(t, KEY_REMOVED, hash);
     t->moves++;
     p->n_rows--;
     if (!t->snapshot) fill_place(t, number);
@@ -741,6 +746,11 @@ void table_changed(const struct table *t, struct row *r, const float *weights)
     if (!t->bf16) return;
     uint64_t seed = hash_mix(hash_mix(r->key ^ t->rounding) + table_usage(t, r).last_step);
     bfloat16_stochastic(t->dim, weights, seed, (uint16_t *)(void *)r->values);
+}
+
+bool table_starts_at_random(const struct table *t)
+{
+    return t->init.kind == INIT_UNIFORM || t->init.kind == INIT_NORMAL;
 }
 
 void table_initial(const struct table *t, uint64_t key, float *w)

@@ -82,8 +82,16 @@ struct table_search {
     size_t n;
     const uint64_t *keys;
     struct row **rows;
+    /* [n] or NULL: gets the row number that the index gives for each key. With has_numbers, an earlier search
+     * of these keys in a twin has written them, and this search needs no index. */
+    uint32_t *numbers;
+    bool has_numbers;
 };
 void table_search(size_t n, const struct table_search *searches);
+
+/* Whether both have got and lost the same keys in the same order, by a checksum of 64 bits. Each
+ * key then has the same number in both. */
+bool table_is_twin(const struct table *a, const struct table *b);
 
 /* Rows that were found stay valid as long as this number is the same. */
 uint64_t table_moves(const struct table *t);
@@ -197,6 +205,8 @@ enum status table_check_memory(const struct table *t, uint64_t max_bytes,
 enum status table_evict_bytes(struct table *const *tables, size_t n, uint64_t max_bytes,
                               uint64_t *evicted, struct error *err) MUST_USE;
 
+/* Whether the initial weights differ from key to key, and so take time to draw. */
+bool table_starts_at_random(const struct table *t);
 /* The weights that the row of this key has when it is born: w[dim]. */
 void table_initial(const struct table *t, uint64_t key, float *w);
 /* The same for n keys: w[n, dim]. */

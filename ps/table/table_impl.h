@@ -48,9 +48,9 @@ struct table {
     float initial_state;
     uint64_t max_rows;
     size_t n_rows, most_rows; /* the current number and its peak */
-    size_t n_blocks;
+    uint64_t history;         /* a checksum of all that decides the numbers of its rows */
 
-    size_t max_blocks;
+    size_t n_blocks, max_blocks;
     struct heap *heap; /* has the blocks and the slots */
     struct init_cfg init;
     struct rng rng;

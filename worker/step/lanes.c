@@ -65,6 +65,7 @@ struct lanes {
     size_t first, n_local, n_tables, n_params, n_parts, n_threads;
     bool bf16;
     size_t *dim, *max_keys;
+    size_t *keys_of; /* [n_tables] the first table with the same keys; only its keys are merged */
     const bool *is_given;
     struct wire_node *parts; /* the maximal aligned subtrees of the lanes */
     uint32_t *part_of;       /* [n_local] */
@@ -96,6 +97,22 @@ static void find_parts(struct lanes *l)
     }
 }
 
+static size_t first_with_keys(const struct lanes *l, const size_t *source, size_t table)
+{
+    for (size_t t = 0; source && t < table; t++)
+        if (source[t] == source[table] && is_pushed(l, t)) return t;
+    return table;
+}
+
+static void share_keys(const struct lanes *l, struct step_slot *slot, size_t table)
+{
+    const size_t first = l->keys_of[table];
+    slot->order[table] = slot->order[first];
+    slot->keys[table] = slot->keys[first];
+    for (size_t i = 0; i < l->n_local; i++)
+        slot->place[i * l->n_tables + table] = slot->place[i * l->n_tables + first];
+}
+
 static void make_shares(struct lanes *l, struct table_share *of_thread)
 {
     const size_t counts = l->n_parts + 1, each = l->n_local + 2 * counts;
@@ -118,6 +135,10 @@ static enum status make_slot(struct lanes *l, struct step_slot *slot, struct err
     TRY(arena_status(a, "lanes", err));
     for (size_t i = 0; i < l->n_threads; i++) make_shares(l, slot->shares + i * l->n_tables);
     for (size_t t = 0; t < l->n_tables; t++) {
+        if (l->keys_of[t] != t) {
+            share_keys(l, slot, t);
+            continue;
+        }
         ARENA_WITH(mem_array, a, slot->order[t], l->n_local * l->max_keys[t]);
         ARENA_WITH(mem_array, a, slot->keys[t], l->n_local * l->max_keys[t]);
         for (size_t i = 0; i < l->n_local; i++)
@@ -133,8 +154,12 @@ static void make_uniters(struct lanes *l)
     for (size_t i = 0; l->runs && i < l->n_tables * l->n_parts; i++) {
         const size_t t = i / l->n_parts, most = l->max_keys[t] << l->parts[i % l->n_parts].level;
         if (!is_pushed(l, t)) continue;
-        ARENA_WITH(mem_array, a, l->runs[i].keys, most);
-        ARENA_WITH(mem_array, a, l->runs[i].counts, most);
+        if (l->keys_of[t] == t) {
+            ARENA_WITH(mem_array, a, l->runs[i].keys, most);
+            ARENA_WITH(mem_array, a, l->runs[i].counts, most);
+        } else {
+            l->runs[i] = l->runs[l->keys_of[t] * l->n_parts + i % l->n_parts];
+        }
         ARENA_WITH(mem_array, a, l->runs[i].grads, most * l->dim[t]);
     }
     ARENA_ARRAY(a, l->uniters, l->n_threads);
@@ -151,12 +176,14 @@ static enum status fill(struct lanes *l, const struct lanes_spec *spec, struct e
     struct arena *a = &l->arena;
     ARENA_ARRAY(a, l->dim, l->n_tables);
     ARENA_ARRAY(a, l->max_keys, l->n_tables);
+    ARENA_ARRAY(a, l->keys_of, l->n_tables);
     ARENA_ARRAY(a, l->parts, l->n_local);
     ARENA_ARRAY(a, l->part_of, l->n_local);
     ARENA_ARRAY(a, l->slots, l->n_slots);
     TRY(arena_status(a, "lanes", err));
     memcpy(l->dim, spec->dim, l->n_tables * sizeof *l->dim);
     memcpy(l->max_keys, spec->max_keys, l->n_tables * sizeof *l->max_keys);
+    for (size_t t = 0; t < l->n_tables; t++) l->keys_of[t] = first_with_keys(l, spec->source, t);
     find_parts(l);
     ARENA_ARRAY(a, l->wire_parts, l->n_parts);
     ARENA_ARRAY(a, l->wire_runs, l->n_parts * l->n_tables);
@@ -206,7 +233,7 @@ struct step_job {
 
 static struct table_share *share_of_table(const struct step_job *j, size_t thread, size_t table)
 {
-    return &j->slot->shares[thread * j->lanes->n_tables + table];
+    return &j->slot->shares[thread * j->lanes->n_tables + j->lanes->keys_of[table]];
 }
 
 static void merge_share(const struct step_job *j, size_t thread, size_t table)
@@ -307,11 +334,13 @@ static void unite_phases(void *arg, size_t thread)
 {
     const struct step_job *j = arg;
     for (size_t t = 0; t < j->lanes->n_tables; t++) {
+        if (j->lanes->keys_of[t] != t) continue;
         prefetch_keys(j, thread, t + 1);
         merge_share(j, thread, t);
     }
     threads_barrier(j->lanes->threads, thread, "index keys of lanes");
-    for (size_t t = 0; t < j->lanes->n_tables; t++) write_share(j, thread, t);
+    for (size_t t = 0; t < j->lanes->n_tables; t++)
+        if (j->lanes->keys_of[t] == t) write_share(j, thread, t);
 }
 
 void lanes_set(struct lanes *l, size_t s, const struct batch *const *batches)
@@ -320,6 +349,7 @@ void lanes_set(struct lanes *l, size_t s, const struct batch *const *batches)
     for (size_t i = 0; i < l->n_local; i++) slot->batches[i] = batches[i];
     if (l->n_local > 1)
         threads_run(l->threads, "merge keys of lanes", unite_phases, &(struct step_job){l, slot, NULL});
+    for (size_t t = 0; l->n_local > 1 && t < l->n_tables; t++) slot->pull[t] = slot->pull[l->keys_of[t]];
     for (size_t t = 0; l->n_local == 1 && t < l->n_tables; t++)
         slot->pull[t] = (struct wire_keys){batches[0]->tables[t].n, batches[0]->tables[t].keys};
 }

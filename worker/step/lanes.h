@@ -28,6 +28,8 @@ struct lanes_spec {
     size_t n_slots; /* steps in flight */
     bool bf16; /* sums and their terms are rounded (common/base/bfloat16.h) */
     struct threads *threads; /* borrowed */
+    /* [n_tables] or NULL. Tables with the same number have the same keys and counts in every batch. */
+    const size_t *source;
 };
 
 struct lanes;

@@ -108,6 +108,7 @@ static enum status make_buffers(struct trainer *t, struct error *err)
                               .n_tables = t->n_tables,
                               .dim = s->tables->dim,
                               .max_keys = t->caps.max_keys,
+                              .source = s->tables->source,
                               .is_given = s->tables->is_given,
                               .n_params = model_n_params(s->model),
                               .n_slots = t->n_slots,

@@ -100,6 +100,11 @@ expect_exit 0 "they can be removed" train removed "${later[@]}" tasks.like.own_d
 check "  with a warning" grep -q 'own_dim/like is skipped' "$err"
 expect_exit 0 "admission" train admitted "$hot" tables.user.admit.min_count=1000
 same "  is that of the shared table" 0 "$(own_rows admitted | wc -l)"
+mixed=("${later[@]}" tasks.pair.label=pair tasks.click.own_dim=4 train.lanes=4 train.staleness=2 train.fresh_steps=3
+    train.epochs=2 tables.user.admit.min_count=20 tables.user.id_dropout=0.1 tables.item.evict.each_epoch=true)
+expect_exit 0 "tables with the same keys, but other rows" train mixed "${mixed[@]}"
+expect_exit 0 "  on two workers" ranks 3 "$MTPS" train -c m.yaml --run-dir spread "${mixed[@]/#/--set=}"
+same "  have the same bits" "$(digest mixed)" "$(digest spread)"
 expect_exit 0 "erasing a user" "$MTPS" forget parts --id user=u7
 same "  erases that row too" 99 "$(own_rows parts | wc -l)"
 

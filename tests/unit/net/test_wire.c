@@ -110,6 +110,45 @@ static void test_step_comes_back(void **state)
     mem_free(data);
 }
 
+/* A second table with the same keys adds only its gradients. A reference to a table that does not
+ * exist, or that has another length, is refused. */
+static void test_same_keys_travel_once(void **state)
+{
+    (void)state;
+    static const size_t lengths_at[] = {80, 128}; /* of the second table's first run, and of its pull */
+    struct sample s;
+    struct wire_pieces pieces = {0};
+    struct wire_room room;
+    struct wire_step got;
+    make_sample(&s);
+    s.runs[0][1].n = 0;
+    assert_int_equal(wire_encode_step(&s.step, dims, &pieces, NULL), ST_OK);
+    size_t without = pieces.bytes, bytes;
+    s.runs[0][1] = (struct wire_run){3, keys, counts, floats + 9};
+    s.pulls[1] = s.pulls[0];
+    assert_int_equal(wire_encode_step(&s.step, dims, &pieces, NULL), ST_OK);
+    unsigned char *data = flatten(&pieces, &bytes);
+    const struct message m = {data, bytes};
+    assert_int_equal(bytes, without + 16);
+    assert_int_equal(wire_room_make(4, TABLES, &room, NULL), ST_OK);
+    assert_int_equal(wire_decode_step(&m, dims, DENSE, &room, &got, NULL), ST_OK);
+    const struct wire_run *run = &got.parts[0].runs[1];
+    assert_true(run->n == 3 && got.pulls[1].n == 4);
+    assert_memory_equal(run->keys, keys, 3 * sizeof *keys);
+    assert_memory_equal(run->counts, counts, 3 * sizeof *counts);
+    assert_memory_equal(run->grads, floats + 9, 3 * sizeof *floats);
+    assert_memory_equal(got.pulls[1].keys, keys, sizeof keys);
+    for (size_t i = 0; i < 4; i++) {
+        unsigned char *half = data + lengths_at[i / 2] + i % 2 * 4;
+        ++*half;
+        assert_int_equal(wire_decode_step(&m, dims, DENSE, &room, &got, NULL), ST_PEER);
+        --*half;
+    }
+    wire_pieces_close(&pieces);
+    wire_room_close(&room);
+    mem_free(data);
+}
+
 /* Floats of two bytes come back as they were: these are whole numbers, which need no more. */
 static void test_rounded_floats_come_back(void **state)
 {
@@ -501,6 +540,7 @@ static void test_out_of_memory(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_same_keys_travel_once),
         cmocka_unit_test(test_step_comes_back),
         cmocka_unit_test(test_rounded_floats_come_back),
         cmocka_unit_test(test_answer_comes_back),

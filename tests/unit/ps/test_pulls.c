@@ -105,6 +105,32 @@ static void test_removal_outdates_the_rows(void **state)
     assert_int_not_equal(p->moves, table_moves(f->tables[0]));
 }
 
+/* All tables are asked for one list of keys. Each answers with its own rows, also when they differ. */
+static void test_tables_with_the_same_keys(void **state)
+{
+    static const uint64_t removed[TABLES] = {0, 2, 0, 0, 2},
+                          added[TABLES] = {1, 1, 3, 1, 1};
+    struct fixture *f = *state;
+    struct pull_request requests[TABLES];
+    for (size_t t = 0; t < TABLES; t++) {
+        const float w[MAX_DIM] = {(float)added[t]};
+        struct row *r = NULL;
+        assert_int_equal(table_remove(f->tables[t], removed[t], NULL), ST_OK);
+        assert_int_equal(table_insert(f->tables[t], added[t], w, &r, NULL), ST_OK);
+        requests[t] = (struct pull_request){KEYS, f->keys, f->weights[t]};
+    }
+    assert_int_equal(pulls_answer(&f->pulls, f->tables, requests, NULL), ST_OK);
+    for (size_t t = 0; t < TABLES; t++) {
+        assert_int_equal(pulls_recall(&f->pulls, t, KEYS, f->keys)->has_numbers, t >= 3);
+        for (size_t key = 0; key < KEYS; key++) {
+            float w[MAX_DIM] = {(float)key};
+            if (key % 2 ? key != added[t] : key == removed[t])
+                table_initial(f->tables[t], key, w);
+            assert_memory_equal(f->weights[t] + key * dims[t], w, sizeof *w);
+        }
+    }
+}
+
 static void test_out_of_memory(void **state)
 {
     struct fixture *f = *state;
@@ -117,6 +143,8 @@ static void test_out_of_memory(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_tables_with_the_same_keys, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_answers_and_records, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_recalls_the_newest_pulls, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_removal_outdates_the_rows, set_up,

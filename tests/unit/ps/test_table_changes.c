@@ -74,6 +74,17 @@ static void test_lists_what_changed(void **state)
     assert_memory_equal(listed, exists, sizeof listed);
 }
 
+static void test_emptying_lists_all_keys(void **state)
+{
+    bool listed[KEYS];
+    for (uint64_t key = 0; key < KEYS; key += 3) update(*state, key, 0);
+    take(*state, true, 1, listed);
+    assert_int_equal(table_evict_all(*state, NULL), ST_OK);
+    assert_int_equal(table_rows(*state), 0);
+    take(*state, false, 2, listed);
+    for (size_t key = 0; key < KEYS; key++) assert_int_equal(listed[key], key % 3 == 0);
+}
+
 /* A hot start may load rows whose steps are ahead of the run's. */
 static void test_a_row_with_a_later_step_is_listed(void **state)
 {
@@ -127,6 +138,7 @@ static void test_the_list_is_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_emptying_lists_all_keys, setup, teardown),
         cmocka_unit_test_setup_teardown(test_lists_what_changed, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_row_with_a_later_step_is_listed, setup,
                                         teardown),

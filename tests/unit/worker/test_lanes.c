@@ -108,7 +108,7 @@ static void check_format(size_t n_lanes, size_t first, size_t end, uint32_t empt
     fixture_fill(f, end - first, seed, empty_mask);
     size_t dim = DIM, max_keys = MAX_KEYS;
     struct threads *threads = pools[seed % N_POOLS];
-    struct lanes_spec spec = {n_lanes, first, end, 1, &dim, &max_keys, NULL, N_PARAMS, 3, bf16, threads};
+    struct lanes_spec spec = {n_lanes, first, end, 1, &dim, &max_keys, NULL, N_PARAMS, 3, bf16, threads, NULL};
     struct dense_sums_spec waves = {{first, end}, 1 + seed % f->n, N_PARAMS, bf16, threads};
     struct dense_sums *sums;
     assert_int_equal(dense_sums_create(&waves, &sums, NULL), ST_OK);
@@ -234,7 +234,7 @@ static void test_thousands_of_lanes(void **state)
     uint64_t key = 7;
     uint32_t count = 1;
     size_t dim = 1, max_keys = 1, n_parts;
-    struct lanes_spec spec = {MANY, 0, MANY, 1, &dim, &max_keys, NULL, 1, 3, false, pools[1]};
+    struct lanes_spec spec = {MANY, 0, MANY, 1, &dim, &max_keys, NULL, 1, 3, false, pools[1], NULL};
     struct batch_table table = {1, &key, &count};
     struct batch batch = {.n_rows = 1, .n_tables = 1, .tables = &table};
     struct lanes *l;
@@ -266,7 +266,7 @@ static void test_create_survives_failing_allocations(void **state)
 {
     (void)state;
     size_t dim = DIM, max_keys = MAX_KEYS;
-    struct lanes_spec spec = {4, 0, 3, 1, &dim, &max_keys, NULL, N_PARAMS, 3, false, pools[1]};
+    struct lanes_spec spec = {4, 0, 3, 1, &dim, &max_keys, NULL, N_PARAMS, 3, false, pools[1], NULL};
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
         struct lanes *l = NULL;
