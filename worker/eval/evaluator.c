@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "common/kinds/loss.h"
+#include "common/math/fmath.h"
 #include "common/math/target.h"
 #include "data/feature/feature.h"
 #include "data/prepared/rows/layout.h"
@@ -31,20 +32,35 @@ struct evaluation_thread {
     struct metric *metric;           /* has the thread's last block */
 };
 
+/* Whether each score is the sigmoid of its task's logit, which is computed for a whole block at once. */
+static bool are_sigmoids(const struct settings *s)
+{
+    for (const struct score_cfg *c = s->scores; c < s->scores + s->n_scores; c++) {
+        const struct loss_entry *loss = loss_entries[s->tasks[c->task].loss];
+        if (c->given != SCORE_OF_TASK || loss->link != LINK_SIGMOID || loss->has_duration) return false;
+    }
+    return true;
+}
+
 static enum status sum_block(void *arg, uint64_t block, const struct batch *b, const float *z,
                              struct error *err)
 {
     const struct evaluation_thread *t = arg;
     const struct evaluation *e = t->evaluation;
     const struct settings *s = e->session->spec.settings;
+    const bool is_at_once = are_sigmoids(s);
     for (size_t i = 0; i < b->n_rows; i++)
         for (size_t m = 0; m < e->n_sets; m++) {
             const float *of = m ? scorer_member(b, z, m - 1) : z;
             size_t at = i * e->n + m * e->n_scores;
-            scorer_scores(e->session, b, i, of + i * b->n_tasks, t->scores + at, t->logits + at);
+            for (size_t k = 0; is_at_once && k < e->n_scores; k++)
+                t->logits[at + k] = of[i * b->n_tasks + s->scores[k].task];
+            if (!is_at_once)
+                scorer_scores(e->session, b, i, of + i * b->n_tasks, t->scores + at, t->logits + at);
             scorer_labels(s, b->labels + i * b->n_tasks, t->labels + at);
             if (t->weights) scorer_weights(s, b->weights + i * b->n_tasks, t->weights + at);
         }
+    if (is_at_once) fmath_sigmoids(b->n_rows * e->n, t->logits, t->scores);
     return metric_add(t->metric, block, b->n_rows, t->scores, t->logits, t->labels, t->weights,
                       b->group, err);
 }

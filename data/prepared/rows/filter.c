@@ -354,6 +354,55 @@ bool filter_drops(const struct filter *f, const struct page *p, size_t row,
     return rng_uniform(&f->negatives_rng, number, 0) >= c->keep;
 }
 
+/* Fills f->rows with the rows that neither sampling nor an override leaves out, and gives their count. */
+static size_t list_candidates(struct filter *f, const struct page *p, uint64_t first_row)
+{
+    const struct row_overrides *o = &f->overrides;
+    const bool has_rules = f->negatives || o->excluded || o->ranges || o->erased;
+    size_t n = 0;
+    for (; !has_rules && n < p->n_rows; n++) f->rows[n] = (uint32_t)n;
+    for (uint32_t row = 0; has_rules && row < p->n_rows; row++) {
+        if (is_excluded(f, first_row + row)) continue;
+        if (filter_drops(f, p, row, first_row + row)) continue;
+        if (o->ranges && is_excluded_in_pass(f, row, first_row + row)) continue;
+        if (!o->erased || !is_old(f, p, row)) f->rows[n++] = row;
+    }
+    return n;
+}
+
+/* Keeps those of rows[*n] for which a condition holds, if the whole page can be evaluated at once. */
+static bool test_at_once(struct row_expr *e, uint32_t *rows, size_t *n)
+{
+    double unused;
+    if (!*n || e->is_column || !find_result(e, rows[0], &unused)) return false;
+    const struct column c = e->page->columns[e->columns[0]];
+    size_t n_kept = 0;
+    for (size_t i = 0; i < *n; i++) {
+        const uint32_t row = rows[n_kept] = rows[i];
+        n_kept += fabs(e->results[column_code(&c, row)]) > 0;
+    }
+    *n = n_kept;
+    return true;
+}
+
+/* Applies `where`, and a split that reads columns, to f->rows[*n]. They share a loop, so that an error
+ * is that of the first bad row. */
+static enum status test_values(struct filter *f, size_t *n, struct error *err)
+{
+    const bool has_where = f->where.expr && !test_at_once(&f->where, f->rows, n);
+    const bool has_split = filter_splits(f) && !splits_by_numbers(f);
+    if (!has_where && !has_split) return ST_OK;
+    size_t n_kept = 0;
+    for (size_t i = 0; i < *n; i++) {
+        bool selected = true, valid = f->wants_valid;
+        if (has_where) TRY(is_true(&f->where, f->rows[i], &selected, err));
+        if (selected && has_split) TRY(is_validation_row(f, f->rows[i], &valid, err));
+        if (selected && valid == f->wants_valid) f->rows[n_kept++] = f->rows[i];
+    }
+    *n = n_kept;
+    return ST_OK;
+}
+
 enum status filter_page(struct filter *f, const struct page *p, uint64_t first_row,
                         struct page_slice *out, struct error *err)
 {
@@ -365,18 +414,8 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
     row_expr_begin(&f->where, p);
     row_expr_begin(&f->valid, p);
     row_expr_begin(&f->by, p);
-    const bool splits_by_values = filter_splits(f) && !splits_by_numbers(f);
-    out->n = 0;
-    for (uint32_t row = 0; row < p->n_rows; row++) {
-        bool selected = true, valid = f->wants_valid;
-        if (f->negatives && filter_drops(f, p, row, first_row + row)) continue;
-        if (is_excluded(f, first_row + row)) continue;
-        if (f->overrides.ranges && is_excluded_in_pass(f, row, first_row + row)) continue;
-        if (f->overrides.erased && is_old(f, p, row)) continue;
-        if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
-        if (selected && splits_by_values) TRY(is_validation_row(f, row, &valid, err));
-        if (selected && valid == f->wants_valid) f->rows[out->n++] = row;
-    }
+    out->n = list_candidates(f, p, first_row);
+    TRY(test_values(f, &out->n, err));
     if (splits_by_numbers(f))
         out->n = split_by_numbers(f, out->n, split_number_of(&f->overrides, first_row));
     return ST_OK;

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "data/feature/expr/expr_block.h"
+#include "data/feature/values/values.h"
 
 /* A text of so many digits is a valid time, and means the same time as its number does. Shorter ones
  * may be dates, and a double does not hold all longer ones. */
@@ -35,20 +36,12 @@ void unix_times_destroy(struct unix_times *u)
     mem_free(u);
 }
 
-static bool append_digits(const char *s, size_t n, int64_t *number)
-{
-    for (size_t i = 0; i < n; i++) {
-        const unsigned digit = (unsigned)(s[i] - '0');
-        if (digit > 9) return false;
-        *number = 10 * *number + digit;
-    }
-    return true;
-}
-
 /* Neighbouring times mostly begin with the same digits, which are then parsed once. */
 static bool parse_times(const struct column *c, double *out)
 {
     enum { HEAD = 8 };
+    static const double TENS[MOST_DIGITS - HEAD + 1] = {1,   1e1, 1e2, 1e3,
+                                                        1e4, 1e5, 1e6, 1e7};
     const char *head = NULL;
     int64_t of_head = 0;
     out[0] = NAN;
@@ -57,12 +50,12 @@ static bool parse_times(const struct column *c, double *out)
         if (t.n < FEWEST_DIGITS || t.n > MOST_DIGITS) return false;
         if (!head || memcmp(head, t.s, HEAD) != 0) {
             head = t.s;
-            of_head = 0;
-            if (*head == '0' || !append_digits(head, HEAD, &of_head)) return false;
+            if (*head == '0' || !values_digits((struct text){head, HEAD}, &of_head))
+                return false;
         }
-        int64_t number = of_head;
-        if (!append_digits(t.s + HEAD, t.n - HEAD, &number)) return false;
-        out[code] = (double)number;
+        int64_t tail;
+        if (!values_digits((struct text){t.s + HEAD, t.n - HEAD}, &tail)) return false;
+        out[code] = (double)of_head * TENS[t.n - HEAD] + (double)tail;
     }
     return true;
 }
