@@ -277,6 +277,10 @@ static enum values_result take_date_time(const struct values_cfg *cfg, struct te
 enum values_result values_time_of_number(double number, double *seconds)
 {
     double size = fabs(number);
+    if (number >= VALUES_EARLIEST_TIME && number < 1e11) { /* the usual Unix seconds */
+        *seconds = number;
+        return VALUES_OK;
+    }
     /* A number that looks like a date is read as one: as a Unix time it would lie in
      * August 1970 or in the year 2612, which nobody means. */
     static const double parts[] = {1, 1e4, 1e6}; /* yyyymmdd, ...hhmm, ...hhmmss */
