@@ -15,7 +15,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
 enum status validation_look(struct train_run *r, bool *better, struct error *err);
 
 /* Loads the best checkpoint, if early stopping has chosen an earlier one. *step is the
- * step of the model that the servers hold afterwards. */
+ * step of the resulting model. If nothing will score that model, its files may only be checked. */
 enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
 
 /* For a resumed run, before its first step. A damaged best checkpoint gives way to the resumed one,
