@@ -28,13 +28,22 @@ HOT_KEYS = {
 OWN_FOLDER = 'cd "shard-${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" && "$@"'
 
 
+def draw_released(seed):
+    """The last release refuses `bucketize` on a list."""
+    config = draw.draw(seed, True)
+    for feature in config["features"]:
+        if draw.name_of(feature) == "ages":
+            draw.drop(feature, "bucketize")
+    return config
+
+
 class User(Trial):
     """A Trial that records its commands instead of judging them."""
 
     def __init__(self, seed, folder):
         folder.mkdir()
         self.record, self.is_stuck, self.draft = None, False, None
-        super().__init__(seed, everyday.draw(seed) or draw.draw(seed, True), folder, argparse.Namespace(old=None))
+        super().__init__(seed, everyday.draw(seed) or draw_released(seed), folder, argparse.Namespace(old=None))
 
     def write_files(self):
         if not self.log:

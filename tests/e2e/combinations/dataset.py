@@ -5,7 +5,7 @@ import json
 import random
 
 LOG_COLUMNS = ("n ts user item tags seen weighted price vector page position scroll c1 c2 x_a x_b "
-               "click like play length weight").split()
+               "click like play length weight ages").split()
 READING = {"format": "csv", "columns": None, "header": None, "delimiter": None, "skip_lines": 0, "encoding": "utf-8"}
 
 
@@ -22,6 +22,7 @@ def log_row(n):
               r.randrange(40) / 4 if n % 11 else "", " ".join(str(r.randrange(16) / 8) for _ in range(3)),
               r.choice("aabc"), position, r.randrange(8) / 8, *(f"v{r.randrange(5)}" for _ in range(4)),
               click, int(click and r.random() < 0.5), r.randrange(1, 12) * click, 5 + item, r.choice([0.5, 1, 2])]
+    values.append(" ".join(r.choice(["nan", "0", str(r.randrange(99) / 8)]) for _ in values[5].split()))  # one for each of `seen`
     return dict(zip(LOG_COLUMNS, map(str, values), strict=True))
 
 

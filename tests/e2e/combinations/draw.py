@@ -288,6 +288,8 @@ ELEMENTS = {
         (1, {"name": "rate", "kind": "dense"}),
         (1, {"name": "latest", "split": " ", "table": "item"}),
         (1, {"name": "visited", "split": " ", "table": "item"}),
+        # A new element comes last, so that the others keep their random numbers.
+        (0.4, {"name": "ages", "split": " ", "bucketize": 5}),
     ],
     "tasks": [
         (1, {"click": {"label": "click"}}),

@@ -1,5 +1,5 @@
 # The stacks with sanitizers run the first test too. They have no NumPy, so it has no random graph.
-set(rare linear projected_sides sent_vectors)
+set(rare linear number_lists projected_sides sent_vectors)
 mtps_e2e(replies replies ARGS ${rare} 13 17 --quick COST 8 TIMEOUT 600)
 mtps_e2e(replies_graph replies ARGS 35 --quick)
 mtps_e2e(replies_long replies ARGS 0..499 THOROUGH TIMEOUT 7200)

@@ -98,6 +98,12 @@ RARE = {
     "projected_sides": ({"tasks": {"next": {"label": "click", "retrieve": {
         "item": "item", "user_side": {"of": ["user"], "layers": [16]}, "item_side": {"of": ["item"], "layers": [16]}}}}},
         ["--project", "--with-counters"]),
+    # A list of numbers stands beside the ids of a history, on the user's side of a retrieval task.
+    "number_lists": ({"features": ["user", "item", {"name": "seen", "split": " ", "table": "item", "max_len": 2},
+                                   {"name": "ages", "split": " ", "bucketize": 5, "max_len": 2}],
+                      "tasks": {"next": {"label": "click", "retrieve": {
+                          "item": "item", "user_side": {"of": ["seen", "ages"], "layers": [16]},
+                          "item_side": {"of": ["item"], "layers": [16]}}}}}, ["--with-counters"]),
     # Without --with-joins, the item's vector is listed as an input, and still replaces the stored one.
     "sent_vectors": ({"data": {"train": {"files": ["log"]}, "joins": [{"files": ["covers.txt"], "key": "item"}]},
                       "features": ["user", "item", {"name": "cover", "column": "item", "table": "covers"}],
