@@ -1,4 +1,5 @@
 /* What a row of an open model holds: inputs, side tables that stand for some, features, tasks. */
+#include "data/feature/wrapped_values.h"
 #include "serve/infer/loaded_impl.h"
 
 #include <stdio.h>
@@ -368,7 +369,18 @@ static enum status place_columns(struct mtps_model *m, struct text_set *names, s
     in->n_wide = names->n;
     for (size_t c = 0; c < n_columns; c++) TRY(place_column(m, names, &in->columns[c], err));
     in->n_places = names->n;
-    return ST_OK;
+    in->unwraps = arena_take(m->arena, names->n + 1, sizeof *in->unwraps);
+    return in->unwraps ? ST_OK : loaded_no_memory(err);
+}
+
+/* Few models ever get such a list, and asking for all inputs would slow the opening of wide ones. */
+bool loaded_unwraps(const struct mtps_model *m, size_t place)
+{
+    const struct mtps_input *in = &m->inputs.v[place];
+    if (in->is_list) return false;
+    if (!m->inputs.unwraps[place])
+        m->inputs.unwraps[place] = wrapped_values_unwraps(&m->settings->data.train, in->name) ? 1 : -1;
+    return m->inputs.unwraps[place] > 0;
 }
 
 static enum status add_optional_inputs(struct mtps_model *m, struct error *err)

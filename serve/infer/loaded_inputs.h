@@ -51,6 +51,8 @@ struct loaded_join {
 };
 
 struct loaded_inputs {
+    /* Of each place: 1 or -1 once loaded_unwraps() knows. Any thread may fill it. */
+    _Atomic signed char *unwraps;
     struct mtps_input *v; /* [n_places] in the order of a request's values */
     size_t n, n_wide;     /* without and with the optional ones */
     size_t n_places;
@@ -67,5 +69,8 @@ void loaded_choose_groups(const struct mtps_model *m, bool *columns);
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
 /* Sets is_read[place] for the chosen columns, and for the keys that lead to them. */
 void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read);
+
+/* Whether a list of at most one value stands for that value at this place of a row. */
+bool loaded_unwraps(const struct mtps_model *m, size_t place);
 
 #endif

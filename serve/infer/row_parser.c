@@ -239,7 +239,10 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
 static const struct mtps_value *sent_value(const struct row_parser *s, const struct mtps_value *values,
                                            const struct loaded_column *c)
 {
-    return c->sent < s->width && values[c->sent].kind != MTPS_MISSING ? &values[c->sent] : NULL;
+    if (c->sent >= s->width) return NULL;
+    const struct mtps_value *v = &values[c->sent];
+    if (v->kind == MTPS_LIST && v->n <= 1 && loaded_unwraps(s->model, c->sent)) v = v->n ? v->u.list : NULL;
+    return v && v->kind != MTPS_MISSING ? v : NULL;
 }
 
 /* ---- side tables ---- */

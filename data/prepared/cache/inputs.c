@@ -9,6 +9,7 @@
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
 #include "common/config/config.h"
+#include "data/feature/wrapped_values.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/segment.h"
@@ -419,6 +420,18 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
     source_hash_add(h, past, sizeof past);
 }
 
+/* Filters decide whether a kept column is unwrapped, and they are no part of the schema. */
+static void hash_unwrapping(struct inputs *in)
+{
+    const struct source_cfg *source = in->spec->source;
+    if (source->format != SOURCE_JSONL && !(in->n_ranges && in->ranges[0].parquet))
+        return;
+    source_hash_text(&in->rules, "lists of one value");
+    for (size_t i = 0; i < in->layout.n_kept; i++)
+        if (wrapped_values_unwraps(source, in->layout.kept_names[i]))
+            source_hash_text(&in->rules, in->layout.kept_names[i]);
+}
+
 static enum status unpack_list(struct inputs *in, struct error *err)
 {
     struct unpacker u = unpacker_of(&in->packed);
@@ -448,6 +461,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     hash_alignment(&in->rules, &in->spec->schema->settings->data);
     hash_replace_rules(&in->rules, &in->spec->schema->settings->data);
     hash_earlier_runs(in->spec, &in->rules);
+    hash_unwrapping(in);
     inputs_hash_form(&in->form, in->spec->source);
     return ST_OK;
 }

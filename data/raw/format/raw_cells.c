@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values_elements.h"
+#include "data/feature/wrapped_values.h"
 
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
                            struct error *err)
@@ -97,7 +98,8 @@ static unsigned find_readers(const struct source_cfg *source, const char *column
         several |= numbers || list || weighted;
     }
     return (ids ? READ_AS_IDS : 0) | (named && !several ? READ_AS_SINGLE : 0) |
-           (list && !weighted ? READ_AS_FLAT_LIST : 0);
+           (list && !weighted ? READ_AS_FLAT_LIST : 0) |
+           (wrapped_values_unwraps(source, column) ? READ_UNWRAPPED : 0);
 }
 
 const char *raw_cells_gap(const struct source_cfg *source, const char *column)

@@ -15,7 +15,8 @@ enum raw_readers {
     READ_AS_IDS = 2, /* one or several */
     READ_AS_SINGLE =
         4, /* by a feature that names it and takes one id, and never as a list */
-    READ_AS_FLAT_LIST = 8 /* and never with weights */
+    READ_AS_FLAT_LIST = 8, /* and never with weights */
+    READ_UNWRAPPED = 16    /* a list of at most one value is that value */
 };
 
 struct raw_cells {

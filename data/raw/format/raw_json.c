@@ -154,6 +154,17 @@ static struct text number_text(struct raw_json *j, size_t index, struct text num
     return values_typed_number(values, number, j->numbers[index]);
 }
 
+/* Whether the next array stands for its only value, or for none. */
+static bool is_wrapped(struct raw_json *j, struct jsonin ahead, size_t index)
+{
+    if (!(raw_cells_readers(&j->cells, index) & READ_UNWRAPPED)) return false;
+    jsonin_array(&ahead);
+    if (!jsonin_item(&ahead)) return true;
+    const enum jsonin_kind kind = jsonin_peek(&ahead);
+    return kind != JSONIN_ARRAY && kind != JSONIN_OBJECT && jsonin_skip(&ahead) &&
+           !jsonin_item(&ahead);
+}
+
 /* Reads the member whose name is j->name[0 .. n). */
 static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
                                struct error *err)
@@ -168,6 +179,8 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
     const char *split = index == SIZE_MAX ? NULL : j->lists.split[index];
     if (index == SIZE_MAX) {
         jsonin_skip(r);
+    } else if (jsonin_peek(r) == JSONIN_ARRAY && is_wrapped(j, *r, index)) {
+        for (jsonin_array(r); jsonin_item(r);) TRY(read_member(j, r, n, err));
     } else if (split && jsonin_peek(r) == JSONIN_ARRAY) {
         if (raw_lists_read(&j->lists, r, index, &value))
             raw_cells_put(&j->cells, index, value, from);

@@ -605,11 +605,23 @@ static bool take_typed(struct arrow_rows *r, struct cell *cell, struct arrow_val
 
 /* ---- rows ---- */
 
+/* The value that a list stands for, which is often the list itself. */
+static struct arrow_value unwrapped(struct arrow_rows *r, size_t index,
+                                    struct arrow_value list)
+{
+    if (!(raw_cells_readers(&r->cells, index) & READ_UNWRAPPED)) return list;
+    const struct arrow_span items = arrow_items(list);
+    if (items.end - items.begin > 1 || has_nested_item(list)) return list;
+    return items.end > items.begin ? arrow_at(items.column, items.begin)
+                                   : (struct arrow_value){0};
+}
+
 /* Sets all wanted columns that have the name with this index. */
 static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
 {
     struct raw_cells *cells = &r->cells;
     struct cell *cell = &r->v[index];
+    if (v.column && arrow_is_list(v.column)) v = unwrapped(r, index, v);
     bool typed = v.column && cell->use != COLUMN_TEXT && take_typed(r, cell, v);
     struct text t = v.column && !typed ? text_of(r, cell, v) : (struct text){0};
     for (uint32_t i = cells->first[index]; i != RAW_NO_COLUMN; i = cells->next[i]) {

@@ -296,7 +296,7 @@ static void add_scalar(struct arrow_writer *w, struct arrow_value v, bool is_wei
                        struct buffer *out)
 {
     struct text t = arrow_text(w, v);
-    if (!t.s) {
+    if (!v.column || !t.s) {
         buffer_puts(out, "null");
         return;
     }

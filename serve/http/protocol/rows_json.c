@@ -4,6 +4,7 @@
 
 #include "common/base/text/raw_text.h"
 #include "serve/http/protocol/params_json.h"
+#include "serve/infer/loaded.h"
 
 /* Reports that the value of this input is not valid JSON. */
 static enum ask_status at_input(const struct ask *a, size_t input, const struct jsonin *r, struct error *err)
@@ -96,11 +97,23 @@ static enum ask_status read_list(struct ask *a, size_t input, struct jsonin *r, 
     return ASK_OK;
 }
 
+/* The inputs of events have other places, so the library unwraps or refuses their lists. */
+static enum ask_status read_wrapped(struct ask *a, size_t input, struct jsonin *r, struct mtps_value *out,
+                                    struct error *err)
+{
+    ASK_TRY(read_list(a, input, r, out, err));
+    if (!a->names->is_of_events) *out = out->n ? out->u.list[0] : mtps_text(NULL);
+    return ASK_OK;
+}
+
 static enum ask_status read_value(struct ask *a, size_t input, struct jsonin *r, struct mtps_value *out,
                                   struct error *err)
 {
     if (jsonin_peek(r) == JSONIN_ARRAY) {
         if (a->names->forms[input].is_list) return read_list(a, input, r, out, err);
+        size_t n;
+        if (count_items(r, &n) && n <= 1 && (a->names->is_of_events || loaded_unwraps(a->names->model, input)))
+            return read_wrapped(a, input, r, out, err);
         jsonin_fault(r, "got a list, but this input takes a single value");
     }
     if (jsonin_peek(r) == JSONIN_OBJECT && a->names->forms[input].is_weighted && !ask_is_coded(r))

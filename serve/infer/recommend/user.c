@@ -75,11 +75,12 @@ static bool is_known(struct asking_user *u, const struct mtps_model *m,
     return !has_personal;
 }
 
-/* The ids 7, 7.0 and "7" are one. */
+/* The ids 7, 7.0, "7" and [7] are one. */
 static uint64_t hash_of_id(const struct mtps_model *m, const struct mtps_value *id)
 {
     char number[VALUES_ID], digits[VALUES_ID];
     struct text t = {0};
+    if (id->kind == MTPS_LIST && id->n == 1) id = id->u.list;
     if (id->kind == MTPS_TEXT || id->kind == MTPS_BYTES)
         t = (struct text){id->u.text, id->n};
     else if (id->kind == MTPS_INTEGER)

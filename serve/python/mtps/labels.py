@@ -45,7 +45,19 @@ def split(y: Any) -> tuple[Optional[list[str]], list[list[Any]]]:
 def _values(column: Any) -> list[Any]:
     is_typed = hasattr(column, "to_list") or hasattr(column, "to_pylist")
     values = _foreign._column_values(column) if is_typed else map(_foreign._python, column)
-    return [None if _foreign._is_missing(value) else value for value in values]
+    return [None if _foreign._is_missing(value) else value for value in map(_unwrapped, values)]
+
+
+def _unwrapped(value: Any) -> Any:
+    """A list of one label stands for that label, and an empty one for none."""
+    if type(value).__name__ not in ("list", "ndarray"):
+        return value
+    items = _foreign._python(value)
+    if not isinstance(items, list):
+        return items
+    if len(items) > 1:
+        raise ValueError(f"y: a label must be one value, but a row has the list {items}")
+    return _foreign._python(items[0]) if items else None
 
 
 def task_name(column: str) -> str:

@@ -1,0 +1,19 @@
+/* Some logs *wrap* each value in a list, as converted TFRecords do: [12.7], or [] if it is missing.
+ * This decides, from the configuration alone, in which columns a typed list of at most one value
+ * stands for that value. Files and requests both ask here, so they agree.
+ *
+ * A column is unwrapped where a list makes no sense: as a number, a time, the id of a feature that
+ * names it, or in a comparison with a plain text. Elsewhere the list's JSON text is a valid value,
+ * which stored models may have hashed, so it stays. */
+#ifndef MTPS_DATA_FEATURE_WRAPPED_VALUES_H
+#define MTPS_DATA_FEATURE_WRAPPED_VALUES_H
+
+#include "common/config/settings.h"
+
+/* It parses the expressions that mention the column, so callers keep the answer. */
+bool wrapped_values_unwraps(const struct source_cfg *source, const char *column);
+
+/* Whether the expression reads the column's list, or its text with the brackets. */
+bool wrapped_values_needs_list(const struct text_cfg *expression, const char *column);
+
+#endif
