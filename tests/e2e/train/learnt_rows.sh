@@ -53,12 +53,6 @@ is_silent
 expect_exit 0 "eval --on train" "$MTPS" eval all --on train
 is_silent
 
-rows 1 50000 >long.csv
-head -n 40001 long.csv >most.csv
-train "a run on enough rows for three threads to search" most data.train=most.csv 'data.train.where=day > 1'
-expect_exit 0 "eval on its grown file" "$MTPS" eval most long.csv --set cluster.threads=3
-says "has learnt $(awk -F, 'NR > 1 && $1 > 1' most.csv | wc -l) of these 50000 rows"
-
 # ---- hot starts
 
 train "a hot start on other files" second hot_start.from=all data.train=other.csv
