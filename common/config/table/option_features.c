@@ -167,11 +167,12 @@ static const struct option evict_rows[] = {
          "and it also limits the ids that await admission. 0: no limit (docs/train/tables.md)."},
     {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
      .unhashed = "false",
-     .help = "Reinitialises the embeddings at the start of every epoch after the first. "
-             "The dense layers keep their weights, "
-             "so they can train for several epochs without overfitting on rare ids. "
-             "A table that a hot start loads returns to its loaded values instead. "
-             "train.schedule does not apply to such a table (docs/train/model-options.md)."},
+     .help =
+         "Reinitialises the embeddings at the start of every epoch after the first. "
+         "The dense layers keep their weights, "
+         "so they can train for several epochs without overfitting on rare ids. "
+         "A table that a hot start loads returns to its loaded values instead. "
+         "train.schedule does not apply to such a table (docs/train/model-options.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};
 
