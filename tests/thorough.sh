@@ -51,7 +51,7 @@ stage_sanitizers() {
 
 stage_threads() {
     local units=(threads parallel background file_sum step_threads metric_team raw_join prepare_team
-        finished_counts_team spool glance counter_states server ckpt infer_warm_up)
+        finished_counts_team spool glance counter_states server ckpt infer_warm_up row_sample guess_odd_log)
     launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
         -DMTPS_SANITIZE=thread -- mtps settings_probe "${units[@]/#/test_unit_}"
     # ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.

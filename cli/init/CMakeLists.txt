@@ -18,7 +18,7 @@ mtps_library(init
     retrieval/feed_content.c retrieval/feed_popularity.c retrieval/feed_trials.c retrieval/guess_roles.c
     log/event_table.c log/log_behaviours.c log/log_context.c log/log_holdout.c log/log_ids.c
     log/log_failures.c log/log_false_ids.c log/log_kinds.c log/log_lists.c log/log_roles.c
-    log/log_measure.c log/log_order.c log/log_patterns.c
+    log/event_rows.c log/log_measure.c log/log_order.c log/log_patterns.c
     lists/step.c lists/step_actions.c lists/step_joins.c lists/step_yaml.c
     sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
     sniff/guess_locale.c sniff/guess_reader.c sniff/guess_sparse.c sniff/guess_table.c

@@ -1,4 +1,5 @@
 /* mtps init: a first configuration from data that nobody has described yet. */
+#include <malloc.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -360,6 +361,11 @@ int cmd_init(int argc, char **argv)
 {
     static struct args a;
     struct error err = {0};
+    /* The threads seldom allocate, and a heap for each would keep the arrays that it has freed.
+     * The buffers of a reader, which opens many ranges, stay below both thresholds. */
+    mallopt(M_ARENA_MAX, 1);
+    mallopt(M_MMAP_THRESHOLD, 3 << 20);
+    mallopt(M_TRIM_THRESHOLD, 6 << 20);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = a.feed ? run_step(&a, &err) : run(&a, &err);
     return cli_finish(st, &err);

@@ -221,6 +221,7 @@ struct guess {
         *split_note; /* how rows to evaluate on were found, or why there are none */
     const char *trial_note; /* what was measured; NULL: nothing */
     uint64_t rows_seen, bad_seen;
+    struct row_counts *counts; /* of the profile's sample, for later ones; may be NULL */
     double bad_share; /* of rows that are malformed or have a bad value */
     bool whole;  /* rows_seen is all there are */
     bool is_partly_read; /* the data is too large to be sampled evenly */

@@ -147,15 +147,14 @@ uint64_t guess_rows(const struct guess *g, uint64_t rows);
 
 /* ---- sampled rows with their labels (guess_label_values.c) ---- */
 
-/* The row has a field for each of g->columns. y[k] is the label of task k, or NaN. */
-typedef enum status guess_labeled_fn(void *arg, const struct raw_row *row,
-                                     const double *y, struct error *err);
-/* Calls visit() for those sampled rows that pass the filter of data.train. */
-enum status guess_label_values(struct guess *g, uint64_t most_rows,
-                               guess_labeled_fn *visit, void *arg,
-                               struct error *err) MUST_USE;
+/* Gives n consumers those sampled rows that pass the filter of data.train. Stream i has the fields of
+ * g->columns[i]. Stream g->n_columns has a double for each row and task: the label, or NaN. */
+enum status guess_label_values(struct guess *g, uint64_t most_rows, size_t n, row_take_fn *take,
+                               void *arg, struct error *err) MUST_USE;
 
 /* ---- stages ---- */
+
+struct joined_numbers;
 
 /* What the format or the header line of its source says of a column (guess_sparse.c). */
 enum guess_said guess_says(const struct guess *g, const struct source_cfg *source,
@@ -199,7 +198,7 @@ struct log_reading;
 enum status guess_leaks(struct log_reading *log, struct error *err) MUST_USE;
 /* Labels that are one value throughout, to g->idle. keep: no error when none is left. */
 enum status guess_drop_constant(struct guess *g, bool keep, struct error *err) MUST_USE;
-enum status guess_split(struct guess *g, struct error *err) MUST_USE;
+enum status guess_split(struct guess *g, struct joined_numbers *joined, struct error *err) MUST_USE;
 enum status guess_bad_values(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 
 /* Counts what the text says about the decimal sign and the order of dates (guess_locale.c). */
@@ -288,6 +287,14 @@ bool guess_contains(const char *const *v, size_t n, const char *text);
 
 /* For qsort(): compares doubles, or structs that begin with one. */
 int guess_by_number(const void *a, const void *b);
+/* Sorts by the numbers, of which none is NaN. Equal ones keep their order. */
+void guess_sort_with(struct tally_value *v, struct tally_value *scratch, size_t n);
+enum status guess_sort(struct tally_value *v, size_t n, struct error *err) MUST_USE;
+
+/* How many threads are worth starting for work on so many rows. */
+size_t guess_threads(uint64_t rows);
+/* Copies a cell into the guess. Several threads may call it while nothing else uses the arena. */
+const char *guess_keep(struct guess *g, struct text t);
 
 /* To follow advice about --user, --item or --time, which by themselves ask for a feed. */
 const char *guess_label_advice(const struct guess *g);

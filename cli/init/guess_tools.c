@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <ctype.h>
 #include <math.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,8 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/write/guess_text.h"
+#include "common/base/containers/key_sort.h"
+#include "common/base/os/control_group.h"
 #include "data/feature/task_boost.h"
 
 const char *const guess_encodings[] = {[ENCODING_UTF8] = "utf-8",
@@ -65,6 +68,16 @@ const char *guess_print(struct guess *g, const char *fmt, ...)
 const char *guess_copy(struct guess *g, const char *text)
 {
     return text ? guess_print(g, "%s", text) : NULL;
+}
+
+const char *guess_keep(struct guess *g, struct text t)
+{
+    static pthread_mutex_t lock =
+        PTHREAD_MUTEX_INITIALIZER; /* copies of a guess share its arena */
+    pthread_mutex_lock(&lock);
+    const char *copy = arena_strndup(g->arena, t.s, t.n);
+    pthread_mutex_unlock(&lock);
+    return copy ? copy : "";
 }
 
 const char *guess_append(struct guess *g, const char *list, const char *separator,
@@ -143,6 +156,37 @@ bool guess_contains(const char *const *v, size_t n, const char *text)
     for (size_t i = 0; i < n; i++)
         if (!strcmp(v[i], text)) return true;
     return false;
+}
+
+size_t guess_threads(uint64_t rows)
+{
+    enum { FEWEST_ROWS = 10000 };
+    return rows < FEWEST_ROWS ? 1 : usable_cores();
+}
+
+/* An integer that has the order of the number. Adding 0 turns -0 into 0. */
+static uint64_t rank_of(const struct tally_value *v)
+{
+    const double x = v->number + 0.0;
+    uint64_t bits;
+    memcpy(&bits, &x, sizeof bits);
+    return x < 0 ? ~bits : bits | UINT64_C(1) << 63;
+}
+
+KEY_SORT_DEFINE(sort_by_rank, struct tally_value, rank_of)
+
+void guess_sort_with(struct tally_value *v, struct tally_value *scratch, size_t n)
+{
+    sort_by_rank(v, scratch, n);
+}
+
+enum status guess_sort(struct tally_value *v, size_t n, struct error *err)
+{
+    struct tally_value *scratch = mem_array(n + 1, sizeof *v);
+    if (!scratch) return mem_error(err, "sorted values", n * sizeof *v);
+    sort_by_rank(v, scratch, n);
+    mem_free(scratch);
+    return ST_OK;
 }
 
 int guess_by_number(const void *a, const void *b)

@@ -6,10 +6,14 @@
 #include "common/base/containers/array.h"
 #include "common/base/cpu_account.h"
 #include "common/base/mem.h"
+#include "common/base/os/address.h"
+#include "common/base/parallel.h"
 #include "common/config/config.h"
 #include "data/feature/expr/expr.h"
+#include "data/raw/format/plain_row.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/raw_kind.h"
+#include "data/raw/row_rounds.h"
 
 /* What all pieces together may cost. The bytes are those on disk. */
 enum { MOST_PIECES = 128, MOST_BYTES = 16 << 20, MOST_SCANNED = 4000000 };
@@ -18,11 +22,30 @@ enum { MORE_EFFORT = 16 };
 enum { FEW_FILES = 32, LEAST_FIRST_ROWS = 1000 };
 enum { LEAST_RANGE = 64 << 10, LEAST_RANGES = 8, PIECES_AHEAD = 8 };
 enum { MOST_RUNS = 256, SHORTEST_RUN = 64 };
+/* Threads read all rows in slices, which are ranges that usually fit into one block. */
+enum { SLICE_BYTES = ROW_BLOCK_BYTES / 2, LEAST_BYTES_FOR_THREADS = 256 << 10 };
 
 struct piece {
     struct raw_range range;
-    double share;  /* of the budget */
-    uint64_t rows; /* that were counted and pass the filter */
+    double share;   /* of the budget */
+    uint64_t rows;  /* that were counted and pass the filter */
+    uint64_t first; /* the number of its first such row, among those of all pieces */
+    /* After a slice has failed (read_rest_at_once): */
+    uint64_t known_rows; /* at its start, which have been visited */
+    bool is_dropped;
+};
+
+struct piece_reader {
+    struct raw *raw;
+    struct piece *piece;
+    const struct raw_row *row; /* the next one */
+    bool is_begun, is_idle;    /* an idle reader needs no row of its piece */
+    uint64_t scanned, rows;    /* so far in the piece; `rows` pass the filter */
+    uint64_t taken,
+        first_taken; /* places in the sample: the next, and the piece's first */
+    enum status status;
+    struct error error;
+    struct bad_rows bad;
 };
 
 struct row_filter {
@@ -43,6 +66,7 @@ struct census {
 struct sampler {
     struct row_sample *s;
     struct arena arena;
+    const void *patterns; /* tells this source from others */
     const char **files;
     uint64_t *sizes; /* [n_files] */
     size_t n_files;
@@ -51,8 +75,11 @@ struct sampler {
     const char **names; /* the wanted columns, then those of the filter */
     size_t n_names;
     struct row_filter filter;
-    struct raw *source, *reader;
-    struct bad_rows bad_sides, bad;
+    struct raw *source;
+    struct bad_rows bad_sides;
+    struct threads *pool;         /* NULL without threads */
+    struct piece_reader *readers; /* [n_readers] */
+    size_t n_readers;
     struct piece *pieces;
     size_t n_pieces, capacity, effort;
     struct census seen;
@@ -63,10 +90,14 @@ size_t row_sample_spread(size_t i, size_t n, size_t all)
     return n > 1 ? i * (all - 1) / (n - 1) : 0;
 }
 
+static bool is_of_file(enum status st)
+{
+    return st == ST_DATA || st == ST_USAGE || st == ST_NOINPUT;
+}
+
 static enum status unless_skipped(const struct sampler *x, enum status st)
 {
-    bool is_of_file = st == ST_DATA || st == ST_USAGE || st == ST_NOINPUT;
-    return is_of_file && x->s->skips_bad_files ? ST_OK : st;
+    return is_of_file(st) && x->s->skips_bad_files ? ST_OK : st;
 }
 
 /* ---- the filter ---- */
@@ -109,9 +140,11 @@ static bool passes(const struct row_filter *f, const struct raw_row *row)
     struct error why;
     struct value v;
     if (!f->expr) return true;
-    for (size_t i = 0; i < expr_n_columns(f->expr); i++)
-        if (f->places[i] != SIZE_MAX)
-            f->cells[i] = raw_field_first(&row->fields[f->places[i]]);
+    for (size_t i = 0; i < expr_n_columns(f->expr); i++) {
+        if (f->places[i] == SIZE_MAX) continue;
+        if (row->plain) plain_row_set_field(row->plain, f->places[i]);
+        f->cells[i] = raw_field_first(&row->fields[f->places[i]]);
+    }
     const enum status st = expr_eval(f->expr, f->cells, f->scratch, &v, &why);
     if (st != ST_OK) return st != ST_DATA;
     return value_is_true(&v) || (f->reads_counter && v.kind == VALUE_MISSING);
@@ -150,6 +183,23 @@ static enum status add_parts(struct sampler *x, const struct raw_range *whole,
     return unless_skipped(x, st);
 }
 
+/* A file that cannot be split stays whole, so that its fault is reported in its turn. */
+static enum status add_slices(struct sampler *x, const struct raw_range *whole,
+                              struct error *err)
+{
+    struct raw_range_list all = {0};
+    enum status st = raw_kind_of(&x->form)->split(&x->form, x->files[whole->file], whole,
+                                                  SLICE_BYTES, &all, err);
+    for (size_t i = 0; st == ST_OK && i < all.n; i++) st = add_piece(x, all.v[i], 0, err);
+    mem_free(all.v);
+    return st == ST_OK || st == ST_NOMEM ? st : add_piece(x, *whole, 0, err);
+}
+
+static bool is_slice(const struct sampler *x, const struct piece *p)
+{
+    return x->s->most_rows == ROW_SAMPLE_ALL && p->range.end != UINT64_MAX;
+}
+
 static bool is_large(const struct sampler *x)
 {
     return x->all_bytes > MOST_BYTES;
@@ -177,22 +227,82 @@ static enum status choose_pieces(struct sampler *x, struct error *err)
         const bool is_stream = !strcmp(x->files[file], SOURCE_STREAM);
         if (is_large(x) && !takes_all && !takes_few && !is_stream)
             TRY(add_parts(x, &whole, share, err));
+        else if (takes_all && x->n_readers > 1)
+            TRY(add_slices(x, &whole, err));
         else
             TRY(add_piece(x, whole, share, err));
     }
     return ST_OK;
 }
 
-/* ---- the first pass ---- */
+/* ---- reading a piece ---- */
 
-static double bytes_done(const struct sampler *x, const struct piece *p)
+/* Opens the piece unless it is open, and reads its first row. */
+static enum status begin_piece(const struct sampler *x, struct piece_reader *r)
 {
-    return raw_range_done(x->reader) * (double)p->range.bytes;
+    const struct piece *p = r->piece;
+    if (r->is_begun) return r->status;
+    r->is_begun = true;
+    for (size_t i = 1; i <= PIECES_AHEAD && p + i < x->pieces + x->n_pieces; i++)
+        raw_range_expect(x->files[p[i].range.file], &p[i].range, LEAST_RANGE);
+    r->bad.n_bad = r->bad.n_shown = 0;
+    TRY(raw_take_range(r->raw, x->files[p->range.file], &p->range, &r->error));
+    TRY(raw_next(r->raw, &r->row, &r->error));
+    /* A range may begin inside a quoted cell of several lines, whose rest is no bad row. */
+    if (p->range.begin && r->row && !is_slice(x, p)) r->bad.n_bad = r->bad.n_shown = 0;
+    for (uint64_t i = 0; i < p->known_rows && r->row; i++)
+        TRY(raw_next(r->raw, &r->row, &r->error));
+    return ST_OK;
 }
 
-static bool is_spent(const struct sampler *x, const struct piece *p, uint64_t scanned)
+static void assign(struct piece_reader *r, struct piece *p, bool is_idle)
 {
-    const uint64_t wanted = x->s->most_rows;
+    r->piece = p;
+    r->is_idle = is_idle;
+    r->is_begun = false;
+    r->scanned = r->rows = 0;
+    r->status = ST_OK;
+}
+
+static enum status visit_row(const struct sampler *x, struct piece_reader *r,
+                             struct row_block *b)
+{
+    const struct row_sample *s = x->s;
+    for (size_t i = 0; r->row->plain && i < s->n_columns; i++)
+        plain_row_set_field(r->row->plain, i);
+    return s->consumers.put ? s->consumers.put(s->arg, r->row, b, &r->error)
+                            : s->visit(s->arg, r->row, &r->error);
+}
+
+static enum status status_of(const struct sampler *x, const struct piece_reader *r,
+                             struct error *err)
+{
+    if (r->status != ST_OK && err) *err = r->error;
+    return unless_skipped(x, r->status);
+}
+
+static enum status run_pass(struct sampler *x, struct row_rounds pass, struct error *err)
+{
+    pass.pool = x->pool;
+    pass.n_pieces = x->n_pieces;
+    pass.n_readers = x->n_readers;
+    pass.arg = x;
+    pass.consumers = x->s->consumers;
+    pass.consumers_arg = x->s->arg;
+    return row_rounds_run(&pass, err);
+}
+
+/* ---- the first pass ---- */
+
+static double bytes_done(const struct piece_reader *r)
+{
+    return raw_range_done(r->raw) * (double)r->piece->range.bytes;
+}
+
+static bool is_spent(const struct sampler *x, const struct piece_reader *r)
+{
+    const struct piece *p = r->piece;
+    const uint64_t wanted = x->s->most_rows, scanned = r->scanned;
     if (wanted == ROW_SAMPLE_ALL) return false;
     if (x->s->takes_first_rows)
         return scanned >= wanted / x->n_pieces &&
@@ -200,22 +310,17 @@ static bool is_spent(const struct sampler *x, const struct piece *p, uint64_t sc
     if (scanned % SHORTEST_RUN || (double)scanned < 2 * p->share * (double)wanted)
         return false;
     return (double)scanned >= p->share * MOST_SCANNED ||
-           (is_large(x) &&
-            bytes_done(x, p) >= p->share * (double)(MOST_BYTES * x->effort));
+           (is_large(x) && bytes_done(r) >= p->share * (double)(MOST_BYTES * x->effort));
 }
 
-/* Opens a piece, and gives its first row or NULL. */
-static enum status begin_piece(struct sampler *x, const struct piece *p,
-                               const struct raw_row **row, struct error *err)
+static void assign_to_count(void *sampler, size_t reader, size_t piece)
 {
-    for (size_t i = 1; i <= PIECES_AHEAD && p + i < x->pieces + x->n_pieces; i++)
-        raw_range_expect(x->files[p[i].range.file], &p[i].range, LEAST_RANGE);
-    x->bad.n_bad = x->bad.n_shown = 0;
-    TRY(raw_take_range(x->reader, x->files[p->range.file], &p->range, err));
-    TRY(raw_next(x->reader, row, err));
-    /* A range may begin inside a quoted cell of several lines, whose rest is no bad row. */
-    if (p->range.begin && *row) x->bad.n_bad = x->bad.n_shown = 0;
-    return ST_OK;
+    struct sampler *x = sampler;
+    struct piece_reader *r = &x->readers[reader];
+    struct piece *p = &x->pieces[piece];
+    assign(r, p, p->is_dropped);
+    /* Files are opened in their order, because a warning names the first that lacks a column. */
+    if (!piece || p[-1].range.file != p->range.file) r->status = begin_piece(x, r);
 }
 
 static void note_first_bad(struct row_sample *s, const struct bad_rows *bad)
@@ -225,23 +330,61 @@ static void note_first_bad(struct row_sample *s, const struct bad_rows *bad)
 }
 
 /* If all rows are wanted, this pass visits them too. */
-static enum status count_piece(struct sampler *x, struct piece *p, struct error *err)
+static enum status count_piece(const struct sampler *x, struct piece_reader *r,
+                               struct row_block *b)
 {
-    const struct raw_row *row;
-    TRY(begin_piece(x, p, &row, err));
-    for (uint64_t scanned = 0; row && !is_spent(x, p, scanned); scanned++) {
-        const bool is_kept = passes(&x->filter, row);
-        p->rows += is_kept;
-        x->seen.rows += is_kept;
-        x->seen.scanned++;
-        if (is_kept && x->s->most_rows == ROW_SAMPLE_ALL)
-            TRY(x->s->visit(x->s->arg, row, err));
-        TRY(raw_next(x->reader, &row, err));
+    struct raw_range_end end;
+    TRY(begin_piece(x, r));
+    while (r->row && !is_spent(x, r) && !row_block_is_full(b)) {
+        const bool is_kept = passes(&x->filter, r->row);
+        r->rows += is_kept;
+        r->scanned++;
+        if (is_kept && x->s->most_rows == ROW_SAMPLE_ALL) TRY(visit_row(x, r, b));
+        TRY(raw_next(r->raw, &r->row, &r->error));
     }
-    x->seen.is_partial |= row != NULL;
-    x->seen.bytes += bytes_done(x, p);
-    x->seen.n_bad += x->bad.n_bad;
-    note_first_bad(x->s, &x->bad);
+    if (row_block_is_full(b) || !is_slice(x, r->piece)) return ST_OK;
+    TRY(raw_range_finish(r->raw, &end, &r->error));
+    return end.cut ? ST_DATA : ST_OK;
+}
+
+static bool count_block(void *sampler, struct row_block *b)
+{
+    const struct sampler *x = sampler;
+    struct piece_reader *r = &x->readers[b->reader];
+    if (!r->is_idle) r->status = count_piece(x, r, b);
+    return r->status != ST_OK || !row_block_is_full(b);
+}
+
+/* After a slice that ends inside a quoted cell or at a fault, only a reading from the start of the
+ * file gives the right rows and messages. */
+static void read_rest_at_once(struct sampler *x, struct piece *p)
+{
+    for (struct piece *other = x->pieces; other < x->pieces + x->n_pieces; other++) {
+        if (other->range.file != p->range.file) continue;
+        other->is_dropped = other > p;
+        p->known_rows += other->rows;
+    }
+    p->range.begin = 0;
+    p->range.end = UINT64_MAX;
+}
+
+static enum status finish_count(void *sampler, size_t reader, bool *again,
+                                struct error *err)
+{
+    struct sampler *x = sampler;
+    const struct piece_reader *r = &x->readers[reader];
+    r->piece->first = x->seen.rows;
+    r->piece->rows = r->rows;
+    x->seen.rows += r->rows;
+    x->seen.scanned += r->scanned;
+    *again = is_of_file(r->status) && is_slice(x, r->piece);
+    if (*again) read_rest_at_once(x, r->piece);
+    if (*again || r->is_idle) return ST_OK;
+    if (r->status != ST_OK) return status_of(x, r, err);
+    x->seen.is_partial |= r->row != NULL;
+    x->seen.bytes += bytes_done(r);
+    x->seen.n_bad += r->bad.n_bad;
+    note_first_bad(x->s, &r->bad);
     return ST_OK;
 }
 
@@ -249,9 +392,9 @@ static enum status count_rows(struct sampler *x, size_t effort, struct error *er
 {
     x->effort = effort;
     TRY(choose_pieces(x, err));
-    for (size_t i = 0; i < x->n_pieces; i++)
-        TRY(unless_skipped(x, count_piece(x, &x->pieces[i], err)));
-    return ST_OK;
+    const struct row_rounds pass = {
+        .assign = assign_to_count, .read = count_block, .finish = finish_count};
+    return run_pass(x, pass, err);
 }
 
 /* The filter may choose a small part of the data, and most files may be empty. */
@@ -263,6 +406,42 @@ static bool has_too_few(const struct sampler *x)
     return x->seen.rows < x->s->most_rows / (x->filter.expr ? 4 : 1);
 }
 
+static void keep_counts(const struct sampler *x, struct row_counts *c)
+{
+    if (x->seen.n_bad || x->effort > 1 || x->n_pieces > ROW_COUNTED_PIECES ||
+        raw_range_is_converted(x->form.rows))
+        return;
+    *c = (struct row_counts){x->patterns, x->s->most_rows, .all_bytes = x->all_bytes,
+                             .bytes = x->seen.bytes, .is_partial = x->seen.is_partial};
+    for (size_t i = 0; i < x->n_pieces; i++) c->rows[i] = x->pieces[i].rows;
+}
+
+static enum status reuse_counts(struct sampler *x, const struct row_counts *c,
+                                struct error *err)
+{
+    uint64_t n = 0;
+    x->effort = 1;
+    TRY(choose_pieces(x, err));
+    for (size_t i = 0; i < x->n_pieces && i < ROW_COUNTED_PIECES; n += c->rows[i++]) {
+        x->pieces[i].first = n;
+        x->pieces[i].rows = c->rows[i];
+    }
+    x->seen = (struct census){n, n, .bytes = c->bytes, .is_partial = c->is_partial};
+    return ST_OK;
+}
+
+static enum status take_census(struct sampler *x, struct error *err)
+{
+    const struct row_counts *c = x->s->counts;
+    if (c && c->files == x->patterns && c->all_bytes == x->all_bytes &&
+        c->most_rows == x->s->most_rows && c->most_rows != ROW_SAMPLE_ALL)
+        return reuse_counts(x, c, err);
+    TRY(count_rows(x, 1, err));
+    if (has_too_few(x)) TRY(count_rows(x, MORE_EFFORT, err));
+    if (x->s->new_counts) keep_counts(x, x->s->new_counts);
+    return ST_OK;
+}
+
 /* ---- the second pass ---- */
 
 static uint64_t sample_size(const struct sampler *x)
@@ -271,37 +450,104 @@ static uint64_t sample_size(const struct sampler *x)
                                                                     : x->s->most_rows;
 }
 
-/* The number of the next row to visit, among the counted ones. */
-static uint64_t next_wanted(const struct sampler *x)
+/* The number of the row to visit after so many, among the counted ones. */
+static uint64_t next_wanted(const struct sampler *x, uint64_t taken)
 {
-    const uint64_t n = sample_size(x), taken = x->s->n_rows;
+    const uint64_t n = sample_size(x);
     const uint64_t runs = n / SHORTEST_RUN < MOST_RUNS ? n / SHORTEST_RUN : MOST_RUNS;
     if (taken == n) return UINT64_MAX;
     return taken + row_sample_spread(taken * runs / n, runs, x->seen.rows - n + 1);
 }
 
-/* `number` is that of the piece's first counted row. */
-static enum status visit_piece(struct sampler *x, const struct piece *p, uint64_t number,
-                               struct error *err)
+static uint64_t taken_before(const struct sampler *x, const struct piece *p)
 {
-    const uint64_t end = number + p->rows;
-    uint64_t wanted = next_wanted(x);
-    const struct raw_row *row;
-    if (wanted >= end) return ST_OK;
-    TRY(begin_piece(x, p, &row, err));
-    while (row) {
-        if (passes(&x->filter, row) && number++ >= wanted) {
-            TRY(x->s->visit(x->s->arg, row, err));
-            x->s->n_rows++;
-            wanted = next_wanted(x);
-            if (wanted >= end) break;
+    uint64_t low = 0, high = sample_size(x);
+    /* A single reader makes up for the rows of a piece that has failed. */
+    if (x->n_readers == 1) return x->s->n_rows;
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        if (next_wanted(x, middle) < p->first)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static void assign_to_visit(void *sampler, size_t reader, size_t piece)
+{
+    struct sampler *x = sampler;
+    struct piece_reader *r = &x->readers[reader];
+    struct piece *p = &x->pieces[piece];
+    r->taken = r->first_taken = taken_before(x, p);
+    assign(r, p, next_wanted(x, r->taken) >= p->first + p->rows);
+}
+
+static enum status visit_piece(const struct sampler *x, struct piece_reader *r,
+                               struct row_block *b)
+{
+    const struct piece *p = r->piece;
+    uint64_t wanted = next_wanted(x, r->taken);
+    TRY(begin_piece(x, r));
+    while (r->row && !row_block_is_full(b)) {
+        if (passes(&x->filter, r->row) && p->first + r->rows++ >= wanted) {
+            TRY(visit_row(x, r, b));
+            wanted = next_wanted(x, ++r->taken);
+            r->is_idle = wanted >= p->first + p->rows;
+            if (r->is_idle) break;
         }
-        TRY(raw_next(x->reader, &row, err));
+        TRY(raw_next(r->raw, &r->row, &r->error));
     }
     return ST_OK;
 }
 
+static bool visit_block(void *sampler, struct row_block *b)
+{
+    const struct sampler *x = sampler;
+    struct piece_reader *r = &x->readers[b->reader];
+    if (!r->is_idle) r->status = visit_piece(x, r, b);
+    return r->status != ST_OK || !row_block_is_full(b);
+}
+
+static enum status finish_visit(void *sampler, size_t reader, bool *again,
+                                struct error *err)
+{
+    struct sampler *x = sampler;
+    const struct piece_reader *r = &x->readers[reader];
+    *again = false;
+    x->s->n_rows += r->taken - r->first_taken;
+    return status_of(x, r, err);
+}
+
 /* ---- the whole ---- */
+
+/* Each reader of Parquet or of a command's output would need a process, and objects are fetched
+ * ahead of a single reader. A filter has room for one row. */
+static bool suits_several_readers(const struct sampler *x)
+{
+    for (size_t i = 0; i < x->n_files; i++)
+        if (address_is(x->files[i]) || !strcmp(x->files[i], SOURCE_STREAM)) return false;
+    return !x->form.parquet && !raw_range_is_converted(x->form.rows) && !x->filter.expr;
+}
+
+static enum status open_readers(struct sampler *x, struct error *err)
+{
+    const struct row_consumers *c = &x->s->consumers;
+    size_t n = 1;
+    if (c->threads > 1 && x->all_bytes >= LEAST_BYTES_FOR_THREADS) {
+        if (suits_several_readers(x)) n = parallel_threads(c->threads, ROW_READERS);
+        TRY(threads_create(parallel_threads(c->threads, n + c->n), &x->pool, err));
+    }
+    ARENA_ARRAY(&x->arena, x->readers, n);
+    TRY(arena_status(&x->arena, "readers of a sample", err));
+    x->n_readers = n;
+    raw_allow_plain(x->source);
+    for (struct piece_reader *r = x->readers; r < x->readers + n; r++) {
+        r->bad.max = INFINITY;
+        TRY(raw_share(x->source, &r->bad, &r->raw, err));
+    }
+    return ST_OK;
+}
 
 static enum status open_source(struct sampler *x, const struct data_cfg *data,
                                struct error *err)
@@ -322,18 +568,18 @@ static enum status open_source(struct sampler *x, const struct data_cfg *data,
         x->sizes[i] = state.bytes ? state.bytes : 1; /* sizes are divisors */
         x->all_bytes += (double)x->sizes[i];
     }
-    return raw_share(x->source, &x->bad, &x->reader, err);
+    return open_readers(x, err);
 }
 
 static enum status take_sample(struct sampler *x, struct error *err)
 {
     struct row_sample *s = x->s;
     const struct census *seen = &x->seen;
-    TRY(count_rows(x, 1, err));
-    if (has_too_few(x)) TRY(count_rows(x, MORE_EFFORT, err));
+    TRY(take_census(x, err));
     s->n_rows = s->most_rows == ROW_SAMPLE_ALL ? seen->rows : 0;
-    for (uint64_t i = 0, number = 0; i < x->n_pieces; number += x->pieces[i++].rows)
-        TRY(unless_skipped(x, visit_piece(x, &x->pieces[i], number, err)));
+    const struct row_rounds pass = {
+        .assign = assign_to_visit, .read = visit_block, .finish = finish_visit};
+    if (s->most_rows != ROW_SAMPLE_ALL) TRY(run_pass(x, pass, err));
     s->is_partial = seen->is_partial;
     s->whole = !seen->is_partial && s->n_rows == seen->rows;
     s->all_rows = (double)seen->rows;
@@ -347,14 +593,16 @@ static enum status take_sample(struct sampler *x, struct error *err)
 enum status row_sample_read(const struct data_cfg *data, struct row_sample *s,
                             struct error *err)
 {
-    struct sampler x = {.s = s, .bad_sides = {.max = INFINITY}, .bad = {.max = INFINITY}};
+    struct sampler x = {
+        .s = s, .patterns = data->train.files.v, .bad_sides = {.max = INFINITY}};
     *s->first_bad = '\0';
     enum status st = open_source(&x, data, err);
     const enum cpu_growth before =
         cpu_account_mark(s->most_rows == ROW_SAMPLE_ALL ? CPU_REPEATED : CPU_CAPPED);
     if (st == ST_OK) st = take_sample(&x, err);
     cpu_account_mark(before);
-    raw_close(x.reader);
+    threads_destroy(x.pool);
+    for (size_t i = 0; i < x.n_readers; i++) raw_close(x.readers[i].raw);
     raw_close(x.source);
     expr_scratch_destroy(x.filter.scratch);
     expr_destroy(x.filter.expr);

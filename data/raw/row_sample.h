@@ -10,9 +10,20 @@
 #ifndef MTPS_DATA_RAW_ROW_SAMPLE_H
 #define MTPS_DATA_RAW_ROW_SAMPLE_H
 
-#include "data/raw/raw.h"
+#include "data/raw/row_block.h"
 
 #define ROW_SAMPLE_ALL UINT64_MAX
+
+enum { ROW_COUNTED_PIECES = 256 };
+
+/* What a first pass has found, if it met no bad row. A later sample of the same files and size, with
+ * some of the same columns, then needs only the second pass. It begins as zeros. */
+struct row_counts {
+    const void *files;
+    uint64_t most_rows, rows[ROW_COUNTED_PIECES];
+    double all_bytes, bytes;
+    bool is_partial;
+};
 
 struct row_sample {
     uint64_t most_rows;         /* ROW_SAMPLE_ALL reads everything, once */
@@ -27,6 +38,12 @@ struct row_sample {
     bool filters;
     /* Passes over a damaged file, for callers after which training will report it. */
     bool skips_bad_files;
+    /* With a put(), these take the place of visit(), and get `arg` too. If threads read all rows,
+     * n_bad may count a row twice. */
+    struct row_consumers consumers;
+    /* Both may be NULL, and must be with any of the three options above. */
+    struct row_counts *new_counts;
+    const struct row_counts *counts;
 
     /* Results: */
     uint64_t n_rows;     /* visited */

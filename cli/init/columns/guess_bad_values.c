@@ -6,6 +6,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/times/times.h"
 #include "common/base/log.h"
+#include "common/base/os/control_group.h"
 #include "data/feature/values/values.h"
 
 enum { MOST_WARNINGS = 10 };
@@ -52,21 +53,34 @@ static bool fits(const struct guess *g, const struct guess_column *c, struct tex
     return result == VALUES_NONE || (c->read && values_truth(t) >= 0);
 }
 
-static enum status check_row(void *arg, const struct raw_row *row, struct error *err)
+/* A block counts the bad rows, and holds the column and the text of each bad cell. */
+static enum status check_row(void *arg, const struct raw_row *row, struct row_block *b,
+                             UNUSED struct error *err)
 {
-    struct checker *k = arg;
+    const struct checker *k = arg;
     bool bad = false;
-    (void)err;
     for (size_t i = 0; i < k->n; i++) {
-        struct checked_column *column = &k->columns[i];
-        if (!row->fields[i].n || fits(k->g, column->c, row->fields[i].v[0])) continue;
-        struct text t = row->fields[i].v[0];
-        if (!column->n_bad++)
-            column->example = guess_print(k->g, "%.*s", t.n < 60 ? (int)t.n : 60, t.s);
+        if (!row->fields[i].n || fits(k->g, k->columns[i].c, row->fields[i].v[0]))
+            continue;
+        row_put_size(b, 0, i);
+        row_put_text(b, 0, row->fields[i].v[0]);
         bad = true;
     }
-    k->n_bad += bad;
+    b->n_rows += bad;
     return ST_OK;
+}
+
+static bool count_bad(void *arg, UNUSED size_t consumer, const struct row_block *b)
+{
+    struct checker *k = arg;
+    for (const char *at = b->streams->text; at < b->streams->text + b->streams->n;) {
+        struct checked_column *column = &k->columns[row_get_size(&at)];
+        const struct text t = row_get_text(&at);
+        if (!column->n_bad++)
+            column->example = guess_keep(k->g, (struct text){t.s, t.n < 60 ? t.n : 60});
+    }
+    k->n_bad += b->n_rows;
+    return true;
 }
 
 static const char *expected(struct guess *g, const struct guess_column *c)
@@ -84,7 +98,8 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
     struct row_sample sample = {.most_rows = rows,
                                 .columns = k->names,
                                 .n_columns = k->n,
-                                .visit = check_row,
+                                .consumers = {1, 1, usable_cores(), check_row, count_bad},
+                                .counts = g->counts,
                                 .arg = k};
     k->n_bad = 0;
     TRY(times_sample(g, &data, &sample, NULL, err));

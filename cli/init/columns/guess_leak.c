@@ -9,6 +9,7 @@
 #include "cli/init/log/log_reading.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/parallel.h"
 #include "common/base/text/raw_text.h"
 #include "common/math/fmath.h"
 #include "data/feature/values/values.h"
@@ -26,6 +27,7 @@ struct suspect {
     struct guess_column *c;
     struct value_tally tally; /* width n_tasks * N_SUMS */
     double *filled;     /* [n_tasks][2] rows with a value, or a number but 0, by label */
+    double *auc;        /* [n_tasks] of a column of numbers */
 };
 
 struct leak {
@@ -58,8 +60,8 @@ static enum status set_up(struct leak *l, struct error *err)
         struct suspect *s = &l->suspects[l->n_suspects++];
         s->c = &g->columns[i];
         tally_init(&s->tally, limit, g->n_tasks * N_SUMS);
-        s->filled = arena_take(g->arena, 2 * g->n_tasks, sizeof *s->filled);
-        if (!s->filled) return guess_no_memory(err);
+        s->auc = arena_take(g->arena, g->n_tasks, sizeof *s->auc);
+        if (!ARENA_ARRAY(g->arena, s->filled, 2 * g->n_tasks) || !s->auc) return guess_no_memory(err);
     }
     return ST_OK;
 }
@@ -82,32 +84,42 @@ static void add_labels(struct guess *g, const double *labels)
     }
 }
 
-static enum status add_row(void *arg, const struct raw_row *row, const double *y,
-                           struct error *err)
+static bool add_cell(struct suspect *s, struct text t, const double *y, size_t n_tasks)
 {
-    struct leak *l = arg;
-    add_labels(l->g, y);
-    for (size_t i = 0; i < l->n_suspects; i++) {
-        struct suspect *s = &l->suspects[i];
-        const struct raw_field *f = &row->fields[s->c - l->g->columns];
-        if (!f->n) continue;
-        struct value v;
-        double x = (double)NAN;
-        if (text_number(f->v[0], &v)) x = v.kind == VALUE_INT ? (double)v.i : v.f;
-        for (size_t k = 0; k < l->g->n_tasks && x != 0; k++)
-            if (!isnan(y[k])) s->filled[2 * k + (y[k] > 0.5)]++;
-        size_t place;
-        TRY(tally_add(&s->tally, hash_id(f->v[0].s, f->v[0].n), x, &place, err));
-        if (place == SIZE_MAX) continue;
-        double *sums = s->tally.sums + place * s->tally.width;
-        for (size_t k = 0; k < l->g->n_tasks; k++, sums += N_SUMS) {
-            if (isnan(y[k])) continue;
-            sums[LABELLED]++;
-            sums[POSITIVES] += y[k] > 0.5;
-            sums[LABELS] += y[k];
-        }
+    struct value v;
+    double x = (double)NAN;
+    if (text_number(t, &v)) x = v.kind == VALUE_INT ? (double)v.i : v.f;
+    for (size_t k = 0; k < n_tasks && x != 0; k++)
+        if (!isnan(y[k])) s->filled[2 * k + (y[k] > 0.5)]++;
+    size_t place;
+    if (tally_add(&s->tally, hash_id(t.s, t.n), x, &place, NULL) != ST_OK) return false;
+    if (place == SIZE_MAX) return true;
+    double *sums = s->tally.sums + place * s->tally.width;
+    for (size_t k = 0; k < n_tasks; k++, sums += N_SUMS) {
+        if (isnan(y[k])) continue;
+        sums[LABELLED]++;
+        sums[POSITIVES] += y[k] > 0.5;
+        sums[LABELS] += y[k];
     }
-    return ST_OK;
+    return true;
+}
+
+/* Each suspect has a consumer, and the last consumer takes the labels. */
+static bool add_block(void *arg, size_t i, const struct row_block *b)
+{
+    const struct leak *l = arg;
+    const size_t n_tasks = l->g->n_tasks;
+    const double *y = row_numbers(b, l->g->n_columns);
+    if (i == l->n_suspects) {
+        for (size_t row = 0; row < b->n_rows; row++) add_labels(l->g, y + row * n_tasks);
+        return true;
+    }
+    struct suspect *s = &l->suspects[i];
+    const char *at = b->streams[s->c - l->g->columns].text;
+    struct text t;
+    for (size_t row = 0; row < b->n_rows; row++)
+        if (row_get_first(&at, &t) && !add_cell(s, t, y + row * n_tasks, n_tasks)) return false;
+    return true;
 }
 
 /* ---- verdicts ---- */
@@ -156,36 +168,34 @@ static bool is_pure(const struct suspect *s, size_t k)
     return true;
 }
 
-struct point {
-    double x, positives, negatives;
-};
-
-/* AUC of the number as a score, ties as one half; 0.5 when there is too little. */
-static enum status auc_of(const struct suspect *s, size_t k, double *auc,
-                          struct error *err)
+/* AUC of the number as a score, ties as one half; 0.5 when there is too little. sorted[i].n is the
+ * place of a value in the tally. */
+static double auc_of(const struct suspect *s, size_t k, const struct tally_value *sorted, size_t n)
 {
-    *auc = 0.5;
-    struct point *v = mem_array(s->tally.n, sizeof *v);
-    if (!v) return mem_error(err, "values", s->tally.n * sizeof *v);
-    double positives = 0, negatives = 0, below = 0, sum = 0;
-    size_t n = 0;
-    for (size_t i = 0; i < s->tally.n; i++) {
-        const double *sums = sums_of(s, i, k);
-        if (isnan(s->tally.v[i].number)) continue;
-        v[n++] = (struct point){s->tally.v[i].number, sums[POSITIVES],
-                                sums[LABELLED] - sums[POSITIVES]};
-    }
-    qsort(v, n, sizeof *v, guess_by_number);
+    double positives = 0, negatives = 0, sum = 0;
     for (size_t i = 0; i < n; i++) {
-        sum += v[i].positives * (below + v[i].negatives / 2);
-        below += v[i].negatives;
-        positives += v[i].positives;
-        negatives += v[i].negatives;
+        const double *sums = sums_of(s, sorted[i].n, k), others = sums[LABELLED] - sums[POSITIVES];
+        sum += sums[POSITIVES] * (negatives + others / 2);
+        positives += sums[POSITIVES];
+        negatives += others;
     }
-    if (positives >= ENOUGH_ORDER && negatives >= ENOUGH_ORDER)
-        *auc = sum / (positives * negatives);
+    return positives >= ENOUGH_ORDER && negatives >= ENOUGH_ORDER ? sum / (positives * negatives) : 0.5;
+}
+
+static enum status measure_aucs(void *arg, UNUSED size_t thread, size_t suspect, struct error *err)
+{
+    const struct leak *l = arg;
+    const struct suspect *s = &l->suspects[suspect];
+    if (!guess_is_number(s->c->profile)) return ST_OK;
+    struct tally_value *v = mem_array(s->tally.n, sizeof *v);
+    if (!v) return mem_error(err, "values", s->tally.n * sizeof *v);
+    size_t n = 0;
+    for (size_t i = 0; i < s->tally.n; i++)
+        if (!isnan(s->tally.v[i].number)) v[n++] = (struct tally_value){s->tally.v[i].number, i};
+    const enum status st = guess_sort(v, n, err);
+    for (size_t k = 0; k < l->g->n_tasks; k++) s->auc[k] = auc_of(s, k, v, n);
     mem_free(v);
-    return ST_OK;
+    return st;
 }
 
 /* ---- some rows against the others ---- */
@@ -329,8 +339,7 @@ static double evidence_of_trend(const struct suspect *s, const struct guess_task
     return spread > 0 ? (n * xy - x * y) * (n * xy - x * y) / spread / 2 : 0;
 }
 
-static enum status find_leak(const struct leak *l, const struct suspect *s, size_t k, struct finding *f,
-                             struct error *err)
+static void find_leak(const struct leak *l, const struct suspect *s, size_t k, struct finding *f)
 {
     struct guess *g = l->g;
     const struct guess_task *t = &g->tasks[k];
@@ -343,11 +352,11 @@ static enum status find_leak(const struct leak *l, const struct suspect *s, size
         f->why = guess_print(g, "it equals 1 - %s in every row", t->name);
     else if (is_binary && is_pure(s, k))
         f->why = guess_print(g, "each of its %zu values fully determines %s", s->tally.n, t->name);
-    if (f->why) return ST_OK;
+    if (f->why) return;
     /* An amount that is mostly 0, such as a revenue, has two classes too. */
     if (is_binary || (t->low == 0 && 2 * t->positives < t->labelled)) *f = find_step(l, s, k);
     else f->evidence = evidence_of_trend(s, t, k);
-    if (is_binary && !f->is_sure && guess_is_number(s->c->profile)) TRY(auc_of(s, k, &auc, err));
+    if (is_binary && !f->is_sure && guess_is_number(s->c->profile)) auc = s->auc[k];
     auc = fmax(auc, 1 - auc);
     /* A measurement may nearly settle a diagnosis, but hardly what a user will do. */
     if (auc >= (l->is_log ? very_well : too_well))
@@ -356,10 +365,9 @@ static enum status find_leak(const struct leak *l, const struct suspect *s, size
     double rarer = fmin((double)t->positives, (double)(t->labelled - t->positives));
     f->evidence = fmax(f->evidence, 6 * rarer * (auc - 0.5) * (auc - 0.5));
     if (f->why && is_known_before(l->log, s->c)) f->why = NULL;
-    return ST_OK;
 }
 
-static enum status judge(const struct leak *l, const struct suspect *s, struct error *err)
+static enum status judge(const struct leak *l, const struct suspect *s)
 {
     struct guess_column *c = s->c;
     const char *doubt = NULL;
@@ -369,7 +377,7 @@ static enum status judge(const struct leak *l, const struct suspect *s, struct e
     if (c->doubt && (c->read || c->distinct > 2) && is_known_before(l->log, c)) c->doubt = NULL;
     for (size_t k = 0; k < l->g->n_tasks && !c->doubt; k++) {
         struct finding f;
-        TRY(find_leak(l, s, k, &f, err));
+        find_leak(l, s, k, &f);
         if (f.why && f.is_sure && !is_kept)
             c->doubt = c->leak = guess_print(l->g, "label leak: %s", f.why);
         if (!doubt) doubt = f.why;
@@ -413,10 +421,11 @@ static enum status look_again(struct log_reading *log, struct guess *g, bool *ma
     struct leak l = {g, log, log->list.c || log->user.c || g->when, .of_labels = g == log->g};
     l.may_be_outcome = may_be_outcome;
     enum status st = set_up(&l, err);
-    if (st == ST_OK) st = guess_label_values(g, guess_rows(g, log->q->rows), add_row, &l, err);
+    if (st == ST_OK) st = guess_label_values(g, guess_rows(g, log->q->rows), l.n_suspects + 1, add_block, &l, err);
+    if (st == ST_OK) st = parallel_for(guess_threads(g->rows_seen), l.n_suspects, measure_aucs, &l, err);
     for (size_t k = 0; st == ST_OK && k < g->n_tasks; k++) st = decide_loss(g, &g->tasks[k], err);
     for (size_t i = 0; i < l.n_suspects; i++) {
-        if (st == ST_OK) st = judge(&l, &l.suspects[i], err);
+        if (st == ST_OK) st = judge(&l, &l.suspects[i]);
         tally_close(&l.suspects[i].tally);
     }
     return st;

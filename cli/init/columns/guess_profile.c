@@ -9,6 +9,8 @@
 #include "cli/init/times/times.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/base/os/control_group.h"
+#include "common/base/parallel.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
@@ -217,7 +219,7 @@ static bool is_long_key(struct text t)
 static void add_word(struct guess *g, struct guess_profile *p, struct text t)
 {
     for (struct profile_word *w = p->words; w < p->words + PROFILE_WORDS; w++) {
-        if (!w->text) w->text = guess_print(g, "%.*s", (int)t.n, t.s);
+        if (!w->text) w->text = guess_keep(g, t);
         if (!raw_text_equal(t, raw_text_of(w->text))) continue;
         w->n++;
         break;
@@ -246,10 +248,7 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
     TRY(tally_add(&p->tally, hash_id(t.s, t.n), x, &place, err));
     bool fresh = p->tally.n > n_before;
     guess_locale_add(p, t, plain, fresh);
-    if (fresh && place < SHOWN_TEXTS) {
-        p->texts[place] = arena_strndup(r->g->arena, t.s, t.n);
-        if (!p->texts[place]) return guess_no_memory(err);
-    }
+    if (fresh && place < SHOWN_TEXTS) p->texts[place] = guess_keep(r->g, t);
     p->values++;
     p->bytes += t.n;
     if (number) add_number(p, t, &v);
@@ -300,17 +299,20 @@ static enum status add_bag(struct guess_profile *p, struct text rest, struct err
     return ST_OK;
 }
 
+/* Reads one field of a block's stream. */
 static enum status add_field(struct profiler *r, const struct guess_column *c,
-                             const struct raw_field *f, struct error *err)
+                             const char **at, struct error *err)
 {
     struct guess_profile *p = c->profile;
+    struct text bag;
     p->rows++;
-    if (!f->n) return ST_OK;
-    if (c->said == SAID_BAG) return add_bag(p, f->v[0], err);
-    if (!p->present || f->n < p->fewest) p->fewest = f->n;
-    if (f->n > p->most) p->most = f->n;
+    if (c->said == SAID_BAG) return row_get_first(at, &bag) ? add_bag(p, bag, err) : ST_OK;
+    const size_t n = row_get_size(at);
+    if (!n) return ST_OK;
+    if (!p->present || n < p->fewest) p->fewest = n;
+    if (n > p->most) p->most = n;
     p->present++;
-    for (size_t i = 0; i < f->n; i++) TRY(add_value(r, p, f->v[i], err));
+    for (size_t i = 0; i < n; i++) TRY(add_value(r, p, row_get_text(at), err));
     return ST_OK;
 }
 
@@ -357,16 +359,27 @@ static void forget(struct guess *g)
     }
 }
 
-static enum status add_row(void *arg, const struct raw_row *row, struct error *err)
+static enum status put_row(void *guess, const struct raw_row *row, struct row_block *b, UNUSED struct error *err)
 {
-    struct profiler *r = arg;
-    for (size_t i = 0; i < r->g->n_columns; i++)
-        TRY(add_field(r, &r->g->columns[i], &row->fields[i], err));
+    const struct guess *g = guess;
+    row_put_fields(b, row, g->n_columns);
     return ST_OK;
 }
 
-static enum status summarize(struct guess_profile *p, struct error *err)
+static bool add_block(void *guess, size_t column, const struct row_block *b)
 {
+    struct profiler r = {.g = guess};
+    const char *at = b->streams[column].text;
+    enum status st = ST_OK;
+    for (size_t row = 0; st == ST_OK && row < b->n_rows; row++) st = add_field(&r, &r.g->columns[column], &at, NULL);
+    mem_free(r.room);
+    return st == ST_OK;
+}
+
+static enum status summarize(void *guess, UNUSED size_t thread, size_t column, struct error *err)
+{
+    const struct guess *g = guess;
+    struct guess_profile *p = g->columns[column].profile;
     for (size_t i = 0; i < PROFILE_WORDS; i++)
         if (guess_is_marker(p, &p->words[i])) p->markers += p->words[i].n;
     struct tally_value *v = mem_array(p->tally.n + 1, sizeof *v);
@@ -375,7 +388,7 @@ static enum status summarize(struct guess_profile *p, struct error *err)
     uint64_t all = 0, kept = 0;
     for (size_t i = 0; i < p->tally.n; i++)
         if (!isnan(p->tally.v[i].number)) all += (v[n++] = p->tally.v[i]).n;
-    qsort(v, n, sizeof *v, guess_by_number);
+    const enum status st = guess_sort(v, n, err);
     for (uint64_t cut = 0; first < n && guess_few(cut += v[first].n, all);) first++;
     for (uint64_t cut = 0; first < n && guess_few(cut += v[n - 1].n, all);) n--;
     double sum = 0;
@@ -389,26 +402,25 @@ static enum status summarize(struct guess_profile *p, struct error *err)
         p->usual_mean = sum / (double)kept;
     }
     mem_free(v);
-    return ST_OK;
+    return st;
 }
 
 enum status guess_profile_sample(struct guess *g, struct row_sample *sample, struct error *err)
 {
-    struct profiler r = {.g = g};
+    const size_t n = g->n_columns, threads = sample->consumers.threads;
     sample->columns = g->names;
-    sample->n_columns = g->n_columns;
-    sample->visit = add_row;
-    sample->arg = &r;
+    sample->n_columns = n;
+    sample->consumers = (struct row_consumers){n, n, threads, put_row, add_block};
+    sample->arg = g;
     forget(g);
-    enum status st = times_sample(g, &g->data, sample, NULL, err);
-    mem_free(r.room);
-    for (size_t i = 0; st == ST_OK && i < g->n_columns; i++) st = summarize(g->columns[i].profile, err);
-    return st;
+    TRY(guess_status(g, times_sample(g, &g->data, sample, NULL, err), err));
+    return parallel_on(LEND_THREADS(threads > 1 ? guess_threads(sample->n_rows) : 1), n, summarize, g, err);
 }
 
 enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err)
 {
-    struct row_sample sample = {.most_rows = guess_rows(g, rows)};
+    struct row_sample sample = {.most_rows = guess_rows(g, rows), .consumers.threads = usable_cores()};
+    sample.new_counts = g->counts = arena_take(g->arena, 1, sizeof *g->counts);
     TRY(guess_profile_sample(g, &sample, err));
     if (sample.n_bad * 10 > sample.n_rows)
         return error_set(err, ST_DATA, "%llu of %llu inspected rows are malformed, for example %s",

@@ -5,6 +5,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/log/log_reading.h"
+#include "common/base/parallel.h"
 #include "common/math/fmath.h"
 
 /* ---- columns ---- */
@@ -33,12 +34,12 @@ static bool is_another_item(const struct event_table *t, const struct event_colu
     return 2 * n_items > c->present && name_says(c->column->name, ROLE_ITEM);
 }
 
-static struct surveyed_column survey_column(struct log_reading *l,
+static struct surveyed_column survey_column(const struct log_reading *l,
+                                            struct event_table *t,
+                                            const struct event_column *c,
                                             const struct guess_column *column)
 {
     enum { ITEMS_IN_A_CATEGORY = 3 };
-    struct event_table *t = &l->table;
-    const struct event_column *c = event_table_find(t, column);
     struct surveyed_column s = {.is_passing = c && is_passing(t, c)};
     if (c == l->item.c || c == l->user.c) return s;
     bool is_of_item = c && pattern_dependence(t, l->item.c, c) > 0.95;
@@ -48,6 +49,22 @@ static struct surveyed_column survey_column(struct log_reading *l,
     s.is_category = is_of_item && ITEMS_IN_A_CATEGORY * column->distinct <= t->items.n;
     s.is_another_item = c && !is_of_item && is_another_item(t, c);
     return s;
+}
+
+/* The table is grouped by the item already, so a copy with its own marks changes nothing shared. */
+static enum status add_column(void *reading, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    struct log_reading *l = reading;
+    const struct guess_column *column = &l->g->columns[i];
+    if (column->kind != GUESS_ID) return ST_OK;
+    const struct event_column *c = event_table_find(&l->table, column);
+    struct event_table t = l->table;
+    t.marks = mem_array(c ? c->keys.n : 0, sizeof *t.marks);
+    if (!t.marks) return guess_no_memory(err);
+    l->g->survey->columns[i] = survey_column(l, &t, c, column);
+    mem_free(t.marks);
+    return ST_OK;
 }
 
 /* ---- items ---- */
@@ -90,8 +107,7 @@ enum status survey_log(struct log_reading *l, struct error *err)
                                           (double)t->all_rows / (double)t->n_rows,
                              .repeats = measured.log.repeat_share,
                              .columns = columns};
-    for (size_t i = 0; i < g->n_columns; i++)
-        if (g->columns[i].kind == GUESS_ID) columns[i] = survey_column(l, &g->columns[i]);
     g->survey = s;
-    return ST_OK;
+    event_table_group(&l->table, l->item.c);
+    return parallel_for(guess_threads(t->n_rows), g->n_columns, add_column, l, err);
 }

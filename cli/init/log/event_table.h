@@ -29,6 +29,10 @@ struct event_column {
     struct event_value *values; /* [keys.n] */
     struct key_set keys;        /* hashes of the values */
     size_t present;             /* rows with a value */
+    /* For event_table_skip(): the texts of many first values, and whether some cell is spelt
+     * otherwise than its id. */
+    const char **first_texts;
+    bool has_spellings;
     size_t codes_capacity, values_capacity;
 };
 
@@ -83,6 +87,12 @@ enum status event_table_read_head(struct event_table *t, uint64_t rows,
 enum status event_table_read_users(struct event_table *t, const struct event_column *user,
                                    const struct event_column *item,
                                    struct error *err) MUST_USE;
+/* Has the effect of repeating that call after keys were added to the skipped ones. It reads the files
+ * only if the table lacks something. It may follow a reading only once. */
+enum status event_table_skip(struct event_table *t, const struct event_column *user,
+                             const struct event_column *item, struct error *err) MUST_USE;
+/* Frees the rows and keeps the columns. */
+void event_table_empty(struct event_table *t);
 void event_table_close(struct event_table *t);
 
 /* Gives the rows of each code k the value of into[k], which is NO_VALUE or a code that maps to

@@ -52,6 +52,22 @@ static void add_event(struct sequels *s, struct item_past *past, uint32_t kind,
     past->time = time;
 }
 
+/* A user's rows lie far apart. This fetches the codes of a later row, and the values of a nearer one. */
+ALWAYS_INLINE void prefetch_rows(const struct log_reading *l,
+                                 const struct event_groups *users, size_t i,
+                                 const struct item_past *pasts)
+{
+    enum { NEAR = 16, FAR = 32 };
+    const struct event_column *item = l->item.c, *time = l->time.c;
+    if (i + FAR >= users->start[users->n]) return;
+    const uint32_t near = users->rows[i + NEAR], far = users->rows[i + FAR];
+    PREFETCH(&item->codes[far]);
+    if (item->codes[near] != NO_VALUE) PREFETCH(&pasts[item->codes[near]]);
+    if (!time) return;
+    PREFETCH(&time->codes[far]);
+    if (time->codes[near] != NO_VALUE) PREFETCH(&time->values[time->codes[near]]);
+}
+
 static enum status count_sequels(struct log_reading *l, const struct event_column *event,
                                  struct sequels *s, struct error *err)
 {
@@ -61,6 +77,7 @@ static enum status count_sequels(struct log_reading *l, const struct event_colum
     *s = (struct sequels){.n_kinds = event ? event->keys.n : 1};
     for (size_t user = 0; user < users->n; user++)
         for (size_t i = users->start[user]; i < users->start[user + 1]; i++) {
+            prefetch_rows(l, users, i, pasts);
             uint32_t row = users->rows[i], item = l->item.c->codes[row],
                      kind = event ? event->codes[row] : 0;
             if (item == NO_VALUE || kind == NO_VALUE || log_has_failed(l, row)) continue;

@@ -206,6 +206,6 @@ enum status log_read_usable(struct log_reading *l, struct guess_retrieval *r,
         TRY(judge_ids(take_census(l, l->user.c, true), r, &t->skipped_users, err));
     TRY(judge_ids(take_census(l, l->item.c, false), r, &t->skipped_items, err));
     if (!t->skipped_users.n && !t->skipped_items.n) return ST_OK;
-    TRY(event_table_read_users(t, l->user.c, l->item.c, err));
+    TRY(event_table_skip(t, l->user.c, l->item.c, err));
     return event_table_sort(t, l->time.c, err);
 }

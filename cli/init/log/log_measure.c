@@ -1,9 +1,11 @@
 /* Measures the size of a log, how long its items live, and whether users return to them. */
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
+#include "common/base/parallel.h"
 
 static double median(double *v, size_t n)
 {
@@ -26,11 +28,13 @@ static size_t rows_before(const struct log_reading *l, double time)
 
 /* The newest fifth of the rows, as far as their items had earlier rows. */
 struct item_ages {
+    const struct log_reading *l;
+    const struct event_groups *items;
     double *seconds;
     /* The age in rows, divided by the age that the item would have if its rows were spread over the
      * whole log. Unlike seconds, this does not take rare items for young ones. */
     double *relative;
-    size_t n;
+    _Atomic size_t n; /* only medians are taken, so threads may append in any order */
 };
 
 /* A few users find an item long before the others do, so its age counts from the time by which it
@@ -47,9 +51,23 @@ static void add_ages(const struct log_reading *l, const uint32_t *rows, size_t n
                start = event_number(l->time.c, rows[i / 10]);
         if (isnan(start) || time < newer || time == l->times[0]) continue;
         double age = 1 - (double)rows_before(l, start) / (double)rows_before(l, time);
-        ages->seconds[ages->n] = time - start;
-        ages->relative[ages->n++] = age / fmin(0.9, others / (others + 1));
+        const size_t place = ages->n++;
+        ages->seconds[place] = time - start;
+        ages->relative[place] = age / fmin(0.9, others / (others + 1));
     }
+}
+
+enum { ITEMS_AT_ONCE = 256 };
+
+static enum status add_ages_of_items(void *arg, UNUSED size_t thread, size_t part,
+                                     UNUSED struct error *err)
+{
+    struct item_ages *ages = arg;
+    const struct event_groups *items = ages->items;
+    for (size_t k = part * ITEMS_AT_ONCE; k < items->n && k / ITEMS_AT_ONCE == part; k++)
+        add_ages(ages->l, items->rows + items->start[k],
+                 items->start[k + 1] - items->start[k], ages);
+    return ST_OK;
 }
 
 static enum status measure_lifetime(struct log_reading *l, struct guess_log *log,
@@ -58,16 +76,16 @@ static enum status measure_lifetime(struct log_reading *l, struct guess_log *log
     enum { FEWEST_AGES = 50 };
     double *room = mem_array(2 * l->n_times, sizeof *room);
     if (!room) return guess_no_memory(err);
-    struct item_ages ages = {room, room + l->n_times, 0};
-    const struct event_groups *items = event_table_group(&l->table, l->item.c);
-    for (size_t k = 0; k < items->n; k++)
-        add_ages(l, items->rows + items->start[k], items->start[k + 1] - items->start[k],
-                 &ages);
+    struct item_ages ages = {l, event_table_group(&l->table, l->item.c), room,
+                             room + l->n_times, 0};
+    const enum status st =
+        parallel_for(guess_threads(l->n_times), ages.items->n / ITEMS_AT_ONCE + 1,
+                     add_ages_of_items, &ages, err);
     bool is_measured = ages.n >= FEWEST_AGES && 20 * ages.n >= l->n_times;
     if (is_measured && median(ages.relative, ages.n) < 0.75)
         log->lifetime = median(ages.seconds, ages.n);
     mem_free(room);
-    return ST_OK;
+    return st;
 }
 
 /* How many of a user's n rows are not among the newest. Without a time that cuts the whole log
@@ -159,6 +177,6 @@ enum status log_measure(struct log_reading *l, struct guess_retrieval *r,
     log->sessions = l->session.c ? (double)l->session.c->keys.n * scale : 0;
     log->lifetime = (double)INFINITY;
     if (l->time.c) TRY(collect_times(l, err));
-    log->return_share = measure_returns(l, r);
+    if (!l->has_labels) log->return_share = measure_returns(l, r);
     return r->is_real_time && l->n_times ? measure_lifetime(l, log, err) : ST_OK;
 }

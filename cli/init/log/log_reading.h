@@ -171,7 +171,7 @@ enum status log_describe_columns(struct log_reading *l, struct guess_retrieval *
 /* ---- log_measure.c ---- */
 
 bool log_is_positive(const struct log_reading *l, size_t row);
-/* Fills l->times, and r->log apart from its times and repeats. */
+/* Fills l->times, and r->log apart from its times and repeats. Only a feed gets a return_share. */
 enum status log_measure(struct log_reading *l, struct guess_retrieval *r,
                         struct error *err) MUST_USE;
 

@@ -17,14 +17,20 @@ struct formula {
 
 struct formula_reader {
     struct arena arena;
-    struct row_sample wanted;
-    struct row_expressions *more;
     const struct values_cfg *values;
     const char **names; /* the wanted columns, then the other inputs of formulas */
     struct formula *formulas;
     size_t n_names, n_formulas;
     struct raw_field *fields;
     struct expr_scratch *scratch;
+};
+
+struct formula_pass {
+    const struct guess *g;
+    struct row_sample wanted;
+    struct row_expressions *more;
+    struct formula_reader
+        readers[ROW_READERS]; /* all but the first open at their first row */
 };
 
 const char *times_expression(struct guess *g, const struct guess_column *c)
@@ -66,24 +72,29 @@ static enum status add_formula(struct formula_reader *r, const struct guess *g,
     return ST_OK;
 }
 
-static enum status open_formulas(struct formula_reader *r, const struct guess *g,
-                                 struct error *err)
+static enum status open_formulas(struct formula_pass *p, size_t reader, struct error *err)
 {
-    const struct row_sample *h = &r->wanted;
+    const struct guess *g = p->g;
+    const struct row_sample *h = &p->wanted;
+    struct formula_reader *r = &p->readers[reader];
+    double *numbers = p->more->numbers;
+    if (!numbers)
+        p->more->of_reader[reader] = ARENA_ARRAY(&r->arena, numbers, p->more->n);
+    r->values = &g->data.values;
     ARENA_ARRAY(&r->arena, r->names, h->n_columns + g->n_columns);
-    ARENA_ARRAY(&r->arena, r->formulas, h->n_columns + r->more->n);
+    ARENA_ARRAY(&r->arena, r->formulas, h->n_columns + p->more->n);
     ARENA_ARRAY(&r->arena, r->fields, h->n_columns + 1);
     TRY(arena_status(&r->arena, "columns", err));
     for (size_t i = 0; i < h->n_columns; i++) r->names[r->n_names++] = h->columns[i];
     for (size_t i = 0; i < h->n_columns; i++) {
         const struct guess_column *c = guess_find(g, r->names[i]);
-        if (c && c->formula && !r->more->keeps_cells)
+        if (c && c->formula && !p->more->keeps_cells)
             TRY(add_formula(r, g, c->formula, (struct formula){.column = i}, err));
     }
-    for (size_t i = 0; i < r->more->n; i++) {
-        const struct formula f = {.number = &r->more->numbers[i]};
+    for (size_t i = 0; i < p->more->n; i++) {
+        const struct formula f = {.number = &numbers[i]};
         *f.number = 1;
-        if (r->more->texts[i]) TRY(add_formula(r, g, r->more->texts[i], f, err));
+        if (p->more->texts[i]) TRY(add_formula(r, g, p->more->texts[i], f, err));
     }
     return expr_scratch_create(&r->scratch, err);
 }
@@ -121,26 +132,55 @@ static void compute(struct formula *f, const struct raw_row *row,
     } else if (v.kind != VALUE_MISSING) {
         char digits[VALUES_ID];
         const struct text text = value_id_text(&v, digits);
-        buffer_printf(&f->text, "%.*s", (int)text.n, text.s);
+        if (text.n) buffer_add(&f->text, text.s, strnlen(text.s, text.n));
     }
     f->value = (struct text){f->text.text, f->text.n};
 }
 
-static enum status visit(void *arg, const struct raw_row *row, struct error *err)
+/* Without a block, the row goes to the visitor. */
+static enum status put(void *arg, const struct raw_row *row, struct row_block *b,
+                       struct error *err)
 {
-    struct formula_reader *r = arg;
-    if (!r->n_formulas) return r->wanted.visit(r->wanted.arg, row, err);
-    memcpy(r->fields, row->fields, r->wanted.n_columns * sizeof *r->fields);
+    struct formula_pass *p = arg;
+    const struct row_sample *h = &p->wanted;
+    const size_t reader = b ? b->reader : 0;
+    struct formula_reader *r = &p->readers[reader];
+    if (!r->values) TRY(open_formulas(p, reader, err));
+    if (!r->scratch) return guess_no_memory(err);
+    struct raw_row computed = *row;
+    if (r->n_formulas)
+        computed.fields =
+            memcpy(r->fields, row->fields, h->n_columns * sizeof *r->fields);
     for (struct formula *f = r->formulas; f < r->formulas + r->n_formulas; f++) {
         compute(f, row, r);
         if (f->number) continue;
         if (f->text.failed) return guess_no_memory(err);
         r->fields[f->column] = (struct raw_field){.v = &f->value, .n = f->value.n > 0};
     }
-    r->more->n_true += r->more->n && fabs(r->more->numbers[0]) > 0;
-    struct raw_row computed = *row;
-    computed.fields = r->fields;
-    return r->wanted.visit ? r->wanted.visit(r->wanted.arg, &computed, err) : ST_OK;
+    if (b) return h->consumers.put(h->arg, &computed, b, err);
+    p->more->n_true += p->more->n && fabs(p->more->numbers[0]) > 0;
+    return h->visit ? h->visit(h->arg, &computed, err) : ST_OK;
+}
+
+static enum status visit(void *arg, const struct raw_row *row, struct error *err)
+{
+    return put(arg, row, NULL, err);
+}
+
+static bool take(void *arg, size_t consumer, const struct row_block *b)
+{
+    const struct formula_pass *p = arg;
+    return p->wanted.consumers.take(p->wanted.arg, consumer, b);
+}
+
+static void close_formulas(struct formula_reader *r)
+{
+    for (size_t i = 0; i < r->n_formulas; i++) {
+        expr_destroy(r->formulas[i].expr);
+        buffer_close(&r->formulas[i].text);
+    }
+    expr_scratch_destroy(r->scratch);
+    arena_close(&r->arena);
 }
 
 enum status times_sample(const struct guess *g, const struct data_cfg *data,
@@ -148,20 +188,16 @@ enum status times_sample(const struct guess *g, const struct data_cfg *data,
                          struct error *err)
 {
     struct row_expressions none = {0};
-    struct formula_reader r = {
-        .wanted = *h, .more = more ? more : &none, .values = &g->data.values};
-    enum status st = open_formulas(&r, g, err);
-    h->columns = r.names;
-    h->n_columns = r.n_names;
+    struct formula_pass p = {g, *h, .more = more ? more : &none};
+    enum status st = open_formulas(&p, 0, err);
+    h->columns = p.readers[0].names;
+    h->n_columns = p.readers[0].n_names;
     h->visit = visit;
-    h->arg = &r;
+    if (h->consumers.put) h->consumers.put = put;
+    h->consumers.take = take;
+    h->arg = &p;
     if (st == ST_OK) st = row_sample_read(data, h, err);
     h->arg = NULL;
-    for (size_t i = 0; i < r.n_formulas; i++) {
-        expr_destroy(r.formulas[i].expr);
-        buffer_close(&r.formulas[i].text);
-    }
-    expr_scratch_destroy(r.scratch);
-    arena_close(&r.arena);
+    for (size_t i = 0; i < ROW_READERS; i++) close_formulas(&p.readers[i]);
     return st;
 }

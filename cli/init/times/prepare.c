@@ -7,6 +7,7 @@
 #include "cli/init/columns/guess_words.h"
 #include "cli/init/times/times.h"
 #include "common/base/log.h"
+#include "common/base/os/control_group.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/calendar.h"
 #include "data/feature/values/values.h"
@@ -76,7 +77,7 @@ static void count_odd_time(struct guess *g, struct time_census *k, struct text t
     k->unlikely += !is_placeholder(seconds);
     k->has_early |= seconds < YEAR_1980;
     if (seconds >= YEAR_1980) k->first_late = fmin(k->first_late, seconds);
-    if (!k->odd_text) k->odd_text = guess_print(g, "%.*s", (int)t.n, t.s);
+    if (!k->odd_text) k->odd_text = guess_keep(g, t);
 }
 
 static void count_value(struct guess *g, struct time_census *k, struct text t)
@@ -96,7 +97,7 @@ static void count_value(struct guess *g, struct time_census *k, struct text t)
         return;
     } else if (result == VALUES_INVALID ||
                (result == VALUES_TOO_SMALL && k->c->profile->high < YEAR_1980)) {
-        if (!k->unreadable++) k->c->unread_time = guess_print(g, "%.*s", (int)t.n, t.s);
+        if (!k->unreadable++) k->c->unread_time = guess_keep(g, t);
     } else {
         struct value number;
         if (result == VALUES_TOO_SMALL && text_number(t, &number))
@@ -105,13 +106,22 @@ static void count_value(struct guess *g, struct time_census *k, struct text t)
     }
 }
 
-static enum status count_row(void *arg, const struct raw_row *row, struct error *err)
+static enum status put_row(void *arg, const struct raw_row *row, struct row_block *b,
+                           UNUSED struct error *err)
 {
     const struct time_scan *s = arg;
-    (void)err;
-    for (size_t i = 0; i < s->n; i++)
-        if (row->fields[i].n) count_value(s->g, &s->v[i], row->fields[i].v[0]);
+    row_put_fields(b, row, s->n);
     return ST_OK;
+}
+
+static bool count_column(void *arg, size_t i, const struct row_block *b)
+{
+    const struct time_scan *s = arg;
+    const char *at = b->streams[i].text;
+    struct text t;
+    for (size_t row = 0; row < b->n_rows; row++)
+        if (row_get_first(&at, &t)) count_value(s->g, &s->v[i], t);
+    return true;
 }
 
 static bool may_hold_times(const struct guess_column *c, const struct guess_request *q)
@@ -148,11 +158,12 @@ static enum status scan(struct time_scan *s, const struct guess_request *q,
     if (!s->n) return ST_OK;
     struct data_cfg data = g->data;
     data.n_joins = 0;
-    struct row_sample sample = {.most_rows = ROW_SAMPLE_ALL,
-                                .columns = s->names,
-                                .n_columns = s->n,
-                                .visit = count_row,
-                                .arg = s};
+    struct row_sample sample = {
+        .most_rows = ROW_SAMPLE_ALL,
+        .columns = s->names,
+        .n_columns = s->n,
+        .consumers = {s->n, s->n, usable_cores(), put_row, count_column},
+        .arg = s};
     return times_sample(g, &data, &sample, NULL, err);
 }
 

@@ -28,9 +28,11 @@ struct row_expressions {
     size_t n;
     bool keeps_cells; /* no formula replaces its column */
     uint64_t n_true;  /* the result: rows in which the first one holds */
+    /* For put(), these take the place of `numbers`, and n_true is not counted. */
+    double *of_reader[ROW_READERS];
 };
 /* Like row_sample_read(), but a column with a formula has the formula's values. Either `more` or
- * h->visit may be NULL. Afterwards, the columns and the visitor in *h are not valid. */
+ * h->visit may be NULL. Afterwards, the columns and the functions in *h are not valid. */
 enum status times_sample(const struct guess *g, const struct data_cfg *data,
                          struct row_sample *h, struct row_expressions *more,
                          struct error *err) MUST_USE;

@@ -15,6 +15,8 @@
 
 #include "cli/init/guess_impl.h"
 #include "common/base/hash.h"
+#include "common/base/parallel.h"
+#include "common/base/threads.h"
 #include "common/math/fmath.h"
 #include "data/feature/values/values.h"
 
@@ -29,9 +31,9 @@ struct histogram_bin {
     size_t rows;
 };
 
-struct value_row {
-    float value;
-    uint32_t row;
+struct tree_split {
+    size_t column, bin; /* rows whose bin is above it go right */
+    double gain;
 };
 
 struct booster {
@@ -41,17 +43,19 @@ struct booster {
     size_t n_columns, n_all;    /* n_all includes the shadow columns */
     struct guess_shape *shapes; /* [g->n_columns] the result */
     size_t n_rows, most_rows;
-    uint64_t n_seen, stride;  /* every stride-th row is kept */
-    struct value_row *sorted; /* [most_rows] scratch for one column */
-    float *values;            /* [n_columns][most_rows], NaN: missing */
-    float *y;                 /* [n_tasks][most_rows], NaN: no label */
-    unsigned char *bins;      /* [n_all][most_rows]; 0: missing */
-    float (*edges)[BINS];     /* [n_all]; edges[b] is the least value of bin b + 1 */
+    uint64_t stride;            /* every stride-th row is kept */
+    struct tally_value *sorted; /* [2 * most_rows] for one column; n is the row */
+    float *values;              /* [n_columns][most_rows], NaN: missing */
+    float *y;                   /* [n_tasks][most_rows], NaN: no label */
+    unsigned char *bins;        /* [n_all][most_rows]; 0: missing */
+    float (*edges)[BINS];       /* [n_all]; edges[b] is the least value of bin b + 1 */
     size_t *n_bins;
     double (*gains)[BINS]; /* [n_all]; total gain of splitting after bin b */
     unsigned char *node;   /* [most_rows] each row's node in the current tree */
     double *score, *gradient, *hessian;
-    struct histogram_bin *histogram; /* [NODES][BINS] */
+    struct threads *pool;
+    size_t task, n_nodes; /* of the current tree, and of its deepest level */
+    struct tree_split (*splits)[NODES]; /* [n_all] the best ones of each column */
 };
 
 /* ---- rows ---- */
@@ -62,34 +66,51 @@ static bool is_candidate(const struct guess_column *c)
            (c->kind == GUESS_NUMBER || (c->kind == GUESS_ID && c->unsure));
 }
 
-static enum status add_row(void *arg, const struct raw_row *row, const double *y,
-                           struct error *err)
+static float number_of(const struct booster *t, struct text text)
+{
+    struct value v;
+    if (!text_number(text, &v) &&
+        values_number(&t->g->data.values, text, &v) != VALUES_OK)
+        return NAN;
+    return (float)(v.kind == VALUE_INT ? (double)v.i : v.f);
+}
+
+/* The place of a block's row in the arrays, or SIZE_MAX if it is not kept. */
+static size_t place_of(const struct booster *t, const struct row_block *b, size_t row)
+{
+    const uint64_t seen = b->first_row + row;
+    return seen % t->stride || seen / t->stride >= t->most_rows ? SIZE_MAX
+                                                                : seen / t->stride;
+}
+
+static void add_labels(struct booster *t, const struct row_block *b)
+{
+    const double *y = row_numbers(b, t->g->n_columns);
+    for (size_t row = 0; row < b->n_rows; row++, y += t->g->n_tasks) {
+        const size_t r = place_of(t, b, row);
+        if (r == SIZE_MAX) continue;
+        for (size_t k = 0; k < t->g->n_tasks; k++)
+            t->y[k * t->most_rows + r] = (float)y[k];
+        t->n_rows = r + 1;
+    }
+}
+
+static bool add_block(void *arg, size_t i, const struct row_block *b)
 {
     struct booster *t = arg;
-    (void)err;
-    if (t->n_seen++ % t->stride || t->n_rows == t->most_rows) return ST_OK;
-    size_t r = t->n_rows++;
-    for (size_t i = 0; i < t->n_columns; i++) {
-        const struct raw_field *f = &row->fields[t->columns[i]];
-        struct value v;
-        double x = (double)NAN;
-        if (f->n && (text_number(f->v[0], &v) ||
-                     values_number(&t->g->data.values, f->v[0], &v) == VALUES_OK))
-            x = v.kind == VALUE_INT ? (double)v.i : v.f;
-        t->values[i * t->most_rows + r] = (float)x;
+    const char *at = b->streams[t->columns[i]].text;
+    struct text text = {0};
+    if (!i) add_labels(t, b);
+    for (size_t row = 0; row < b->n_rows; row++) {
+        const bool has_value = row_get_first(&at, &text);
+        const size_t r = place_of(t, b, row);
+        if (r != SIZE_MAX)
+            t->values[i * t->most_rows + r] = has_value ? number_of(t, text) : NAN;
     }
-    for (size_t k = 0; k < t->g->n_tasks; k++) t->y[k * t->most_rows + r] = (float)y[k];
-    return ST_OK;
+    return true;
 }
 
 /* ---- quantile bins ---- */
-
-static int by_value(const void *a, const void *b)
-{
-    const struct value_row *x = a, *y = b;
-    if (x->value != y->value) return x->value < y->value ? -1 : 1;
-    return (x->row > y->row) - (x->row < y->row);
-}
 
 /* Fills t->sorted with the column's values that are not missing. Returns their number. */
 static size_t sort_column(struct booster *t, size_t column)
@@ -97,8 +118,8 @@ static size_t sort_column(struct booster *t, size_t column)
     const float *x = t->values + column * t->most_rows;
     size_t n = 0;
     for (size_t r = 0; r < t->n_rows; r++)
-        if (isfinite(x[r])) t->sorted[n++] = (struct value_row){x[r], (uint32_t)r};
-    qsort(t->sorted, n, sizeof *t->sorted, by_value);
+        if (isfinite(x[r])) t->sorted[n++] = (struct tally_value){x[r], r};
+    guess_sort_with(t->sorted, t->sorted + n, n);
     return n;
 }
 
@@ -107,12 +128,12 @@ static void find_bins(struct booster *t, size_t column)
     const float *x = t->values + column * t->most_rows;
     float *edges = t->edges[column];
     size_t n = sort_column(t, column), bins = 1;
-    if (n) edges[0] = t->sorted[0].value;
+    if (n) edges[0] = (float)t->sorted[0].number;
     /* Each bin takes its share of the remaining rows, so a frequent value uses only one. */
     for (size_t i = 1, start = 0; i < n && bins < BINS - 1; i++) {
-        if (t->sorted[i].value == t->sorted[i - 1].value) continue;
+        if (t->sorted[i].number == t->sorted[i - 1].number) continue;
         if ((i - start) * (BINS - bins) < n - start) continue;
-        edges[bins++] = t->sorted[i].value;
+        edges[bins++] = (float)t->sorted[i].number;
         start = i;
     }
     t->n_bins[column] = n ? bins + 1 : 1;
@@ -148,25 +169,22 @@ static double leaf_score(double gradient, double hessian)
     return gradient * gradient / (hessian + ridge);
 }
 
-struct tree_split {
-    size_t column, bin; /* rows whose bin is above it go right */
-    double gain;
-};
-
 static void find_splits(struct booster *t, size_t column, size_t n_nodes,
                         struct tree_split *best)
 {
     const unsigned char *bins = t->bins + column * t->most_rows;
-    memset(t->histogram, 0, n_nodes * BINS * sizeof *t->histogram);
+    struct histogram_bin histogram[NODES * BINS];
+    memset(histogram, 0, n_nodes * BINS * sizeof *histogram);
+    memset(best, 0, n_nodes * sizeof *best);
     for (size_t r = 0; r < t->n_rows; r++) {
         if (t->hessian[r] <= 0) continue;
-        struct histogram_bin *b = &t->histogram[t->node[r] * BINS + bins[r]];
+        struct histogram_bin *b = &histogram[t->node[r] * BINS + bins[r]];
         b->gradient += t->gradient[r];
         b->hessian += t->hessian[r];
         b->rows++;
     }
     for (size_t k = 0; k < n_nodes; k++) {
-        const struct histogram_bin *h = t->histogram + k * BINS;
+        const struct histogram_bin *h = histogram + k * BINS;
         struct histogram_bin all = {0, 0, 0}, left = {0, 0, 0};
         for (size_t b = 0; b < t->n_bins[column]; b++) {
             all.gradient += h[b].gradient;
@@ -188,18 +206,28 @@ static void find_splits(struct booster *t, size_t column, size_t n_nodes,
     }
 }
 
+static void split_columns(void *arg, size_t thread)
+{
+    struct booster *t = arg;
+    for (size_t i = thread; i < t->n_all; i += threads_size(t->pool))
+        find_splits(t, i, t->n_nodes, t->splits[i]);
+}
+
 static void grow_tree(struct booster *t)
 {
     memset(t->node, 0, t->n_rows);
     for (size_t depth = 0; depth < DEPTH; depth++) {
         struct tree_split best[NODES] = {{0, 0, 0}};
-        size_t n_nodes = (size_t)1 << depth;
-        for (size_t i = 0; i < t->n_all; i++) find_splits(t, i, n_nodes, best);
+        size_t n_nodes = t->n_nodes = (size_t)1 << depth;
+        threads_run(t->pool, "splits", split_columns, t);
+        for (size_t i = 0; i < t->n_all; i++)
+            for (size_t k = 0; k < n_nodes; k++)
+                if (t->splits[i][k].gain > best[k].gain) best[k] = t->splits[i][k];
         for (size_t k = 0; k < n_nodes; k++)
             if (best[k].gain > 0) t->gains[best[k].column][best[k].bin] += best[k].gain;
         for (size_t r = 0; r < t->n_rows; r++) {
             const struct tree_split *b = &best[t->node[r]];
-            bool right = b->gain > 0 && t->bins[b->column * t->most_rows + r] > b->bin;
+            bool right = (b->gain > 0) & (t->bins[b->column * t->most_rows + r] > b->bin);
             t->node[r] = (unsigned char)(2 * t->node[r] + right);
         }
     }
@@ -208,8 +236,10 @@ static void grow_tree(struct booster *t)
         gradient[t->node[r]] += t->gradient[r];
         hessian[t->node[r]] += t->hessian[r];
     }
-    for (size_t r = 0; r < t->n_rows; r++)
-        t->score[r] -= shrinkage * gradient[t->node[r]] / (hessian[t->node[r]] + ridge);
+    double step[NODES];
+    for (size_t k = 0; k < NODES; k++)
+        step[k] = shrinkage * gradient[k] / (hessian[k] + ridge);
+    for (size_t r = 0; r < t->n_rows; r++) t->score[r] -= step[t->node[r]];
 }
 
 /* Whether the residuals of rows with the same value agree more than by chance, which the
@@ -221,9 +251,9 @@ static bool is_coded(struct booster *t, size_t column)
     double products = 0, variance = 0;
     for (size_t i = 0; i < n;) {
         double sum = 0, squares = 0;
-        for (float value = t->sorted[i].value; i < n && t->sorted[i].value == value;
+        for (double value = t->sorted[i].number; i < n && t->sorted[i].number == value;
              i++) {
-            double residual = t->gradient[t->sorted[i].row];
+            double residual = t->gradient[t->sorted[i].n];
             products += residual * sum;
             variance += residual * residual * squares;
             sum += residual;
@@ -233,24 +263,34 @@ static bool is_coded(struct booster *t, size_t column)
     return products > 2.5 * sqrt(variance);
 }
 
-static void boost(struct booster *t, size_t task)
+static void find_gradients(void *arg, size_t thread)
 {
-    const float *y = t->y + task * t->most_rows;
-    const struct guess_task *of = &t->g->tasks[task];
+    const struct booster *t = arg;
+    const float *y = t->y + t->task * t->most_rows;
+    const struct guess_task *of = &t->g->tasks[t->task];
     double mean = of->sum / (double)of->labelled;
     double deviation = sqrt(of->squares / (double)of->labelled - mean * mean);
     bool binary = of->loss == LOSS_BCE;
+    const size_t n = threads_size(t->pool), end = t->n_rows * (thread + 1) / n;
+    for (size_t r = t->n_rows * thread / n; r < end; r++) {
+        double p = binary ? fmath_sigmoid(t->score[r]) : t->score[r];
+        double target = binary ? (double)y[r] : ((double)y[r] - mean) / deviation;
+        bool known = !isnan(y[r]) && (binary || deviation > 0);
+        t->gradient[r] = known ? p - target : 0;
+        t->hessian[r] = !known ? 0 : binary ? p * (1 - p) : 1;
+    }
+}
+
+static void boost(struct booster *t, size_t task)
+{
+    const struct guess_task *of = &t->g->tasks[task];
+    double mean = of->sum / (double)of->labelled;
     if (!(of->low < of->high)) return;
-    double start = binary ? fmath_log(mean / (1 - mean)) : 0;
+    double start = of->loss == LOSS_BCE ? fmath_log(mean / (1 - mean)) : 0;
+    t->task = task;
     for (size_t r = 0; r < t->n_rows; r++) t->score[r] = start;
     for (size_t tree = 0; tree < TREES; tree++) {
-        for (size_t r = 0; r < t->n_rows; r++) {
-            double p = binary ? fmath_sigmoid(t->score[r]) : t->score[r];
-            double target = binary ? (double)y[r] : ((double)y[r] - mean) / deviation;
-            bool known = !isnan(y[r]) && (binary || deviation > 0);
-            t->gradient[r] = known ? p - target : 0;
-            t->hessian[r] = !known ? 0 : binary ? p * (1 - p) : 1;
-        }
+        threads_run(t->pool, "gradients", find_gradients, t);
         grow_tree(t);
     }
     for (size_t i = 0; i < t->n_columns; i++)
@@ -278,10 +318,10 @@ static void keep_edges(struct booster *t, size_t column, enum guess_pieces kind,
     size_t n_values = sort_column(t, column), n = 0;
     double edges[GUESS_EDGES];
     if (!n_inner) return;
-    edges[n++] = t->sorted[n_values / 200].value;
+    edges[n++] = t->sorted[n_values / 200].number;
     for (size_t i = 0; i <= n_inner; i++) {
-        double x = i < n_inner ? inner[i]
-                               : (double)t->sorted[n_values - 1 - n_values / 200].value;
+        double x =
+            i < n_inner ? inner[i] : t->sorted[n_values - 1 - n_values / 200].number;
         if (x > edges[n - 1]) edges[n++] = x;
     }
     s->n_edges[kind] = n > 2 ? n : 0;
@@ -368,11 +408,11 @@ static enum status allocate(struct booster *t, struct error *err)
     ARENA_ARRAY(&t->arena, t->gains, m);
     ARENA_ARRAY(&t->arena, t->n_bins, m);
     ARENA_ARRAY(&t->arena, t->node, t->most_rows);
-    ARENA_ARRAY(&t->arena, t->sorted, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->sorted, 2 * t->most_rows);
     ARENA_ARRAY(&t->arena, t->score, t->most_rows);
     ARENA_ARRAY(&t->arena, t->gradient, t->most_rows);
     ARENA_ARRAY(&t->arena, t->hessian, t->most_rows);
-    ARENA_ARRAY(&t->arena, t->histogram, (size_t)NODES * BINS);
+    ARENA_ARRAY(&t->arena, t->splits, m);
     return arena_status(&t->arena, "boosted trees", err);
 }
 
@@ -382,13 +422,17 @@ enum status guess_bin_edges(struct guess *g, const struct guess_shape **shapes,
     struct booster t = {.g = g};
     enum status st = allocate(&t, err);
     if (st == ST_OK && t.n_columns)
-        st = guess_label_values(g, g->rows_seen, add_row, &t, err);
+        st = guess_label_values(g, g->rows_seen, t.n_columns, add_block, &t, err);
+    if (st == ST_OK)
+        st = threads_create(parallel_threads(guess_threads(t.n_rows), t.n_all), &t.pool,
+                            err);
     if (st == ST_OK && t.n_columns && t.n_rows) {
         for (size_t i = 0; i < t.n_columns; i++) find_bins(&t, i);
         for (size_t k = 0; k < SHADOWS; k++) add_shadow(&t, k);
         for (size_t k = 0; k < g->n_tasks; k++) boost(&t, k);
         select_edges(&t);
     }
+    threads_destroy(t.pool);
     arena_close(&t.arena);
     *shapes = t.shapes;
     return st;

@@ -38,7 +38,7 @@ struct search {
 
 static enum status open_probe(const struct search *s, struct probe *p, struct error *err)
 {
-    const struct raw_wanted nothing = {.source = s->source};
+    const struct raw_wanted nothing = {.source = s->source, .plain = true};
     enum source_line kind;
     struct text record;
     bool can_seek;

@@ -38,6 +38,11 @@ same_bytes "the default changes no score of a known video" mean.csv zero.csv
 awk 'NR == 800 { sub(/,v[0-9]+/, ",v999") } 1' old.csv >gap.csv
 expect_exit 0 "a log has a gap that the sample misses" "${init[@]}" --data gap.csv --rows 200 -o gap.yaml
 same "so the mean would change its weights, and is not drafted" 0 "$(grep -c 'default: mean' gap.yaml)"
+for log in old:1 gap:0; do
+    awk '{ print (NR > 1 ? 1700000000 + NR * 60 : "ts") "," $0 }' "${log%:*}.csv" >timed.csv
+    expect_exit 0 "${log%:*}.csv is split by a time" "${init[@]}" --data timed.csv --rows 200 -o timed.yaml --force
+    same "  and that reading decides on the mean" "1 ${log#*:}" "$(grep -c 'newest(ts' timed.yaml) $(grep -cm1 'default: mean' timed.yaml)"
+done
 
 # ---- scoring
 warns --input predict zero new.csv -o scores.csv

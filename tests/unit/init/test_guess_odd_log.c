@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "cli/init/impressions/survey.h"
 #include "cli/init/log/log_reading.h"
 #include "common/base/hash.h"
 #include "tests/unit/init/guess_sample.h"
@@ -108,6 +109,78 @@ static void a_guest_is_found_outside_the_sample(void **state)
     assert_int_equal(log_read_usable(&l, &r, &f->err), ST_OK);
     assert_string_equal(or_empty(r.usable), "coalesce(user, \"\") not in [\"guest\"]");
     event_table_close(&l.table);
+}
+
+static void assert_same_columns(const struct event_column *a,
+                                const struct event_column *b, size_t n_rows)
+{
+    assert_true(a->keys.n == b->keys.n && a->present == b->present);
+    assert_memory_equal(a->codes, b->codes, n_rows * sizeof *a->codes);
+    for (size_t k = 0; k < a->keys.n; k++) {
+        assert_int_equal(key_set_find(&a->keys, b->keys.keys[k]), k);
+        assert_true(a->values[k].rows == b->values[k].rows &&
+                    a->values[k].number == b->values[k].number);
+        assert_string_equal(or_empty(a->values[k].text), or_empty(b->values[k].text));
+    }
+}
+
+/* The skipped user comes first: with a few rows, with very many values, and with other spellings. */
+static void skipping_rows_is_like_never_reading_them(void **state)
+{
+    struct guess_sample *f = *state;
+    for (int k = 0; k < 3; k++) {
+        struct event_table t[2];
+        guess_line(f, "user,item,time");
+        for (int i = 0; i < (k == 1 ? 1500 : 100); i++)
+            guess_line(f, "0,%d%s,%d", 1 + i, k == 2 ? ".0" : "", START - i);
+        for (int i = 0; i < ROWS; i++)
+            guess_line(f, "%.0d,%d,%d", i % USERS, item_in(i), START + i * GAP);
+        f->q.user = "user";
+        understand(f);
+        for (size_t late = 0; late < 2; late++) {
+            struct event_table *x = &t[late];
+            *x = (struct event_table){.g = f->g};
+            for (size_t i = 0; i < 3; i++) event_table_add(x, &f->g->columns[i]);
+            const struct event_column *c = x->columns;
+            assert_int_equal(event_table_read_users(x, c, c + 1, &f->err), ST_OK);
+            key_set_add(&x->skipped_users, event_table_key(x, (struct text){"0", 1}));
+            key_set_add(&x->skipped_items, event_table_key(x, (struct text){"8", 1}));
+            assert_int_equal(
+                (late ? event_table_skip : event_table_read_users)(x, c, c + 1, &f->err),
+                ST_OK);
+            assert_true(x->items.n == ITEMS - 1 && x->n_rows == t->all_rows &&
+                        x->all_rows < ROWS);
+        }
+        for (size_t i = 0; i < 3; i++)
+            assert_same_columns(&t[0].columns[i], &t[1].columns[i], t->n_rows);
+        event_table_close(&t[0]);
+        event_table_close(&t[1]);
+    }
+}
+
+/* The log is just large enough for every stage to start threads. Items live for 600 rows. */
+static void threads_survey_every_row(void **state)
+{
+    struct guess_sample *f = *state;
+    const struct guess_shape *shapes;
+    uint64_t clicks = 0;
+    guess_line(f, "user_id,item_id,shop_id,price,time,click");
+    for (int i = 0; i < 12000; i++) {
+        const int item = i / 20 + (int)(hash_pair(1, (uint64_t)i) % 30),
+                  price = item * 7 % 50;
+        const bool click = guess_click(i) || (price > 25 && i % 2);
+        clicks += click;
+        guess_line(f, "u%d,i%d,s%d,%d.5,%d,%d", i % 11 ? i % USERS : USERS, item,
+                   item % 9, price, START + i * 60, click);
+    }
+    f->q.may_retrieve = true;
+    guess_good(f, "click");
+    assert_true(f->g->rows == 12000 && f->g->tasks->positives == clicks);
+    assert_true(f->g->survey->columns[1].is_passing &&
+                f->g->survey->columns[2].is_category);
+    assert_true(f->g->survey->lifetime < 600 * 60);
+    assert_int_equal(guess_bin_edges(f->g, &shapes, &f->err), ST_OK);
+    assert_false(shapes[3].weak);
 }
 
 static void placeholders_go_and_bestsellers_stay(void **state)
@@ -235,6 +308,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         GUESS_TEST(no_single_user_decides),
         GUESS_TEST(a_guest_is_found_outside_the_sample),
+        GUESS_TEST(skipping_rows_is_like_never_reading_them),
+        GUESS_TEST(threads_survey_every_row),
         GUESS_TEST(placeholders_go_and_bestsellers_stay),
         GUESS_TEST(returns_are_a_mean_over_users),
         GUESS_TEST(unfit_columns_get_no_role),
