@@ -56,7 +56,7 @@ stage_threads() {
         -DMTPS_SANITIZE=thread -- mtps settings_probe "${units[@]/#/test_unit_}"
     # ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.
     TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
-        ctest --test-dir build/tsan -R "^(e2e[.](replies|save_threads)|unit[.]($(IFS='|' && echo "${units[*]}")))\$" \
+        ctest --test-dir build/tsan -R "^(e2e[.](replies|save_threads|search_threads)|unit[.]($(IFS='|' && echo "${units[*]}")))\$" \
         --output-on-failure --no-tests=error </dev/null
 }
 
