@@ -108,12 +108,14 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     return c;
 }
 
-/* A second epoch can memorize ids that hardly repeat. */
+/* A second epoch can memorize ids that hardly repeat, unless their table restarts. */
 static struct suspect judge_ids(const struct session *s, const struct sample *sample,
-                                size_t id)
+                                const struct schema_feature *f)
 {
+    const size_t id = f->place;
     double share = sample->uses[id] > 0 ? sample->distinct[id] / sample->uses[id] : 0;
-    bool repeated = s->spec.settings->train.epochs > 1;
+    bool repeated = s->spec.settings->train.epochs > 1 &&
+                    !s->schema->tables[f->table]->evict.each_epoch;
     return (struct suspect){.cause = repeated && share > 0.5 ? RARE_IDS : NO_CAUSE,
                             .size = share};
 }
@@ -127,7 +129,7 @@ static struct suspect find_suspect(const struct session *s, const struct sample 
         size_t n = f->kind == FEATURE_DENSE ? f->width : f->kind == FEATURE_ID;
         for (size_t k = f->place; k < f->place + n; k++) {
             struct suspect c = f->kind == FEATURE_ID
-                                   ? judge_ids(s, sample, k)
+                                   ? judge_ids(s, sample, f)
                                    : judge_column(s, sample->inputs[k], k);
             c.feature = f->name;
             if (c.cause > worst.cause || (c.cause == worst.cause && c.size > worst.size))
@@ -182,7 +184,7 @@ static void describe(const struct suspect *c, const struct settings *s, char *ou
         snprintf(
             out, size,
             "no feature seems to be the cause; check the label, the learning rates and the "
-            "number of steps");
+            "number of steps, or train on more rows");
     }
 }
 
@@ -227,24 +229,53 @@ static bool is_absurd_logloss(double loss, double constant)
     return !(loss < 2 * constant + 0.1);
 }
 
+/* What the constant gains on each row by knowing the rate of these very rows. */
+static double gain_of_hindsight(const struct metric_result *r)
+{
+    const double p = r->label_mean, predicted = r->pcoc * p;
+    return -p * log(predicted) - (1 - p) * log1p(-predicted) - entropy(p);
+}
+
+/* Whether the rows are enough to tell this model from one whose loss is 2 % below the constant's.
+ * A model that gains G in log-likelihood over all rows does so with a variance of about 2 G.
+ * Bad luck of Z standard errors costs most at G = Z^2 / 2. */
+static bool rules_out_gain(enum loss_kind kind, const struct metric_result *r,
+                           double constant)
+{
+    static const double USEFUL = 0.02, Z = 3;
+    const bool binary = loss_is_binary(kind);
+    if ((binary ? r->auc : r->xauc) == 0.5) return true; /* the scores are all equal */
+    const double n = (double)r->rows;
+    const double seen = n * (binary ? constant - r->logloss : log(constant / r->rmse));
+    const double gain = fmax(n * USEFUL * (binary ? constant : 1), Z * Z / 2);
+    const double luck = binary ? fmin(n * gain_of_hindsight(r), Z * Z / 2) : 0;
+    return seen + luck < gain - Z * sqrt(2 * gain);
+}
+
 /* Of the losses for numbers only mse aims at the mean, so a good model with another loss
  * can have a higher RMSE than the mean has. */
 static bool is_poor(enum loss_kind kind, const struct metric_result *r, double constant,
                     bool trained)
 {
+    const bool can_tell = trained && rules_out_gain(kind, r, constant);
     if (loss_is_binary(kind))
         return is_absurd_logloss(r->logloss, constant) ||
-               (trained && r->logloss >= constant);
+               (can_tell && r->logloss >= constant);
     bool minimizes_rmse = loss_outputs_label(kind) && loss_entries[kind]->is_squared;
     bool useless = r->rmse >= constant && (minimizes_rmse || r->xauc <= 0.5);
-    return !(r->rmse < 3 * constant) || (trained && useless);
+    return !(r->rmse < 3 * constant) || (can_tell && useless);
 }
 
-/* The AUC is over three standard errors above that of a random order. */
-static bool orders_rows(const struct metric_result *r)
+/* The standard error of the AUC of a random order. */
+static double auc_error(const struct metric_result *r)
 {
     const double pairs = r->positives * ((double)r->rows - r->positives);
-    return r->auc > 0.5 + 3 * sqrt((double)r->rows / (12 * pairs));
+    return sqrt((double)r->rows / (12 * pairs));
+}
+
+static bool orders_rows(const struct metric_result *r)
+{
+    return r->auc > 0.5 + 3 * auc_error(r);
 }
 
 static void judge_task(struct warning *w, size_t k, const struct metric_result *r,
@@ -286,7 +317,8 @@ static void warn_of_decay(const struct settings *s, const char *what,
                            (double)t->batch_size / (double)t->base_batch_size;
     const double decay = t->optimizer.lr * t->optimizer.weight_decay * batches;
     for (size_t k = 0; k < s->n_ranking_tasks && decay > strong; k++)
-        if (results[k].rows >= MIN_ROWS && fabs(results[k].auc - 0.5) < 0.05)
+        if (results[k].rows >= MIN_ROWS && fabs(results[k].auc - 0.5) < 0.05 &&
+            auc_error(&results[k]) < 0.05)
             log_line(
                 LOG_WARN, "train",
                 "%s: task %s has learnt almost nothing (AUC %.3f), and a weight_decay of %g is "
@@ -311,8 +343,9 @@ void loss_warn_calibrated(const struct session *s, const struct metric_result *b
 {
     struct warning w = {.settings = s->spec.settings, .session = s, .data = s->valid};
     for (size_t k = 0; k < w.settings->n_tasks; k++) {
-        bool is_useless =
-            loss_is_binary(w.settings->tasks[k].loss) && !orders_rows(&after[k]);
+        const enum loss_kind loss = w.settings->tasks[k].loss;
+        bool is_useless = loss_is_binary(loss) && !orders_rows(&after[k]) &&
+                          rules_out_gain(loss, &after[k], entropy(after[k].label_mean));
         w.what = is_useless ? "data.valid, before calibration" : "data.valid";
         judge_task(&w, k, is_useless ? &before[k] : &after[k], steps);
     }

@@ -13,6 +13,7 @@ mtps_test(unit file_changes LINK mtps::worker)
 mtps_test(unit start LINK mtps::worker)
 mtps_test(unit lanes LINK mtps::worker)
 mtps_test(unit early_stop LINK mtps::worker)
+mtps_test(unit loss_warning LINK mtps::worker m)
 mtps_test(unit epochs LINK m)
 mtps_test(unit worker_step LINK mtps::worker mtps::ps mtps::prepared mtps::model mtps::math
           SOURCES ../../lib/rows_digest.c)
