@@ -1,4 +1,4 @@
-"""Rewords the messages of `mtps init`, which name its options, for callers who pass arguments instead."""
+"""Rewords the messages of `mtps init` and `mtps train`, which name options and files, for callers who pass arguments instead."""
 
 from __future__ import annotations
 
@@ -11,6 +11,43 @@ _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
 _OPTION = re.compile(r"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ([A-Z][A-Z=:]+\b|'[^']*'|(?:day|month)_first))?(:?)")
+
+# Patterns and their replacements, in the order in which they apply.
+_OF_TRAIN = (
+    (r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}'),
+    ("--fresh", "fresh=True"),
+    ("--run-dir NEW", "another run_dir"),
+)
+# An estimator has rows instead of files, and makes its hot starts itself.
+_OF_FITTING = (
+    (r"start without hot_start\.from", "call fit()"),
+    (r"list their files in data\.train\.files", "pass them as X"),
+    (r"list only the new files in data\.train, (set data\.time if the files are rewritten, )?", "pass only new rows, "),
+    (r"\S+\.frame (has no column .*) in all files without it", r"the table \1"),
+    ("or without the hot start", "or call fit()"),
+    ("train once without --hot|run `mtps init` again on the whole log", "call fit() on the whole log"),
+    ("or use --follow", "or call partial_fit() more often"),
+    (r" \(`mtps data head` shows the data's\)| with `mtps data head`", ""),
+    ("`mtps weights RUN` fits the feed's weights again, and (.*) what else helps", r"\1 what helps"),
+    ("add --fresh (to|for) ", r"pass another run_dir \1 "),
+    (r"add (\S+) to hot_start\.exclude", r"pass set={'hot_start.exclude': ['\1']}"),
+    (r"\bset (\w+(?:\.\w+)+): true\b", r"pass set={'\1': True}"),
+    *_OF_TRAIN,
+)
+
+
+def for_train(text: str) -> str:
+    return _replace(text, _OF_TRAIN)
+
+
+def for_fitting(text: str) -> str:
+    return _replace(text, _OF_FITTING)
+
+
+def _replace(text: str, phrases: Collection[tuple[str, str]]) -> str:
+    for pattern, replacement in phrases:
+        text = re.sub(pattern, replacement, text)
+    return text
 
 
 def for_init(text: str) -> str:

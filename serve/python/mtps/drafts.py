@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from mtps import hot, inputs, labels
+from mtps import labels
 from mtps.config import Config, find
 
 SQUARED_ERROR: dict[str, Any] = {"loss": "mse", "standardize": True}
@@ -35,20 +34,7 @@ def regression_keys(settings: Mapping[str, Any], columns: Mapping[str, str], wan
     return changes
 
 
-def warn_of_dropped(draft: Config, tasks: Mapping[str, Any], given: Iterable[str], used: Sequence[str]) -> None:
-    """Names the given columns, and those that the draft lists, unless they are used or the tasks' labels read them."""
+def dropped_columns(draft: Config) -> dict[str, str]:
+    """The reason for each column that the draft lists as not being a feature."""
     listed = _UNUSED.search(draft.text)
-    reasons = dict(re.findall(r"^  #   (.+?)  +(\S.*)$", listed[1] if listed else "", re.M))
-    unread = [
-        column for column in {**dict.fromkeys(given), **reasons} if not any(inputs.holds(column, x) for x in used)
-    ]
-    of_labels = hot.read_by(tasks, unread)
-    dropped = [
-        f"'{name}' ({reasons.get(name, 'the draft has no feature of it')})" for name in unread if name not in of_labels
-    ]
-    if dropped:
-        warnings.warn(
-            f"the model does not use the column{'s' * (len(dropped) > 1)} {', '.join(dropped)}; "
-            "ids=[COLUMN] keeps a column as an id, and a config of your own can read it in any way",
-            stacklevel=4,
-        )
+    return dict(re.findall(r"^  #   (.+?)  +(\S.*)$", listed[1] if listed else "", re.M))

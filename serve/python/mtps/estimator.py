@@ -15,12 +15,12 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import advice, drafts, former_names, hot, inputs, labels, models, saving, sides, tables
-from mtps.config import ConfigLike, Data, Joins, Label, Texts
+from mtps import advice, drafts, former_names, hot, inputs, labels, models, saving, sides, tables, unused
+from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
 from mtps.config import arguments, assign, draft, find, joined, settings_of, with_files
 from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas
-from mtps.run import scores_of, train
+from mtps.run import scores_of, train_in
 from mtps.tables import Table
 from mtps_infer import _files, _foreign, _names
 
@@ -102,10 +102,11 @@ class Estimator:
             named = {**dict.fromkeys(run_tasks), **(self.set or {})}
             labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, named)
         config: ConfigLike
+        reasons: dict[str, str] = {}
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
             config = draft(labelled, tasks or self.label, advice.for_estimator, self.progress, **self._params(_DRAFTING))
-            drafted = settings_of(config)
+            drafted, reasons = settings_of(config), drafts.dropped_columns(config)
             numbers = {name: tasks[name] for name in classes if classes[name] is None}
             changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
             changes.update(drafts.without_test_rows(drafted))
@@ -120,8 +121,7 @@ class Estimator:
         self._remember_columns(rows)
         if rows is not given:
             self.feature_names_in_[:] = given.columns
-        if self.config is None:
-            self._warn_of_dropped(config, drafted["tasks"], labelled)
+        self._warn_of_unused(labelled, self.join, reasons, unused.OF_DRAFT if self.config is None else unused.OF_CONFIG)
         return self
 
     def partial_fit(
@@ -157,6 +157,7 @@ class Estimator:
             labelled = self._with_labels(rows, given)
             weights = inputs.weights(sample_weight, rows)
             later = self._hot_start(rows, labelled, weights, None, {}, join, set, run_dir)
+            later._warn_of_unused(rows, join or self.join, {}, unused.OF_HOT_START)
         vars(self).update(vars(later))
         return self
 
@@ -189,6 +190,7 @@ class Estimator:
             labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of, set)
             tasks = {name: column for name, column in tasks.items() if name not in old}
         added = self._hot_start(rows, labelled, inputs.weights(sample_weight, rows), tasks, classes, join, set, run_dir)
+        added._warn_of_unused(rows, join or self.join, {}, unused.OF_HOT_START)
         if self.label is not None:
             added.label = {**{name: old[name] for name in self.tasks_ if old[name]}, **tasks}
         return added
@@ -241,7 +243,7 @@ class Estimator:
             changes = {**changes, **{f"tasks.{name}.row_weight": product for name, product in products.items()}}
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
-            run = train(config, rows, set=changes, run_dir=folder, progress=self.progress)
+            run = train_in(folder, Setup(config, changes, train=rows), self.progress, advice.for_fitting)
             model, whole = run.model(), hot.config_of(run.folder, os.getcwd())
             self._checkpoint = saving.read_folder(models.checkpoint_of(run.folder))
         self.model_, self.config_ = model, whole
@@ -356,14 +358,14 @@ class Estimator:
             self._warn_of_rounded_ids(self._inputs(rows))
             self._id_types.update({name: inputs.id_type(rows[name]) for name in self.model_.inputs if name in names})
 
-    def _warn_of_dropped(self, config: Any, tasks: Keys, rows: Data) -> None:
-        given = [rows, *(table for table, _ in joined(self.join))]
+    def _warn_of_unused(self, rows: Data, join: Joins, reasons: Mapping[str, str], remedy: str) -> None:
+        """reasons: why a draft has left out columns, also those of files"""
+        given = [rows, *(table for table, _ in joined(join))]
         columns = [str(name) for table in given if tables.is_table(table) for name in tables.names_of(table)]
         roles = [name for name in (self.user, self.item, self.group, self.time) if name]
         keys = [key for key, _ in self._trained_sides or ()]
-        drafts.warn_of_dropped(
-            config, tasks, columns, [*self.model_.inputs, *self.model_.optional_inputs, *roles, *keys]
-        )
+        used = [*self.model_.inputs, *self.model_.optional_inputs, *self.tasks_, *roles, *keys]
+        unused.warn(unused.among([*columns, *reasons], used, settings_of(self.config_)), reasons, remedy)
 
     # ---- leaving Python ----
 

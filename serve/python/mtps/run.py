@@ -15,9 +15,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import calls, former_names, hot, models, tables
+from mtps import advice, calls, former_names, hot, models, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
-from mtps.program import Error, absolute, call, import_pandas, is_address
+from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
 from mtps_infer import _files
 
 if TYPE_CHECKING:
@@ -50,13 +50,8 @@ def train(
     fresh: start a new run, and move the run that is in that directory to RUN.1, RUN.2, ...
     progress: False shows only warnings"""
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
-    words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh]
     if run_dir is not None:
-        try:
-            call([*words, f"--run-dir={os.fspath(run_dir)}"], progress)
-        except Error as error:
-            raise Error(error.text, _as_arguments(error.hint), error.code) from None
-        return Run(run_dir)
+        return train_in(run_dir, setup, progress, advice.for_train, fresh)
     folders = calls.folders(setup)
     while True:
         folder = next(folders)
@@ -64,8 +59,7 @@ def train(
         os.makedirs(folder, exist_ok=True)
         calls.write_id(folder, setup)
         try:
-            call([*words, f"--run-dir={folder}"], progress)
-            return Run(folder)
+            return train_in(folder, setup, progress, advice.for_train, fresh)
         except Error as error:
             if os.listdir(folder) == [calls.ID]:  # it failed before writing anything
                 shutil.rmtree(folder)
@@ -76,10 +70,12 @@ def train(
                 calls.write_id(folder, setup)
 
 
-def _as_arguments(hint: str) -> str:
-    """A hint of `mtps train`, with the arguments of train() in place of its options."""
-    hint = re.sub(r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}', hint)
-    return hint.replace("--fresh", "fresh=True").replace("--run-dir NEW", "another run_dir")
+def train_in(
+    folder: Union[str, os.PathLike[str]], setup: Setup, progress: Optional[bool], reword: Reword, fresh: bool = False
+) -> Run:
+    words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh]
+    call([*words, f"--run-dir={os.fspath(folder)}"], progress, reword=reword)
+    return Run(folder)
 
 
 class Run:

@@ -151,6 +151,28 @@ def test_a_draft_of_ordinary_frames():
     assert "batch_size: 50" in model.config_.text
 
 
+def test_every_training_names_unused_columns():
+    rows = day(0, 20, 200).assign(id=1, site="web", trust=2, visitor=np.arange(200) % 9, slot=np.arange(200) % 3)
+    X, tasks = rows.drop(columns=["click", "finish"]), {"click": {"label": "click", "row_weight": "trust"}}
+    data = {"group": "visitor", "train": {"where": "site == 'web'"}}
+    slot = {"name": "slot", "kind": "one_hot", "training_only": True}
+    model = mtps.Estimator(config(["video", slot], data=data, tasks=tasks))
+
+    def unused_by(call, *arguments):
+        with warnings.catch_warnings(record=True) as said:
+            warnings.simplefilter("always")
+            call(*arguments)
+        assert all(warning.filename == __file__ for warning in said)
+        return [name for warning in said for name in str(warning.message).split("'")[1::2]]
+
+    assert unused_by(model.fit, X, rows.click) == ["id"]
+    with contextlib.redirect_stderr(io.StringIO()) as said:
+        assert unused_by(model.partial_fit, X.drop(columns="id"), rows.click) == []
+    assert "only once, call fit(); to train on newer rows, pass them as X" in said.getvalue(), said.getvalue()
+    assert unused_by(model.partial_fit, rows.assign(price=3)) == ["finish", "id", "price"]
+    assert unused_by(model.add_task, rows.assign(price=3), rows.finish) == ["id", "price"]
+
+
 def test_advice_fits_the_caller():
     rows = day(0, 20, 100)
     X = rows[["video"]].assign(copy=rows.click)
@@ -284,6 +306,7 @@ test_it_learns_the_next_day_as_the_command_does()
 test_todays_side_tables()
 test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
+test_every_training_names_unused_columns()
 test_advice_fits_the_caller()
 test_calls_that_worked_in_the_last_release()
 test_a_task_has_the_names_of_both_releases()
