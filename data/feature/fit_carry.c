@@ -401,6 +401,18 @@ bool fit_has_moved(const struct fit_pair *p)
     return 2 * moved > f->width;
 }
 
+bool fit_keeps_range(const struct fit_pair *p)
+{
+    const struct schema_feature *f = feature_of(p->now, p->feature);
+    if (f->kind != FEATURE_DENSE || f->width != 1 || !f->cfg->default_mean) return false;
+    const struct fit_observed *a = observed(p->old, p->old_feature, 0);
+    const struct fit_observed *b = observed(p->now, p->feature, 0);
+    const struct scale old = {.center = a->low, .spread = a->high - a->low};
+    const struct scale now = {.center = b->low, .spread = b->high - b->low};
+    return a->count > 0 && a->low < b->high && b->low <= a->high &&
+           !is_far(old, now, MOVED_SCALES / 2.0);
+}
+
 bool fit_is_outdated(const struct fit_pair *p)
 {
     const struct schema_feature *f = feature_of(p->now, p->feature);

@@ -14,7 +14,10 @@ struct fit_pair {
 /* Whether the new values have such a different center or spread that the old statistics
  * do not describe them. Ask before fit_carry(). */
 bool fit_has_moved(const struct fit_pair *p);
-/* Whether they have moved so that the old statistics would ruin the feature, and the new
+/* Whether a number with `default: mean` has about its old range. If it is mostly missing, its deviation is so
+ * small that it seems to have moved. Ask before fit_carry(). */
+bool fit_keeps_range(const struct fit_pair *p);
+/* Whether the values have moved so that the old statistics would ruin the feature, and the new
  * ones would not. Ask before fit_carry(). */
 bool fit_is_outdated(const struct fit_pair *p);
 /* Whether the feature is bucketized, and the old boundaries suit the new values about as well

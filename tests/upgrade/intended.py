@@ -107,4 +107,20 @@ INTENDED = [
              NIGHTS, rf"predict: {UNMATCHED} videos.*", lambda drawn, old, new: True),
     Intended("The warning of unmatched rows names a season's cut or blank table.",
              NIGHTS, rf"retrain: {UNMATCHED} videos.*", lambda drawn, old, new: "-table@" in drawn["story"]),
+    Intended("A poor loss or AUC needs enough rows for a warning, and has other advice, because good models were blamed.",
+             ".*", r".*: says .*(than that of a constant prediction|is above a constant's|has learnt almost nothing).*",
+             lambda drawn, old, new: says(old, "a constant") or says(old, "has learnt almost nothing")),
+    Intended("A hot start that gives way to training from scratch does not warn of rows that it never learns.",
+             NIGHTS, r"retrain: says (hot start: .*(a second time|rows is new)|data\.(valid|eval): .* learnt).*",
+             lambda drawn, old, new: says(new, "is trained from scratch")),
+    Intended("A hot start of some weights from part of an epoch does not warn of repeats, because most rows may be new.",
+             "hot start", r"train: says hot start: .*(a second time|rows is new).*",
+             lambda drawn, old, new: drawn.get("hot_start.mode") != "all"
+             and not says(new, "rows is new") and not says(new, "a second time")),
+    Intended("Every training call of the estimator names its unused columns, because new ones were dropped in silence.",
+             "fit|fit on", r".*: says .*the model does not use the column.*", lambda drawn, old, new: True),
+    Intended("Warnings in Python advise arguments, because the caller has no options and files.",
+             "fit|fit on|python run", r"python: says .*(hot start: |has no column|fresh|another run_dir|were seen in training).*",
+             lambda drawn, old, new: any(says(old, text) and not says(new, text) for text in (
+                 "hot_start.from", "files in data.train", "to hot_start.exclude", "files without it", "--fresh", "`mtps data head`"))),
 ]

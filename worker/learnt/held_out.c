@@ -15,13 +15,14 @@
 
 struct finding {
     const char *name; /* of the rows */
-    bool is_checked;
+    bool is_checked, is_told;
     struct learnt_overlap overlap;
     char note[256];
 };
 
 struct held_out {
     struct finding train, valid, eval;
+    struct repeated_rows repeats; /* until they are told */
 };
 
 static bool leads(const struct session *s)
@@ -127,9 +128,7 @@ static enum status check(struct session *s, struct dataset *d, struct finding *f
     TRY(overlap_find(&record, d, true, &f->overlap, err));
     if (!leads(s)) return ST_OK;
     write_note(f);
-    if (*f->note)
-        log_line(LOG_WARN, "data", "%s%s", f->note, advice(s, f));
-    else if (record.is_incomplete)
+    if (!*f->note && record.is_incomplete)
         log_line(LOG_INFO, "data",
                  "%s: the checkpoint does not list all its training files, "
                  "so it is unknown whether the model has learnt these rows",
@@ -137,11 +136,34 @@ static enum status check(struct session *s, struct dataset *d, struct finding *f
     return ST_OK;
 }
 
-enum status held_out_check(struct session *s, struct error *err)
+static enum status check_open_rows(struct session *s, struct error *err)
 {
     if (!s->held_out) return ST_OK;
     TRY(check(s, s->valid, &s->held_out->valid, err));
     return check(s, s->eval, &s->held_out->eval, err);
+}
+
+static void tell(const struct session *s, struct finding *f)
+{
+    if (!*f->note || f->is_told) return;
+    log_line(LOG_WARN, "data", "%s%s", f->note, advice(s, f));
+    f->is_told = true;
+}
+
+void held_out_warn(const struct session *s)
+{
+    if (!s->held_out) return;
+    new_rows_warn(s->spec.settings, s->held_out->repeats);
+    s->held_out->repeats = (struct repeated_rows){0};
+    tell(s, &s->held_out->valid);
+    tell(s, &s->held_out->eval);
+}
+
+enum status held_out_check(struct session *s, struct error *err)
+{
+    TRY(check_open_rows(s, err));
+    held_out_warn(s);
+    return ST_OK;
 }
 
 enum status held_out_check_model(struct session *s, const char *path,
@@ -307,7 +329,8 @@ static enum status begin_own_rows(struct session *s, struct ckpt *resumed,
     TRY(keep_split(s, err));
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
-    TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, err));
+    TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan,
+                        &s->held_out->repeats, err));
     if (!start.plan.is_idle)
         TRY(old_rows_skip(s, start.is_undecided ? NULL : resumed, err));
     take_plan(s, start.plan);
@@ -349,7 +372,7 @@ enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct er
     if (st == ST_OK && leads(s)) st = hand_on(s, from, err);
     TRY(team_agree(s->team, st, err));
     TRY(begin_own_rows(s, NULL, err));
-    return held_out_check(s, err);
+    return check_open_rows(s, err);
 }
 
 enum status store_learnt(const struct run_parts *state, struct state_arrays *out,

@@ -25,6 +25,9 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
 
 /* ---- at the leader ---- */
 
+/* Warns of the learnt rows that the start of a new run has found. It is a step of its own, because a retraining may
+ * call off its hot start once the rows are chosen. */
+void held_out_warn(const struct session *s);
 /* The sentence that belongs to the metrics on s->valid or s->eval, or NULL if none is needed. */
 const char *held_out_note(const struct session *s, const struct dataset *d);
 /* Whether the metrics on those rows are, or may be, about learnt ones. */

@@ -92,6 +92,22 @@ static bool may_add_features(const struct settings *s)
            !(s->train.has_max_steps && !s->train.max_steps);
 }
 
+/* Only a warning depends on this, so a checkpoint without a readable state counts as finished. */
+static bool ends_in_first_epoch(struct ckpt *ckpt)
+{
+    struct train_state progress;
+    struct settings *then;
+    struct error unused;
+    if (train_state_read(ckpt, &progress, &unused) != ST_OK || !progress.step ||
+        progress.epoch >= 1 ||
+        settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then,
+                       &unused) != ST_OK)
+        return false;
+    const bool has_epochs = !then->follow.enabled;
+    settings_destroy(then);
+    return has_epochs;
+}
+
 enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -100,6 +116,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     bool keeps_model;
     s->learnt->frozen_tasks = frozen_tasks(now, from, 0);
     if (!from || !now->hot_start.from || !old_files_stay_learnt(&now->hot_start)) {
+        s->learnt->was_cut_short = from && ends_in_first_epoch(from);
         s->learnt->plan = (struct learnt_plan){0};
         return forget_periods(s, err);
     }
@@ -124,6 +141,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
 struct choice {
     struct session *session;
     struct learnt_plan *plan;
+    struct repeated_rows *repeats;
     struct learnt_slots before;
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
     bool lacks_learnt_files, adds_features;
@@ -239,12 +257,12 @@ static enum status recover_sums(struct choice *c, struct error *err)
 
 /* ---- telling ---- */
 
-static void warn_of_repeats(const struct settings *s, uint64_t n_learnt, uint64_t n_rows,
-                            bool is_all)
+void new_rows_warn(const struct settings *s, struct repeated_rows repeats)
 {
+    const uint64_t n_learnt = repeats.n_learnt, n_rows = repeats.n_rows;
     const char *where = s->data.train.where.text;
     if (s->split_by) return; /* the run's own training has all rows, and warns */
-    if (is_all)
+    if (repeats.is_all)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64
                  " training rows is new to the checkpoint, so the model may overfit; "
@@ -275,8 +293,8 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
     if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
-        warn_of_repeats(s->spec.settings, o.learnt + o.doubtful, n,
-                        may_skip ? s->repeats_rows : o.learnt == n);
+        *c->repeats = (struct repeated_rows){o.learnt + o.doubtful, n,
+                                             may_skip ? s->repeats_rows : o.learnt == n};
     } else if (o.is_uncertain && may_skip && !s->spec.settings->hot_start.has_relearn) {
         log_line(
             LOG_WARN, "hot",
@@ -570,11 +588,11 @@ static enum status select_rows(struct choice c, bool resumes, bool *starts_over,
 }
 
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
-                            struct error *err)
+                            struct repeated_rows *repeats, struct error *err)
 {
     for (bool again = true; again;)
-        TRY(select_rows((struct choice){.session = s, .plan = plan}, resumes, &again,
-                        err));
+        TRY(select_rows((struct choice){.session = s, .plan = plan, .repeats = repeats},
+                        resumes, &again, err));
     return ST_OK;
 }
 

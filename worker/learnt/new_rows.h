@@ -7,14 +7,22 @@
 #include "data/prepared/learnt/record.h"
 #include "worker/session/session.h"
 
+/* The training rows that a hot start learns again although nobody has asked for that. */
+struct repeated_rows {
+    uint64_t n_learnt, n_rows;
+    bool is_all;
+};
+
 /* Leader. Reduces the periods of the checkpoint's record to those that hold for the session's model,
  * and replaces its plan with what the session may do. `from` is NULL without a hot start. */
 enum status new_rows_plan(struct session *s, struct ckpt *from,
                           struct error *err) MUST_USE;
 /* Collective. Makes s->train select the rows to learn, records their periods, and reduces the plan to
- * what the rows allow. A resume selects the same rows again. */
+ * what the rows allow. A resume selects the same rows again. Only the leader gets `repeats`. */
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
-                            struct error *err) MUST_USE;
+                            struct repeated_rows *repeats, struct error *err) MUST_USE;
+/* Warns if they are most of the rows. */
+void new_rows_warn(const struct settings *s, struct repeated_rows repeats);
 /* Whether the checkpoint's run continues a model, so that train.continued_epochs applies. */
 bool new_rows_continue(struct ckpt *ckpt);
 

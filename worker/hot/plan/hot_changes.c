@@ -251,12 +251,13 @@ static enum status compare_values(struct comparing *g, const struct fit_pair *p,
             rename_hint(g, &f->note));
         return ST_OK;
     }
+    const bool has_other_unit = moved && !fit_keeps_range(p);
     TRY(fit_carry(p, keep, &carried, g->err));
     f->inputs = carried.inputs;
     g->c->informative |= carried.informative;
     f->other_ids = f->other_input = carried.other_buckets;
     say_carried(g, &f->note, &carried);
-    if (moved && keep && !carried.unfounded)
+    if (has_other_unit && keep && !carried.unfounded)
         say(g, &f->note, "kept", true,
             "its values have another scale than in the checkpoint; if their unit has "
             "changed, add %s%s to hot_start.exclude",

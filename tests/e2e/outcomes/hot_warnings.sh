@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Each of these messages of a hot start comes when it is true, and only then.
+# shellcheck source=tests/e2e/lib.sh
+. "${TOP:?}/tests/e2e/lib.sh"
+
+day() { # NUMBER [AGE OTHER_AGE]: one row in fifty has an age, and a tenth of those have the other
+    awk -v d="$1" -v a="${2:-70}" -v b="${3:-40}" 'BEGIN { srand(d); print "time,video,age,click"
+        for (n = 0; n < 2000; n++) { v = int(rand() * 20)
+            printf "%d,v%d,%s,%d\n", 1700006400 + 86400 * d + 40 * n, v, n % 50 ? "" : n % 500 ? a : b, rand() < 0.1 + v / 25 } }'
+}
+cat >job.yaml <<'YAML'
+version: 2
+cluster: {threads: 1}
+data: {train: log, time: time}
+features: [video, {name: age, kind: dense, default: mean, transform: [standardize]}]
+tables: {default: {evict: {unseen: 7 d}}}
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [8]}}
+train: {batch_size: 64, optimizer: {adam: {lr: 0.02}}}
+YAML
+train() { # RUN KEY=VALUE...
+    local keys=("${@:2}")
+    expect_exit 0 "run $1" "$MTPS" train job.yaml --run-dir "$1" "${keys[@]/#/--set=}"
+}
+hot() { cat >"$1.csv" && train "$@" 'hot_start={from: first, mode: all}' "data.train=$1.csv"; }
+says() { same "  says $1 times: $2" "$1" "$(grep -c "$2" "$err")"; }
+
+mkdir log && day 1 >log/1.csv
+train first
+hot younger < <(day 2 40 70)
+says 0 'evict.unseen\|another scale'
+hot months tables.default.evict.unseen=30d < <(day 2 480 840)
+says 1 'evict.unseen.* is ignored'
+says 1 'is kept: its values have another scale'
+hot overdue < <(day 9)
+says 1 'evict.unseen.* is ignored'
+hot limited tables.default.evict.unseen_days=7 < <(day 9)
+says 0 'evict.unseen.* is ignored'
+
+train part train.epochs=0.2
+train after-part hot_start.from=part
+says 0 'rows is new\|a second time'
+train after-all hot_start.from=first
+says 1 'none of the 2000 training rows is new'
+
+night=("$MTPS" retrain job.yaml --hot --test test.csv --publish served)
+day 2 >log/2.csv && day 4 >test.csv
+expect_exit 0 "a first night" "${night[@]}"
+day 3 >log/3.csv
+night+=(--set 'model.bottom.layers=[8, 8]' --set data.valid.fraction=0.2)
+run "${night[@]}"
+says 1 'so a model is trained from scratch'
+says 0 'are learnt a second time\|left out of the metrics'
+day 4 >log/4.csv && day 5 >test.csv
+expect_exit 0 "a night that stays a hot start" "${night[@]}" --force --set model.bottom.activation=tanh --set data.valid.fraction=0.4
+says 1 'are learnt a second time'
+says 1 'data.valid: .* left out of the metrics'
+finish
