@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "cli/init/columns/guess_currency.h"
+#include "cli/init/columns/wrapped_columns.h"
 
 /* ---- features ---- */
 
@@ -30,7 +31,14 @@ static struct plain_reading read_list(struct guess *g, const struct guess_column
     const char *keys = guess_print(g, "{%s%s, pool: %s}", split_key(g, separator),
                                    has_weights ? ", weight_split: \":\"" : "",
                                    has_weights && !c->counted ? "sum" : "mean");
-    return (struct plain_reading){PLAIN_LIST, keys, "its cells hold several ids", NULL};
+    struct plain_reading r = {PLAIN_LIST, keys, "its cells hold several ids", NULL};
+    if (wrapped_columns_has_numbers(c))
+        r.warning = guess_print(
+            g,
+            "column '%s' holds numbers in lists, but a pattern reads them as ids; "
+            "add {name: %s, split: \",\", bucketize: %d} to the features",
+            c->name, c->name, PLAIN_BUCKETS);
+    return r;
 }
 
 static struct plain_reading read_number(struct guess *g, const struct guess_column *c)

@@ -5,6 +5,7 @@
 
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/columns/joined_numbers.h"
+#include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/shown_lists.h"
@@ -130,6 +131,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     TRY(shown_lists_find(g, q, err));
     TRY(guess_vectors_find(g, q, err));
     TRY(guess_profile(g, q->rows, err));
+    TRY(wrapped_columns_find(g, q, err));
     TRY(step_refuse_bare_lists(g, q, err));
     TRY(mark_ids(g, q, err));
     if (q->may_retrieve) TRY(times_prepare(g, q, err));

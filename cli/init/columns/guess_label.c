@@ -351,8 +351,8 @@ enum status guess_label(struct guess *g, struct guess_column *c, struct guess_ta
         return error_set(
             err, ST_USAGE,
             "label '%s' holds JSON arrays such as '%.40s', but needs one value; "
-            "pick one with item(), or compare the text",
-            c->name, p->texts[0]);
+            "compare one of its items, as in --label 'item(%s, \",\", 0) == \"1\"'",
+            c->name, p->texts[0], c->name);
     struct label_values *all = &(struct label_values){0};
     const char *strays = add_classes(g, p, all);
     all->incomplete |= p->tally.n > SHOWN_TEXTS || p->tally.n_more > 0;

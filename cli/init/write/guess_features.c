@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/init/columns/guess_vectors.h"
+#include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/roles.h"
@@ -296,10 +297,11 @@ static void write_lists(struct guess *g, struct buffer *b)
             write_history(c, b);
             continue;
         }
+        const bool has_numbers = wrapped_columns_has_numbers(c) && !c->weighted && c->said == SAID_NOTHING;
         text_comment(b, 2,
-                     "A list of ids (%.1f per row on average, %s%llu distinct), pooled "
+                     "A list of %s (%.1f per row on average, %s%llu distinct), pooled "
                      "as the %s of their embeddings.",
-                     c->per_row, c->capped ? "more than " : "",
+                     has_numbers ? "numbers" : "ids", c->per_row, c->capped ? "more than " : "",
                      (unsigned long long)c->distinct,
                      c->counted    ? "weighted mean"
                      : c->weighted ? "weighted sum"
@@ -310,10 +312,11 @@ static void write_lists(struct guess *g, struct buffer *b)
             buffer_printf(b, "\"\\x%02x\"", (unsigned)c->split[0]);
         else
             buffer_printf(b, "\"%s\"", c->split);
+        if (has_numbers) buffer_puts(b, ", bucketize: 32");
         if (c->weighted) buffer_puts(b, ", weight_split: \":\"");
         buffer_puts(b, c->weighted && !c->counted ? ", pool: sum" : ", pool: mean");
         if (c->most > LONG_LIST) buffer_printf(b, ", max_len: %d", LONG_LIST);
-        if (g->plan.table) buffer_printf(b, ", table: %s", g->plan.table);
+        if (g->plan.table && !has_numbers) buffer_printf(b, ", table: %s", g->plan.table);
         buffer_puts(b, "}\n");
     }
 }

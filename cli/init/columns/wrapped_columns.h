@@ -1,0 +1,16 @@
+/* Finds the columns whose values are wrapped in lists of one (data/feature/wrapped_values.h), so
+ * that the draft treats them as the plain values that training will read. */
+#ifndef MTPS_CLI_INIT_COLUMNS_WRAPPED_COLUMNS_H
+#define MTPS_CLI_INIT_COLUMNS_WRAPPED_COLUMNS_H
+
+#include "cli/init/guess_impl.h"
+
+/* Makes the sources unwrap these columns, and renews the profiles. It reads no row unless the
+ * profiles show such a column. */
+enum status wrapped_columns_find(struct guess *g, const struct guess_request *q,
+                                 struct error *err) MUST_USE;
+
+/* Whether most lists of a column that stays a list hold one number with a fraction. */
+bool wrapped_columns_has_numbers(const struct guess_column *c);
+
+#endif
