@@ -9,6 +9,8 @@
 #include "cli/config/varied_columns.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
+#include "common/base/os/control_group.h"
+#include "common/base/os/launcher.h"
 #include "common/config/config.h"
 #include "common/config/lists.h"
 #include "common/config/load/open_keys.h"
@@ -210,6 +212,13 @@ static enum status want_columns(struct settling *x, struct error *err)
     return ST_OK;
 }
 
+/* All ranks of a job read the sample at once, before they have divided the cores. */
+static size_t sample_threads(const struct settings *s)
+{
+    if (launcher_size() > 1) return 1;
+    return s->cluster.threads ? s->cluster.threads : usable_cores();
+}
+
 static enum status read_sample(struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
@@ -223,7 +232,8 @@ static enum status read_sample(struct settling *x, struct error *err)
     if (!x->guess->n_columns) return ST_OK;
     const uint64_t rows = LEAST_ROWS + MOST_CELLS / x->guess->n_columns;
     struct row_sample sample = {rows < MOST_ROWS ? rows : MOST_ROWS, .filters = true,
-                                .skips_bad_files = true};
+                                .skips_bad_files = true,
+                                .consumers.threads = sample_threads(s)};
     enum status st = guess_profile_sample(x->guess, &sample, err);
     if (!s->data.train.where.text || (st == ST_OK ? sample.n_rows > 0 : st != ST_USAGE))
         return st;

@@ -414,7 +414,7 @@ enum status guess_profile_sample(struct guess *g, struct row_sample *sample, str
     sample->arg = g;
     forget(g);
     TRY(guess_status(g, times_sample(g, &g->data, sample, NULL, err), err));
-    return parallel_on(LEND_THREADS(threads > 1 ? guess_threads(sample->n_rows) : 1), n, summarize, g, err);
+    return parallel_on(LEND_THREADS(guess_threads(sample->n_rows) > 1 ? threads : 1), n, summarize, g, err);
 }
 
 enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err)
