@@ -104,7 +104,7 @@ for text in '[{"x": 1, "click": 0}, {"x": 2, "click": 1}]' '{"rows": [{"click": 
     echo "$text" >log.txt
     expect_error 65 'JSON array' "a JSON array" init --label click
 done
-printf '{"x": %d, "y": [%d]}\n' 1 0 2 1 >log.txt
+printf '{"x": %d, "y": [%d, 1]}\n' 1 0 2 1 >log.txt
 expect_error 64 'JSON arrays' "a label that is an array" init --label y
 python3 -c 'for n in range(50): print("{\"click\": %d, \"x\": " % (n % 2) + "{\"a\": " * 20 + "1" + "}" * 21)' >log.txt
 expect_error 65 'levels deep' "JSON that is too deep" init --label click
