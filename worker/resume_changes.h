@@ -1,4 +1,4 @@
-/* What becomes of a run's state when it resumes with other settings (docs/train/running.md has the table). */
+/* What becomes of a run's state when it resumes with other settings (docs/spec/resume-rules.md has the table). */
 #ifndef MTPS_WORKER_RESUME_CHANGES_H
 #define MTPS_WORKER_RESUME_CHANGES_H
 

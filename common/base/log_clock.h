@@ -1,7 +1,7 @@
 /* What time it is in a log, although some of its times are wrong.
  *
  * Everything here is a pure function of the times that it is given, in seconds. So a job that
- * resumes or replays has the same clock. docs/reference/follow-rules.md ("Time") states the rules for users. */
+ * resumes or replays has the same clock. docs/spec/follow-rules.md ("Time") states the rules for users. */
 #ifndef MTPS_BASE_LOG_CLOCK_H
 #define MTPS_BASE_LOG_CLOCK_H
 

@@ -1,7 +1,7 @@
 /* Notices: whatever a job that nobody watches waits for, skips or accepts by itself.
  *
  * A notice is a warning in the log and a series in metrics.prom, made by one call so that
- * neither can be forgotten. docs/reference/follow-rules.md lists the kinds, and launch/alerts.yaml has an alert
+ * neither can be forgotten. docs/spec/follow-rules.md lists the kinds, and launch/alerts.yaml has an alert
  * for each. Like the log, the counts belong to the process. Any thread may call these. */
 #ifndef MTPS_BASE_NOTICE_H
 #define MTPS_BASE_NOTICE_H

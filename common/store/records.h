@@ -135,7 +135,7 @@ struct join_changes {
     size_t n;
 };
 
-/* What became of the events of one log during a pass (docs/reference/follow-rules.md). */
+/* What became of the events of one log during a pass (docs/spec/follow-rules.md). */
 struct event_tally {
     const char *log;
     uint64_t read, joined, repeated, expired, waiting, delayed, bad, unknown_rows;

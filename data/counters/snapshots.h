@@ -12,7 +12,7 @@
  * The states lie in *blocks*, in the files of stored/state_files.h. In memory, a snapshot is only a
  * summary and the list of its blocks. The bytes of a *past* are a series of these, with those of one
  * counter in the order of their age. Their address is a multiple of 8.
- * docs/internals/counter-states.md has the format. */
+ * docs/spec/counter-rules.md has the format. */
 #ifndef MTPS_DATA_COUNTERS_SNAPSHOTS_H
 #define MTPS_DATA_COUNTERS_SNAPSHOTS_H
 

@@ -4,7 +4,7 @@
  * A *unit factor* makes up for that, and the task's `weight` multiplies it. It has two parts. The
  * first takes the unit out of a standardised or Tweedie loss. The second, the *cap*, applies beside
  * other tasks, and limits the gradients. It is one rule for every loss of amounts, which asks the
- * loss's entry only for its derivative (docs/internals/formulas.md).
+ * loss's entry only for its derivative (docs/spec/formulas.md).
  *
  * A file may also have made up for the unit itself, with a small `weight`. fit.h declares
  * fit_task_weight(), which gives the result. */

@@ -1,7 +1,7 @@
 /* The *boost* of a task with `weight: auto`, which multiplies its loss beside fit_task_weight().
  *
  * A rare label has small gradients, so the common tasks alone would shape the shared embeddings. The
- * boost gives all tasks gradients of about one size (docs/internals/formulas.md). Checkpoints store
+ * boost gives all tasks gradients of about one size (docs/spec/formulas.md). Checkpoints store
  * it, and those without it have 1. */
 #ifndef MTPS_FEATURE_TASK_BOOST_H
 #define MTPS_FEATURE_TASK_BOOST_H

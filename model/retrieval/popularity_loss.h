@@ -1,5 +1,5 @@
 /* The loss of retrieve.popularity: a ridge regression of the items' log counts on their content,
- * estimated from a step's pool of negatives. docs/internals/retrieval.md has the formula.
+ * estimated from a step's pool of negatives. docs/spec/retrieval.md has the formula.
  *
  * The softmax cannot teach which content is popular, because each item's own bias explains its
  * popularity sooner. This loss sees no ids, and counts each item once, as one would a new item. */

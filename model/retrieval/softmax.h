@@ -1,5 +1,5 @@
 /* The loss of a retrieval task: a softmax over a row's item and the step's pool of negatives
- * (struct batch_pool). docs/internals/retrieval.md has the formulas.
+ * (struct batch_pool). docs/spec/retrieval.md has the formulas.
  *
  * The row's own score is an ordinary logit of the net. The negatives go through the item's side
  * once for the whole lane, so the rest is three matrix products, with U the users' vectors of the

@@ -1,4 +1,4 @@
-/* A bundle: a frozen model as one flat file that is used without decoding (docs/internals/bundle-format.md).
+/* A bundle: a frozen model as one flat file that is used without decoding (docs/spec/bundle-format.md).
  *
  *   prefix 64 bytes | header text | section | section | ...
  *

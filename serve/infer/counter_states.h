@@ -1,5 +1,5 @@
 /* The states of data.counters that a bundle carries, by the key of their group
- * (docs/internals/bundle-format.md). A state is a run of bytes that only data/counters/arithmetic
+ * (docs/spec/bundle-format.md). A state is a run of bytes that only data/counters/arithmetic
  * interprets. Each file of rows has these sections for a counter:
  *
  *   counter/NAME/directory [2^b + 1]  see lookup_keys.h

@@ -1,4 +1,4 @@
-/* Finds a side table in the sections of a bundle (docs/internals/bundle-format.md). */
+/* Finds a side table in the sections of a bundle (docs/spec/bundle-format.md). */
 #ifndef MTPS_SERVE_INFER_LOADED_SIDES_H
 #define MTPS_SERVE_INFER_LOADED_SIDES_H
 

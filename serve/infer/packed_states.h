@@ -1,4 +1,4 @@
-/* The states of counters in the *packed* form of a bundle (docs/internals/bundle-format.md). It has the order
+/* The states of counters in the *packed* form of a bundle (docs/spec/bundle-format.md). It has the order
  * and the codes of a checkpoint, so an export sorts nothing, and the counters of a family share one lookup.
  *
  * The key of a group of such a counter is its group_hash() with the seed 0. Its prior stays in the counter's

@@ -1,5 +1,5 @@
 /* A large section of a mapped bundle that is read and checked piece by piece, when each is first
- * used (docs/internals/bundle-format.md). A piece is the part of the section that lies in one block
+ * used (docs/spec/bundle-format.md). A piece is the part of the section that lies in one block
  * of BUNDLE_PIECE bytes of the file.
  *
  * A reader first asks for all the rows that it needs, so that the disk reads them together. It then

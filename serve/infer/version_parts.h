@@ -1,5 +1,5 @@
 /* The parts of a published version: files of embedding rows and of side tables that it
- * shares with the other versions of its folder (docs/internals/bundle-format.md). A part is named
+ * shares with the other versions of its folder (docs/spec/bundle-format.md). A part is named
  * after its contents, so models that are open at the same time share one copy of it. */
 #ifndef MTPS_SERVE_INFER_VERSION_PARTS_H
 #define MTPS_SERVE_INFER_VERSION_PARTS_H

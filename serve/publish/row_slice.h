@@ -1,6 +1,6 @@
 /* What a server does with the files of a version. It compares its own embedding rows with those
  * that are published, and writes them as a *slice*: a part that holds only the server's range of
- * buckets (docs/internals/bundle-format.md). */
+ * buckets (docs/spec/bundle-format.md). */
 #ifndef MTPS_SERVE_PUBLISH_ROW_SLICE_H
 #define MTPS_SERVE_PUBLISH_ROW_SLICE_H
 

@@ -1,4 +1,4 @@
-/* Writes the versions of a running job into a folder (docs/internals/bundle-format.md). A version is a
+/* Writes the versions of a running job into a folder (docs/spec/bundle-format.md). A version is a
  * small file with the dense parameters, which names the parts that hold its embedding rows
  * and side tables. Each version adds the rows and the states of counters that changed, as one part
  * or with a slice from each server (row_slice.h). With publish.project, a version is one file that

@@ -1,5 +1,5 @@
 /* What a folder of versions in an object store holds, as of one listing
- * (docs/internals/bundle-format.md#in-object-stores).
+ * (docs/spec/bundle-format.md#in-object-stores).
  *
  *   ADDRESS/N/model.mtps                     an exported version
  *   ADDRESS/generation-G-R/N/model.mtps      a version that a job has published

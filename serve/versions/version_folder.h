@@ -1,4 +1,4 @@
-/* A folder of versions on disk (docs/internals/bundle-format.md). Exports, published versions and
+/* A folder of versions on disk (docs/spec/bundle-format.md). Exports, published versions and
  * fetched versions all enter and leave their folder through these functions.
  *
  * Everything is written under a temporary name and then renamed. So a kill leaves only whole

@@ -1,5 +1,5 @@
 /* The rules for a sound pass. Each compares one measurement with its values in earlier passes.
- * A rule is broken by a change that is both large and too unlikely to be noise. docs/reference/follow-rules.md
+ * A rule is broken by a change that is both large and too unlikely to be noise. docs/spec/follow-rules.md
  * lists the rules for users. */
 #ifndef MTPS_WORKER_GUARD_RULES_H
 #define MTPS_WORKER_GUARD_RULES_H

@@ -1,6 +1,6 @@
 /* Reports the passes of a job that follows a log: lines in the log, a line of the kind "pass"
  * in metrics.jsonl and TensorBoard, and the series of passes in metrics.prom. The page
- * docs/reference/follow-rules.md lists their contents. Only the leader reports, and a file that cannot
+ * docs/spec/follow-rules.md lists their contents. Only the leader reports, and a file that cannot
  * be written is a warning. */
 #ifndef MTPS_WORKER_REPORT_PASS_REPORT_H
 #define MTPS_WORKER_REPORT_PASS_REPORT_H

@@ -1,5 +1,5 @@
 /* RUN/metrics.prom, the state of a followed job for the textfile collector of Prometheus' node
- * exporter. docs/reference/follow-rules.md lists its series, and launch/alerts.yaml has the alerts on them.
+ * exporter. docs/spec/follow-rules.md lists its series, and launch/alerts.yaml has the alerts on them.
  *
  * The values outlast the process, in RUN/metrics.json, so that the next start of a job from cron
  * does not erase what an alert is about. Only the leader's main thread calls these functions. */

@@ -1,4 +1,4 @@
-/* What a hot start takes of the earlier run's catalogue and histories (docs/reference/hot-start-rules.md). */
+/* What a hot start takes of the earlier run's catalogue and histories (docs/spec/hot-start-rules.md). */
 #ifndef MTPS_WORKER_RETRIEVAL_INHERITANCE_H
 #define MTPS_WORKER_RETRIEVAL_INHERITANCE_H
 

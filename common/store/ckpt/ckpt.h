@@ -1,5 +1,5 @@
 /* Checkpoints: a committed folder of per-server HDF5 files, a dense file, a
- * state file and a manifest (docs/internals/checkpoint-format.md). An incremental one has the rows changed
+ * state file and a manifest (docs/spec/checkpoint-format.md). An incremental one has the rows changed
  * since its base, the checkpoint beside it that it names; the two read as one.
  *
  *   DIR/step-000000012000/{MANIFEST.json, dense.h5, train_state.h5, sparse-00000-of-00003.h5 ...}

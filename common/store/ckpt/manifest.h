@@ -1,7 +1,7 @@
 /* MANIFEST.json of a checkpoint: what the folder holds, with sizes and hashes.
  * Internal to common/store. The text ends with a line of its own SHA-256 over
  * everything before that line, so that any changed byte is noticed before the
- * JSON is looked at. docs/internals/checkpoint-format.md lists the fields. */
+ * JSON is looked at. docs/spec/checkpoint-format.md lists the fields. */
 #ifndef MTPS_STORE_CKPT_MANIFEST_H
 #define MTPS_STORE_CKPT_MANIFEST_H
 

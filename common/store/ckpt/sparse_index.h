@@ -1,6 +1,6 @@
 /* The index at the end of a sparse file: where the values of each piece of rows lie, and
  * their checks. It lets a reader fetch and verify a few rows without the HDF5 library.
- * Internal to common/store. docs/internals/checkpoint-format.md has the layout. */
+ * Internal to common/store. docs/spec/checkpoint-format.md has the layout. */
 #ifndef MTPS_STORE_CKPT_SPARSE_INDEX_H
 #define MTPS_STORE_CKPT_SPARSE_INDEX_H
 

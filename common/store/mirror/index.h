@@ -1,4 +1,4 @@
-/* The two records of a mirror (docs/internals/mirror.md): the index at the address, which lists
+/* The two records of a mirror (docs/spec/storage-rules.md): the index at the address, which lists
  * one state of the run, and the marker in the run directory, which says what state that has. */
 #ifndef MTPS_STORE_MIRROR_INDEX_H
 #define MTPS_STORE_MIRROR_INDEX_H

@@ -1,5 +1,5 @@
 /* The mirror of a run: a copy, at an address, of all that a resume needs (checkpoint.mirror).
- * docs/internals/mirror.md has its layout, and says why it is safe.
+ * docs/spec/storage-rules.md has its layout, and says why it is safe.
  *
  * A thread of the leader keeps the copy up to date while training goes on. Any state of the copy
  * is one in which a kill could have left the run directory. Whatever takes effect outside the job,

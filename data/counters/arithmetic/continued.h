@@ -2,7 +2,7 @@
  * going on asks here: a hot start, a followed job that is changed, and the plans of both.
  *
  * Keys that say how the files are spelt change no state, and neither do those that choose the rows
- * for training (docs/reference/counter-rules.md). */
+ * for training (docs/spec/counter-rules.md). */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_CONTINUED_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_CONTINUED_H
 

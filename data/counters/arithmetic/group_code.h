@@ -1,4 +1,4 @@
-/* The bytes of one group in a block (docs/internals/counter-states.md). The counters of a group repeat its
+/* The bytes of one group in a block (docs/spec/counter-rules.md). The counters of a group repeat its
  * name, a few times and small counts, so most of their 8-byte words take one byte. */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_GROUP_CODE_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_GROUP_CODE_H

@@ -1,5 +1,5 @@
 /* A followed source: gives its files once they are complete, and each row of them once, whatever
- * becomes of their names (known_files.h). docs/reference/follow-rules.md states the rules.
+ * becomes of their names (known_files.h). docs/spec/follow-rules.md states the rules.
  *
  * A *delivery* is one file, or the files of one subfolder with a done file. A watch is
  * used by one thread, except for watch_interrupt(). */

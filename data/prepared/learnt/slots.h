@@ -1,4 +1,4 @@
-/* The exact record of the labels that each task has learnt (docs/internals/checkpoint-format.md).
+/* The exact record of the labels that each task has learnt (docs/spec/checkpoint-format.md).
  *
  * A *period* is the part of a day that one run was the first to read, or that part of a file without times.
  * If any of its labels changes, all of it is learnt again: the changed rows alone would be a biased

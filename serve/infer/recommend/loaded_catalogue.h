@@ -1,5 +1,5 @@
 /* What a bundle says about the items that it can recommend
- * (docs/internals/bundle-format.md). It has the catalogue of training as a table of texts:
+ * (docs/spec/bundle-format.md). It has the catalogue of training as a table of texts:
  *
  *   catalogue/counts   [n]          the positive training rows of each item
  *   catalogue/lately   [n]          the weight of its latest rows; release 0.4.0 wrote none

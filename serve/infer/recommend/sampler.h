@@ -6,7 +6,7 @@
  *     A place is theirs with the probability new_share.
  *
  * An item may be in both. The pools depend on the request and on the places above, but never on
- * the seed. So the probability that a draw reports is exact (docs/internals/retrieval.md). */
+ * the seed. So the probability that a draw reports is exact (docs/spec/retrieval.md). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_SAMPLER_H
 #define MTPS_SERVE_INFER_RECOMMEND_SAMPLER_H
 

@@ -1,5 +1,5 @@
 /* What the features and tasks of a hot start meant in the checkpoint, compared with what
- * they mean in the new run (docs/reference/hot-start-rules.md). A name alone does not say that old
+ * they mean in the new run (docs/spec/hot-start-rules.md). A name alone does not say that old
  * statistics, embedding rows or weights still apply.
  *
  * The comparison runs before the model is built, because it decides the statistics and

@@ -1,5 +1,5 @@
 /* Notices that an ordinary side table has changed, and decides whether its new contents are
- * fit to be used. docs/reference/follow-rules.md states the rules. */
+ * fit to be used. docs/spec/follow-rules.md states the rules. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_WATCH_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_WATCH_H
 
