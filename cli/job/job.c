@@ -17,6 +17,7 @@
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/base/os/numa.h"
+#include "common/base/parallel_limit.h"
 #include "common/config/shape.h"
 #include "common/math/gemm/blas.h"
 #include "common/net/end_cause.h"
@@ -109,6 +110,7 @@ static enum status setup(struct job *j, struct error *err)
 {
     const struct cluster_cfg *c = &j->settings->cluster;
     size_t threads = j->is_server ? c->server_threads : c->threads, share = layout_threads(j);
+    parallel_set_limit(threads);
     if (!threads) threads = j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
     if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
     TRY(threads_create(threads, &j->threads, err));

@@ -6,6 +6,7 @@
 
 #include "common/base/cpu_account.h"
 #include "common/base/os/control_group.h"
+#include "common/base/parallel_limit.h"
 #include "common/base/threads.h"
 
 struct loop {
@@ -19,9 +20,22 @@ struct loop {
     struct error *err;
 };
 
+static _Atomic size_t limit;
+
+void parallel_set_limit(size_t threads)
+{
+    limit = threads;
+}
+
+static size_t default_threads(void)
+{
+    const size_t cores = usable_cores(), most = limit;
+    return most && most < cores ? most : cores;
+}
+
 size_t parallel_threads(size_t wanted, size_t n)
 {
-    if (!wanted) wanted = usable_cores();
+    if (!wanted) wanted = default_threads();
     if (wanted > n) wanted = n;
     return wanted ? wanted : 1;
 }

@@ -28,6 +28,9 @@ expect_exit 0 "one thread trains" "${traced[@]}" "${train[@]}" one --set cluster
 if ((${#traced[@]})); then
     same "the trace shows the names of threads" "$(grep -c '"save tables"' names)" 2
     same "and none that computes beside the first" "$(grep -c '"compute"' names)" 0
+    expect_exit 0 "one thread checks and loads the checkpoint" "${traced[@]}" "${train[@]}" hot \
+        --set cluster.threads=1 --set hot_start.from=one --set train.epochs=1
+    same "and starts no other to do so" "$(grep -c '"compute"' names)" 0
 fi
 expect_exit 0 "four threads train" "${train[@]}" four --set cluster.threads=4
 same "to the same model" "$(digest four)" "$(digest one)"
