@@ -16,4 +16,7 @@ const struct settings *source_draft(const struct source_cfg *source);
  * because it is the default, which every stored configuration spells out. */
 bool source_delimiter_is_open(const struct source_cfg *source);
 
+/* Whether data.typed_values is `unwrapped` (data/feature/wrapped_values.h). */
+bool source_values_are_unwrapped(const struct settings *s);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "common/config/config.h"
 #include "common/config/same_meaning.h"
+#include "common/config/source_settings.h"
 #include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_plan.h"
 
@@ -217,7 +218,10 @@ const char *schema_other_reading(const struct schema *a, const struct schema *b)
     if (x->values.reading != y->values.reading) return "data.values";
     if (x->values.reading == READ_NORMALIZED && x->values.hex_ids != y->values.hex_ids)
         return "data.hex_ids";
-    if (x->values.reading == READ_NORMALIZED && x->values.typed != y->values.typed)
+    const bool unwraps = source_values_are_unwrapped(a->settings);
+    if (x->values.reading == READ_NORMALIZED &&
+        (x->values.typed != y->values.typed ||
+         unwraps != source_values_are_unwrapped(b->settings)))
         return "data.typed_values";
     if (x->values.decimal != y->values.decimal) return "data.decimal";
     if (x->values.dates != y->values.dates) return "data.dates";

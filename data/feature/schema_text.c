@@ -4,6 +4,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/config/seen.h"
+#include "common/config/source_settings.h"
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
 #include "data/counters/arithmetic/key.h"
@@ -145,6 +146,8 @@ const char *schema_describe(const struct schema *s)
     if (v->reading == READ_NORMALIZED)
         buffer_printf(&w, "values normalized %d %d%s%s\n", (int)v->decimal, (int)v->dates,
                       v->hex_ids ? " hex_ids" : "", v->typed ? " typed" : "");
+    if (v->reading == READ_NORMALIZED && source_values_are_unwrapped(s->settings))
+        buffer_puts(&w, "unwrapped\n");
     buffer_printf(&w, "slot order=%d", (int)data->slot.order);
     put_text(&w, "separator", data->slot.separator);
     put_list(&w, "fixed", &data->slot.fixed);

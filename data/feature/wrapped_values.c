@@ -179,6 +179,7 @@ bool wrapped_values_unwraps(const struct source_cfg *source, const char *column)
         need_of_filters};
     if (!values_normalized(source->values) || !source->values->typed) return false;
     const struct settings *s = source_settings(source);
+    if (s && !source_values_are_unwrapped(s)) return false;
     unsigned need = need_of_named_features(source, column);
     for (size_t i = 0; s && !need && i < sizeof others / sizeof *others; i++)
         need = others[i](s, column);

@@ -3,8 +3,10 @@
  * stands for that value. Files and requests both ask here, so they agree.
  *
  * A column is unwrapped where a list makes no sense: as a number, a time, the id of a feature that
- * names it, or in a comparison with a plain text. Elsewhere the list's JSON text is a valid value,
- * which stored models may have hashed, so it stays. */
+ * names it, or in a comparison with a plain text. Elsewhere the list's JSON text stays.
+ *
+ * A configuration must ask for this, with `data.typed_values: unwrapped`. Other stored models may
+ * have hashed the brackets, and other checkpoints count their rows without those that had a list. */
 #ifndef MTPS_DATA_FEATURE_WRAPPED_VALUES_H
 #define MTPS_DATA_FEATURE_WRAPPED_VALUES_H
 

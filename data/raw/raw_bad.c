@@ -5,6 +5,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
 #include "data/raw/raw.h"
+#include "data/raw/format/raw_cells.h"
 
 enum { EXCERPT_COLUMNS = 60 };
 
@@ -88,6 +89,12 @@ static bool has_decimal_comma(const char *message)
     return false;
 }
 
+static bool has_list_of_one(const char *message)
+{
+    const char *at = strstr(message, "'[");
+    return at && !strncmp(at + strcspn(at, ",]"), "]'", 2);
+}
+
 /* A higher limit would drop the rows for all tasks, although only one label is at fault. */
 static const char *remedy(const char *first)
 {
@@ -98,6 +105,9 @@ static const char *remedy(const char *first)
         return "if a negative label means that it is unknown, give the task `present: \"COLUMN >= 0\"`";
     if (has_decimal_comma(first))
         return "if the comma is a decimal sign, set data.values: normalized and data.decimal: comma";
+    if (has_list_of_one(first) || strstr(first, RAW_NOT_SINGLE))
+        return "if the file wraps single values in lists, set data.typed_values: unwrapped; "
+               "otherwise fix the data or raise data.bad_rows.max";
     return "fix the data or raise data.bad_rows.max";
 }
 

@@ -187,6 +187,18 @@ static enum status find_longer(struct unwrapping *u, const struct source_cfg *so
     return st == ST_NOMEM || st == ST_STOPPED ? st : ST_OK;
 }
 
+bool wrapped_columns_exist(const struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const char *name = g->columns[i].name;
+        if (!*name) continue;
+        if (wrapped_values_unwraps(&g->data.train, name)) return true;
+        for (size_t j = 0; j < g->data.n_joins; j++)
+            if (wrapped_values_unwraps(&g->data.joins[j].source, name)) return true;
+    }
+    return false;
+}
+
 enum status wrapped_columns_find(struct guess *g, const struct guess_request *q,
                                  struct error *err)
 {

@@ -10,6 +10,9 @@
 enum status wrapped_columns_find(struct guess *g, const struct guess_request *q,
                                  struct error *err) MUST_USE;
 
+/* Whether the draft must ask for unwrapping. */
+bool wrapped_columns_exist(const struct guess *g);
+
 /* Whether most lists of a column that stays a list hold one number with a fraction. */
 bool wrapped_columns_has_numbers(const struct guess_column *c);
 

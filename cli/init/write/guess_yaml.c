@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/init/columns/guess_vectors.h"
+#include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/list_weights.h"
@@ -79,6 +80,8 @@ static void write_reading(const struct guess *g, struct buffer *b)
         buffer_puts(
             b,
             "  short_rows: true                # rows may omit trailing empty values\n");
+    if (wrapped_columns_exist(g))
+        buffer_puts(b, "  typed_values: unwrapped         # [12.7] is read as 12.7\n");
     if (values->decimal != DECIMAL_OPEN)
         buffer_printf(b, "  decimal: %s\n",
                       values->decimal == DECIMAL_COMMA ? "comma" : "point");

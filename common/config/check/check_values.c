@@ -41,6 +41,12 @@ const struct settings *source_draft(const struct source_cfg *source)
     return s && !s->tree && s->data.train.columns.n ? s : NULL;
 }
 
+bool source_values_are_unwrapped(const struct settings *s)
+{
+    const struct node *typed = s->tree ? config_node(s, "data.typed_values") : NULL;
+    return typed && !strcmp(typed->text, "unwrapped");
+}
+
 bool source_delimiter_is_open(const struct source_cfg *source)
 {
     const struct settings *s = source_settings(source), *draft = source_draft(source);

@@ -9,6 +9,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/text/number.h"
 #include "common/config/presets/presets.h"
+#include "common/config/source_settings.h"
 #include "common/config/tree/flow.h"
 
 enum { MAX_KEY = 400 };
@@ -358,6 +359,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
         return flat_list(f, o, base, key);
     default:
         if (!strcmp(key, "train.epochs")) flag = auto_epochs_is_set(f->s);
+        if (!strcmp(key, "data.typed_values")) flag = source_values_are_unwrapped(f->s);
         if (!strcmp(o->key, "own_dim")) flag = true; /* auto stands for its number by now */
         if (!strcmp(o->key, "standardize")) flag &= auto_weight_depends_on_standardize((const void *)base);
         if (o->word && !strcmp(o->key, "weight")) flag = shows_auto_weight(f, (const void *)base);

@@ -413,13 +413,14 @@ static const struct option data_rows[] = {
      .help = "Keeps hexadecimal ids that look like numbers, such as 12e4, unchanged with "
              "values: normalized. With false, 12e4 and 120000 are one id. Changing this "
              "key requires retraining."},
-    {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true",
+    {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true", .word = "unwrapped",
      AT(data_cfg, values.typed), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "false",
      .help = "With values: normalized, reads typed values by their meaning instead of "
              "their spelling. The JSON or Parquet number 3.10 is the id 3.1, and an ISO "
              "timestamp is one id in every spelling and time zone. A row is bad if it "
              "repeats the header line, or has a list where a single id is expected. "
+             "unwrapped: also reads a list of one value, such as [12.7], as that value. "
              "Changing this key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,

@@ -426,7 +426,6 @@ static void hash_unwrapping(struct inputs *in)
     const struct source_cfg *source = in->spec->source;
     if (source->format != SOURCE_JSONL && !(in->n_ranges && in->ranges[0].parquet))
         return;
-    source_hash_text(&in->rules, "lists of one value");
     for (size_t i = 0; i < in->layout.n_kept; i++)
         if (wrapped_values_unwraps(source, in->layout.kept_names[i]))
             source_hash_text(&in->rules, in->layout.kept_names[i]);

@@ -76,6 +76,20 @@ def check_lists_that_stay():
     assert '{name: tags, split: ","' in draft and "{names: [price]," in draft, draft
 
 
+def first_row(features, label, **data):
+    Path("one.yaml").write_text(json.dumps({"version": 2, "data": {"train": "one.jsonl", **data}, "features": features,
+                                            "tasks": {"y": {"label": label}}, "model": {"type": "lr"}}))
+    return json.loads(mtps("data", "head", "one.yaml", "--json"))["rows"][0]
+
+
+def check_nothing_is_unwrapped_unasked():
+    """Stored models have hashed these brackets, and checkpoints do not count the bad row."""
+    write("one.jsonl", [{"x": [3], "x_size": size, "event": ["buy"], "y": 1} for size in ([], 5)])
+    features = [{"name": "x"}, {"name": "size", "expr": "x_size + 1"}, {"name": "buys", "expr": 'event == "buy"'}]
+    row = first_row(features, "y", bad_rows={"max": 1})
+    assert row["features"] == {"x": "[3]", "size": "6", "buys": "0"}, row
+
+
 def check_readers_of_brackets():
     write("one.jsonl", [{"x": [3], "y": [1]}])
     for feature, label, want in [
@@ -85,9 +99,7 @@ def check_readers_of_brackets():
         ({"names": ["*"]}, 'y == "[1]"', "[3]"),
         ({"name": "x", "expr": 'concat(x, "!")'}, 'substr(y, 1, 1) == "1"', "[3]!"),
     ]:
-        Path("one.yaml").write_text(json.dumps({"version": 2, "data": {"train": "one.jsonl"}, "features": [feature],
-                                                "tasks": {"y": {"label": label}}, "model": {"type": "lr"}}))
-        row = json.loads(mtps("data", "head", "one.yaml", "--json"))["rows"][0]
+        row = first_row([feature], label, typed_values="unwrapped")
         assert (row["features"]["x"], row["tasks"]["y"]) == (want, 1), (feature, row)
 
 
@@ -105,4 +117,5 @@ if __name__ == "__main__":
     check_requests()
     check_lists_that_stay()
     check_readers_of_brackets()
+    check_nothing_is_unwrapped_unasked()
     assert estimate(wrap(ROWS)) == estimate(ROWS)
