@@ -160,8 +160,7 @@ static enum status write_top(struct guess *g, const struct args *a,
 {
     const char *from = a->paddlerec ? a->paddlerec : a->easyrec;
     if (from && !g->rows_seen)
-        g->origin = arena_printf(
-            g->arena, "Drafted by mtps init from %s, without reading the data.", from);
+        g->origin = arena_printf(g->arena, "Drafted by mtps init from %s.", from);
     else
         g->origin = arena_printf(
             g->arena, "Drafted by mtps init from %s%llu rows of %s%s%s.",
@@ -284,9 +283,11 @@ static void tell(const struct args *a, struct guess *g)
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)
         log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; pass --eval FILE "
                  "to get final metrics", g->split_note);
-    log_line(LOG_INFO, "init",
-             "inspected %llu rows: %zu columns (%zu dropped), %zu task%s%s%s",
-             rows_read(g), g->n_columns, n_left_out, n_tasks,
+    char done[128] = "imported";
+    if (g->rows_seen || !(a->paddlerec || a->easyrec))
+        snprintf(done, sizeof done, "inspected %llu rows: %zu columns (%zu dropped),",
+                 rows_read(g), g->n_columns, n_left_out);
+    log_line(LOG_INFO, "init", "%s %zu task%s%s%s", done, n_tasks,
              n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
     log_line(LOG_INFO, "init", "next: %s%s", a->output ? "" : "save the draft with -o FILE, then run ", g->command);

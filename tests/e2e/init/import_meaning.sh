@@ -38,6 +38,7 @@ fg_encoded: false|0 1 2 3
 MODES
 imports "raw data without a mode" "" "$(feature raw price 'boundaries: [5, 500]') $(feature id tags "separator: '|'")" "$mmoe"
 names 'fg_mode for price; fg_mode for tags'
+check "the summary counts the tasks" grep -qx 'imported 2 tasks; wrote draft.yaml' "$err"
 same "are still put into buckets" "$(values price)" "0 1 1 2 "
 has "and split" 'name: tags, split: "|"'
 
