@@ -121,7 +121,8 @@ class Estimator:
         self._remember_columns(rows)
         if rows is not given:
             self.feature_names_in_[:] = given.columns
-        self._warn_of_unused(labelled, self.join, reasons, unused.OF_DRAFT if self.config is None else unused.OF_CONFIG)
+        remedy = unused.OF_DRAFT if self.config is None else unused.OF_CONFIG
+        self._warn_of_unused(X, labelled, self.join, reasons, remedy)
         return self
 
     def partial_fit(
@@ -157,7 +158,7 @@ class Estimator:
             labelled = self._with_labels(rows, given)
             weights = inputs.weights(sample_weight, rows)
             later = self._hot_start(rows, labelled, weights, None, {}, join, set, run_dir)
-            later._warn_of_unused(rows, join or self.join, {}, unused.OF_HOT_START)
+            later._warn_of_unused(X, rows, join or self.join, {}, unused.OF_HOT_START)
         vars(self).update(vars(later))
         return self
 
@@ -190,7 +191,7 @@ class Estimator:
             labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of, set)
             tasks = {name: column for name, column in tasks.items() if name not in old}
         added = self._hot_start(rows, labelled, inputs.weights(sample_weight, rows), tasks, classes, join, set, run_dir)
-        added._warn_of_unused(rows, join or self.join, {}, unused.OF_HOT_START)
+        added._warn_of_unused(X, rows, join or self.join, {}, unused.OF_HOT_START)
         if self.label is not None:
             added.label = {**{name: old[name] for name in self.tasks_ if old[name]}, **tasks}
         return added
@@ -358,9 +359,10 @@ class Estimator:
             self._warn_of_rounded_ids(self._inputs(rows))
             self._id_types.update({name: inputs.id_type(rows[name]) for name in self.model_.inputs if name in names})
 
-    def _warn_of_unused(self, rows: Data, join: Joins, reasons: Mapping[str, str], remedy: str) -> None:
+    def _warn_of_unused(self, X: Data, rows: Data, join: Joins, reasons: Mapping[str, str], remedy: str) -> None:
         """reasons: why a draft has left out columns, also those of files"""
-        given = [rows, *(table for table, _ in joined(join))]
+        parts = X if isinstance(X, (list, tuple)) and not tables.is_table(rows) else [rows]  # rows has their paths
+        given = [*parts, *(table for table, _ in joined(join))]
         columns = [str(name) for table in given if tables.is_table(table) for name in tables.names_of(table)]
         roles = [name for name in (self.user, self.item, self.group, self.time) if name]
         keys = [key for key, _ in self._trained_sides or ()]

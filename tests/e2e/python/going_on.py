@@ -170,6 +170,7 @@ def test_every_training_names_unused_columns():
         assert unused_by(model.partial_fit, X.drop(columns="id"), rows.click) == []
     assert "only once, call fit(); to train on newer rows, pass them as X" in said.getvalue(), said.getvalue()
     assert unused_by(model.partial_fit, rows.assign(price=3)) == ["finish", "id", "price"]
+    assert unused_by(model.partial_fit, [rows[:100], rows[100:].assign(price=3)]) == ["finish", "id", "price"]
     assert unused_by(model.add_task, rows.assign(price=3), rows.finish) == ["id", "price"]
 
 
