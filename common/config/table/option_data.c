@@ -458,9 +458,10 @@ static const struct option data_rows[] = {
          "features reuse it (docs/train/data.md)."},
     {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify), OPERATIONAL,
      .unhashed = "false",
-     .help = "Reads all input files in full at every start to detect changes. "
-             "Otherwise a known file is recognised by its size, "
-             "its modification time and a sample of its bytes (docs/reference/values.md)."},
+     .help =
+         "Reads all input files in full at every start to detect changes. "
+         "Otherwise a known file is recognised by its size, "
+         "its modification time and a sample of its bytes (docs/reference/values.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
      .help = "Memory limit for side tables. Counters may use the same amount, and use "
