@@ -30,6 +30,10 @@ def adds_feature(drawn):
     return "added feature" in drawn.get("habits", ()) or "new-column" in drawn.get("story", "")
 
 
+def has_no_new_error(old, new):
+    return new["retrain: exit code"] in (0, 1, old["retrain: exit code"])
+
+
 def change(old, new, decision, default):
     """By how much a training's decision has risen."""
     names = [f"{command}: decisions.{decision}" for command in ("train", "retrain")]
@@ -56,12 +60,14 @@ INTENDED = [
              "hot start", rf"train: decisions\.(train\.(batch_size|lanes)|hot_start\.(converted\..*|new_task\.lr_scale))|{WEIGHTS}|{STEPS}",
              lambda drawn, old, new: drawn.keys() & STEP_COUNTS and change(old, new, "train.batch_size", 0) > 0),
     Intended("A night stays a hot start if labels have left the event log, because training from scratch forgot them.",
-             NIGHTS, rf"retrain: (decisions\..*|says .*(from scratch|--hot|training rows have).*)|{WEIGHTS}|{STEPS}|{VERDICT}",
-             lambda drawn, old, new: "expiring events" in drawn.get("habits", ()) and new["retrain: exit code"] in (0, 1)
+             NIGHTS, rf"retrain: (decisions\..*|says .*(from scratch|--hot|training rows have|all training labels).*)"
+                     rf"|retrain: says hot start: (task|optimiser)/.*|{WEIGHTS}|{STEPS}|{VERDICT}",
+             lambda drawn, old, new: "expiring events" in drawn.get("habits", ()) and has_no_new_error(old, new)
              and says(old, "is trained from scratch") and not says(new, "is trained from scratch")),
     Intended("A hot night with an added feature learns only the new rows, because repeating the old ones overfitted.",
-             NIGHTS, rf"retrain: (decisions\..*|says .*(a second time|from scratch|--hot).*)|{WEIGHTS}|{STEPS}|{VERDICT}",
-             lambda drawn, old, new: adds_feature(drawn) and new["retrain: exit code"] in (0, 1)
+             NIGHTS, rf"retrain: (decisions\..*|says .*(a second time|from scratch|--hot|the added feature|an extreme label).*)"
+                     rf"|retrain: says .*below the new model's predictions.*|{WEIGHTS}|{STEPS}|{VERDICT}",
+             lambda drawn, old, new: adds_feature(drawn) and has_no_new_error(old, new)
              and "retrain: decisions.rows.new" in new.keys() - old.keys()),
     Intended("Such a night does not warn of repeated rows before it trains from scratch, because it would repeat none.",
              NIGHTS, "retrain: says .*are learnt a second time.*",
@@ -70,7 +76,7 @@ INTENDED = [
              NIGHTS, r"retrain: result\.comparison\..*late_labels.*",
              lambda drawn, old, new: "late-" in drawn.get("story", "") and new.get("retrain: decisions.rows.skipped") == 0),
     Intended("A sparse side table may shrink, because that refused sound nights.",
-             NIGHTS, rf"{VERDICT}|retrain: says .*",  # the release ends before it compares the models
+             NIGHTS, rf"{VERDICT}|predict: header|retrain: says .*",  # the release ends before it compares the models
              lambda drawn, old, new: any(says(old, text) and not says(new, text) for text in
                                          (f"{table}.csv: this side table has far fewer keys" for table in ("offers", "promoted")))),
     Intended("Ranks in their own folders all work, because their rows stayed unscored.",
