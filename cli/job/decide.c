@@ -375,6 +375,22 @@ static void warn_of_masked_tasks(const struct session *session)
                 d->name + n, rescaled);
 }
 
+static void warn_of_added_features(const struct session *session)
+{
+    if (!session->changes || !session->learnt || !session->learnt->adds_features) return;
+    const char *first = NULL;
+    size_t n = 0;
+    for (size_t i = 0; i < session->schema->n_features; i++)
+        if (session->changes->features[i].old == SIZE_MAX && !n++)
+            first = session->schema->features[i].name;
+    if (first)
+        log_line(LOG_WARN, "hot",
+                 "hot start: the added feature %s%s learns only from the new rows; "
+                 "a feature with many ids, such as the user, may need the old rows too: "
+                 "for that, set hot_start.relearn: true for one run",
+                 first, n > 1 ? ", like the other added ones," : "");
+}
+
 static enum status start_model(struct job *j, struct run_start *start, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -425,6 +441,7 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
         decide_record(j->session, st == ST_OK ? start->hot.plan : NULL, start->ckpt);
     if (st == ST_OK && j->leader && !start->run) job_shape_warn(j);
     if (st == ST_OK && j->leader) warn_of_masked_tasks(j->session);
+    if (st == ST_OK && j->leader && !start->run) warn_of_added_features(j->session);
     if (st == ST_OK && j->leader && !start->run) log_ignored_eviction(j->session);
     return job_agree(j, st, "planning the hot start", err);
 }

@@ -54,6 +54,7 @@ starts_from "  without a hot start" null
 sed -i 's/video]/video, tab]/' job.yaml
 restore && rm log/1.csv
 expect_exit 0 "a feature is added after a small old file was deleted" "${night[@]}"
+check "  with advice" grep -q 'feature tab learns only from the new rows.*relearn: true' "$err"
 starts_from "  which keeps what only the model knows" runs/run-1
 skips "  and repeats no row" 6000
 whole=$(scores)
@@ -67,6 +68,14 @@ check "  is a changed model if only the new day is named" grep -q 'only if an un
 restore && rm log/[14].csv
 run "${night[@]}"
 skips "  and learns all rows if none is new" 0
+for kind in concat:3000 norm:0; do
+    blocks=("${night[@]}" --force --set "model={type: blocks, output: [out], blocks: [{name: all, concat: ['*']},
+        {name: x, ${kind%:*}: {}}, {name: out, mlp: {layers: [4], out: 1}, for: tasks}]}")
+    restore && rm -r runs served
+    run "${blocks[@]}" --set 'features=[video]' --set 'data.train=[log/1.csv, log/2.csv]'
+    expect_exit 0 "a feature joins a ${kind%:*}" "${blocks[@]}" --set 'features=[video, tab]' --set 'data.train=[log/2.csv, log/3.csv]'
+    skips "  and ${kind#*:} rows are skipped" "${kind#*:}"
+done
 restore && rm log/1.csv
 expect_exit 1 "another change of the model overfits" "${night[@]}" --set seed=11
 restore && sed -i 100,199d log/2.csv

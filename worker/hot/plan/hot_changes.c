@@ -692,6 +692,52 @@ static struct feature_cfg aligned_entry(struct feature_cfg old, size_t name,
     return old;
 }
 
+static bool reads_directly(const struct block_cfg *b, const char *name)
+{
+    return settings_names_fit(&b->of, name) && !settings_names_fit(&b->except, name);
+}
+
+/* Whether an added feature gets to a written block that then restarts, or changes what it gives for the old features.
+ * `carries` has room for each block, and says whose value has the feature as a field. */
+static bool disturbs_block(const struct model_cfg *m, const char *feature, bool *carries)
+{
+    for (size_t i = 0; i < m->n_blocks; i++) {
+        const struct block_cfg *b = &m->blocks[i];
+        const struct block_kind *k = block_kind_find(b->kind.key);
+        bool reads = b->of.n ? reads_directly(b, feature) : i && carries[i - 1];
+        for (size_t j = 0; j < i; j++)
+            reads |= carries[j] && reads_directly(b, m->blocks[j].name);
+        const bool keeps_fields = k == &block_concat || k == &block_gate ||
+                                  k == &block_senet || k == &block_cross ||
+                                  k == &block_activation || k == &block_stop_gradient;
+        const bool adds_weights =
+            k == &block_mlp || k == &block_chosen || k == &block_mixture ||
+            k == &block_pairs || k == &block_fm || k == &block_wide || k == &block_linear;
+        if (reads && !keeps_fields && !adds_weights) return true;
+        carries[i] = reads && keeps_fields;
+    }
+    return false;
+}
+
+/* One day's rows cannot make up for what a disturbed block has lost. */
+static enum status keeps_blocks(const struct schema *now, const struct settings *then,
+                                bool *out, struct error *err)
+{
+    const struct model_cfg *m = &now->settings->model;
+    bool *carries = mem_array(m->n_blocks + 1, sizeof *carries);
+    if (!carries) return mem_error(err, "blocks", m->n_blocks);
+    *out = true;
+    for (size_t i = 0; *out && m->n_blocks && i < now->n_features; i++) {
+        const char *name = now->features[i].name;
+        bool is_old = false;
+        for (size_t j = 0; !is_old && j < then->n_features; j++)
+            is_old = settings_names_fit(&then->features[j].names, name);
+        *out = is_old || !disturbs_block(m, name, carries);
+    }
+    mem_free(carries);
+    return ST_OK;
+}
+
 enum status hot_keeps_model(const struct schema *now, const struct settings *then,
                             struct ckpt *ckpt, bool may_add_features, bool *out,
                             struct error *err)
@@ -708,6 +754,7 @@ enum status hot_keeps_model(const struct schema *now, const struct settings *the
     enum status st =
         settings_keep_model(&view, now->settings, may_add_features, out, err);
     mem_free(view.features);
+    if (st == ST_OK && *out && may_add_features) st = keeps_blocks(now, then, out, err);
     return st;
 }
 
