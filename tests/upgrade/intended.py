@@ -56,6 +56,11 @@ INTENDED = [
              f"hot start|{NIGHTS}", rf"\w+: decisions\.hot_start\.new_task\.lr_scale|{WEIGHTS}",
              lambda drawn, old, new: (drawn.get("train.epochs", 1) > 1 or "two epochs" in drawn.get("habits", ()))
              and change(old, new, "hot_start.new_task.lr_scale", 1) < 0),
+    Intended("With that lower rate, a night that was refused may be published.",
+             NIGHTS, f"{VERDICT}|predict: header|retrain: says .*was not published either.*",
+             lambda drawn, old, new: "two epochs" in drawn.get("habits", ())
+             and change(old, new, "hot_start.new_task.lr_scale", 1) < 0
+             and (old["retrain: exit code"], new["retrain: exit code"]) == (1, 0)),
     Intended("A hot start with step counts keeps its larger batch, because frozen weights thawed too early.",
              "hot start", rf"train: decisions\.(train\.(batch_size|lanes)|hot_start\.(converted\..*|new_task\.lr_scale))|{WEIGHTS}|{STEPS}",
              lambda drawn, old, new: drawn.keys() & STEP_COUNTS and change(old, new, "train.batch_size", 0) > 0),
@@ -123,6 +128,9 @@ INTENDED = [
              "hot start", r"train: says hot start: .*(a second time|rows is new).*",
              lambda drawn, old, new: drawn.get("hot_start.mode") != "all"
              and not says(new, "rows is new") and not says(new, "a second time")),
+    Intended("That also holds for a drawn hot start, whose checkpoint has four steps.",
+             "train", "train 2: says hot start: none of .* rows is new.*",
+             lambda drawn, old, new: drawn.get("kind") == "option table" and not says(new, "rows is new")),
     Intended("Every training call of the estimator names its unused columns, because new ones were dropped in silence.",
              "fit|fit on", r".*: says .*the model does not use the column.*", lambda drawn, old, new: True),
     Intended("Warnings in Python advise arguments, because the caller has no options and files.",
