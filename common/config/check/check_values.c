@@ -1,5 +1,7 @@
 /* Gives every source and expression a pointer to data.values, so that code which parses one
  * of them does not need the whole settings. */
+#include <string.h>
+
 #include <stddef.h>
 #include <stdio.h>
 
