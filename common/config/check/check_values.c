@@ -1,9 +1,8 @@
 /* Gives every source and expression a pointer to data.values, so that code which parses one
  * of them does not need the whole settings. */
-#include <string.h>
-
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/config/check/splits.h"
 #include "common/config/config.h"
