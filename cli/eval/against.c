@@ -125,7 +125,7 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
 
 static enum status check_times(const struct side *s, const char *whose, struct error *err)
 {
-    const struct row_counts *rows = &s->outcomes.rows;
+    const struct test_counts *rows = &s->outcomes.rows;
     if (!rows->all)
         return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
     double most = MOST_COVERED * (double)rows->all;

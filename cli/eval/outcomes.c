@@ -235,7 +235,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad,
 
 /* Passes through all slices in the order of the files. */
 struct tally {
-    struct row_counts rows;
+    struct test_counts rows;
     struct label_census census;
     struct bad_rows bad;
     uint64_t line; /* at which the current range begins */

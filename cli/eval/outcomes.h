@@ -13,7 +13,7 @@
 
 size_t outcomes_threads(const struct settings *s);
 
-struct row_counts {
+struct test_counts {
     size_t all;
     /* The rows that are no later than the end of the log that the bundle has counted, and than its newest learnt row. */
     size_t covered, early;
@@ -25,7 +25,7 @@ struct slice_outcomes {
         float label, weight, duration, score;
     } * v;
     size_t capacity;
-    struct row_counts rows;
+    struct test_counts rows;
     struct slice_end end;
     /* [n_drawn] the rows, if they are a sample that was drawn with this bundle's labels */
     struct drawn_row {
@@ -38,7 +38,7 @@ struct slice_outcomes {
 struct row_outcomes {
     struct slice_outcomes *slices; /* [n_slices] of this member */
     size_t n_slices, n_tasks;
-    struct row_counts rows;     /* of all members */
+    struct test_counts rows;    /* of all members */
     struct label_census census; /* likewise, after ROWS_NONE */
     bool
         needs_whole_files; /* the files cannot be read in ranges, so there is no result */

@@ -12,7 +12,6 @@
 #include "model/assemble/calibration.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
-#include "worker/learnt/held_out.h"
 #include "worker/session/row_checks.h"
 #include "worker/session/shape_history.h"
 #include "worker/session/table_matches.h"
@@ -108,7 +107,6 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
 {
     struct run_parts state = {.session = s};
     if (!s->tables) TRY(session_select_rows(s, ckpt, err));
-    if (!team_self(s->team)) held_out_warn(s);
     TRY(state_start(STATE_BEFORE_MODEL, &state, session_origin(s, ckpt), err));
     if (!ckpt && !session_follows(s)) TRY(row_checks_run(s, s->train, err));
     if (!team_self(s->team)) warn_of_side_tables(s, ckpt);
