@@ -64,7 +64,7 @@ struct save {
 
     struct writer *writers;
     size_t n_writers;
-    size_t n_threads; /* that the rows are worth; at most one for each shard */
+    size_t n_threads;            /* that the rows are worth; at most one for each shard */
     struct ckpt_file_info *info; /* [how.files] */
     enum status status;          /* the first failure */
     struct error err;
@@ -415,7 +415,8 @@ static void close_save(struct server *s)
     struct save *save = s->save;
     background_join(&save->thread);
     const size_t n = s->spec.n_shards;
-    if (save->sources && parallel_for(save->n_threads, n, end_snapshots, save, NULL) != ST_OK)
+    if (save->sources &&
+        parallel_for(save->n_threads, n, end_snapshots, save, NULL) != ST_OK)
         for (size_t i = 0; i < n; i++) end_snapshots(save, 0, i, NULL);
     if (save->budget.limit) snapshot_budget_close(&save->budget);
     for (size_t i = 0; save->sources && i < save->n_sources; i++)
