@@ -32,8 +32,7 @@
 
 /* ---- ranks and roles ---- */
 
-enum status job_agree(struct job *j, enum status mine, const char *what,
-                      struct error *err)
+enum status job_agree(struct job *j, enum status mine, const char *what, struct error *err)
 {
     return j->net ? transport_agree(j->net, mine, what, err) : mine;
 }
@@ -56,8 +55,8 @@ static enum status make_topology(struct job *j, size_t n_servers, struct error *
     int *host = NULL;
     TRY(layout_hosts(j, &host, err));
     if (!n_servers) n_servers = topology_servers(transport_size(j->net), host);
-    enum status st = topology_make(transport_size(j->net), transport_rank(j->net), host,
-                                   n_servers, &j->topology, err);
+    enum status st = topology_make(transport_size(j->net), transport_rank(j->net), host, n_servers,
+                                   &j->topology, err);
     mem_free(host);
     if (st == ST_OK) name_ranks(j);
     return st;
@@ -70,9 +69,8 @@ static enum status handshake(struct job *j, struct error *err)
     bytes_sha256(config, strlen(config), hash);
     mem_free(config);
     snprintf(servers, sizeof servers, "%zu", j->topology.n_servers);
-    const struct handshake_item items[] = {{"build", MTPS_BUILD_ID},
-                                           {"configuration", hash},
-                                           {"number of servers", servers}};
+    const struct handshake_item items[] = {
+        {"build", MTPS_BUILD_ID}, {"configuration", hash}, {"number of servers", servers}};
     return transport_handshake(j->net, items, sizeof items / sizeof *items, err);
 }
 
@@ -80,18 +78,15 @@ static enum status handshake(struct job *j, struct error *err)
 static void say_storage(double waited, double patience)
 {
     char text[256];
-    snprintf(text, sizeof text,
-             "a file read, write or sync has been blocked for %.0f s; the job "
-             "waits up to %.0f s (cluster.storage_deadline)",
-             waited, patience);
+    snprintf(text, sizeof text, "a file read, write or sync has been blocked for %.0f s; the job "
+                                "waits up to %.0f s (cluster.storage_deadline)", waited, patience);
     log_apart(LOG_WARN, "job", text);
 }
 
 static void take_role(struct job *j)
 {
     j->is_server = j->topology.is_server;
-    j->crew =
-        (struct crew){j->net, &j->topology, j->topology.index, j->topology.n_workers};
+    j->crew = (struct crew){j->net, &j->topology, j->topology.index, j->topology.n_workers};
     j->leader = !j->is_server && j->topology.index == 0;
 }
 
@@ -115,14 +110,10 @@ static enum status open_ranks(struct job *j, size_t n_servers, struct error *err
 static enum status setup(struct job *j, struct error *err)
 {
     const struct cluster_cfg *c = &j->settings->cluster;
-    size_t threads = j->is_server ? c->server_threads : c->threads,
-           share = layout_threads(j);
+    size_t threads = j->is_server ? c->server_threads : c->threads, share = layout_threads(j);
     parallel_set_limit(threads);
-    if (!threads)
-        threads =
-            j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
-    if (!j->is_server)
-        TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
+    if (!threads) threads = j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
+    if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
     TRY(threads_create(threads, &j->threads, err));
     numa_spread(j->threads);
     long_wait_watch_files(true);
@@ -140,10 +131,8 @@ static enum status refuse_once(void)
 
 static enum status refuse_srun(long n, struct error *err)
 {
-    error_set(err, ST_USAGE,
-              "srun started %ld independent processes instead of one MPI job", n);
-    error_hint(err, ST_USAGE,
-               "use 'srun --mpi=%s', or 'mtps launch' inside the allocation",
+    error_set(err, ST_USAGE, "srun started %ld independent processes instead of one MPI job", n);
+    error_hint(err, ST_USAGE, "use 'srun --mpi=%s', or 'mtps launch' inside the allocation",
                transport_mpi_launcher() == LAUNCHER_HYDRA ? "pmi2" : "pmix");
     return refuse_once();
 }
@@ -152,15 +141,12 @@ static enum status refuse_mpirun(struct error *err)
 {
     struct mpirun own;
     bool found = mpirun_find(transport_mpi_launcher(), &own, NULL) == ST_OK;
-    error_set(err, ST_USAGE,
-              "mtps was built with %s, but the mpirun of %s has started it",
+    error_set(err, ST_USAGE, "mtps was built with %s, but the mpirun of %s has started it",
               launcher_name(own.kind), launcher_name(launcher_kind()));
     if (found)
-        error_hint(err, ST_USAGE, "start it with %.300s, or with 'mtps launch'",
-                   own.path);
+        error_hint(err, ST_USAGE, "start it with %.300s, or with 'mtps launch'", own.path);
     else
-        error_hint(err, ST_USAGE, "install or load %s, and use its mpirun",
-                   launcher_name(own.kind));
+        error_hint(err, ST_USAGE, "install or load %s, and use its mpirun", launcher_name(own.kind));
     return refuse_once();
 }
 
@@ -188,8 +174,7 @@ static enum status join_ranks(struct job *j, struct error *err)
     TRY(transport_mpi_open(deadline, &j->net, err));
     j->leader = transport_rank(j->net) == 0; /* speaks until roles are known */
     if (transport_size(j->net) > 1) return ST_OK;
-    return launcher_kind() == LAUNCHER_SRUN ? refuse_srun(launcher_size(), err)
-                                            : refuse_mpirun(err);
+    return launcher_kind() == LAUNCHER_SRUN ? refuse_srun(launcher_size(), err) : refuse_mpirun(err);
 }
 
 void job_log_level(const struct job *j, enum log_level level)
@@ -211,8 +196,8 @@ static enum status drop_surplus_ranks(struct job *j, size_t n_servers, struct er
     return ST_OK;
 }
 
-static enum status open_job(struct job *j, struct settings *settings, size_t n_servers,
-                            bool trains, enum status mine, struct error *err)
+static enum status open_job(struct job *j, struct settings *settings, size_t n_servers, bool trains,
+                            enum status mine, struct error *err)
 {
     *j = (struct job){.settings = settings, .leader = true};
     TRY(check_launcher(err));
@@ -228,8 +213,8 @@ static enum status open_job(struct job *j, struct settings *settings, size_t n_s
     return layout_gather(j, err);
 }
 
-enum status job_open(struct job *j, struct settings *settings, size_t n_servers,
-                     enum status mine, struct error *err)
+enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
+                     struct error *err)
 {
     return open_job(j, settings, n_servers, false, mine, err);
 }
@@ -273,13 +258,12 @@ static void warn_of_kernels(const struct job *j, const struct kernels *of_rank)
     const int *rank = j->topology.worker_rank;
     for (size_t w = 1; w < j->topology.n_workers; w++) {
         if (!strcmp(of_rank[rank[w]].text, of_rank[rank[0]].text)) continue;
-        log_line(
-            LOG_WARN, "job",
-            "the workers have different kernels, so the last bits of the model depend on "
-            "the hosts: worker 0 on %s has %s, and worker %zu on %s has %s; the defaults "
-            "of train.precision and train.products give the same bits everywhere",
-            transport_host(j->net, rank[0]), of_rank[rank[0]].text, w,
-            transport_host(j->net, rank[w]), of_rank[rank[w]].text);
+        log_line(LOG_WARN, "job",
+                 "the workers have different kernels, so the last bits of the model depend on "
+                 "the hosts: worker 0 on %s has %s, and worker %zu on %s has %s; the defaults "
+                 "of train.precision and train.products give the same bits everywhere",
+                 transport_host(j->net, rank[0]), of_rank[rank[0]].text, w,
+                 transport_host(j->net, rank[w]), of_rank[rank[w]].text);
         return;
     }
 }
@@ -305,8 +289,7 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
 {
     enum status st = ST_OK;
     layout_log(j, spec);
-    if (j->leader && spec->uses & SESSION_TRAIN &&
-        j->settings->train.precision == PRECISION_BF16)
+    if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
         cli_say_bf16();
     if (spec->uses & SESSION_TRAIN) TRY(compare_kernels(j, err));
     struct session_spec own = *spec;
@@ -324,21 +307,21 @@ static char *plan_text(const struct job *j)
     const struct session *s = j->session;
     json_t *tables = json_array();
     for (size_t t = 0; t < s->tables->n; t++)
-        json_array_append_new(tables, json_pack("{s:s, s:I}", "name", s->tables->name[t],
-                                                "dim", (json_int_t)s->tables->dim[t]));
+        json_array_append_new(tables, json_pack("{s:s, s:I}", "name", s->tables->name[t], "dim",
+                                                (json_int_t)s->tables->dim[t]));
     uint64_t steps = s->train ? session_total_steps(s) : 0;
     /* One pass has no second epoch, though it may take longer than expected. */
-    uint64_t epoch_steps =
-        s->train && !j->settings->data.one_pass ? session_epoch_steps(s) : 0;
+    uint64_t epoch_steps = s->train && !j->settings->data.one_pass ? session_epoch_steps(s) : 0;
     struct model_direct direct = model_direct_params(s->model);
-    json_t *doc = json_pack(
-        "{s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}", "later_rate",
-        s->later_rate, "later_step", (json_int_t)shape_history_epoch_end(s, 0),
-        "step_shift", (json_int_t)shape_history_shift(s), "first_epoch",
-        (json_int_t)shape_history_first_epoch(s), "n_dense",
-        (json_int_t)model_n_params(s->model), "total_steps", (json_int_t)steps,
-        "epoch_steps", (json_int_t)epoch_steps, "wide", (json_int_t)direct.first,
-        (json_int_t)direct.end, (json_int_t)direct.every, "tables", tables);
+    json_t *doc = json_pack("{s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}", "later_rate",
+                            s->later_rate, "later_step",
+                            (json_int_t)shape_history_epoch_end(s, 0), "step_shift",
+                            (json_int_t)shape_history_shift(s), "first_epoch",
+                            (json_int_t)shape_history_first_epoch(s), "n_dense",
+                            (json_int_t)model_n_params(s->model), "total_steps",
+                            (json_int_t)steps, "epoch_steps", (json_int_t)epoch_steps,
+                            "wide", (json_int_t)direct.first,
+                            (json_int_t)direct.end, (json_int_t)direct.every, "tables", tables);
     char *dumped = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
     char *text = dumped ? mem_strdup(dumped) : NULL;
     free(dumped);
@@ -361,8 +344,7 @@ static struct schedule_cfg schedule_of(const struct settings *s)
      * Servers take the warm-up in steps, and the interval of a decay in base batches. */
     const double batches = (double)s->train.batch_size / (double)s->train.base_batch_size;
     if (s->follow.enabled)
-        schedule.decay_every =
-            (uint64_t)fmin(ceil((double)schedule.decay_every * batches), 0x1p62);
+        schedule.decay_every = (uint64_t)fmin(ceil((double)schedule.decay_every * batches), 0x1p62);
     else
         schedule.warmup_steps = shape_steps(&s->train, schedule.warmup_steps);
     return schedule;
@@ -373,8 +355,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
     const struct settings *s = j->settings;
     const json_t *tables = json_object_get(plan, "tables");
     size_t n = json_array_size(tables);
-    uint64_t epoch_steps =
-        (uint64_t)json_integer_value(json_object_get(plan, "epoch_steps"));
+    uint64_t epoch_steps = (uint64_t)json_integer_value(json_object_get(plan, "epoch_steps"));
     struct table_spec *specs = mem_zeroed(n + 1, sizeof *specs);
     if (!specs) return mem_error(err, "tables", n * sizeof *specs);
     for (size_t t = 0; t < n; t++) {
@@ -404,8 +385,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .n_tables = n,
         .n_dense = (size_t)json_integer_value(json_object_get(plan, "n_dense")),
         .dense_optimizer = shape_optimizer(&s->train, s->train.optimizer),
-        .dense_part = {{wide_part(plan, 0), wide_part(plan, 1)},
-                       wide_part(plan, 2),
+        .dense_part = {{wide_part(plan, 0), wide_part(plan, 1)}, wide_part(plan, 2),
                        shape_optimizer(&s->train, s->model.wide_optimizer)},
         .schedule = schedule_of(s),
         .total_steps = (uint64_t)json_integer_value(json_object_get(plan, "total_steps")),
@@ -557,9 +537,7 @@ static int leave_together(struct job *j, enum status st, int code)
     }
     free_all(j);
     if (!code) code = j->verdict_code;
-    if (sleepers_end(j->net, code, &err) == ST_OK &&
-        transport_close(j->net, &err) == ST_OK)
-        return code;
+    if (sleepers_end(j->net, code, &err) == ST_OK && transport_close(j->net, &err) == ST_OK) return code;
     if (!orderly(st)) transport_abort(j->net, code); /* the reason has been said */
     give_up(j, ST_PEER, &err);
 }

@@ -16,8 +16,7 @@
 #include "worker/session/shape_history.h"
 #include "worker/session/table_matches.h"
 
-enum status session_open(const struct session_spec *spec, struct session **out,
-                         struct error *err)
+enum status session_open(const struct session_spec *spec, struct session **out, struct error *err)
 {
     struct session *s = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "session", sizeof *s);
@@ -65,8 +64,7 @@ size_t session_lane_rows(const struct settings *s)
     return s->train.batch_size / s->train.lanes;
 }
 
-enum status session_assemble(const struct session *s, struct model **out,
-                             struct error *err)
+enum status session_assemble(const struct session *s, struct model **out, struct error *err)
 {
     struct assembly a = {.settings = s->spec.settings,
                          .schema = s->schema,
@@ -99,11 +97,9 @@ static void warn_of_side_tables(const struct session *s, struct ckpt *ckpt)
 {
     if (!ckpt && s->hot && s->spec.settings->hot_start.mode != HOT_COLD)
         table_matches_warn(s, s->train, settings_train_key(s->spec.settings), s->hot);
-    if (!ckpt && !session_has_eval(s))
-        table_matches_warn(s, s->valid, "data.valid", NULL);
+    if (!ckpt && !session_has_eval(s)) table_matches_warn(s, s->valid, "data.valid", NULL);
     if (!ckpt || s->spec.carried) return;
-    table_matches_warn(s, s->eval, s->spec.uses & SESSION_INPUT ? "--input" : "data.eval",
-                       ckpt);
+    table_matches_warn(s, s->eval, s->spec.uses & SESSION_INPUT ? "--input" : "data.eval", ckpt);
     table_matches_warn(s, s->valid, "data.valid", ckpt);
 }
 
@@ -124,8 +120,7 @@ void session_log_model(const struct session *s)
     if (model_describe(s->model, &text, &err) != ST_OK) return;
     const char *last = strrchr(text, '\n'); /* it has the totals */
     if (!s->spec.settings->split_by)
-        log_line(LOG_BRIEF, "model", "model %s: %s",
-                 settings_model_name(s->spec.settings), last ? last + 1 : text);
+        log_line(LOG_BRIEF, "model", "model %s: %s", settings_model_name(s->spec.settings), last ? last + 1 : text);
     for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
         log_line(LOG_DETAIL, "model", "%s", line);
     mem_free(text);
@@ -148,8 +143,8 @@ enum status session_count_params(const struct session *s, const struct settings 
     return st;
 }
 
-enum status session_after_model(struct session *s, struct ckpt *ckpt,
-                                const struct hot_plan *plan, struct error *err)
+enum status session_after_model(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
+                                struct error *err)
 {
     struct run_parts state = {.session = s, .plan = plan};
     return state_start(STATE_AFTER_MODEL, &state, session_origin(s, ckpt), err);
@@ -158,8 +153,7 @@ enum status session_after_model(struct session *s, struct ckpt *ckpt,
 uint64_t session_epoch_steps(const struct session *s)
 {
     const struct train_cfg *t = &s->spec.settings->train;
-    return stream_steps_per_epoch(dataset_expected_rows(s->train), t->batch_size,
-                                  t->lanes);
+    return stream_steps_per_epoch(dataset_expected_rows(s->train), t->batch_size, t->lanes);
 }
 
 uint64_t session_total_steps(const struct session *s)
@@ -168,16 +162,14 @@ uint64_t session_total_steps(const struct session *s)
     double epochs = auto_epochs_for(s->spec.settings, dataset_expected_rows(s->train));
     if (s->is_idle) return 0;
     if (s->continues_model) epochs = auto_epochs_continued(s->spec.settings, epochs);
-    uint64_t steps =
-        shape_history_end(shape_history(s), dataset_expected_rows(s->train), epochs);
+    uint64_t steps = shape_history_end(shape_history(s), dataset_expected_rows(s->train), epochs);
     return t->has_max_steps && t->max_steps < steps ? t->max_steps : steps;
 }
 
 uint64_t session_step_limit(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;
-    if (!settings->data.one_pass || settings->train.epochs < 1 || s->is_idle)
-        return session_total_steps(s);
+    if (!settings->data.one_pass || settings->train.epochs < 1 || s->is_idle) return session_total_steps(s);
     return settings->train.has_max_steps ? settings->train.max_steps : UINT64_MAX / 2;
 }
 
@@ -195,15 +187,14 @@ static void count_keys(const struct session *s, struct session_caps *c)
     for (size_t t = 0; t < tables->n; t++) c->max_keys[t] = of_source[tables->source[t]];
 }
 
-enum status session_caps_make(const struct session *s, const struct dataset *d,
-                              size_t rows, struct session_caps *out, struct error *err)
+enum status session_caps_make(const struct session *s, const struct dataset *d, size_t rows,
+                              struct session_caps *out, struct error *err)
 {
     size_t n = s->schema->n_ids;
     size_t *distinct = mem_zeroed(n, sizeof *distinct);
-    *out = (struct session_caps){
-        .caps = {rows, distinct},
-        .distinct = distinct,
-        .max_keys = mem_zeroed(s->tables->n + s->schema->n_tables, sizeof(size_t))};
+    *out = (struct session_caps){.caps = {rows, distinct},
+                                 .distinct = distinct,
+                                 .max_keys = mem_zeroed(s->tables->n + s->schema->n_tables, sizeof(size_t))};
     if (!distinct || !out->max_keys) {
         session_caps_close(out);
         return mem_error(err, "capacities", n * sizeof *distinct);
@@ -213,8 +204,7 @@ enum status session_caps_make(const struct session *s, const struct dataset *d,
     return ST_OK;
 }
 
-enum status session_caps_expected(const struct session *s, struct session_caps *out,
-                                  struct error *err)
+enum status session_caps_expected(const struct session *s, struct session_caps *out, struct error *err)
 {
     size_t rows = session_lane_rows(s->spec.settings);
     TRY(session_caps_make(s, s->train, rows, out, err));
@@ -227,13 +217,11 @@ enum status session_caps_expected(const struct session *s, struct session_caps *
     return ST_OK;
 }
 
-bool session_caps_grow(const struct session *s, const struct batch *b,
-                       struct session_caps *c)
+bool session_caps_grow(const struct session *s, const struct batch *b, struct session_caps *c)
 {
     bool grown = false;
     for (size_t i = 0; i < s->schema->n_ids; i++) {
-        bool attended =
-            s->schema->features[s->schema->plan->ids[i]].pool == POOL_ATTENTION;
+        bool attended = s->schema->features[s->schema->plan->ids[i]].pool == POOL_ATTENTION;
         size_t needed = attended ? b->ids[i].n : b->ids[i].n_distinct;
         if (b->pool)
             needed +=
