@@ -22,7 +22,7 @@ def is_flat(held):
     period = len(held) // N_PERIODS
     lowest = [min(held[i * period:(i + 1) * period]) for i in range(N_PERIODS)]
     print(f"MiB in each {period} versions:", *(f"{mib:.1f}" for mib in lowest), f"(at most {max(held):.1f})")
-    return lowest[-1] <= lowest[0] + MOST_GROWTH
+    return lowest[-1] <= lowest[1] + MOST_GROWTH  # the first period has the cold start
 
 
 def send_requests(port, n):
