@@ -41,7 +41,7 @@ expect_exit 0 "a model" "$MTPS" train -c values.yaml
 expect_exit 0 "its bundle" "$MTPS" export runs/values -o bundle
 expect_exit 0 "scores of the file" "$MTPS" predict runs/values rows.jsonl --format jsonl -o want.jsonl
 same "differ from each other" 18 "$(sort -u want.jsonl | wc -l)"
-printf '{"tags": {"a": 1}}\n{"tags": [["a"]]}\n{"tags": ["[{"]}\n{"tags": []}\n{"id": [1, 2]}\n{}\n{}\n' >nested.jsonl
+printf '{"tags": {"a": 1}}\n{"tags": [["a"]]}\n{"tags": ["[{"]}\n{"tags": []}\n{"id": [1]}\n{}\n{}\n' >nested.jsonl
 expect_exit 0 "lists that are not flat" "$MTPS" predict runs/values nested.jsonl
 same "are bad rows, as in a request" 2 "$(grep -c 'nested.jsonl:[12]:10: expected a list of single values' "$err")"
 check "and so is a list for a single id" grep -q 'nested.jsonl:5:8: got a list, but a feature takes a single value' "$err"
