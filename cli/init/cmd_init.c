@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/init/columns/guess_commas.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess.h"
@@ -278,6 +279,7 @@ static void tell(const struct args *a, struct guess *g)
     for (size_t k = 0; k < g->n_tasks; k++)
         if (g->tasks[k].loss == LOSS_LOG_MSE) log_line(LOG_INFO, "init", "%s", guess_log_mse_note(g, g->tasks[k].name));
     if (a->paddlerec || a->easyrec) import_tell_lost(g);
+    commas_warn_of_labels(g);
     guess_vectors_tell(g);
     drafted_counters_tell(g);
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)

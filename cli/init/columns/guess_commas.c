@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "common/base/log.h"
 
 static unsigned __int128 bit_of(const char *digits)
 {
@@ -58,4 +59,25 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     if (hints & HINT_KEY && p->point_zero < p->cells && p->widths[2] < p->cells)
         return COMMAS_LIST;
     return count_bits(p->heads) > 2 ? COMMAS_UNCLEAR : COMMAS_NUMBER;
+}
+
+static bool is_whole_label(const struct guess *g, const struct guess_column *c)
+{
+    for (size_t k = 0; k < g->n_tasks; k++)
+        if (!strcmp(g->tasks[k].label, c->name)) return true;
+    return false;
+}
+
+void commas_warn_of_labels(const struct guess *g)
+{
+    if (g->data.train.format < SOURCE_LIBSVM) return;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (!c->profile || !c->profile->commas.cells || !is_whole_label(g, c)) continue;
+        log_line(
+            LOG_WARN, "init",
+            "label '%s' has commas, and the draft reads a value such as 1,3 as one number; "
+            "if these are several labels, name each, as in --label \"has_item(%s, ',', 3)\"",
+            c->name, c->name);
+    }
 }

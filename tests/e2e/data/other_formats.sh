@@ -94,6 +94,14 @@ drafted libsvm "LETOR" rank.txt --label label
 check "its groups" grep -qx '  group: qid' draft.yaml
 check "a number that most rows lack is 0 there" grep -q 'names: \[9\], kind: dense, default: 0}' draft.yaml
 
+# Two labels on a line look like a number with a decimal comma.
+sed 's/^2 /1,3 /' rank.txt >labels.txt
+expect_exit 0 "several labels" "$MTPS" init --quick --data labels.txt --label label
+check "get a warning" grep -q "warning: label 'label' has commas" "$err"
+expect_exit 0 "its advice" "$MTPS" init --quick --data labels.txt --label "has_item(label, ',', 3)"
+check "gives a binary task" grep -q 'positive rate 3' "$out"
+same "without the warning" 0 "$(grep -c 'has commas' "$err")"
+
 # Very many columns of libsvm are one list.
 awk 'BEGIN { srand(8); for (i = 0; i < 300; i++) { y = i % 3 == 0; printf "%d", y
     for (k = 1 + int(rand() * 40); k < 3000; k += 1 + int(rand() * 150)) if (!y || k % 5) printf " %d:%.2f", k, rand() + 0.1
