@@ -1,5 +1,6 @@
 #include "worker/session/session.h"
 
+#include <malloc.h>
 #include <string.h>
 
 #include "common/base/log.h"
@@ -30,6 +31,8 @@ enum status session_open(const struct session_spec *spec, struct session **out, 
         session_close(s);
         return st;
     }
+    /* The large arrays of a training cannot reuse the small blocks that preparing has freed. */
+    if (spec->uses & SESSION_TRAIN) malloc_trim(0);
     *out = s;
     return ST_OK;
 }
