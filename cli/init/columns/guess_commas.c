@@ -61,10 +61,15 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     return count_bits(p->heads) > 2 ? COMMAS_UNCLEAR : COMMAS_NUMBER;
 }
 
+/* Whether a task's label is the column itself, or compares it, as those of --each-class do. */
 static bool is_whole_label(const struct guess *g, const struct guess_column *c)
 {
-    for (size_t k = 0; k < g->n_tasks; k++)
-        if (!strcmp(g->tasks[k].label, c->name)) return true;
+    const size_t n = strlen(c->name);
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        const char *label = g->tasks[k].label; /* a retrieval task has none */
+        if (label && strcspn(label, " =!<>") == n && !strncmp(label, c->name, n))
+            return true;
+    }
     return false;
 }
 
@@ -76,7 +81,7 @@ void commas_warn_of_labels(const struct guess *g)
         if (!c->profile || !c->profile->commas.cells || !is_whole_label(g, c)) continue;
         log_line(
             LOG_WARN, "init",
-            "label '%s' has commas, and the draft reads a value such as 1,3 as one number; "
+            "label '%s' has commas, and the draft reads labels such as 1,3 as one value; "
             "if these are several labels, name each, as in --label \"has_item(%s, ',', 3)\"",
             c->name, c->name);
     }

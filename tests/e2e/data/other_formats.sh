@@ -101,6 +101,10 @@ check "get a warning" grep -q "warning: label 'label' has commas" "$err"
 expect_exit 0 "its advice" "$MTPS" init --quick --data labels.txt --label "has_item(label, ',', 3)"
 check "gives a binary task" grep -q 'positive rate 3' "$out"
 same "without the warning" 0 "$(grep -c 'has commas' "$err")"
+expect_exit 0 "a task for each class" "$MTPS" init --quick --data labels.txt --label label --each-class
+check "gets it too" grep -q "has commas" "$err"
+awk 'BEGIN { srand(3); for (i = 0; i < 1500; i++) printf "%s 0:%d:1 1:%d:1\n", i % 3 ? 2 : "1,3", rand() * 30, rand() * 30 }' >events.txt
+expect_exit 0 "a feed, whose task has no label" "$MTPS" init --quick --data events.txt --user 0 --item 1
 
 # Very many columns of libsvm are one list.
 awk 'BEGIN { srand(8); for (i = 0; i < 300; i++) { y = i % 3 == 0; printf "%d", y
