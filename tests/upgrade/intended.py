@@ -71,11 +71,11 @@ INTENDED = [
              and says(old, "is trained from scratch") and not says(new, "is trained from scratch")),
     Intended("A hot night with an added feature learns only the new rows, because repeating the old ones overfitted.",
              NIGHTS, rf"retrain: (decisions\..*|says .*(a second time|from scratch|--hot|the added feature|an extreme label).*)"
-                     rf"|retrain: says .*below the new model's predictions.*|{WEIGHTS}|{STEPS}|{VERDICT}",
+                     rf"|retrain: says .*(below the new model's predictions|pairs of rows with one item agree).*|{WEIGHTS}|{STEPS}|{VERDICT}",
              lambda drawn, old, new: adds_feature(drawn) and has_no_new_error(old, new)
              and "retrain: decisions.rows.new" in new.keys() - old.keys()),
-    Intended("Such a night does not warn of repeated rows before it trains from scratch, because it would repeat none.",
-             NIGHTS, "retrain: says .*are learnt a second time.*",
+    Intended("Before such a night trains from scratch, it may warn of the feature, but not of repeated rows, because it repeats none.",
+             NIGHTS, "retrain: says .*(are learnt a second time|learns only from the new rows).*",
              lambda drawn, old, new: adds_feature(drawn) and says(new, "is trained from scratch")),
     Intended("A night's checks see the files that counters leave unread, because a young test passed for a complete one.",
              NIGHTS, r"retrain: result\.comparison\..*late_labels.*",
