@@ -70,6 +70,19 @@ static inline void row_put_text(struct row_block *b, size_t stream, struct text 
 static inline void row_put_field(struct row_block *b, size_t stream,
                                  const struct raw_field *f)
 {
+    struct buffer *s = &b->streams[stream];
+    /* Nearly every field is one short text, for which one check of the capacity is enough. */
+    if (LIKELY(f->n == 1 && f->v->n && f->v->n < UINT8_MAX &&
+               s->n + 2 + f->v->n < s->capacity)) {
+        const struct text t = *f->v;
+        uint8_t *to = (uint8_t *)s->text + s->n;
+        s->n += 2 + t.n;
+        b->bytes += 2 + t.n;
+        to[0] = 1;
+        to[1] = (uint8_t)t.n;
+        memcpy(to + 2, t.s, t.n);
+        return;
+    }
     row_put_size(b, stream, f->n);
     for (size_t i = 0; i < f->n; i++) row_put_text(b, stream, f->v[i]);
 }

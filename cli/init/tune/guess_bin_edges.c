@@ -26,10 +26,9 @@ enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
 enum { COLUMN_PIECES = 8, MOST_PIECES = 96, FINE_COLUMNS = 5 };
 static const double shrinkage = 0.2, ridge = 1;
 
-struct histogram_bin {
-    double gradient, hessian;
-    size_t rows;
-};
+/* The sums over some rows. They are a vector, so that one instruction adds a row. */
+enum { GRADIENT, HESSIAN, ROWS };
+typedef double row_sums VECTOR_OF(4 * sizeof(double));
 
 struct tree_split {
     size_t column, bin; /* rows whose bin is above it go right */
@@ -52,7 +51,8 @@ struct booster {
     size_t *n_bins;
     double (*gains)[BINS]; /* [n_all]; total gain of splitting after bin b */
     unsigned char *node;   /* [most_rows] each row's node in the current tree */
-    double *score, *gradient, *hessian;
+    double *score;
+    row_sums *of_row; /* [most_rows] */
     struct threads *pool;
     size_t task, n_nodes; /* of the current tree, and of its deepest level */
     struct tree_split (*splits)[NODES]; /* [n_all] the best ones of each column */
@@ -164,43 +164,51 @@ static void add_shadow(struct booster *t, size_t k)
 
 /* ---- trees ---- */
 
-static double leaf_score(double gradient, double hessian)
+static double leaf_score(const row_sums *leaf)
 {
-    return gradient * gradient / (hessian + ridge);
+    return (*leaf)[GRADIENT] * (*leaf)[GRADIENT] / ((*leaf)[HESSIAN] + ridge);
+}
+
+static inline void add_row(row_sums *bin, const row_sums *row)
+{
+    if (!((*row)[HESSIAN] <= 0)) *bin += *row;
+}
+
+/* A load may have to wait until the addresses of all earlier stores are known, so the bins of
+ * several rows are looked up before any of them changes. */
+VECTOR_CLONES static void fill_histogram(const struct booster *t, size_t column,
+                                         row_sums *histogram)
+{
+    enum { AT_ONCE = 8 };
+    const unsigned char *bins = t->bins + column * t->most_rows, *node = t->node;
+    const row_sums *of_row = t->of_row;
+    const size_t n = t->n_rows;
+    size_t r = 0;
+    for (; r + AT_ONCE <= n; r += AT_ONCE) {
+        size_t at[AT_ONCE];
+        for (size_t i = 0; i < AT_ONCE; i++)
+            at[i] = (size_t)node[r + i] * BINS + bins[r + i];
+        for (size_t i = 0; i < AT_ONCE; i++) add_row(&histogram[at[i]], &of_row[r + i]);
+    }
+    for (; r < n; r++) add_row(&histogram[(size_t)node[r] * BINS + bins[r]], &of_row[r]);
 }
 
 static void find_splits(struct booster *t, size_t column, size_t n_nodes,
                         struct tree_split *best)
 {
-    const unsigned char *bins = t->bins + column * t->most_rows;
-    struct histogram_bin histogram[NODES * BINS];
+    _Alignas(sizeof(row_sums)) row_sums histogram[NODES * BINS];
     memset(histogram, 0, n_nodes * BINS * sizeof *histogram);
     memset(best, 0, n_nodes * sizeof *best);
-    for (size_t r = 0; r < t->n_rows; r++) {
-        if (t->hessian[r] <= 0) continue;
-        struct histogram_bin *b = &histogram[t->node[r] * BINS + bins[r]];
-        b->gradient += t->gradient[r];
-        b->hessian += t->hessian[r];
-        b->rows++;
-    }
+    fill_histogram(t, column, histogram);
     for (size_t k = 0; k < n_nodes; k++) {
-        const struct histogram_bin *h = histogram + k * BINS;
-        struct histogram_bin all = {0, 0, 0}, left = {0, 0, 0};
-        for (size_t b = 0; b < t->n_bins[column]; b++) {
-            all.gradient += h[b].gradient;
-            all.hessian += h[b].hessian;
-            all.rows += h[b].rows;
-        }
+        const row_sums *h = histogram + k * BINS;
+        row_sums all = {0}, left = {0};
+        for (size_t b = 0; b < t->n_bins[column]; b++) all += h[b];
         for (size_t b = 0; b + 1 < t->n_bins[column]; b++) {
-            left.gradient += h[b].gradient;
-            left.hessian += h[b].hessian;
-            left.rows += h[b].rows;
-            if (left.rows < LEAST_IN_NODE || all.rows - left.rows < LEAST_IN_NODE)
-                continue;
-            double gain =
-                leaf_score(left.gradient, left.hessian) +
-                leaf_score(all.gradient - left.gradient, all.hessian - left.hessian) -
-                leaf_score(all.gradient, all.hessian);
+            left += h[b];
+            const row_sums right = all - left;
+            if (left[ROWS] < LEAST_IN_NODE || right[ROWS] < LEAST_IN_NODE) continue;
+            double gain = leaf_score(&left) + leaf_score(&right) - leaf_score(&all);
             if (gain > best[k].gain) best[k] = (struct tree_split){column, b, gain};
         }
     }
@@ -231,14 +239,11 @@ static void grow_tree(struct booster *t)
             t->node[r] = (unsigned char)(2 * t->node[r] + right);
         }
     }
-    double gradient[NODES] = {0}, hessian[NODES] = {0};
-    for (size_t r = 0; r < t->n_rows; r++) {
-        gradient[t->node[r]] += t->gradient[r];
-        hessian[t->node[r]] += t->hessian[r];
-    }
+    row_sums leaves[NODES] = {{0}};
+    for (size_t r = 0; r < t->n_rows; r++) leaves[t->node[r]] += t->of_row[r];
     double step[NODES];
     for (size_t k = 0; k < NODES; k++)
-        step[k] = shrinkage * gradient[k] / (hessian[k] + ridge);
+        step[k] = shrinkage * leaves[k][GRADIENT] / (leaves[k][HESSIAN] + ridge);
     for (size_t r = 0; r < t->n_rows; r++) t->score[r] -= step[t->node[r]];
 }
 
@@ -253,7 +258,7 @@ static bool is_coded(struct booster *t, size_t column)
         double sum = 0, squares = 0;
         for (double value = t->sorted[i].number; i < n && t->sorted[i].number == value;
              i++) {
-            double residual = t->gradient[t->sorted[i].n];
+            double residual = t->of_row[t->sorted[i].n][GRADIENT];
             products += residual * sum;
             variance += residual * residual * squares;
             sum += residual;
@@ -276,8 +281,8 @@ static void find_gradients(void *arg, size_t thread)
         double p = binary ? fmath_sigmoid(t->score[r]) : t->score[r];
         double target = binary ? (double)y[r] : ((double)y[r] - mean) / deviation;
         bool known = !isnan(y[r]) && (binary || deviation > 0);
-        t->gradient[r] = known ? p - target : 0;
-        t->hessian[r] = !known ? 0 : binary ? p * (1 - p) : 1;
+        t->of_row[r] =
+            known ? (row_sums){p - target, binary ? p * (1 - p) : 1, 1} : (row_sums){0};
     }
 }
 
@@ -410,8 +415,7 @@ static enum status allocate(struct booster *t, struct error *err)
     ARENA_ARRAY(&t->arena, t->node, t->most_rows);
     ARENA_ARRAY(&t->arena, t->sorted, 2 * t->most_rows);
     ARENA_ARRAY(&t->arena, t->score, t->most_rows);
-    ARENA_ARRAY(&t->arena, t->gradient, t->most_rows);
-    ARENA_ARRAY(&t->arena, t->hessian, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->of_row, t->most_rows);
     ARENA_ARRAY(&t->arena, t->splits, m);
     return arena_status(&t->arena, "boosted trees", err);
 }

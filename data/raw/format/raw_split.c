@@ -240,6 +240,8 @@ struct text raw_split_text(const struct raw_split *s, struct raw_cell *cell, cha
 
 bool raw_split_is_empty_row(struct text line, const char *delimiter)
 {
+    /* Every line comes here, and its first byte nearly always decides. */
+    if (line.n && *line.s != *delimiter && *line.s != ' ' && *line.s != '"') return false;
     size_t n = strlen(delimiter);
     bool quoted = false; /* the current cell is "" */
     for (size_t at = 0; at < line.n;) {

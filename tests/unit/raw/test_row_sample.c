@@ -166,6 +166,31 @@ static void test_threads_give_the_same_sample(UNUSED void **state)
     }
 }
 
+/* The lengths pass the limit of a size of one byte, and the stream has to grow several times. */
+static void test_block_returns_fields_of_any_length(UNUSED void **state)
+{
+    enum { LENGTHS = 300, COUNTS = 3 };
+    char bytes[LENGTHS];
+    struct buffer stream = {0};
+    struct row_block block = {.streams = &stream};
+    for (size_t n = 0; n < LENGTHS; n++) bytes[n] = (char)n;
+    for (size_t n = 0; n < LENGTHS; n++) {
+        struct text texts[] = {{bytes, n}, {bytes, 1}};
+        for (uint32_t count = 0; count < COUNTS; count++)
+            row_put_field(&block, 0, &(struct raw_field){.v = texts, .n = count});
+    }
+    const char *at = stream.text;
+    for (size_t n = 0; n < LENGTHS; n++)
+        for (size_t count = 0; count < COUNTS; count++) {
+            struct text first = {bytes, 0};
+            assert_int_equal(row_get_first(&at, &first), count > 0);
+            assert_int_equal(first.n, count ? n : 0);
+            assert_memory_equal(first.s, bytes, first.n);
+        }
+    assert_ptr_equal(at, stream.text + block.bytes);
+    buffer_close(&stream);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -174,6 +199,7 @@ int main(void)
         cmocka_unit_test(test_large_data_is_sampled_throughout),
         cmocka_unit_test(test_threads_give_every_row_in_order),
         cmocka_unit_test(test_threads_give_the_same_sample),
+        cmocka_unit_test(test_block_returns_fields_of_any_length),
         cmocka_unit_test(test_filter_finds_one_of_many_files)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
