@@ -7,12 +7,15 @@
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/read/selected_rows.h"
 
+static const uint64_t NO_WALK = UINT64_MAX;
+
 enum status cursor_open(const struct dataset *d, struct cursor **out, struct error *err)
 {
     struct cursor *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "reading rows", sizeof *c);
     c->d = d;
     c->segment = c->index = SIZE_MAX;
+    c->walked_from = NO_WALK;
     enum status st = page_open(&d->inputs.layout, &c->page, err);
     /* A sample holds only selected rows. */
     const struct source_cfg *source = d->spec.one_pass ? NULL : d->spec.source;
@@ -57,6 +60,7 @@ static enum status open_segment(struct cursor *c, size_t segment, struct error *
     char path[PATH_MAX];
     if (c->segment == segment) return ST_OK;
     c->segment = c->index = SIZE_MAX;
+    c->walked_from = NO_WALK;
     cache_path(c->d->spec.schema->settings->data.cache, s->name, SEGMENT_SUFFIX, path);
     TRY(segment_reader_open(&c->reader, s->memory.s ? NULL : path, s->memory, err));
     c->segment = segment;
@@ -70,6 +74,7 @@ static enum status load_page(struct cursor *c, size_t index, struct error *err)
     if (c->index == index) return ST_OK;
     c->index = SIZE_MAX;
     c->selected.page = NULL;
+    c->walked_from = NO_WALK;
     TRY(segment_reader_page(&c->reader, index, &c->page, err));
     c->index = index;
     c->first_row = s->first_row + c->reader.index[index].first_row;
@@ -160,13 +165,24 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
         row += skip;
         skip = 0;
     }
+    const uint64_t from = row;
+    uint64_t n_walked = 0;
+    /* A block may consist of hundreds of small files, so a walk goes on from the last one's page. */
+    if (c->walked_from == from && c->first_row > from && c->n_walked <= skip) {
+        row = c->first_row;
+        n_walked = c->n_walked;
+        skip -= n_walked;
+    }
     for (; n; row = c->first_row + c->page.n_rows) {
         TRY(cursor_seek(c, row, err));
         TRY(select_rows(c, err));
+        c->walked_from = from;
+        c->n_walked = n_walked;
         struct page_slice s = c->selected;
         /* The slice is cut to the rows from `row` on, less those to skip, and to at most n. */
         size_t first = 0;
         while (first < s.n && c->first_row + s.rows[first] < row) first++;
+        n_walked += s.n - first;
         size_t skipped = skip < s.n - first ? skip : s.n - first;
         skip -= skipped;
         first += skipped;

@@ -16,6 +16,9 @@ struct cursor {
     uint64_t first_row, first_skipped; /* of the page, in the data set */
     struct filter filter;
     struct page_slice selected; /* page is NULL until the filter has run */
+    /* The row from which a walk has come to the loaded page, and the selected rows between the
+     * two. The row is UINT64_MAX if no walk has come to it. */
+    uint64_t walked_from, n_walked;
 };
 
 enum status cursor_open(const struct dataset *d, struct cursor **out,

@@ -235,6 +235,58 @@ static void test_remembered_selection(void **state)
     cursor_close(c);
 }
 
+static enum status expect_thirds(void *position, const struct page_slice *slice,
+                                 UNUSED struct error *err)
+{
+    uint64_t *next = position;
+    for (size_t i = 0; i < slice->n; i++, ++*next)
+        assert_int_equal(slice->first_row + slice->rows[i], 3 * *next);
+    return ST_OK;
+}
+
+static void walk_thirds(struct data_sample *s, struct cursor *c, uint64_t first,
+                        uint64_t end)
+{
+    uint64_t next = first;
+    expect_ok(s, cursor_walk(c, NULL, first, end, expect_thirds, &next, &s->err));
+    assert_int_equal(next, end);
+}
+
+/* Samples take many short walks, and a block may consist of hundreds of files. */
+static void test_walks_through_small_files(void **state)
+{
+    enum { FILES = 30, ROWS = 301, SELECTED = FILES * ROWS / 3, LONGEST = 150 };
+    struct data_sample *s = *state;
+    struct cursor *c;
+    for (size_t file = 0; file < FILES; file++) {
+        struct buffer text = {0};
+        char name[16];
+        buffer_puts(&text, "x,click\n");
+        for (size_t i = 0; i < ROWS; i++)
+            buffer_printf(&text, "%zu,%zu\n", file * ROWS + i, i % 2);
+        snprintf(name, sizeof name, "%02zu.csv", file);
+        write_buffer(s, name, &text);
+    }
+    data_sample_train(s,
+                      "data: {train: {files: ['${dir}/*.csv'], where: 'x % 3 == 0'}}\n"
+                      "features: [{name: x, kind: dense}]\n" TASKS,
+                      NULL);
+    expect_ok(s, cursor_open(s->data, &c, &s->err));
+    for (uint64_t i = 0; i < 500; i++) {
+        const uint64_t first = hash_pair(i, 0) % (SELECTED - LONGEST);
+        walk_thirds(s, c, first, first + hash_pair(i, 1) % LONGEST);
+        if (i % 5 == 0) expect_ok(s, cursor_seek(c, hash_pair(i, 2) % SELECTED, &s->err));
+    }
+
+    /* Walking on must not return to the first file, which is now unreadable. */
+    walk_thirds(s, c, 0, ROWS);
+    const struct text saved = s->data->segments[0].memory;
+    s->data->segments[0].memory = (struct text){"?", 1};
+    for (uint64_t i = ROWS; i + 5 <= SELECTED; i += 7) walk_thirds(s, c, i, i + 5);
+    s->data->segments[0].memory = saved;
+    cursor_close(c);
+}
+
 /* A page of such rows ends long before PAGE_ROWS. */
 static void test_very_wide_rows(void **state)
 {
@@ -386,6 +438,7 @@ int main(void)
                                        TEST(test_very_long_lists),
                                        TEST(test_store_of_few_rows),
                                        TEST(test_remembered_selection),
+                                       TEST(test_walks_through_small_files),
                                        TEST(test_very_wide_rows),
                                        TEST(test_vectors_of_a_side_table),
                                        TEST(test_bad_rows_among_good_ones)};
