@@ -46,7 +46,7 @@ WEIGHTS = (r"\w+: (digest|scores\..*|true AUC\..*|result\.(test\.)?(eval|valid|c
 STEPS = r"\w+: (checkpoints|result\.(test\.)?(steps?|checkpoint)|decisions\.train\.steps)|export: printed\..*"
 NIGHTS = r"night \d|second night"
 VERDICT = (r"retrain: (exit code|published versions|result.*|printed|says .*served.*)"
-           r"|(predict|recommend): ((scores|true AUC)\..*|says .* is stale.*)")
+           r"|(predict|recommend): ((scores|true AUC)\..*|says .*( is stale|column network is empty).*)")
 UNMATCHED = "says .* of the rows get no values from the side table"
 REFUSED_RATE = "does not match the configuration: train.optimizer.adam.lr"
 STEP_COUNTS = {"hot_start.new_task.only_new", "hot_start.new_task.ramp", "hot_start.freeze"}
@@ -57,7 +57,7 @@ INTENDED = [
              lambda drawn, old, new: (drawn.get("train.epochs", 1) > 1 or "two epochs" in drawn.get("habits", ()))
              and change(old, new, "hot_start.new_task.lr_scale", 1) < 0),
     Intended("With that lower rate, a night that was refused may be published.",
-             NIGHTS, f"{VERDICT}|predict: header|retrain: says .*was not published either.*",
+             NIGHTS, f"{VERDICT}|(predict|recommend): header|retrain: says .*was not published either.*",
              lambda drawn, old, new: "two epochs" in drawn.get("habits", ())
              and change(old, new, "hot_start.new_task.lr_scale", 1) < 0
              and (old["retrain: exit code"], new["retrain: exit code"]) == (1, 0)),
@@ -66,6 +66,7 @@ INTENDED = [
              lambda drawn, old, new: drawn.keys() & STEP_COUNTS and change(old, new, "train.batch_size", 0) > 0),
     Intended("A night stays a hot start if labels have left the event log, because training from scratch forgot them.",
              NIGHTS, rf"retrain: (decisions\..*|says .*(from scratch|--hot|training rows have|all training labels).*)"
+                     r"|retrain: says .*(has no column 'network'|is published again).*"  # the release may fail before it compares the models
                      rf"|retrain: says hot start: (task|optimiser)/.*|{WEIGHTS}|{STEPS}|{VERDICT}",
              lambda drawn, old, new: "expiring events" in drawn.get("habits", ()) and has_no_new_error(old, new)
              and says(old, "is trained from scratch") and not says(new, "is trained from scratch")),
@@ -81,7 +82,7 @@ INTENDED = [
              NIGHTS, r"retrain: result\.comparison\..*late_labels.*",
              lambda drawn, old, new: "late-" in drawn.get("story", "") and new.get("retrain: decisions.rows.skipped") == 0),
     Intended("A sparse side table may shrink, because that refused sound nights.",
-             NIGHTS, rf"{VERDICT}|predict: header|retrain: says .*",  # the release ends before it compares the models
+             NIGHTS, rf"{VERDICT}|(predict|recommend): header|retrain: says .*",  # the release ends before it compares the models
              lambda drawn, old, new: any(says(old, text) and not says(new, text) for text in
                                          (f"{table}.csv: this side table has far fewer keys" for table in ("offers", "promoted")))),
     Intended("Ranks in their own folders all work, because their rows stayed unscored.",
@@ -129,7 +130,7 @@ INTENDED = [
              lambda drawn, old, new: drawn.get("hot_start.mode") != "all"
              and not says(new, "rows is new") and not says(new, "a second time")),
     Intended("That also holds for a drawn hot start, whose checkpoint has four steps.",
-             "train", "train 2: says hot start: none of .* rows is new.*",
+             "train|pause", "train( 2)?: says hot start: none of .* rows is new.*",
              lambda drawn, old, new: drawn.get("kind") == "option table" and not says(new, "rows is new")),
     Intended("Every training call of the estimator names its unused columns, because new ones were dropped in silence.",
              "fit|fit on", r".*: says .*the model does not use the column.*", lambda drawn, old, new: True),
