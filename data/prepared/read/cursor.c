@@ -167,7 +167,7 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
     }
     const uint64_t from = row;
     uint64_t n_walked = 0;
-    /* A block may consist of hundreds of small files, so a walk goes on from the last one's page. */
+    /* A block may consist of hundreds of small files, so a walk continues from the loaded page if it can. */
     if (c->walked_from == from && c->first_row > from && c->n_walked <= skip) {
         row = c->first_row;
         n_walked = c->n_walked;

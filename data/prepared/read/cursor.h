@@ -16,8 +16,8 @@ struct cursor {
     uint64_t first_row, first_skipped; /* of the page, in the data set */
     struct filter filter;
     struct page_slice selected; /* page is NULL until the filter has run */
-    /* The row from which a walk has come to the loaded page, and the selected rows between the
-     * two. The row is UINT64_MAX if no walk has come to it. */
+    /* The row at which the last walk began, and how many selected rows lie between that row and
+     * the loaded page. walked_from is UINT64_MAX if the cursor has left that page since. */
     uint64_t walked_from, n_walked;
 };
 
