@@ -1,5 +1,6 @@
 #include "common/base/threads.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -23,12 +24,16 @@ static const double LEAST_AWAKE_S = 100e-6;
  * this long at most. Waking an idle processor is slow, most of all in a virtual machine. */
 static const double AWAKE_S = 8e-3;
 
+/* Waking a thread takes about 2 us. So each thread starts only this many others, along a tree. */
+enum { CHILDREN = 16 };
+
 enum { LINE = 64 }; /* bytes of a cache line */
 
 /* A count that threads wait on until it rises. */
 struct event {
     _Alignas(LINE) _Atomic uint64_t count;
     _Atomic size_t sleepers;
+    pthread_mutex_t lock;
     pthread_cond_t wake;
 };
 
@@ -38,20 +43,30 @@ struct thread_clock {
     double cpu_began, cpu_used;  /* while there is an account */
 };
 
+/* The first n threads of a pool. */
 struct threads {
+    struct pool *pool;
     size_t n;
-    bool crowded;       /* there are more threads than cores, so spinning only delays others */
-    struct background *helpers; /* [n - 1] */
-    struct thread_clock *clocks; /* [n] */
-    pthread_mutex_t lock;
+};
+
+struct member {
+    struct event started; /* its runs */
+    struct thread_clock clock;
+    struct threads prefix;    /* this thread and those before it */
+    struct background thread; /* unused by the caller, which is member 0 */
+};
+
+struct pool {
+    size_t n, n_running; /* all threads, and those of the current run */
+    bool crowded;        /* there are more threads than cores, so spinning only delays others */
+    struct member *members; /* [n] */
     bool quit;
     void (*work)(void *, size_t);
     void *arg;
     const char *phase;
     enum cpu_growth growth; /* of the caller */
     struct threads_account *account;
-    _Atomic size_t next_index;
-    struct event started, passed;          /* runs, and barriers */
+    struct event passed;                   /* barriers */
     _Alignas(LINE) _Atomic size_t arrived; /* at the current barrier */
 };
 
@@ -66,17 +81,29 @@ static void pause_cpu(void)
 #endif
 }
 
-static void announce(struct threads *p, struct event *e)
+static void event_open(struct event *e)
+{
+    pthread_mutex_init(&e->lock, NULL);
+    pthread_cond_init(&e->wake, NULL);
+}
+
+static void event_close(struct event *e)
+{
+    pthread_mutex_destroy(&e->lock);
+    pthread_cond_destroy(&e->wake);
+}
+
+static void announce(struct event *e)
 {
     atomic_fetch_add(&e->count, 1);
     if (atomic_load(&e->sleepers) == 0) return;
-    pthread_mutex_lock(&p->lock);
+    pthread_mutex_lock(&e->lock);
     pthread_cond_broadcast(&e->wake);
-    pthread_mutex_unlock(&p->lock);
+    pthread_mutex_unlock(&e->lock);
 }
 
 /* Spins, then yields until the clock shows awake_until, then sleeps. */
-static void await(struct threads *p, struct event *e, uint64_t seen, double awake_until)
+static void await(struct pool *p, struct event *e, uint64_t seen, double awake_until)
 {
     for (int i = 0; i < SPINS && !p->crowded && atomic_load(&e->count) == seen; i++) pause_cpu();
     if (atomic_load(&e->count) != seen) return;
@@ -85,11 +112,11 @@ static void await(struct threads *p, struct event *e, uint64_t seen, double awak
     while (!p->crowded && atomic_load(&e->count) == seen && clock_seconds() < awake_until)
         sched_yield();
     if (atomic_load(&e->count) != seen) return;
-    pthread_mutex_lock(&p->lock);
+    pthread_mutex_lock(&e->lock);
     atomic_fetch_add(&e->sleepers, 1);
-    while (atomic_load(&e->count) == seen) pthread_cond_wait(&e->wake, &p->lock);
+    while (atomic_load(&e->count) == seen) pthread_cond_wait(&e->wake, &e->lock);
     atomic_fetch_sub(&e->sleepers, 1);
-    pthread_mutex_unlock(&p->lock);
+    pthread_mutex_unlock(&e->lock);
 }
 
 /* ---- the account ---- */
@@ -102,47 +129,49 @@ static double thread_seconds(void)
 }
 
 /* Phases beyond the capacity count towards the last one. */
-static void book_phase(struct threads *p)
+static void book_phase(struct pool *p)
 {
     struct threads_account *a = p->account;
     size_t i = 0;
     while (i < a->n_phases && i + 1 < THREADS_MAX_PHASES && strcmp(a->phases[i].name, p->phase)) i++;
     if (i == a->n_phases) a->phases[a->n_phases++] = (struct threads_phase){.name = p->phase};
     double busiest = 0;
-    for (size_t t = 0; t < p->n; t++) {
-        a->phases[i].total_s += p->clocks[t].cpu_used;
-        if (p->clocks[t].cpu_used > busiest) busiest = p->clocks[t].cpu_used;
+    for (size_t t = 0; t < p->n_running; t++) {
+        a->phases[i].total_s += p->members[t].clock.cpu_used;
+        if (p->members[t].clock.cpu_used > busiest) busiest = p->members[t].clock.cpu_used;
     }
     a->phases[i].busiest_s += busiest;
     a->phases[i].barriers++;
 }
 
-static void book_serial(struct threads *p)
+static void book_serial(struct pool *p)
 {
-    if (p->account) p->account->serial_s += thread_seconds() - p->clocks[0].cpu_began;
+    if (p->account) p->account->serial_s += thread_seconds() - p->members[0].clock.cpu_began;
 }
 
-void threads_measure(struct threads *p, struct threads_account *account)
+void threads_measure(struct threads *threads, struct threads_account *account)
 {
+    struct pool *p = threads->pool;
     book_serial(p);
     p->account = account;
-    p->clocks[0].cpu_began = thread_seconds();
+    p->members[0].clock.cpu_began = thread_seconds();
 }
 
 /* ---- runs ---- */
 
-static void begin_phase(struct threads *p, size_t thread)
+static void begin_phase(struct pool *p, size_t thread)
 {
-    if (p->n > 1) p->clocks[thread].began = clock_seconds();
-    if (p->account) p->clocks[thread].cpu_began = thread_seconds();
+    if (p->n_running > 1) p->members[thread].clock.began = clock_seconds();
+    if (p->account) p->members[thread].clock.cpu_began = thread_seconds();
 }
 
-static void end_phase(struct threads *p, size_t thread, const char *next)
+static void end_phase(struct pool *p, size_t thread, const char *next)
 {
-    struct thread_clock *c = &p->clocks[thread];
+    struct thread_clock *c = &p->members[thread].clock;
     if (p->account) c->cpu_used = thread_seconds() - c->cpu_began;
     uint64_t seen = atomic_load(&p->passed.count);
-    if (atomic_fetch_add(&p->arrived, 1) + 1 < p->n) {
+    const size_t n = p->n_running; /* the next run may begin once this thread has arrived */
+    if (atomic_fetch_add(&p->arrived, 1) + 1 < n) {
         double now = clock_seconds(), took = now - c->began;
         const enum cpu_use before = cpu_account_switch(CPU_WAITING);
         await(p, &p->passed, seen, now + (took < AWAKE_S ? took : AWAKE_S));
@@ -152,17 +181,19 @@ static void end_phase(struct threads *p, size_t thread, const char *next)
     if (p->account) book_phase(p);
     p->phase = next;
     atomic_store(&p->arrived, 0);
-    announce(p, &p->passed);
+    announce(&p->passed);
 }
 
 void threads_barrier(struct threads *p, size_t thread, const char *phase)
 {
-    end_phase(p, thread, phase);
-    begin_phase(p, thread);
+    end_phase(p->pool, thread, phase);
+    begin_phase(p->pool, thread);
 }
 
-static void take_part(struct threads *p, size_t thread)
+static void take_part(struct pool *p, size_t thread)
 {
+    for (size_t i = thread * CHILDREN + 1; i <= (thread + 1) * CHILDREN && i < p->n_running; i++)
+        announce(&p->members[i].started);
     const enum cpu_use before = cpu_account_switch(CPU_POOLED);
     begin_phase(p, thread);
     p->work(p->arg, thread);
@@ -172,11 +203,12 @@ static void take_part(struct threads *p, size_t thread)
 
 static void *helper_main(void *arg)
 {
-    struct threads *p = arg;
-    size_t index = atomic_fetch_add(&p->next_index, 1);
+    struct member *m = arg;
+    struct pool *p = m->prefix.pool;
+    const size_t index = m->prefix.n - 1;
     cpu_account_switch(CPU_WAITING);
     for (uint64_t seen = 0;; seen++) {
-        await(p, &p->started, seen, 0);
+        await(p, &m->started, seen, 0);
         if (p->quit) break;
         cpu_account_mark(p->growth);
         take_part(p, index);
@@ -186,60 +218,88 @@ static void *helper_main(void *arg)
     return NULL;
 }
 
-void threads_run(struct threads *p, const char *phase, void (*work)(void *, size_t), void *arg)
+void threads_run(struct threads *threads, const char *phase, void (*work)(void *, size_t), void *arg)
 {
+    struct pool *p = threads->pool;
     book_serial(p);
+    p->n_running = threads->n;
     p->phase = phase;
     p->work = work;
     p->arg = arg;
     p->growth = cpu_account_growth();
-    announce(p, &p->started);
     take_part(p, 0);
     begin_phase(p, 0); /* the serial time begins */
 }
 
 /* ---- the pool ---- */
 
+static enum status add_member(struct pool *p, struct error *err)
+{
+    struct member *m = &p->members[p->n];
+    enum status st = ST_OK;
+    m->prefix = (struct threads){p, p->n + 1};
+    event_open(&m->started);
+    if (p->n) st = background_start(&m->thread, "compute", "a compute thread", helper_main, m, err);
+    if (st == ST_OK)
+        p->n++;
+    else
+        event_close(&m->started);
+    return st;
+}
+
+static void destroy_pool(struct pool *p)
+{
+    p->quit = true;
+    for (size_t i = 0; i < p->n; i++) announce(&p->members[i].started);
+    for (size_t i = 0; i < p->n; i++) background_join(&p->members[i].thread);
+    for (size_t i = 0; i < p->n; i++) event_close(&p->members[i].started);
+    event_close(&p->passed);
+    mem_free(p->members);
+    mem_free(p);
+}
+
+/* On failure, *n becomes the number of threads that the pool had reached. */
+static enum status create_pool(size_t *n, struct threads **out, struct error *err)
+{
+    const size_t wanted = *n ? *n : 1;
+    struct pool *p = mem_zeroed(1, sizeof *p);
+    *n = 0;
+    if (!p) return mem_error(err, "thread pool", sizeof *p);
+    event_open(&p->passed);
+    p->crowded = wanted > allowed_cores();
+    p->members = mem_zeroed(wanted, sizeof *p->members);
+    enum status st = p->members ? ST_OK : mem_error(err, "thread pool", wanted * sizeof *p->members);
+    while (st == ST_OK && p->n < wanted) st = add_member(p, err);
+    *n = p->n;
+    if (st == ST_OK)
+        *out = &p->members[p->n - 1].prefix;
+    else
+        destroy_pool(p);
+    return st;
+}
+
 enum status threads_create(size_t n_threads, struct threads **out, struct error *err)
 {
-    struct threads *p = mem_zeroed(1, sizeof *p);
-    if (!p) return mem_error(err, "thread pool", sizeof *p);
-    p->n = 1;
-    atomic_store(&p->next_index, 1);
-    pthread_mutex_init(&p->lock, NULL);
-    pthread_cond_init(&p->started.wake, NULL);
-    pthread_cond_init(&p->passed.wake, NULL);
-    p->crowded = n_threads > usable_cores();
-    p->helpers = mem_zeroed(n_threads, sizeof *p->helpers);
-    p->clocks = mem_zeroed(n_threads > 1 ? n_threads : 1, sizeof *p->clocks);
-    if (!p->helpers || !p->clocks) {
-        threads_destroy(p);
-        return mem_error(err, "thread pool", n_threads * sizeof *p->helpers);
-    }
-    for (; p->n < n_threads; p->n++) {
-        enum status st = background_start(&p->helpers[p->n - 1], "compute", "a compute thread",
-                                          helper_main, p, err);
-        if (st != ST_OK) {
-            threads_destroy(p);
-            return st;
-        }
-    }
-    *out = p;
+    return create_pool(&n_threads, out, err);
+}
+
+/* Half of what the system gave is left for the work's memory, and for other threads. */
+enum status threads_create_up_to(size_t n_threads, struct threads **out, struct error *err)
+{
+    for (; create_pool(&n_threads, out, NULL) != ST_OK; n_threads /= 2)
+        if (!n_threads) return mem_error(err, "thread pool", sizeof(struct pool));
     return ST_OK;
 }
 
 void threads_destroy(struct threads *p)
 {
-    if (!p) return;
-    p->quit = true;
-    announce(p, &p->started);
-    for (size_t i = 0; i + 1 < p->n; i++) background_join(&p->helpers[i]);
-    pthread_mutex_destroy(&p->lock);
-    pthread_cond_destroy(&p->started.wake);
-    pthread_cond_destroy(&p->passed.wake);
-    mem_free(p->clocks);
-    mem_free(p->helpers);
-    mem_free(p);
+    assert(!p || p->n == p->pool->n);
+    if (p) destroy_pool(p->pool);
+}
+
+struct threads *threads_first(struct threads *p, size_t n)
+{
+    return n < p->n ? &p->pool->members[n ? n - 1 : 0].prefix : p;
 }
 
 size_t threads_size(const struct threads *p)

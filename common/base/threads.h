@@ -12,8 +12,13 @@
 
 struct threads;
 enum status threads_create(size_t n_threads, struct threads **out, struct error *err) MUST_USE;
+/* The same, but the pool is smaller if the system refuses a thread. */
+enum status threads_create_up_to(size_t n_threads, struct threads **out, struct error *err) MUST_USE;
 void threads_destroy(struct threads *p);
 size_t threads_size(const struct threads *p);
+/* The first n threads of p, as a pool whose runs leave the others asleep. It has at least one
+ * thread, and at most those of p. It belongs to p, so do not destroy it. */
+struct threads *threads_first(struct threads *p, size_t n);
 
 /* Calls work(arg, thread) once per thread, in parallel, and waits for all. `phase` names the
  * first phase in the account below, and must be a string constant. */

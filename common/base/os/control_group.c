@@ -101,6 +101,15 @@ static uint64_t processors_in(const char *dir, bool first_version)
     return quota < period ? 1 : (uint64_t)(quota / period);
 }
 
+static uint64_t tasks_in(const char *dir, bool first_version)
+{
+    (void)first_version; /* both versions have the same files */
+    const uint64_t limit = read_number(dir, "pids.max"),
+                   used = read_number(dir, "pids.current");
+    if (limit == UINT64_MAX || used == UINT64_MAX) return UINT64_MAX;
+    return limit > used ? limit - used : 0;
+}
+
 /* Limits are inherited, so the smallest of a group and its ancestors applies. */
 static uint64_t least_above(char *dir, size_t top, bool first_version, limit_fn limit)
 {
@@ -168,7 +177,12 @@ size_t processors_allowed(const char *root)
     return n < SIZE_MAX ? (size_t)n : SIZE_MAX;
 }
 
-size_t usable_cores(void)
+uint64_t tasks_left(const char *root)
+{
+    return least_of(root, "pids", tasks_in);
+}
+
+size_t allowed_cores(void)
 {
     static _Atomic size_t quota; /* read once: pools ask each time they start */
     cpu_set_t mask[8];           /* for 8,192 cores; the call fails if it is too small */
@@ -176,4 +190,9 @@ size_t usable_cores(void)
     if (sched_getaffinity(0, sizeof mask, mask)) return 1;
     size_t cores = (size_t)CPU_COUNT_S(sizeof mask, mask), most = quota;
     return cores < most ? cores : most;
+}
+
+size_t usable_cores(void)
+{
+    return allowed_cores();
 }

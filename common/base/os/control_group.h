@@ -16,9 +16,15 @@ uint64_t memory_limit_reached(const char *root);
 /* The CPU quota in whole processors, at least 1; SIZE_MAX: no limit. */
 size_t processors_allowed(const char *root);
 
+/* The threads and processes that can still be started; UINT64_MAX: no limit. */
+uint64_t tasks_left(const char *root);
+
 /* The number of cores that this process can keep busy: those of its affinity mask, but no
- * more than the quota that it had at the first call. Every default number of threads or
- * processes comes from here. */
+ * more than the quota that it had at the first call. */
+size_t allowed_cores(void);
+
+/* allowed_cores(), or fewer if the limits on threads demand it (thread_limits.h). Every default
+ * number of threads or processes comes from here. */
 size_t usable_cores(void);
 
 #endif

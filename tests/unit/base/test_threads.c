@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -78,9 +79,42 @@ static void test_barriers_separate_phases_and_are_counted(void **state)
     }
 }
 
+enum { MANY = 300 }; /* three levels of the tree that starts a run */
+
+static void note_sleeps(void *arg, size_t thread)
+{
+    struct rusage usage;
+    getrusage(RUSAGE_THREAD, &usage);
+    ((long *)arg)[thread] = usage.ru_nvcsw + 1;
+}
+
+static void test_a_run_of_the_first_threads_leaves_the_others_asleep(void **state)
+{
+    (void)state;
+    struct threads *all;
+    long before[MANY], after[MANY];
+    assert_int_equal(threads_create(MANY, &all, NULL), ST_OK);
+    assert_int_equal(threads_size(threads_first(all, 0)), 1);
+    assert_int_equal(threads_size(threads_first(threads_first(all, 5), 9)), 5);
+    threads_run(all, "before", note_sleeps, before);
+    for (size_t run = 0; run < 200; run++) {
+        long ran[MANY] = {0};
+        const size_t n = 1 + run * 7 % 40;
+        threads_run(threads_first(all, n), "some", note_sleeps, ran);
+        for (size_t i = 0; i < MANY; i++) assert_int_equal(ran[i] > 0, i < n);
+    }
+    struct relay r = {.pool = threads_first(all, 3)};
+    threads_run(r.pool, "write", pass_on, &r);
+    assert_int_equal(r.wrong, 0);
+    threads_run(all, "after", note_sleeps, after);
+    for (size_t i = 40; i < MANY; i++) assert_in_range(after[i] - before[i], 0, 50);
+    threads_destroy(all);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_run_calls_every_thread_once),
+                                       cmocka_unit_test(test_a_run_of_the_first_threads_leaves_the_others_asleep),
                                        cmocka_unit_test(test_barriers_separate_phases_and_are_counted)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
