@@ -76,6 +76,7 @@ enum wire_kind {
     WIRE_EXPIRE, /* evicts rows by age: the fields of struct wire_expiry for each table */
     WIRE_VERSION_FILES, /* servers compare or write the listed rows (worker/publish/server_files.c) */
     WIRE_PUT_ROWS,      /* compares or sets the rows of a table of vectors (ps/put_rows.c) */
+    WIRE_SIGNALS,       /* takes the requests that a server rank has got by signal: wire_flags */
     WIRE_KIND_END
 };
 

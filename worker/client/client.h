@@ -125,6 +125,9 @@ enum status client_save_end(struct client *c, struct ckpt_file_info *info, struc
 enum status client_stats(struct client *c, struct wire_stats *s,
                          struct error *err) MUST_USE;
 
+/* Adds to *flags what signals have requested of the server ranks. The replies of steps tell that too. */
+enum status client_take_signals(struct client *c, uint32_t *flags, struct error *err) MUST_USE;
+
 /* Of each: out[n_servers]. */
 enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err) MUST_USE;
 struct wire_stats client_stats_sum(const struct wire_stats *each, size_t n);
