@@ -49,18 +49,23 @@ class Log:
         self.like_rate = dice.choice([0.02, 0.05, 0.2])
         self.table = dice.choice(["file", *JOINS]) if kind_of(seed) == "short" else "file"
 
+    def chances(self, user, item):
+        return {"click": 1 / (1 + math.exp(3 - item % 4 - user % 3)), "like": self.like_rate * (0.2, 1.8)[user % 2],
+                "share": 0.03 * (1 + item % 2)}
+
     def day(self, day):
         dice = random.Random(f"{self.seed} day {day}")
         rows = []
         for n in range(self.rows_a_day):
             # Each item is shown early in the day, so that every catalogue has it.
             user, item = dice.randrange(N_USERS), n if n < N_ITEMS else dice.randrange(N_ITEMS)
-            click = dice.random() < 1 / (1 + math.exp(3 - item % 4 - user % 3))
+            chances = self.chances(user, item)
+            click = dice.random() < chances["click"]
             row = {"ts": 1709251200 + DAY * day + DAY * n // self.rows_a_day, "user": f"u{user}", "item": f"i{item}",
                    "page": dice.choice("aabc"), "price": round(dice.uniform(1, 9), 2), "click": int(click),
-                   "like": int(dice.random() < self.like_rate * (0.2, 1.8)[user % 2]),
+                   "like": int(dice.random() < chances["like"]),
                    "play": round((10 + item) * dice.betavariate(1 + user % 3, 2), 1),
-                   "share": int(dice.random() < 0.03 * (1 + item % 2))}
+                   "share": int(dice.random() < chances["share"])}
             rows.append({name: str(value) for name, value in row.items()})
         return rows
 
