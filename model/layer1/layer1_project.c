@@ -45,12 +45,21 @@ static void add_gradients(const struct row_source *s, const struct batch_id *id,
         vec_add(dim, de, to.rows + id->row[u] * to.ld);
 }
 
+/* The rows of a thread's p. Forward, it holds the projected rows of a group of features. Backward, it
+ * holds a piece of S and then a block of one feature's weights, which are packed even with BLAS. */
+static size_t scratch_rows(size_t most_distinct)
+{
+    const size_t forward = GROUP_ROWS + most_distinct;
+    const size_t backward = PIECE + gemm_packed_width(MAX_PROJECT_DIM);
+    return forward > backward ? forward : backward;
+}
+
 static void allocate_scratch(struct layer1_work *w, size_t most_distinct, struct layer1_scratch *s)
 {
     const struct layer1 *l = w->l;
     ARENA_WITH(mem_array, &w->arena, s->block, w->max_rows * KERNEL_COLS);
     if (l->n_project == 0) return;
-    ARENA_WITH(mem_array, &w->arena, s->p, (GROUP_ROWS + most_distinct) * KERNEL_COLS);
+    ARENA_WITH(mem_array, &w->arena, s->p, scratch_rows(most_distinct) * KERNEL_COLS);
     size_t widest = MAX_PROJECT_DIM;
     for (size_t i = 0; i < l->n_project; i++)
         if (w->features[i].input->width > widest) widest = w->features[i].input->width;

@@ -302,6 +302,23 @@ static void test_many_distinct_rows_follow_the_definition(void **state)
     fixture_close(&f);
 }
 
+/* With few distinct rows and wide embeddings, backward needs more scratch than forward. The last
+ * dim makes one table too wide for the project form. */
+static void test_wide_embeddings_in_a_short_lane_follow_the_definition(void **state)
+{
+    (void)state;
+    static const size_t dims[] = {161, 192, MAX_PROJECT_DIM - 1, MAX_PROJECT_DIM};
+    for (size_t i = 0; i < 2 * sizeof dims / sizeof *dims; i++) {
+        struct fixture f;
+        gemm_select_blas(i % 2 ? gemm_chain : NULL); /* with BLAS, other weights are not packed */
+        fixture_open(&f, 7, dims[i / 2], 80, 31);
+        run(&f);
+        check_definition(&f);
+        fixture_close(&f);
+    }
+    gemm_select_blas(NULL);
+}
+
 static void check_kernels(const struct layer1_kernels *kernels, size_t B, size_t dim, size_t N)
 {
     struct fixture f, g;
@@ -448,6 +465,7 @@ int main(void)
         cmocka_unit_test(test_one_wrong_index_is_seen),
         cmocka_unit_test(test_bits_do_not_depend_on_memory),
         cmocka_unit_test(test_many_distinct_rows_follow_the_definition),
+        cmocka_unit_test(test_wide_embeddings_in_a_short_lane_follow_the_definition),
         cmocka_unit_test(test_bits_do_not_depend_on_the_width_of_vectors),
         cmocka_unit_test(test_bf16_is_near_f32),
         cmocka_unit_test(test_the_form_follows_repetition),
