@@ -79,7 +79,7 @@ void events_destroy(struct events *e)
         log_line(
             LOG_WARN, "data",
             "%llu rows get no labels from the event log %s, because it has no events "
-            "around their time: it begins later, ends earlier or has a gap",
+            "around their time: it begins later, ends earlier or has a gap; " STRETCHES_ADVICE,
             (unsigned long long)e->n_uncovered, e->cfg->source.files.v[0]);
     for (size_t i = 0; i < e->n_batches; i++) buffer_close(&e->batches[i].cells);
     mem_free(e->v);
@@ -144,14 +144,6 @@ enum status events_index(struct events *e, struct time_span period,
     for (e->unknown.n = 0; e->unknown.n < unknown.n; e->unknown.n++)
         e->unknown.v[e->unknown.n] = unknown.v[e->unknown.n];
     return ST_OK;
-}
-
-struct time_span events_rows_in(const struct events_cfg *cfg, struct time_span gap)
-{
-    bool is_outage = isfinite(gap.first) && isfinite(gap.last);
-    if (is_outage)
-        return (struct time_span){gap.first - cfg->wait, gap.last + cfg->early};
-    return (struct time_span){gap.first + cfg->early, gap.last - cfg->wait};
 }
 
 /* ---- finding ---- */
@@ -512,19 +504,14 @@ enum status events_add(struct events *e, const struct events_batch *batch,
 static enum status index_finished(struct events *e, struct time_stretches stretches,
                                   struct arena *arena, struct error *err)
 {
-    const struct time_spans gaps = stretches_gaps(stretches, arena);
-    struct time_spans unknown = {gaps.v, 0};
+    const struct events_cfg *cfg = &e->cfg->events;
+    const struct time_span always = {-INFINITY, INFINITY};
+    struct time_spans unknown =
+        stretches_unlabelled(stretches, cfg->early, cfg->wait, arena);
     TRY(arena_status(arena, "event log", err));
-    for (size_t i = 0; i < gaps.n; i++) {
-        const struct time_span rows = events_rows_in(&e->cfg->events, gaps.v[i]);
-        struct time_span *previous = unknown.n ? &unknown.v[unknown.n - 1] : NULL;
-        if (previous && rows.first < previous->last)
-            previous->last = fmax(previous->last, rows.last);
-        else if (rows.first < rows.last)
-            unknown.v[unknown.n++] = rows;
-    }
+    stretches_unite(&unknown, always);
     e->is_finished = true;
-    return events_index(e, (struct time_span){-INFINITY, INFINITY}, unknown, err);
+    return events_index(e, always, unknown, err);
 }
 
 enum status events_read_finished(struct events *e, struct bad_rows *bad,

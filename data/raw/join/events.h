@@ -51,10 +51,6 @@ void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id),
  * are in order and apart. They are copied. */
 enum status events_index(struct events *e, struct time_span period,
                          struct time_spans unknown, struct error *err) MUST_USE;
-/* The times of the rows that a gap of the log (stretches.h) leaves without a label: those whose
- * window overlaps it. Before the log's beginning and after its end, only a whole window counts,
- * because the windows of the first and last rows of any sound log reach beyond its events. */
-struct time_span events_rows_in(const struct events_cfg *cfg, struct time_span gap);
 
 /* What reading would refuse in the log's header and expressions. A log without a readable file passes. */
 enum status events_check(struct events *e, struct bad_rows *bad,

@@ -7,6 +7,7 @@
 enum {
     LEAST_SILENCE_S = 3600,
     DAY_S = 24 * 3600,
+    WEEK_S = 7 * DAY_S,
     EVENTS_MISSED = 20, /* by chance, once in 500 million silences */
     EVENTS_AT_EDGE =
         8, /* the log may have been there for so long before its first event, or after its last */
@@ -80,7 +81,7 @@ bool stretches_overlap(struct time_stretches s, struct time_span period)
     return false;
 }
 
-/* ---- gaps ---- */
+/* ---- silences ---- */
 
 static int compare_firsts(const void *a, const void *b)
 {
@@ -104,19 +105,140 @@ static double mean_distance(struct time_stretches sorted)
     return n > 1 ? seconds / (double)(n - 1) : (double)LEAST_SILENCE_S / EVENTS_AT_EDGE;
 }
 
-struct time_spans stretches_gaps(struct time_stretches s, struct arena *arena)
+/* The periods between the stretches of a log. */
+struct silences {
+    struct time_spans spans; /* in order, without those that a heartbeat vouches for */
+    struct time_span log;
+    double chance_length; /* a silence of up to this length may be chance */
+    double common_length; /* 0 if silences are rare */
+};
+
+static double length_of(struct time_span x)
 {
-    struct time_spans gaps = {arena_take(arena, s.n + 1, sizeof *gaps.v), 0};
-    double end = -INFINITY;
-    if (!gaps.v) return gaps;
-    if (s.n) qsort(s.v, s.n, sizeof *s.v, compare_firsts);
-    double mean = mean_distance(s), edge = EVENTS_AT_EDGE * mean;
-    for (size_t i = 0; i < s.n; end = fmax(end, s.v[i++].last)) {
-        bool is_vouched_for = i > 0 && s.v[i].heartbeat;
-        if (!is_vouched_for &&
-            s.v[i].first - end > fmax(LEAST_SILENCE_S, EVENTS_MISSED * mean))
-            gaps.v[gaps.n++] = (struct time_span){end, s.v[i].first - (i ? 0 : edge)};
+    return x.last - x.first;
+}
+
+/* The length that silences reach at least three times, and once in two weeks. */
+static double common_length(const struct silences *all, struct arena *arena)
+{
+    const size_t n = all->spans.n;
+    double *lengths = arena_take(arena, n + 1, sizeof *lengths);
+    double seconds = length_of(all->log);
+    if (!lengths) return 0;
+    for (size_t i = 0; i < n; i++) {
+        lengths[i] = length_of(all->spans.v[i]);
+        seconds -= fmax(lengths[i] - WEEK_S, 0); /* wrong times lie years away */
     }
-    gaps.v[gaps.n++] = (struct time_span){end + edge, INFINITY};
-    return gaps;
+    times_sort(lengths, n);
+    const double times = fmax(3, floor(seconds / (2 * WEEK_S)));
+    return (double)n < times ? 0 : lengths[n - (size_t)times];
+}
+
+static struct silences find_silences(struct time_stretches sorted, struct arena *arena)
+{
+    struct silences all = {.spans.v = arena_take(arena, sorted.n, sizeof *all.spans.v),
+                           .log = {sorted.v[0].first, sorted.v[0].last}};
+    for (size_t i = 1; all.spans.v && i < sorted.n; i++) {
+        const struct time_span x = {all.log.last, sorted.v[i].first};
+        if (!sorted.v[i].heartbeat && length_of(x) > LEAST_SILENCE_S)
+            all.spans.v[all.spans.n++] = x;
+        all.log.last = fmax(all.log.last, sorted.v[i].last);
+    }
+    all.common_length = common_length(&all, arena);
+    return all;
+}
+
+/* The silence that holds this time, or an empty span. */
+static struct time_span silence_at(const struct silences *all, double time)
+{
+    size_t low = 0, high = all->spans.n;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (all->spans.v[middle].last <= time)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    const bool is_silent = low < all->spans.n && all->spans.v[low].first < time;
+    return is_silent ? all->spans.v[low] : (struct time_span){time, time};
+}
+
+/* Whether at least half of the nearby days or weeks are silent at the same time. */
+static bool recurs(const struct silences *all, struct time_span x, double period)
+{
+    enum { NEARBY = 3 };
+    /* A weekend with a lost Monday differs from other weekends by more than a fifth. */
+    const double slack = fmax(length_of(x) / 5, all->chance_length);
+    int n_compared = 0, n_silent = 0;
+    for (int k = -NEARBY; k <= NEARBY && length_of(x) < 1.1 * period; k++) {
+        const struct time_span then = {x.first + k * period, x.last + k * period};
+        const double middle = (then.first + then.last) / 2;
+        if (k == 0 || middle < all->log.first || middle > all->log.last) continue;
+        const struct time_span other = silence_at(all, middle);
+        /* A weekend or a long outage says nothing about nights. */
+        if (length_of(other) > length_of(x) + period / 2) continue;
+        n_compared++;
+        n_silent += fmin(other.last, then.last) - fmax(other.first, then.first) >=
+                    length_of(x) - slack;
+    }
+    return n_silent > 0 && 2 * n_silent >= n_compared;
+}
+
+/* The times of the rows that a long silence leaves without a label. */
+static struct time_span rows_of_silence(const struct silences *all, struct time_span x,
+                                        double early, double wait)
+{
+    const double most_factor =
+        1.75; /* a lost day doubles the silence between two dates */
+    if (recurs(all, x, DAY_S) || recurs(all, x, WEEK_S))
+        return (struct time_span){x.first + early, x.last - wait};
+    /* This may be a holiday or an outage. Only an outage has rows in it, and the warning
+     * about those rows then reveals it. */
+    if (length_of(x) < fmin(wait, most_factor * all->common_length))
+        return (struct time_span){x.first + all->chance_length / 2,
+                                  x.last - all->chance_length / 2};
+    return (struct time_span){x.first - wait, x.last + early};
+}
+
+struct time_spans stretches_unlabelled(struct time_stretches s, double early, double wait,
+                                       struct arena *arena)
+{
+    struct time_spans rows = {arena_take(arena, s.n + 1, sizeof *rows.v), 0};
+    if (!rows.v) return rows;
+    rows.v[rows.n++] = (struct time_span){-INFINITY, INFINITY};
+    if (!s.n) return rows;
+    qsort(s.v, s.n, sizeof *s.v, compare_firsts);
+    struct silences all = find_silences(s, arena);
+    const double mean = mean_distance(s), edge = EVENTS_AT_EDGE * mean;
+    all.chance_length = EVENTS_MISSED * mean;
+    /* At both ends only a whole window counts, because the windows of the first and last rows
+     * of any sound log reach beyond its events. */
+    rows.v[0].last = all.log.first - edge - wait;
+    for (size_t i = 0; i < all.spans.n; i++)
+        if (length_of(all.spans.v[i]) > all.chance_length)
+            rows.v[rows.n++] = rows_of_silence(&all, all.spans.v[i], early, wait);
+    rows.v[rows.n++] = (struct time_span){all.log.last + edge + early, INFINITY};
+    return rows;
+}
+
+static int compare_spans(const void *a, const void *b)
+{
+    const struct time_span *x = a, *y = b;
+    return (x->first > y->first) - (x->first < y->first);
+}
+
+void stretches_unite(struct time_spans *s, struct time_span period)
+{
+    size_t n = 0;
+    qsort(s->v, s->n, sizeof *s->v, compare_spans);
+    for (size_t i = 0; i < s->n; i++) {
+        const struct time_span x = {fmax(s->v[i].first, period.first - 1),
+                                    fmin(s->v[i].last, period.last + 1)};
+        if (x.first >= x.last) continue;
+        if (n && x.first < s->v[n - 1].last)
+            s->v[n - 1].last = fmax(s->v[n - 1].last, x.last);
+        else
+            s->v[n++] = x;
+    }
+    s->n = n;
 }

@@ -2,12 +2,17 @@
  *
  * That a row has no event means "no" only while the event log was being written. A log is taken
  * to be away during a *long silence*: one of more than an hour, in which it would usually have had
- * twenty events. The same goes for the time before its first event and after its last. */
+ * twenty events. The same goes for the time before its first event and after its last.
+ * Nights, weekends and other silences that recur cost fewer labels (docs/spec/follow-rules.md). */
 #ifndef MTPS_DATA_RAW_JOIN_STRETCHES_H
 #define MTPS_DATA_RAW_JOIN_STRETCHES_H
 
 #include "common/base/log_clock.h"
 #include "common/base/mem.h"
+
+/* Ends the warnings about rows without a label. */
+#define STRETCHES_ADVICE                                                                 \
+    "if the log was only quiet, give it hourly heartbeats (rows with a time but no key)"
 
 struct time_list {
     double *v;
@@ -23,8 +28,12 @@ struct time_stretches stretches_find(struct time_list *times,
 void stretches_drop_strays(struct time_stretches *s);
 bool stretches_overlap(struct time_stretches s, struct time_span period);
 
-/* The periods that the stretches of a whole log do not cover, in order, from minus infinity to
- * infinity. The stretches are sorted here. The arena is as above. */
-struct time_spans stretches_gaps(struct time_stretches s, struct arena *arena);
+/* The times of the rows to which a whole log can give no label, if a row's events lie up to `early`
+ * before it and `wait` after it. The first span is that before the log; the others may overlap or be
+ * empty. The stretches are sorted here. The arena is as above. */
+struct time_spans stretches_unlabelled(struct time_stretches s, double early, double wait,
+                                       struct arena *arena);
+/* Sorts and unites the spans, and keeps those that overlap the period. */
+void stretches_unite(struct time_spans *s, struct time_span period);
 
 #endif

@@ -204,7 +204,7 @@ static struct time_spans gaps_of(double *times, size_t n, double *beats, size_t 
     const struct time_stretches found =
         stretches_find(&(struct time_list){times, n, n},
                        &(struct time_list){beats, n_beats, n_beats}, &arena);
-    return stretches_gaps(found, &arena);
+    return stretches_unlabelled(found, 0, 0, &arena);
 }
 
 static void test_a_sparse_log_and_heartbeats_leave_no_gaps(UNUSED void **state)
@@ -218,6 +218,61 @@ static void test_a_sparse_log_and_heartbeats_leave_no_gaps(UNUSED void **state)
     const struct time_spans none = gaps_of(times, 0, NULL, 0);
     assert_true(none.n == 1 && isinf(none.v->first) && isinf(none.v->last));
     arena_close(&arena);
+}
+
+/* A shop's event log, and the hours of rows between its ends that get no label. Times are in hours. */
+static const struct shop {
+    const char *story;
+    int days, open_days, open_hours; /* no hours: the times are dates */
+    double wait;
+    struct time_span lost[3];
+    double unlabelled;
+} shops[] = {
+    {"nights", 14, 7, 14, 24, {{0, 0}}, 0},
+    {"two nights", 3, 7, 14, 24, {{0, 0}}, 0},
+    {"two weekends", 19, 5, 8, 168, {{0, 0}}, 0},
+    {"dates", 30, 7, 0, 168, {{0, 0}}, 0},
+    {"dates of working days", 30, 5, 0, 168, {{0, 0}}, 0},
+    {"whole windows in a night", 5, 7, 14, 4, {{0, 0}}, 4 * 6},
+    {"a lost day", 14, 7, 14, 48, {{143, 167}}, 48 + 34},
+    {"a lost date", 30, 7, 0, 168, {{239, 241}}, 168 + 48},
+    {"a lost noon, with a long wait", 14, 7, 14, 24, {{148, 153}}, 5},
+    {"a lost noon, with a short wait", 5, 7, 14, 4, {{52, 57}}, 4 * 6 + 4 + 5},
+    {"a Wednesday that is lost or a holiday", 33, 5, 8, 168, {{383, 407}}, 40},
+    {"a lost Monday", 33, 5, 8, 72, {{335, 359}}, 72 + 88},
+    {"outages at odd hours", 14, 7, 24, 1, {{30, 35}, {88, 93}, {190, 195}}, 3 * 6},
+    {"an outage beside a long one", 7, 7, 24, 1, {{30, 35}, {48, 120}}, 6 + 73},
+};
+
+static double unlabelled_hours(const struct shop *shop)
+{
+    enum { IN_HOUR = 60, ON_DATE = 50 };
+    const int in_day = shop->open_hours ? shop->open_hours * IN_HOUR + 1 : ON_DATE;
+    struct time_list times = {
+        .v = arena_take(&arena, (size_t)shop->days * in_day, sizeof *times.v)};
+    for (int day = 0; day < shop->days; day++)
+        for (int i = 0; i < in_day && day % 7 < shop->open_days; i++) {
+            const double hour = 24 * day + (shop->open_hours ? (double)i / IN_HOUR : 0);
+            bool is_lost = false;
+            for (size_t k = 0; k < 3; k++)
+                is_lost |= shop->lost[k].first < hour && hour < shop->lost[k].last;
+            if (!is_lost) times.v[times.n++] = T0 + 3600 * hour;
+        }
+    struct time_spans rows = stretches_unlabelled(stretches_find(&times, NULL, &arena), 0,
+                                                  3600 * shop->wait, &arena);
+    stretches_unite(&rows, (struct time_span){times.v[0], times.v[times.n - 1]});
+    double seconds = 0;
+    for (size_t i = 0; i < rows.n; i++) seconds += rows.v[i].last - rows.v[i].first;
+    arena_close(&arena);
+    return round(seconds / 3600);
+}
+
+static void test_closing_hours_are_no_outages(UNUSED void **state)
+{
+    for (size_t i = 0; i < sizeof shops / sizeof *shops; i++) {
+        const double hours = unlabelled_hours(&shops[i]);
+        if (hours != shops[i].unlabelled) fail_msg("%s: %g hours", shops[i].story, hours);
+    }
 }
 
 static void test_a_few_wrong_times_are_no_part_of_a_file(UNUSED void **state)
@@ -242,6 +297,7 @@ int main(void)
         TEST(test_a_busy_key_counts_each_event_once),
         TEST(test_rows_outside_a_finished_log_have_no_label),
         cmocka_unit_test(test_a_sparse_log_and_heartbeats_leave_no_gaps),
+        cmocka_unit_test(test_closing_hours_are_no_outages),
         cmocka_unit_test(test_a_few_wrong_times_are_no_part_of_a_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

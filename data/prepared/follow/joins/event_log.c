@@ -198,7 +198,7 @@ struct event_tally event_log_report(struct event_log *l, uint64_t pass)
         notice(NOTICE_LABELS_UNKNOWN,
                "pass %" PRIu64 ": %" PRIu64 " rows get no labels from the event log %s, "
                "because the log has stalled or does not cover their time, or because the "
-               "rows lack a key or time",
+               "rows lack a key or time; " STRETCHES_ADVICE,
                pass, t.unknown_rows, t.log);
     l->tally = (struct event_tally){0};
     return t;

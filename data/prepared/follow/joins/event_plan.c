@@ -149,29 +149,6 @@ static enum status take_files(struct event_log *l, const struct event_request *r
     return ST_OK;
 }
 
-static int compare_spans(const void *a, const void *b)
-{
-    const struct time_span *x = a, *y = b;
-    return (x->first > y->first) - (x->first < y->first);
-}
-
-/* Sorts and unites the spans, and keeps those that overlap the period. */
-static void unite(struct time_spans *s, struct time_span period)
-{
-    size_t n = 0;
-    qsort(s->v, s->n, sizeof *s->v, compare_spans);
-    for (size_t i = 0; i < s->n; i++) {
-        const struct time_span x = {fmax(s->v[i].first, period.first - 1),
-                                    fmin(s->v[i].last, period.last + 1)};
-        if (x.first >= x.last) continue;
-        if (n && x.first < s->v[n - 1].last)
-            s->v[n - 1].last = fmax(s->v[n - 1].last, x.last);
-        else
-            s->v[n++] = x;
-    }
-    s->n = n;
-}
-
 /* Whether the file at this place has events of the period that will not be in memory. A file of the
  * ledger does not count if a newer state of it is pending. */
 static bool is_missing(const struct event_log *l, size_t i, struct time_span period,
@@ -207,14 +184,13 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
                                                             s.last + cfg->early + 1e-3};
         }
     }
-    const struct time_spans gaps = stretches_gaps(all, arena);
-    for (size_t i = 0; unknown.v && i < gaps.n; i++)
-        unknown.v[unknown.n++] = events_rows_in(cfg, gaps.v[i]);
+    const struct time_spans rows =
+        stretches_unlabelled(all, cfg->early, cfg->wait, arena);
     /* If the rows began well before the events, the first event is where the log began. */
-    bool has_events = unknown.v && gaps.v && all.n;
-    if (has_events && began < events_rows_in(cfg, gaps.v[0]).last)
-        unknown.v[unknown.n - gaps.n].last = all.v[0].first + cfg->early;
-    if (unknown.v) unite(&unknown, period);
+    if (rows.n && all.n && began < rows.v[0].last)
+        rows.v[0].last = all.v[0].first + cfg->early;
+    for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
+    if (unknown.v) stretches_unite(&unknown, period);
     arena_close(&scratch);
     return unknown;
 }
