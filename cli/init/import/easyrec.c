@@ -136,8 +136,9 @@ static enum status add_task(struct easyrec *e, const char *name, const char *lab
         return error_set(err, ST_USAGE,
                          "%s: the model has too many tasks; the limit is %d", e->file,
                          EASYREC_TASKS);
-    g->tasks[g->n_tasks] =
-        (struct guess_task){.name = name ? name : label, .label = label};
+    g->tasks[g->n_tasks] = (struct guess_task){
+        .name = name ? name : label,
+        .label = easyrec_either(easyrec_filled_label(e, label), label)};
     e->towers[g->n_tasks++] = tower;
     return ST_OK;
 }
@@ -164,8 +165,10 @@ static const char *task_space_weight(struct easyrec *e, struct proto *tower)
     if (!label) return NULL;
     const char *in = proto_text(tower, "in_task_space_weight"),
                *out = proto_text(tower, "out_task_space_weight");
-    return guess_print(e->g, "if(%s > 0, %s, %s)", guess_quoted(e->g, label),
-                       in ? in : "1", out ? out : "1");
+    return guess_print(
+        e->g, "if(%s > 0, %s, %s)",
+        easyrec_either(easyrec_filled_label(e, label), guess_quoted(e->g, label)),
+        in ? in : "1", out ? out : "1");
 }
 
 /* The weight of the task's examples, or NULL. `common` is that of all tasks, or NULL. */

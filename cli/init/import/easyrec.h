@@ -42,6 +42,7 @@ struct easyrec {
     size_t which;           /* index of the known model, or SIZE_MAX */
     bool torch;             /* The file is for TorchEasyRec. */
     bool is_encoded;        /* Its fg_mode is FG_NONE. */
+    bool has_data;          /* The training files can be sampled. */
     struct guess *g;
     struct buffer entries; /* of `features:` */
     struct easyrec_feature *features;
@@ -71,6 +72,10 @@ bool easyrec_names(struct proto *m, const char *name);
 bool easyrec_is(struct proto *m, const char *name, const char *text);
 /* The number of fields of m with this name. */
 size_t easyrec_repeats(struct proto *m, const char *name);
+/* The default_val of the column's entry in input_fields, or NULL. */
+const char *easyrec_column_default(struct easyrec *e, const char *column);
+/* The expression that fills a label's empty cells as EasyRec does, or NULL if it needs none. */
+const char *easyrec_filled_label(struct easyrec *e, const char *column);
 /* Adds "key: value" to the entry of task k. */
 void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const char *value);
 
@@ -82,6 +87,9 @@ bool easyrec_has_fm(const struct easyrec *e);
 struct proto *easyrec_network(struct proto *m);
 /* Its layers as "512, 256", or NULL. */
 const char *easyrec_layers(struct easyrec *e, struct proto *net);
+/* The same without a last layer of one unit. That layer is the output, which mtps adds itself; as a
+ * hidden layer, its activation would cut off the logit. */
+const char *easyrec_hidden_layers(struct easyrec *e, struct proto *net);
 /* Its activation, or NULL for relu and for one that mtps lacks. */
 const char *easyrec_activation(struct proto *net);
 /* Its activation, norm and dropout as YAML, each after ", ". */

@@ -33,11 +33,7 @@ static const char *default_of(struct easyrec *e, const struct easyrec_feature *f
     const char *text = proto_text(f->own, "default_value");
     if (f->stage == INPUT_ENCODED)
         text = easyrec_either(proto_text(f->own, "fg_encoded_default_value"), text);
-    for (struct proto *c = proto_get(e->data, "input_fields"); c && !text;
-         c = proto_more(c)) {
-        const char *name = proto_text(c, "input_name");
-        if (name && !strcmp(name, f->column)) text = proto_text(c, "default_val");
-    }
+    if (!text) text = easyrec_column_default(e, f->column);
     return text && number_real(text, &x) ? text : "0";
 }
 

@@ -11,7 +11,7 @@
 #include "cli/init/import/lost_parts.h"
 #include "common/base/text/number.h"
 
-enum { SAMPLED_ROWS = 1000 };
+enum { SAMPLED_ROWS = 1000, SAMPLED_LABELS = 20000 };
 
 /* The older field fg_encoded overrides fg_mode. */
 static enum input_stage written_stage(struct easyrec *e)
@@ -181,7 +181,54 @@ enum status easyrec_inputs(struct easyrec *e, struct error *err)
         choose_column(e, &header, f);
     }
     e->is_encoded = stage == INPUT_ENCODED;
-    const bool has_data = header.n > 0;
+    e->has_data = header.n > 0;
     raw_columns_close(&header);
-    return has_data ? check_encoded(e, err) : ST_OK;
+    return e->has_data ? check_encoded(e, err) : ST_OK;
+}
+
+/* ---- empty cells ---- */
+
+const char *easyrec_column_default(struct easyrec *e, const char *column)
+{
+    for (struct proto *c = proto_get(e->data, "input_fields"); c; c = proto_more(c)) {
+        const char *name = proto_text(c, "input_name");
+        if (name && !strcmp(name, column)) return proto_text(c, "default_val");
+    }
+    return NULL;
+}
+
+static enum status note_empty_cell(void *found, const struct raw_row *row,
+                                   struct error *err)
+{
+    (void)err;
+    *(bool *)found |= !raw_field_first(&row->fields[0]).n;
+    return ST_OK;
+}
+
+static bool has_empty_cells(struct easyrec *e, const char *column)
+{
+    bool found = false;
+    struct row_sample sample = {.most_rows = SAMPLED_LABELS,
+                                .columns = &column,
+                                .n_columns = 1,
+                                .visit = note_empty_cell,
+                                .arg = &found,
+                                .skips_bad_files = true};
+    struct error unheeded;
+    return e->has_data && row_sample_read(&e->g->data, &sample, &unheeded) == ST_OK &&
+           found;
+}
+
+const char *easyrec_filled_label(struct easyrec *e, const char *column)
+{
+    if (e->torch) return NULL;
+    const char *text = easyrec_column_default(e, column);
+    double x;
+    if (!text || !number_real(text, &x)) text = has_empty_cells(e, column) ? "0" : NULL;
+    if (!text && !e->has_data)
+        import_lose(
+            e->g, "the default of the label", column,
+            "the draft skips empty labels; to read them as 0, write coalesce(LABEL, 0)");
+    return text ? guess_print(e->g, "coalesce(%s, %s)", guess_quoted(e->g, column), text)
+                : NULL;
 }

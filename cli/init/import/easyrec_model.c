@@ -172,7 +172,7 @@ static void import_bottom(struct easyrec *e, const char *type)
         net = NETWORK_IN(e->kind, "top_dnn", "deep");
         if (!net) net = easyrec_network(e->kind);
     }
-    e->g->plan.bottom = easyrec_either(easyrec_layers(e, net), usual);
+    e->g->plan.bottom = easyrec_either(easyrec_hidden_layers(e, net), usual);
     e->g->plan.bottom_keys = easyrec_network_keys(e, net, false);
 }
 
@@ -182,11 +182,12 @@ static void import_towers(struct easyrec *e, const char *type)
     struct guess_plan *p = &e->g->plan;
     bool aitm = !strcmp(type, "aitm"); /* needs equal, non-empty towers */
     struct proto *net = NETWORK_IN(e->towers[0], "dnn", "mlp");
-    p->tower = easyrec_either(easyrec_layers(e, net), aitm || !e->towers[0] ? "64" : "");
+    p->tower = easyrec_either(easyrec_hidden_layers(e, net), e->towers[0] ? "" : "64");
+    if (aitm && !*p->tower) p->tower = "64";
     p->tower_keys = easyrec_network_keys(e, net, false);
     for (size_t k = 1; k < e->g->n_tasks && e->towers[k]; k++) {
         net = NETWORK_IN(e->towers[k], "dnn", "mlp");
-        const char *layers = easyrec_either(easyrec_layers(e, net), "");
+        const char *layers = easyrec_either(easyrec_hidden_layers(e, net), "");
         bool same_keys = !strcmp(easyrec_network_keys(e, net, false), p->tower_keys);
         if (aitm)
             easyrec_mark_same(e, net, p->tower, p->tower_keys);

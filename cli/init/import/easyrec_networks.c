@@ -29,6 +29,17 @@ const char *easyrec_layers(struct easyrec *e, struct proto *net)
     return text;
 }
 
+const char *easyrec_hidden_layers(struct easyrec *e, struct proto *net)
+{
+    const char *layers = easyrec_layers(e, net);
+    if (!layers) return NULL;
+    const char *last = strrchr(layers, ',');
+    if (strcmp(last ? last + strlen(", ") : layers, "1") != 0) return layers;
+    proto_agree(net, "final_activation", "linear");
+    proto_agree(net, "use_final_bn", "false");
+    return guess_print(e->g, "%.*s", last ? (int)(last - layers) : 0, layers);
+}
+
 const char *easyrec_activation(struct proto *net)
 {
     static const char *const names[][2] = {{"relu", NULL},
@@ -76,6 +87,7 @@ void easyrec_mark_same(struct easyrec *e, struct proto *m, const char *layers,
                        const char *keys)
 {
     const char *own = easyrec_layers(e, m);
+    if (own && strcmp(own, layers) != 0) own = easyrec_hidden_layers(e, m);
     bool differs = own && (strcmp(own, layers) != 0 ||
                            strcmp(easyrec_network_keys(e, m, false), keys) != 0);
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {

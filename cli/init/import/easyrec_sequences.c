@@ -92,16 +92,15 @@ static struct easyrec_feature *partner_of(const struct sequence_group *s,
     return NULL;
 }
 
-/* The keys of the attention network, each after ", ". A last layer of 1 is its output. */
+/* The keys of the attention network, each after ", ". */
 static const char *network_keys(struct easyrec *e, const struct sequence_group *s)
 {
     struct proto *net = easyrec_network(s->encoder ? s->encoder : s->own);
     if (!net && !s->encoder) net = proto_find_message(e->model, "attn_mlp");
-    const char *layers = easyrec_layers(e, net), *activation = easyrec_activation(net);
+    const char *layers = easyrec_hidden_layers(e, net),
+               *activation = easyrec_activation(net);
     if (!layers) return s->encoder == s->own ? ", layers: [128, 64, 32]" : "";
-    const char *last = strrchr(layers, ',');
-    size_t n = last && !strcmp(last, ", 1") ? (size_t)(last - layers) : strlen(layers);
-    return guess_print(e->g, ", layers: [%.*s]%s%s", (int)n, layers,
+    return guess_print(e->g, ", layers: [%s]%s%s", *layers ? layers : "1",
                        activation ? ", activation: " : "", activation ? activation : "");
 }
 

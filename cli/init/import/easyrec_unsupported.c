@@ -10,6 +10,9 @@
 static const char OWN_EMBEDDING[] =
     "every id gets its own embedding; see the section tables for limits";
 
+static const char NO_NEGATIVES[] =
+    "the draft needs rows with label 0; only a retrieval task samples negatives";
+
 /* The first entry whose names occur consecutively in a field's path applies. An empty reason
  * hides the field: it is only a name, or has no effect in EasyRec either. */
 static const struct {
@@ -103,8 +106,7 @@ static const struct {
     {"groups", "one network gets the features of all groups"},
     {"simi_func", "two_tower always uses cosine similarity"},
     {"similarity", "two_tower always uses cosine similarity"},
-    {"negative_sampler",
-     "negative sampling is not supported; the data must contain rows with label 0"},
+    {"negative_sampler", NO_NEGATIVES},
     {"hidden_units", "the draft has no network with these layers and settings"},
     {"dropout_ratio",
      "a network of the draft has one dropout rate, that of its first layer"},
@@ -112,8 +114,7 @@ static const struct {
      "a number without buckets has no embedding, and a shared table has one dimension"},
     {"losses",
      "a task of the draft has one loss, bce or mse; see tasks.TASK.loss_expression"},
-    {"in_batch_negative",
-     "negative sampling is not supported; the data must contain rows with label 0"},
+    {"in_batch_negative", NO_NEGATIVES},
 };
 
 static bool has_part(const char *path, const char *part)

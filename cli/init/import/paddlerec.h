@@ -74,6 +74,9 @@ enum status paddlerec_data(struct paddlerec *p, const struct guess_request *q,
 bool paddlerec_has_layout(const struct paddlerec *p);
 enum status paddlerec_layout(const struct paddlerec *p, struct guess *g,
                              struct error *err) MUST_USE;
+/* Makes the columns of g, which were guessed from a log, follow those that the file declares, and
+ * reports each remaining difference. */
+void paddlerec_take_declared(struct guess *g, const struct guess *declared);
 /* g->plan. */
 enum status paddlerec_model(struct paddlerec *p, struct guess *g,
                             struct error *err) MUST_USE;

@@ -149,10 +149,12 @@ static void slots(struct paddlerec *p, struct guess *g)
     add_columns(g, "", 2, paddlerec_count(p, HYPER "slot_num") + 1, GUESS_LIST);
 }
 
+enum { ESMM_FIELDS = 23 };
+
 static void esmm(struct guess *g)
 {
     static const char *const fixed[] = {"id", "click", "buy"};
-    static const char *const fields[] = {
+    static const char *const fields[ESMM_FIELDS] = {
         "101", "109_14", "110_14", "127_14", "150_14", "121", "122", "124",
         "125", "126",    "127",    "128",    "129",    "205", "206", "207",
         "210", "216",    "508",    "509",    "702",    "853", "301"};
@@ -258,6 +260,23 @@ static void esmm_row(struct guess *g)
     if (c) guess_leave_out(c, "the row number");
 }
 
+/* Destroys g on failure. */
+static enum status obey_declared(struct paddlerec *p, enum shape shape, struct guess *g,
+                                 struct error *err)
+{
+    if (shape == SHAPE_UNKNOWN || shape == SHAPE_CENSUS || shape == SHAPE_NAMELESS) return ST_OK;
+    struct guess *declared = NULL;
+    enum status st = guess_create(&declared, err);
+    if (st == ST_OK) st = guess_status(declared, by_shape(p, shape, declared, err), err);
+    /* A log in another format has its own names. */
+    if (st == ST_OK &&
+        (declared->data.train.format == SOURCE_SLOT) == (g->data.train.format == SOURCE_SLOT))
+        paddlerec_take_declared(g, declared);
+    guess_destroy(declared);
+    if (st != ST_OK) guess_destroy(g);
+    return st;
+}
+
 /* Look at the files, as their reader would. */
 static enum status with_data(struct paddlerec *p, enum shape shape,
                              struct guess_request *q, struct guess **out,
@@ -279,7 +298,9 @@ static enum status with_data(struct paddlerec *p, enum shape shape,
     }
     TRY(guess_read(q, out, err));
     if (shape == SHAPE_ESMM && own) esmm_row(*out);
-    return ST_OK;
+    /* ESMM's fields stand in its reader, and the file gives only their number. */
+    if (shape == SHAPE_ESMM && paddlerec_count(p, HYPER "num_field") != ESMM_FIELDS) return ST_OK;
+    return obey_declared(p, shape, *out, err);
 }
 
 /* The files are elsewhere: what the reader would make of them. */

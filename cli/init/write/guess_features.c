@@ -402,7 +402,9 @@ static void write_vectors(struct guess *g, struct buffer *b)
         introduce(&first, "Fixed-length vectors of numbers.", b);
         write_name(g, c, NULL, b);
         buffer_printf(b, ", kind: dense, width: %zu%s}\n", c->width,
-                      slots ? "" : ", default: mean,\n     transform: [standardize, {clip: [-3, 3]}]");
+                      !slots   ? ", default: mean,\n     transform: [standardize, {clip: [-3, 3]}]"
+                      : c->log ? ", transform: [log1p, standardize]"
+                               : "");
     }
 }
 

@@ -110,4 +110,18 @@ has "attention has the default layers" 'layers: [128, 64, 32]'
 same "boundaries apply after the normalizer" "$(values price)" "0 1 1 2 "
 run "$MTPS" config blocks draft.yaml
 same "both towers read the attention" "$(grep -c 'tower.*all_inputs' "$out")" 2
+ids="feature_configs { input_names: 'item' embedding_dim: 4 }"
+imports "a backbone that ends with the logit" "" "$ids" \
+    "backbone { blocks { keras_layer { class_name: 'MLP' mlp { hidden_units: [8, 4, 1] final_activation: 'linear' } } } }"
+has "has no hidden layer of one unit" 'layers: [8, 4]'
+imports "towers that end with the logit" "" "$ids" \
+    "mmoe { task_towers { dnn { hidden_units: [8, 1] } } task_towers { dnn { hidden_units: 1 } } }"
+has "have none either" 'towers: {layers: [8]}'
+has "even if it is their only one" 'tower: {layers: []}'
+
+sed -i 's/^0,[01],/0,,/' rows.csv
+imports "purchases that are logged only after a click" "" "$ids" "mmoe { task_towers {} task_towers {} }"
+run "$MTPS" data stats draft.yaml --json
+same "are learnt on all rows" "$(python3 -c 'import json, sys; print(json.load(sys.stdin)["tasks"]["buy"]["rows"])' <"$out")" 1500
+has "and the full label stays a column" 'clk: {label: clk}'
 finish

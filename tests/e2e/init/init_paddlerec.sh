@@ -133,4 +133,20 @@ YAML
 drafts "a table with Paddle's sparse AdaGrad" table --from-paddlerec rec/table.yaml
 has "takes steps of the same size" table 'rowwise_adagrad: \{lr: 0.2, initial_accumulator: 0.015625\}'
 has "a seed above a million is kept" table '^seed: 20260105'
+
+# The click follows the difference of two counts. The model does not read the third slot.
+mkdir -p counts/train
+echo "{runner: {train_data_dir: train, test_data_dir: train, train_batch_size: 32}, hyper_parameters:
+  {optimizer: {learning_rate: 0.01}, sparse_inputs_slots: 3, dense_input_dim: 2, fc_sizes: [16]}}" >counts/config.yaml
+awk 'BEGIN { srand(1); for (n = 0; n < 2000; n++) { a = int(rand() * 10); b = int(rand() * 10)
+    print "click:" (a > b) " dense_feature:" a " dense_feature:" b " 1:" 100 + n % 7 " 2:" 200 + n % 9 " 3:" 300 + n % 5 } }' >counts/train/part
+drafts "a log with counts and a further slot" counts --from-paddlerec counts/config.yaml
+check "the terminal names that slot" grep -q '^warning: not imported: slot 3 ' "$err"
+slots() { "$MTPS" data head -n 1 "$1.yaml" | awk '$1 ~ /^[0-9]$/ { printf "%s", $1 }'; }
+same "which is no feature" "$(slots counts)" 12
+expect_exit 0 "the draft trains" "$MTPS" train -q counts.yaml --set cluster.threads=1
+check "and learns from the counts" awk '$1 == "click" && $2 == "auc" { auc = $3 } END { exit !(auc > 0.95) }' "$out"
+sed -i 's/ 1:/ 7:/' counts/train/part
+drafts "a log with its own slot numbers" own_slots --from-paddlerec counts/config.yaml
+same "keeps them all" "$(slots own_slots | wc -c)" 3
 finish
