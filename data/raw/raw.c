@@ -14,6 +14,7 @@
 #include "data/counters/finished/finished_counts.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/feature/values/values.h"
+#include "data/raw/bad_row_paths.h"
 #include "data/raw/join/events.h"
 #include "data/raw/join/raw_join.h"
 #include "data/raw/join/row_time.h"
@@ -761,7 +762,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
         uint64_t side_line;
         const char *file =
             raw_join_place(r->joins[c.owner].table, r->side[c.owner], &side_line);
-        snprintf(text, sizeof text, "%s (joined from %s:%llu)", why, file,
+        snprintf(text, sizeof text, "%s" BAD_ROW_JOINED_FROM "%s:%llu)", why, file,
                  (unsigned long long)side_line);
         why = text;
     }

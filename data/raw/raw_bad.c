@@ -4,10 +4,12 @@
 
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
+#include "data/raw/bad_row_paths.h"
 #include "data/raw/raw.h"
 #include "data/raw/format/raw_cells.h"
 
 enum { EXCERPT_COLUMNS = 60 };
+#define FROM_BYTE " (from byte "
 
 void bad_rows_init(struct bad_rows *b, const struct data_cfg *cfg)
 {
@@ -19,6 +21,13 @@ void bad_rows_init(struct bad_rows *b, const struct data_cfg *cfg)
 void bad_rows_allow_half(struct bad_rows *b)
 {
     if (b->max_is_share && b->max < 0.5) b->max = 0.5;
+}
+
+/* A very long path is cut at its front, the telling end stays. */
+static const char *shown_path(const char *file)
+{
+    const size_t n = strlen(file);
+    return n < 180 ? file : file + n - 180;
 }
 
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
@@ -36,15 +45,50 @@ void bad_rows_add_after(struct bad_rows *b, const char *file, uint64_t offset, u
     if (column) snprintf(place, sizeof place, ":%llu", (unsigned long long)column);
     if (excerpt.s) raw_text_print(excerpt, EXCERPT_COLUMNS, text, sizeof text);
     char *out = b->shown[b->n_shown], from[48] = "";
-    if (offset) snprintf(from, sizeof from, " (from byte %llu)", (unsigned long long)offset);
-    /* A very long path is cut at its front, the telling end stays. */
-    size_t n = strlen(file), keep = n < 180 ? n : 180;
-    int end = snprintf(out, sizeof b->shown[0], "%s%s:%llu", file + n - keep, from,
+    if (offset) snprintf(from, sizeof from, FROM_BYTE "%llu)", (unsigned long long)offset);
+    size_t keep = strlen(shown_path(file));
+    int end = snprintf(out, sizeof b->shown[0], "%s%s:%llu", shown_path(file), from,
                        (unsigned long long)line);
     snprintf(out + end, sizeof b->shown[0] - (size_t)end, "%s: %s%s%s%s", place, why,
              excerpt.s ? ": '" : "", text, excerpt.s ? "'" : "");
     const struct bad_row_line relative = {line, (uint32_t)keep, (uint32_t)end};
     b->relative[b->n_shown++] = offset ? relative : (struct bad_row_line){0};
+}
+
+bool bad_row_is_in(const char *shown, const char *file)
+{
+    const size_t n = strlen(shown_path(file));
+    if (strncmp(shown, shown_path(file), n) != 0) return false;
+    return shown[n] == ':' || !strncmp(shown + n, FROM_BYTE, strlen(FROM_BYTE));
+}
+
+void bad_row_move(struct bad_rows *b, size_t i, const char *from, const char *to)
+{
+    char text[sizeof b->shown[0]];
+    if (!bad_row_is_in(b->shown[i], from)) return;
+    const size_t n_from = strlen(shown_path(from)), n_to = strlen(shown_path(to));
+    memcpy(text, b->shown[i], sizeof text);
+    snprintf(b->shown[i], sizeof text, "%s%s", shown_path(to), text + n_from);
+    if (!b->relative[i].end) return;
+    b->relative[i].begin = (uint32_t)n_to;
+    b->relative[i].end = (uint32_t)(b->relative[i].end - n_from + n_to);
+}
+
+bool bad_row_is_joined_from(const char *shown, const char *file)
+{
+    const char *at = strstr(shown, BAD_ROW_JOINED_FROM);
+    if (!at) return false;
+    at += strlen(BAD_ROW_JOINED_FROM);
+    return !strncmp(at, file, strlen(file)) && at[strlen(file)] == ':';
+}
+
+void bad_row_move_joined(struct bad_rows *b, size_t i, const char *from, const char *to)
+{
+    char text[sizeof b->shown[0]];
+    if (!bad_row_is_joined_from(b->shown[i], from)) return;
+    memcpy(text, b->shown[i], sizeof text);
+    const size_t at = (size_t)(strstr(text, BAD_ROW_JOINED_FROM) - text) + strlen(BAD_ROW_JOINED_FROM);
+    snprintf(b->shown[i] + at, sizeof text - at, "%s%s", to, text + at + strlen(from));
 }
 
 void bad_rows_place(struct bad_rows *b, uint64_t first_line)

@@ -5,9 +5,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/base/log.h"
 #include "common/base/parallel.h"
 #include "common/base/phase.h"
+#include "common/base/read_warnings.h"
 #include "common/base/smaller.h"
 
 /* A wave has at least a bin for each thread, and more while they have less than this for each. */
@@ -366,8 +366,8 @@ static enum status warn_of_few_repeats(const struct file_counting *g, size_t i,
     if (team_self(g->job.team) || !all.n_repeated || all.n_repeated == before->n_marks)
         return ST_OK;
     if (all.n_old > before->n_pending + all.n_repeated)
-        log_line(
-            LOG_WARN, "hot",
+        read_warn(
+            (struct read_warning){.subject = plan->counters[i]->name, .topic = "hot"},
             "hot start: counter/%s skips %zu rows as repeats, because the earlier run had rows "
             "with the same time, ids and labels; if they are new rows, log more precise times",
             plan->counters[i]->name, (size_t)all.n_repeated);

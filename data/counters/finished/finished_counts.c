@@ -13,7 +13,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/base/log.h"
+#include "common/base/read_warnings.h"
 #include "data/counters/finished/history.h"
 
 enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
@@ -217,8 +217,8 @@ static enum status compute_values(struct file_counting *g,
     if (earlier->has_stand_in && file_counting_has_old_rows(g)) {
         if (earlier->must_be_later) return ST_OK;
         if (!team_self(a->team))
-            log_line(
-                LOG_WARN, "data",
+            read_warn(
+                (struct read_warning){0},
                 "data.eval_counters: continued: some rows are no later than the training files, which are gone, "
                 "so their counters may differ from those of the whole log; restore the training files for exact values");
     }
@@ -262,8 +262,8 @@ enum status finished_counts_create(const struct finished_counts_spec *spec,
     if (*out && stored.has_stand_in) return ST_OK;
     if (!*out) TRY(create_after(&files, spec, assignment, cut, out, err));
     if (spec->data->counter_past && spec->data->counter_past->lacks_earlier_runs)
-        log_line(
-            LOG_WARN, "data",
+        read_warn(
+            (struct read_warning){0},
             "the bundle is from a hot start, but these rows' counters are computed from the files alone, "
             "so they lack any earlier days that data.train does not have; "
             "use the run instead, or export with --with-counters and name rows that are later than its counters");

@@ -1,6 +1,6 @@
 #include "data/counters/finished/pause.h"
 
-#include "common/base/log.h"
+#include "common/base/read_warnings.h"
 #include "common/base/text/duration.h"
 #include "data/counters/arithmetic/freshness.h"
 
@@ -72,23 +72,25 @@ static void warn_of_no_labels(const char *what, const struct counter_cfg *cfg,
                               double seconds)
 {
     char age[DURATION_SIZE], limit[DURATION_SIZE];
-    log_line(LOG_WARN, "data",
-             "%s: counter %s is stale for the last rows: no row has the value that it "
-             "counts, so it is %s old by then, and should be less than %s old; include "
-             "the labels that are known, or score a shorter period",
-             what, cfg->name, duration_text_long(seconds, age),
-             duration_text_long(counter_max_age(cfg), limit));
+    read_warn((struct read_warning){.subject = what, .path = what},
+              WARNED_PATH
+              ": counter %s is stale for the last rows: no row has the value that it "
+              "counts, so it is %s old by then, and should be less than %s old; include "
+              "the labels that are known, or score a shorter period",
+              cfg->name, duration_text_long(seconds, age),
+              duration_text_long(counter_max_age(cfg), limit));
 }
 
 static void warn(const char *what, const struct counter_cfg *cfg, double seconds)
 {
     char pause[DURATION_SIZE], period[DURATION_SIZE];
-    log_line(
-        LOG_WARN, "data",
-        "%s: counter %s is stale for the first rows: they come %s after the rows that it "
+    read_warn(
+        (struct read_warning){.subject = what, .path = what},
+        WARNED_PATH
+        ": counter %s is stale for the first rows: they come %s after the rows that it "
         "continues from, but its %s is %s; add the files of the time between, and select "
         "the rows to score with `where`",
-        what, cfg->name, duration_text_long(seconds, pause),
+        cfg->name, duration_text_long(seconds, pause),
         cfg->window > 0 ? "window" : "half-life",
         duration_text_long(fmax(cfg->window, cfg->half_life), period));
 }

@@ -191,8 +191,9 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
     return ST_OK;
 }
 
-static void pack_files(const struct dataset_spec *spec, const char *const *paths,
-                       size_t n, struct buffer *out)
+/* The source has the number 0. Its joins follow, and then the sources before it. */
+static void pack_files(const struct dataset_spec *spec, uint64_t source_number,
+                       const char *const *paths, size_t n, struct buffer *out)
 {
     for (size_t i = 0; i < n; i++) {
         struct source_guard guard = {0};
@@ -208,6 +209,7 @@ static void pack_files(const struct dataset_spec *spec, const char *const *paths
         pack_string(out, paths[i]);
         pack(out, &guard, sizeof guard);
         pack_u64(out, sample);
+        pack_u64(out, source_number << 32 | i);
     }
 }
 
@@ -231,7 +233,7 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         size_t n;
         if (data->joins[j].kept || !is_read(spec, &data->joins[j])) continue;
         TRY(raw_expand(&data->joins[j].source, &files, &n, err));
-        pack_files(spec, files, n, out);
+        pack_files(spec, 1 + j, files, n, out);
         mem_free(files);
         *n_all += n;
     }
@@ -241,7 +243,7 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         size_t n;
         enum status st = raw_expand(earlier[i], &files, &n, err);
         if (st != ST_OK) return error_wrap(err, st, "data.eval_counters: continued");
-        pack_files(spec, files, n, out);
+        pack_files(spec, 1 + data->n_joins + i, files, n, out);
         mem_free(files);
         *n_all += n;
     }
@@ -278,7 +280,7 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     struct buffer files = {0};
     struct source_hash meaning;
     size_t n_all = r->n_files;
-    pack_files(spec, r->files, r->n_files, &files);
+    pack_files(spec, 0, r->files, r->n_files, &files);
     enum status st = pack_side_files(spec, &files, &n_all, err);
     pack_u64(out, r->n_files);
     pack_u64(out, n_all);
@@ -411,6 +413,7 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
     const struct data_cfg *data = &spec->schema->settings->data;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
     if (!data->counter_past) return;
+    if (data->counter_past->lacks_earlier_runs) source_hash_text(h, "warns of lost runs");
     const struct text stand_in = data->counter_past->stand_in.snapshots;
     if (stand_in.n && counter_earlier_sources(data, spec->source, earlier))
         source_hash_add(h, stand_in.s, stand_in.n);
@@ -446,6 +449,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
         f->path = unpack_string(&u);
         f->guard = *(const struct source_guard *)unpack(&u, 1, sizeof f->guard);
         f->sample = unpack_u64(&u);
+        f->role = unpack_u64(&u);
     }
     for (size_t i = 0; i < in->n_ranges; i++) in->bytes += in->ranges[i].bytes;
     const char *kept = u.at;

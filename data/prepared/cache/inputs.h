@@ -11,6 +11,8 @@ struct input_file {
     const char *path;
     struct source_guard guard; /* at the leader; all 0 for standard input and the like */
     uint64_t sample;           /* of its bytes; 0 if none was taken */
+    /* Says which source has the file, and as which of its files. It stays when files move. */
+    uint64_t role;
 };
 
 struct inputs {

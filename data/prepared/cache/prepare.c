@@ -23,6 +23,7 @@
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/segment.h"
+#include "data/prepared/cache/stored_warnings.h"
 #include "data/raw/io/source_input.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/rows/parser.h"
@@ -58,6 +59,10 @@ struct preparation {
     bool *cut;                    /* [n_files] must be read as one range */
     bool troubled;                /* a worker has given up */
     struct parsers *parsers;
+    struct segment_files shared_files;
+    struct read_warnings side_warnings; /* from reading the side tables */
+    /* Those, and all workers' warnings from counting. Every new segment stores them. */
+    struct read_warnings shared_warnings;
     _Atomic size_t abandoned; /* the first such range; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the rest */
     struct buffer message;
@@ -107,6 +112,8 @@ struct range_job {
     struct source_guard before;
     struct source_hash name;
     char path[PATH_MAX]; /* of the segment */
+    struct segment_files files;
+    struct read_warnings warnings;
 };
 
 static enum status begin_range(const struct preparation *p, size_t i, struct range_job *j,
@@ -211,6 +218,8 @@ static enum status write_segment(struct preparation *p, struct range_job *j,
     TRY(segment_writer_open(p->data->cache, writer, err));
     TRY(write_pages(p, j, parser, writer, err));
     TRY(parser_report(parser, report, &summary, err));
+    TRY(stored_warnings_append(&j->files, &j->warnings, &p->shared_warnings, report,
+                               err));
     bool complete = parser_is_complete(parser);
     if (!complete) {
         /* A range behind an abandoned one was merely interrupted, and tells nothing. */
@@ -237,8 +246,13 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
     raw_range_bound_piece(j.range);
     for (size_t k = i; k < p->n_own && k <= i + p->spec->threads + RANGES_AHEAD; k++)
         inputs_expect(p->in, p->own[k], EXPECTED_BYTES);
-    TRY(inputs_parse(p->in, p->parsers, j.index, &parser, err));
-    enum status st = write_segment(p, &j, parser, &writer, &report, err);
+    j.files = (struct segment_files){p->in, j.key.path};
+    j.warnings = stored_warnings_begin(&j.files);
+    struct read_warnings *before = read_warnings_collect(&j.warnings);
+    enum status st = inputs_parse(p->in, p->parsers, j.index, &parser, err);
+    if (st == ST_OK) st = write_segment(p, &j, parser, &writer, &report, err);
+    read_warnings_collect(before);
+    read_warnings_close(&j.warnings);
     segment_writer_close(&writer);
     buffer_close(&report);
     parser_close(parser);
@@ -340,7 +354,12 @@ static enum status look_up_round(struct preparation *p, size_t n_workers,
 static enum status open_parsers(struct preparation *p, struct error *err)
 {
     if (p->parsers) return ST_OK;
-    return parsers_open(&p->in->layout, p->spec->source, &p->d->limit, &p->parsers, err);
+    struct read_warnings *before = read_warnings_collect(&p->side_warnings);
+    const enum status st =
+        parsers_open(&p->in->layout, p->spec->source, &p->d->limit, &p->parsers, err);
+    read_warnings_collect(before);
+    read_warnings_merge(&p->shared_warnings, &p->side_warnings);
+    return st;
 }
 
 static enum status parse_round(struct preparation *p, size_t n_workers, struct error *err)
@@ -400,6 +419,24 @@ static void keep_missing(struct preparation *p)
     p->n_own = n;
 }
 
+/* Collective over the assignment's team. The warnings replace those of an earlier count. */
+static enum status count_and_collect(struct preparation *p,
+                                     const struct raw_assignment *assignment,
+                                     struct error *err)
+{
+    struct read_warnings found = {0}, *before = read_warnings_collect(&found);
+    enum status st = parsers_count(p->parsers, assignment, p->cut, err);
+    read_warnings_collect(before);
+    if (st == ST_OK) st = stored_warnings_unite(assignment->team, &found, err);
+    if (st == ST_OK) {
+        read_warnings_close(&p->shared_warnings);
+        read_warnings_merge(&p->shared_warnings, &p->side_warnings);
+        read_warnings_merge(&p->shared_warnings, &found);
+    }
+    read_warnings_close(&found);
+    return st;
+}
+
 /* Collective over `team`, which is NULL if the leader counts alone. */
 static enum status count(struct preparation *p, const struct team *team,
                          struct error *err)
@@ -413,7 +450,7 @@ static enum status count(struct preparation *p, const struct team *team,
     const struct raw_assignment assignment = {
         team, &all, p->own, p->n_own, count_progress, p, p->spec->threads};
     TRY(team_agree(team, open_parsers(p, err), err));
-    TRY(parsers_count(p->parsers, &assignment, p->cut, err));
+    TRY(count_and_collect(p, &assignment, err));
     /* One worker's stale copy of a file would spoil the counters of all. */
     TRY(team_agree(team, ST_OK, err)); /* waits until all have read */
     TRY(team_agree(team, inputs_check(in, 0, in->n_all, err), err));
@@ -476,16 +513,16 @@ static void log_reuse(const struct preparation *p)
             n_parsed++;
         }
     }
-    if (!n_parsed) return;
-    parse_report_log_notes(&p->d->report);
-    if (n_parsed < in->n_files)
+    if (n_parsed && n_parsed < in->n_files)
         log_line(LOG_PIPED, "prepare",
                  "reusing %zu of %zu files from the cache; %.1f MB of text need not be "
                  "parsed again",
                  in->n_files - n_parsed, in->n_files, (double)cached_bytes / 1e6);
 }
 
-static enum status add_segments(struct preparation *p, struct error *err)
+/* `report` is only used for its memory. */
+static enum status add_segments(struct preparation *p, struct stored_warnings *warnings,
+                                struct buffer *report, struct error *err)
 {
     const struct inputs *in = p->in;
     uint64_t line = 1;
@@ -497,11 +534,30 @@ static enum status add_segments(struct preparation *p, struct error *err)
                                              .n_skipped = summary_of(r)->skipped,
                                              .owner = r->outcome.owner};
         if (!in->ranges[i].begin) line = 1;
-        TRY(dataset_add_segment(p->d, segment, r->report, line, err));
+        const struct segment_files files = {in, in->files[in->ranges[i].file].path};
+        buffer_clear(report);
+        buffer_add(report, r->report.s, r->report.n);
+        TRY(stored_warnings_take(warnings, &files, report, err));
+        TRY(dataset_add_segment(p->d, segment, (struct text){report->text, report->n},
+                                line, err));
         line += summary_of(r)->lines;
     }
-    TRY(digest_set(p->d, err));
-    if (team_self(p->spec->team)) return ST_OK;
+    return digest_set(p->d, err);
+}
+
+static enum status finish(struct preparation *p, struct error *err)
+{
+    const struct inputs *in = p->in;
+    const bool leads = !team_self(p->spec->team);
+    struct stored_warnings warnings = {0};
+    struct buffer report = {0};
+    const enum status st = add_segments(p, &warnings, &report, err);
+    /* A warning may explain why too many rows are bad. */
+    if (leads) stored_warnings_log(&warnings);
+    stored_warnings_close(&warnings);
+    buffer_close(&report);
+    if (st != ST_OK || !leads) return st;
+    parse_report_log_notes(&p->d->report);
     log_reuse(p);
     /* Two ranges of a file may have been read before and after a change. */
     return inputs_check(in, 0, in->n_files, err);
@@ -531,7 +587,7 @@ static enum status run(struct preparation *p, struct error *err)
         TRY(parse_missing(p, n_workers, err));
         if (n_workers > 1 && !is_any_cut(p)) TRY(parse_missing(p, 1, err));
     } while (join_cut_files(p));
-    return team_agree(team, add_segments(p, err), err);
+    return team_agree(team, finish(p, err), err);
 }
 
 enum status dataset_prepare(struct dataset *d, struct error *err)
@@ -542,7 +598,12 @@ enum status dataset_prepare(struct dataset *d, struct error *err)
                             .data = &d->spec.schema->settings->data,
                             .lock = PTHREAD_MUTEX_INITIALIZER,
                             .told = clock_seconds()};
+    p.shared_files.in = p.in;
+    p.side_warnings = stored_warnings_begin(&p.shared_files);
     enum status st = run(&p, err);
+    if (st != ST_OK && !team_self(d->spec.team)) read_warnings_log(&p.side_warnings);
+    read_warnings_close(&p.side_warnings);
+    read_warnings_close(&p.shared_warnings);
     parsers_close(p.parsers);
     buffer_close(&p.message);
     arena_close(&p.arena);

@@ -11,9 +11,9 @@
 #define SEGMENT_SUFFIX ".segment"
 /* Raise this when the same input gives other bytes. It is part of every segment's name. */
 enum { SEGMENT_VERSION = 1 };
-/* Raise this when an expression gives other results. It is part of the names of cached segments
+/* Raise this when rows give other results or warnings. It is part of the names of cached segments
  * alone, so the passes that a followed job has stored stay valid. */
-enum { SEGMENT_EXPRESSIONS = 1 };
+enum { SEGMENT_EXPRESSIONS = 2 };
 
 /* ---- writing ---- */
 

@@ -15,12 +15,13 @@
 #include "common/store/ckpt/ckpt_team.h"
 #include "common/store/sha256_stream.h"
 #include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/stored_warnings.h"
 #include "data/prepared/fit/mark_columns.h"
 #include "data/prepared/rows/packed.h"
 
 #define WHAT "the states of counters"
 
-enum { MOST_PENDING_EVENTS = 1 << 21, CACHED_VERSION = 3 };
+enum { MOST_PENDING_EVENTS = 1 << 21, CACHED_VERSION = 4 };
 
 static void add_answer(void *own, void *any)
 {
@@ -388,9 +389,21 @@ static void name_in_cache(const struct carried *c, const char *digest, char out[
                STATE_FILE_SUFFIX, out);
 }
 
-static void remember(const struct carried *c, const char *path)
+/* Segments store the warnings about files, because they can follow a file that has moved. */
+static void pack_warnings(const struct read_warnings *all, struct buffer *out)
+{
+    struct read_warnings kept = {0};
+    for (size_t i = 0; i < all->n; i++)
+        if (!all->v[i].path[0]) read_warnings_add(&kept, &all->v[i]);
+    stored_warnings_pack(&kept, out);
+    read_warnings_close(&kept);
+}
+
+static void remember(const struct carried *c, const struct read_warnings *warnings,
+                     const char *path)
 {
     struct buffer packed = {0};
+    pack_warnings(warnings, &packed);
     pack_text(&packed, c->after.snapshots.s, c->after.snapshots.n);
     for (size_t i = 0; i < c->files.n; i++)
         if (counter_past_uses_file(c->after.snapshots, c->files.v[i].id))
@@ -404,6 +417,10 @@ static enum status read_cached(struct carried *c, const char *path, struct error
     struct buffer packed = {0};
     const bool is_whole = cache_file_read(path, &packed);
     struct unpacker u = {packed.text, packed.n, !is_whole};
+    struct read_warnings warnings = {0};
+    stored_warnings_unpack(&u, &warnings);
+    read_warnings_log(&warnings);
+    read_warnings_close(&warnings);
     const struct text snapshots = unpack_text(&u);
     enum status st = !u.bad && counter_past_is_valid(snapshots)
                          ? unpack_files(&u, c->data->cache, &c->files, err)
@@ -440,11 +457,17 @@ static enum status find_after(struct carried *c, const struct settings *s,
     TRY(tell_answer(team, &has_result, err));
     if (!has_result && *path) TRY(recall(c, s, team, path, err));
     if (c->after.stored.n) return ST_OK;
-    if (!has_result) TRY(count_files(c, spec, err));
-    TRY(team_agree(team, team_self(team) ? ST_OK : take_result(c, err), err));
-    TRY(carried_share(c, s, team, err));
-    if (*path && !team_self(team)) remember(c, path);
-    return ST_OK;
+    struct read_warnings warnings = {0}, *before = read_warnings_collect(&warnings);
+    enum status st = has_result ? ST_OK : count_files(c, spec, err);
+    read_warnings_collect(before);
+    if (st == ST_OK) st = stored_warnings_unite(team, &warnings, err);
+    if (!team_self(team)) read_warnings_log(&warnings);
+    if (st == ST_OK)
+        st = team_agree(team, team_self(team) ? ST_OK : take_result(c, err), err);
+    if (st == ST_OK) st = carried_share(c, s, team, err);
+    if (st == ST_OK && *path && !team_self(team)) remember(c, &warnings, path);
+    read_warnings_close(&warnings);
+    return st;
 }
 
 enum status carried_finish(struct carried *c, const struct settings *s,

@@ -5,7 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "common/base/log.h"
+#include "common/base/read_warnings.h"
 
 enum status parse_report_open(const struct schema *s, struct parse_report *out,
                               struct error *err)
@@ -133,6 +133,15 @@ static const struct bad_rows *unpack_bad_rows(struct unpacker *u)
     return t.n == sizeof(struct bad_rows) ? (const void *)t.s : NULL;
 }
 
+struct bad_rows *parse_report_bad_rows(struct buffer *packed, bool of_side_tables)
+{
+    struct unpacker u = unpacker_of(packed);
+    unpack(&u, 1, sizeof(struct report_summary));
+    if (!of_side_tables) unpack_bad_rows(&u);
+    const char *at = (const char *)unpack_bad_rows(&u);
+    return at ? (void *)(packed->text + (at - packed->text)) : NULL;
+}
+
 static enum status add_counts(struct parse_report *r, struct unpacker *u,
                               struct error *err)
 {
@@ -186,7 +195,7 @@ enum status parse_report_add(struct parse_report *total, struct text packed,
 
 static void log_note(UNUSED void *arg, const char *line)
 {
-    log_line(LOG_WARN, "data", "%s", line);
+    read_warn((struct read_warning){.subject = line}, "%s", line);
 }
 
 void parse_report_log_notes(const struct parse_report *r)

@@ -43,6 +43,8 @@ void parse_report_count(struct parse_report *r, const struct page *p);
 /* side has the bad rows of the side tables. */
 void parse_report_pack(const struct parse_report *r, const struct bad_rows *side,
                        struct buffer *out);
+/* The bad rows within a packed report, or NULL if it has none. */
+struct bad_rows *parse_report_bad_rows(struct buffer *packed, bool of_side_tables);
 /* Adds the packed report of the following rows, whose range starts at first_line of its
  * file (0: not known). ST_DATA when that exceeds a limit of total->bad that does not depend
  * on later rows. */

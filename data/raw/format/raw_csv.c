@@ -1,5 +1,4 @@
 /* Records of csv and tsv: header, quoted cells over several lines, field counts. */
-#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -7,8 +6,8 @@
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/hash.h"
-#include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/read_warnings.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/task_columns.h"
@@ -210,25 +209,18 @@ bool raw_csv_header_fault(const struct raw_csv *c, struct raw_fault *fault)
 static void warn_of_absent_column(const struct settings *s, const struct task_cfg *task,
                                   const char *path, const char *name)
 {
-    enum { SLOTS = 64 };
-    static _Atomic uint64_t said[SLOTS];
-    const char *subject = s->follow.enabled ? path : task->name;
-    const uint64_t hash = hash_id(subject, strlen(subject));
-    if (atomic_exchange(&said[(size_t)(task - s->tasks) % SLOTS], hash) == hash) return;
-    log_line(LOG_WARN, "data",
-             "%s has no column '%s', which task %s reads: its values are missing in all files without it",
-             path, name, task->name);
+    char subject[PATH_MAX];
+    snprintf(subject, sizeof subject, "%s %s", task->name, s->follow.enabled ? path : "");
+    read_warn((struct read_warning){.subject = subject, .path = path},
+              WARNED_PATH " has no column '%s', which task %s reads: its values are missing in all files without it",
+              name, task->name);
 }
 
 static void warn_of_absent_feature(const char *path, const char *name)
 {
-    enum { SLOTS = 1024 };
-    static _Atomic uint64_t said[SLOTS];
-    const uint64_t hash = hash_id(name, strlen(name));
-    if (atomic_exchange(&said[hash % SLOTS], hash) == hash) return;
-    log_line(LOG_WARN, "data",
-             "%s has no column '%s', which a feature reads: its values are missing in all files without it",
-             path, name);
+    read_warn((struct read_warning){.subject = name, .path = path},
+              WARNED_PATH " has no column '%s', which a feature reads: its values are missing in all files without it",
+              name);
 }
 
 /* Accepts that the file lacks a feature's column, or a task's if the rows can have the label of some task. */
@@ -564,17 +556,15 @@ static bool repeats_header(const struct raw_csv *c, struct text record)
 /* Without data.typed_values the line stays a row, because checkpoints resume by row number. */
 static bool refuse_header(const struct raw_csv *c, struct text record, struct raw_fault *fault)
 {
-    static atomic_flag warned = ATOMIC_FLAG_INIT; /* a file has many readers */
     const struct values_cfg *values = c->want.source->values;
     if (values_normalized(values) && values->typed) {
         *fault = (struct raw_fault){
             .why = "the line repeats the header", .offset = SIZE_MAX, .excerpt = record};
         return true;
     }
-    if (!atomic_flag_test_and_set(&warned))
-        log_line(LOG_WARN, "data",
-                 "%s: a line repeats the header and is read like any other row; remove it, or "
-                 "set version: 2 to make it a bad row", c->path);
+    read_warn((struct read_warning){.path = c->path},
+              WARNED_PATH ": a line repeats the header and is read like any other row; remove it, or "
+              "set version: 2 to make it a bad row");
     return false;
 }
 

@@ -1,10 +1,8 @@
 /* Splits Parquet files into ranges, and reads the rows of a range. */
 #include "data/raw/parquet/raw_parquet.h"
 
-#include <stdatomic.h>
-
-#include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/read_warnings.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/parquet/arrow_rows.h"
 #include "data/raw/parquet/arrow_text.h"
@@ -172,12 +170,12 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
  * process, however many files and threads it has. */
 static void warn_of_absent_column(const struct parquet_rows *r)
 {
-    static atomic_flag warned = ATOMIC_FLAG_INIT;
     const char *name = arrow_rows_absent(r->rows);
-    if (name && !atomic_flag_test_and_set(&warned))
-        log_line(LOG_WARN, "data",
-                 "%s has no column '%s': its values are missing in all files without it",
-                 r->path, name);
+    if (name)
+        read_warn((struct read_warning){.path = r->path},
+                  WARNED_PATH
+                  " has no column '%s': its values are missing in all files without it",
+                  name);
 }
 
 /* Afterwards r->n is 0 only at the end of the range. */

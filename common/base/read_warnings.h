@@ -1,0 +1,67 @@
+/* Warnings that arise while input files are read.
+ *
+ * A file has many readers, so a process logs each warning once. A run that finds its rows in the cache
+ * reads no file. So whoever fills a cache collects the warnings instead, stores them with the rows, and
+ * logs them in every run (data/prepared/cache/stored_warnings.h). */
+#ifndef MTPS_BASE_READ_WARNINGS_H
+#define MTPS_BASE_READ_WARNINGS_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/compiler.h"
+
+/* In a format, these stand for the warning's path and count. They are filled in when it is logged,
+ * because files may move and counts grow until then. */
+#define WARNED_PATH "\001"
+#define WARNED_COUNT "\002"
+
+/* Every field may be 0. Warnings with the same format and subject become one line, which has the
+ * first of their paths in alphabetical order and the sum of their counts. */
+struct read_warning {
+    const char *subject; /* such as a column's name */
+    const char *path;    /* a file, or the first entry of a source's `files` */
+    uint64_t count;
+    const char *topic; /* of the log line; "data" by default */
+};
+
+/* Gives the warning to this thread's collection. Without one it is logged, unless that was done before. */
+void read_warn(struct read_warning w, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
+/* ---- collecting ---- */
+
+struct collected_warning {
+    uint64_t key; /* the hash of the format and the subject */
+    uint64_t count;
+    char topic[16], text[1024], path[PATH_MAX];
+};
+
+/* A zeroed collection is empty. One thread uses it at a time. */
+struct read_warnings {
+    struct collected_warning *v;
+    size_t n, capacity;
+    bool failed; /* a warning was lost for lack of memory */
+    /* Says which paths' warnings are left out, or is NULL. Any thread may call it. */
+    bool (*ignores)(const void *arg, const char *path);
+    const void *arg;
+};
+
+/* Makes `to`, which may be NULL, the collection of this thread, and returns the earlier one.
+ * It also gets the warnings of the loops that this thread runs with parallel_for(). */
+struct read_warnings *read_warnings_collect(struct read_warnings *to);
+/* This thread's collection, or NULL. */
+struct read_warnings *read_warnings_current(void);
+
+void read_warnings_add(struct read_warnings *to, const struct collected_warning *w);
+void read_warnings_merge(struct read_warnings *to, const struct read_warnings *from);
+/* NULL if no warning has this key. */
+struct collected_warning *read_warnings_find(const struct read_warnings *all,
+                                             uint64_t key);
+/* Logs those that this process has not logged yet. A warning with another count is a new one. */
+void read_warnings_log(const struct read_warnings *all);
+/* Leaves the collection empty. */
+void read_warnings_close(struct read_warnings *all);
+
+#endif

@@ -1,0 +1,48 @@
+/* The warnings that the cache stores with each segment (common/base/read_warnings.h), so that every
+ * run gives them. A segment has those of its own range, and those of the side tables and counters,
+ * which all ranges share.
+ *
+ * Warnings and bad rows name files, and a later run may find these elsewhere. So a segment also stores
+ * the role of each such file (inputs.h), and the run names the file that has this role now. */
+#ifndef MTPS_DATA_PREPARED_CACHE_STORED_WARNINGS_H
+#define MTPS_DATA_PREPARED_CACHE_STORED_WARNINGS_H
+
+#include "common/base/read_warnings.h"
+#include "data/prepared/cache/inputs.h"
+
+void stored_warnings_pack(const struct read_warnings *all, struct buffer *out);
+/* Adds packed warnings to a collection. */
+void stored_warnings_unpack(struct unpacker *u, struct read_warnings *to);
+/* Collective. Afterwards every worker has the warnings of all. */
+enum status stored_warnings_unite(const struct team *team, struct read_warnings *own,
+                                  struct error *err) MUST_USE;
+
+/* The files that a segment depends on. */
+struct segment_files {
+    const struct inputs *in;
+    const char *own; /* that of its range; NULL for what all ranges share */
+};
+
+/* An empty collection, which borrows `files`. Readers also look into other files of the source, and
+ * the collection leaves the warnings about those to their own segments. */
+struct read_warnings stored_warnings_begin(const struct segment_files *files);
+
+/* Appends the warnings to the packed report of a range. */
+enum status stored_warnings_append(const struct segment_files *files,
+                                   const struct read_warnings *own,
+                                   const struct read_warnings *shared,
+                                   struct buffer *report, struct error *err) MUST_USE;
+
+/* The warnings of a data set's segments. A zeroed struct is empty. */
+struct stored_warnings {
+    struct read_warnings of_ranges, shared;
+};
+
+/* Undoes stored_warnings_append(): adds the warnings to `all`, and leaves the report alone in the buffer. */
+enum status stored_warnings_take(struct stored_warnings *all,
+                                 const struct segment_files *files, struct buffer *report,
+                                 struct error *err) MUST_USE;
+void stored_warnings_log(const struct stored_warnings *all);
+void stored_warnings_close(struct stored_warnings *all);
+
+#endif
