@@ -12,6 +12,7 @@
 #include "common/config/seen.h"
 #include "common/store/earlier_run.h"
 #include "data/feature/schema_plan.h"
+#include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/inputs.h"
 #include "data/prepared/fit/carried_team.h"
 #include "data/prepared/read/newest.h"
@@ -474,8 +475,9 @@ enum status session_open_data(struct session *s, struct error *err)
     join_digests(s, dataset_digest(s->train), s->valid ? dataset_digest(s->valid) : "",
                  s->data_digest);
     if (!states.data) return ST_OK;
-    return carried_finish(s->spec.carried, s->spec.settings, &states,
-                          dataset_digest(s->train), err);
+    char counted[DATASET_DIGEST];
+    digest_of_counted(s->train, counted);
+    return carried_finish(s->spec.carried, s->spec.settings, &states, counted, err);
 }
 
 /* ---- names of the data ---- */

@@ -59,12 +59,16 @@ void catalog_add(struct dataset *d)
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
-    /* A whole file stays, because another job may hold its lock. */
+    /* A whole file stays, because another job may hold its lock. It is shorter than ours if
+     * the raw files had a shorter path then. */
     struct stat info;
-    if (!stat(d->path, &info) && (uint64_t)info.st_size > b.n)
+    struct buffer stored = {0};
+    if (!stat(d->path, &info) &&
+        ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
         (void)utimensat(AT_FDCWD, d->path, NULL, 0);
     else
         cache_file_write(d->path, &b);
+    buffer_close(&stored);
     buffer_close(&b);
     d->lock = lock_file(d->path, O_RDONLY, FILE_LOCK_SHARED_WAITING);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/clock.h"
+#include "common/base/os/file.h"
 #include "data/prepared/cache/cache_file.h"
 
 enum {
@@ -61,6 +62,30 @@ enum contents contents_recall(const struct contents_key *key, struct source_hash
     if (!is_unchanged(key->path, &m)) return CONTENTS_CHANGED;
     *hash = m.hash;
     return CONTENTS_KNOWN;
+}
+
+/* The note of a parsed file has no contents: its name says all. */
+static bool note_path(const struct contents_key *key, char out[PATH_MAX])
+{
+    struct source_guard state;
+    uint64_t sample;
+    if (!source_guard_of_file(key->path, &state) || !source_sample(key->path, &sample))
+        return false;
+    cache_path(key->cache, (struct source_hash){sample, state.bytes}, ".contents", out);
+    return true;
+}
+
+void contents_note_parsed(const struct contents_key *key)
+{
+    char path[PATH_MAX], nothing[] = "";
+    if (note_path(key, path) && !file_exists(path))
+        cache_file_write(path, &(struct buffer){.text = nothing});
+}
+
+bool contents_may_have_moved(const struct contents_key *key)
+{
+    char path[PATH_MAX];
+    return note_path(key, path) && file_exists(path);
 }
 
 void contents_remember(const struct contents_key *key, const struct source_guard *before,

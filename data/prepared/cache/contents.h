@@ -23,4 +23,9 @@ enum contents contents_recall(const struct contents_key *key, struct source_hash
 void contents_remember(const struct contents_key *key, const struct source_guard *before,
                        struct source_hash hash);
 
+/* The second tells whether a file of the same size and sample has been noted under any path. Such a file
+ * may still differ, but it is worth hashing. Neither reads key->part. */
+void contents_note_parsed(const struct contents_key *key);
+bool contents_may_have_moved(const struct contents_key *key);
+
 #endif

@@ -88,6 +88,12 @@ enum status digest_of_listed(const struct dataset *d, const struct former_paths 
     return st;
 }
 
+void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST])
+{
+    const struct source_hash h = d->inputs.contents;
+    snprintf(out, DATASET_DIGEST, "%016" PRIx64 "%016" PRIx64, h.a, h.b);
+}
+
 static void add_paths(const struct inputs *in, size_t first, size_t end,
                       struct buffer *out)
 {

@@ -27,6 +27,9 @@ enum status digest_released(const struct dataset *d, const struct former_paths *
 void digest_list_paths(const struct dataset *train, const struct dataset *valid,
                        struct buffer *out);
 
+/* Names a data set with counters in the cache. It covers the contents of all files, but not where they are. */
+void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST]);
+
 /* For this folder: the `meaning` of struct inputs. */
 enum status digest_meaning(const struct dataset_spec *spec,
                            const struct former_paths *former, struct source_hash *h,

@@ -65,18 +65,35 @@ static enum status hash_file(const struct dataset_spec *spec, const char *path,
     return st;
 }
 
-static void add_file(struct source_hash *h, const char *path,
+/* Two hashes of the same files. Checkpoints have the first, and the cache uses the second. */
+struct file_hashes {
+    struct source_hash with_paths, anywhere;
+};
+
+void inputs_hash_path(struct source_hash *h, const char *path)
+{
+    for (const char *end; (end = strchr(path, '/')); path = end + 1)
+        if (memchr(path, '=', (size_t)(end - path)))
+            source_hash_add(h, path, (size_t)(end - path));
+    const char *ending = strrchr(path, '.');
+    source_hash_text(h, ending ? ending : "");
+}
+
+static void add_file(struct file_hashes *h, const char *path,
                      const struct raw_converted *f)
 {
-    source_hash_text(h, path);
-    source_hash_add(h, &f->bytes, sizeof f->bytes);
-    source_hash_add(h, &f->hash, sizeof f->hash);
+    source_hash_text(&h->with_paths, path);
+    source_hash_add(&h->with_paths, &f->bytes, sizeof f->bytes);
+    source_hash_add(&h->with_paths, &f->hash, sizeof f->hash);
+    inputs_hash_path(&h->anywhere, path);
+    source_hash_add(&h->anywhere, &f->bytes, sizeof f->bytes);
+    source_hash_add(&h->anywhere, &f->hash, sizeof f->hash);
 }
 
 /* A file that is converted counts by its text. */
 static enum status add_files(const struct dataset_spec *spec,
                              const struct former_paths *former,
-                             const struct source_cfg *source, struct source_hash *h,
+                             const struct source_cfg *source, struct file_hashes *h,
                              bool *parquet, struct error *err)
 {
     const char **files;
@@ -110,12 +127,13 @@ static bool is_read(const struct dataset_spec *spec, const struct join_cfg *join
 
 static enum status add_side_tables(const struct dataset_spec *spec,
                                    const struct former_paths *former,
-                                   struct source_hash *h, bool *parquet,
+                                   struct file_hashes *h, bool *parquet,
                                    struct error *err)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
         struct stored_stats stored = {0};
+        source_hash_text(&h->anywhere, "join");
         if (!is_read(spec, j)) continue;
         /* Statistics of lists from a model name the files that they were counted in. */
         TRY(j->kept ? stored_stats_open(j, &stored, err)
@@ -164,8 +182,10 @@ enum status digest_released(const struct dataset *d, const struct former_paths *
     bool parquet = false;
     source_hash_text(&h, d->spec.schema->plan->text);
     inputs_hash_form(&h, d->spec.source);
-    TRY(add_files(&d->spec, former, d->spec.source, &h, &parquet, err));
-    TRY(add_side_tables(&d->spec, former, &h, &parquet, err));
+    struct file_hashes files = {.with_paths = h};
+    TRY(add_files(&d->spec, former, d->spec.source, &files, &parquet, err));
+    TRY(add_side_tables(&d->spec, former, &files, &parquet, err));
+    h = files.with_paths;
     if (side_filters) h.b ^= hash_side_filters(&d->spec.schema->settings->data);
     snprintf(out, DATASET_DIGEST, "%016" PRIx64 "%016" PRIx64, h.a, h.b);
     if (parquet) out[0] = '\0';
@@ -250,12 +270,13 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
     return ST_OK;
 }
 
-enum status digest_meaning(const struct dataset_spec *spec,
-                           const struct former_paths *former, struct source_hash *h,
-                           struct error *err)
+static enum status hash_meaning(const struct dataset_spec *spec,
+                                const struct former_paths *former,
+                                struct file_hashes *out, struct error *err)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
     bool parquet = false;
+    struct source_hash *h = &out->with_paths;
     *h = (struct source_hash){HASH_VERSION, 0};
     source_hash_text(h, spec->schema->plan->text);
     inputs_hash_form(h, spec->source);
@@ -263,22 +284,35 @@ enum status digest_meaning(const struct dataset_spec *spec,
         const char *where = data->joins[j].source.where.text;
         source_hash_text(h, where ? where : "");
     }
-    TRY(add_side_tables(spec, former, h, &parquet, err));
+    out->anywhere = *h;
+    TRY(add_side_tables(spec, former, out, &parquet, err));
     /* A counter depends on the rows of all files, and on those that come before them. */
     if (!counters_read_earlier_rows(data)) return ST_OK;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
     for (size_t i = list_earlier(data, spec->source, earlier); i--;) {
         inputs_hash_form(h, earlier[i]);
-        TRY(add_files(spec, former, earlier[i], h, &parquet, err));
+        inputs_hash_form(&out->anywhere, earlier[i]);
+        TRY(add_files(spec, former, earlier[i], out, &parquet, err));
     }
-    return add_files(spec, former, spec->source, h, &parquet, err);
+    inputs_hash_form(&out->anywhere, spec->source);
+    return add_files(spec, former, spec->source, out, &parquet, err);
+}
+
+enum status digest_meaning(const struct dataset_spec *spec,
+                           const struct former_paths *former, struct source_hash *h,
+                           struct error *err)
+{
+    struct file_hashes both;
+    TRY(hash_meaning(spec, former, &both, err));
+    *h = both.with_paths;
+    return ST_OK;
 }
 
 static enum status pack_list(const struct dataset_spec *spec, const struct raw_ranges *r,
                              struct buffer *out, struct error *err)
 {
     struct buffer files = {0};
-    struct source_hash meaning;
+    struct file_hashes meaning;
     size_t n_all = r->n_files;
     pack_files(spec, 0, r->files, r->n_files, &files);
     enum status st = pack_side_files(spec, &files, &n_all, err);
@@ -291,7 +325,7 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     buffer_close(&files);
     TRY(st);
     TRY(layout_choose_kept(spec->schema, spec->source, &spec->keep, out, err));
-    TRY(digest_meaning(spec, NULL, &meaning, err));
+    TRY(hash_meaning(spec, NULL, &meaning, err));
     pack(out, &meaning, sizeof meaning);
     return packed_status(out, "the list of input files", err);
 }
@@ -434,6 +468,24 @@ static void hash_unwrapping(struct inputs *in)
             source_hash_text(&in->rules, in->layout.kept_names[i]);
 }
 
+/* Counters read a file that is listed twice once, but they read a copy of it again. */
+static enum status hash_repeated_files(struct inputs *in, struct error *err)
+{
+    const struct data_cfg *data = &in->spec->schema->settings->data;
+    struct key_set seen = {0};
+    uint32_t number = 0;
+    if (!counters_read_earlier_rows(data)) return ST_OK;
+    for (size_t i = 0; number != SET_NONE && i < in->n_all; i++) {
+        const struct input_file *f = &in->files[i];
+        const uint64_t source_number = f->role >> 32;
+        if (source_number && source_number <= data->n_joins) continue;
+        number = key_set_add(&seen, hash_pair(f->guard.device, f->guard.inode));
+        source_hash_add(&in->contents, &number, sizeof number);
+    }
+    key_set_close(&seen);
+    return number == SET_NONE ? mem_error(err, "input files", in->n_all) : ST_OK;
+}
+
 static enum status unpack_list(struct inputs *in, struct error *err)
 {
     struct unpacker u = unpacker_of(&in->packed);
@@ -459,8 +511,11 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     if (shared_vectors_apply(&in->layout))
         source_hash_text(&in->rules, "vectors shared by hash");
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
-    in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
-    source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
+    const struct file_hashes *meaning = unpack(&u, 1, sizeof *meaning);
+    in->meaning = meaning->with_paths;
+    in->contents = meaning->anywhere;
+    TRY(hash_repeated_files(in, err));
+    source_hash_add(&in->rules, &in->contents, sizeof in->contents);
     hash_alignment(&in->rules, &in->spec->schema->settings->data);
     hash_replace_rules(&in->rules, &in->spec->schema->settings->data);
     hash_earlier_runs(in->spec, &in->rules);

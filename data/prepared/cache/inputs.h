@@ -24,9 +24,10 @@ struct inputs {
     struct raw_range *ranges; /* [n_ranges] in the order of the rows */
     size_t n_ranges;
     uint64_t bytes;
-    struct source_hash form;    /* how the source's files are read */
-    struct source_hash meaning; /* that, the schema and the side tables' contents */
-    struct source_hash rules;   /* all that a segment depends on besides its range */
+    struct source_hash form;     /* how the source's files are read */
+    struct source_hash meaning;  /* that, the schema and the side tables' contents */
+    struct source_hash contents; /* the same, wherever the files are */
+    struct source_hash rules;    /* all that a segment depends on besides its range */
     struct buffer packed;
 };
 
@@ -47,6 +48,9 @@ enum status inputs_parse(const struct inputs *in, struct parsers *parsers, size_
 /* Says that this worker will soon read so many bytes of a range (raw_range_expect()). */
 void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes);
 
+/* Adds the parts of a path that rows may depend on: the folders that give columns (raw_path.h), and
+ * the ending, which may name a compression. */
+void inputs_hash_path(struct source_hash *h, const char *path);
 /* Adds how a source's files are read. */
 void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);
 

@@ -133,12 +133,15 @@ static enum status begin_range(const struct preparation *p, size_t i, struct ran
 }
 
 /* A segment is named after everything that its rows depend on, so a cached one of that
- * name is never out of date. */
+ * name is never out of date, and also serves a file that has moved. */
 static void name_segment(const struct preparation *p, struct range_job *j,
                          struct source_hash contents)
 {
     j->name = p->in->rules;
-    source_hash_text(&j->name, j->key.path);
+    inputs_hash_path(&j->name, j->key.path);
+    /* Two equal files of a log may get different counts. */
+    if (counters_read_earlier_rows(p->data))
+        source_hash_add(&j->name, &j->range->file, sizeof j->range->file);
     source_hash_add(&j->name, &j->key.part, sizeof j->key.part);
     source_hash_add(&j->name, &contents, sizeof contents);
     cache_path(p->data->cache, j->name, SEGMENT_SUFFIX, j->path);
@@ -155,8 +158,8 @@ static void expect_check(const struct preparation *p, size_t i)
         inputs_expect(p->in, p->own[i], SOURCE_SAMPLE);
 }
 
-/* A range whose hash was never remembered counts as new, and is not hashed for nothing. A
- * damaged segment counts as missing. */
+/* A range of a file that is unlike all known ones counts as new, and is not hashed for nothing.
+ * A damaged segment counts as missing. */
 static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct preparation *p = arg;
@@ -167,8 +170,8 @@ static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct err
     expect_check(p, i + SOURCE_FILES_AHEAD);
     enum contents known =
         j.remembered ? contents_recall(&j.key, &contents) : CONTENTS_CHANGED;
-    if (known == CONTENTS_NEW) return ST_OK;
-    if (known == CONTENTS_CHANGED || p->data->verify) {
+    if (known == CONTENTS_NEW && !contents_may_have_moved(&j.key)) return ST_OK;
+    if (known != CONTENTS_KNOWN || p->data->verify) {
         TRY(raw_range_hash(p->spec->source, j.key.path, j.range, &contents, err));
         if (j.remembered) contents_remember(&j.key, &j.before, contents);
     }
@@ -229,6 +232,7 @@ static enum status write_segment(struct preparation *p, struct range_job *j,
     name_segment(p, j, summary.hash);
     if (complete) TRY(segment_writer_finish(writer, report, j->path, err));
     if (complete && j->remembered) contents_remember(&j->key, &j->before, summary.hash);
+    if (complete && j->remembered && !j->range->begin) contents_note_parsed(&j->key);
     add_outcome(p, j->index, complete ? RANGE_PARSED : RANGE_ABANDONED, j->name,
                 (struct text){report->text, report->n});
     return ST_OK;

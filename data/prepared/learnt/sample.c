@@ -257,7 +257,6 @@ static enum status find_path(const struct dataset *d, struct fingerprint_kind ki
     const struct text_cfg *time = seen_clock(&d->spec.schema->settings->data);
     struct source_hash key = {2, 0}; /* the version of the samples */
     struct cursor *c;
-    source_hash_text(&key, d->digest);
     source_hash_text(&key, time ? time->text : "");
     source_hash_add(&key, &kind, sizeof kind);
     for (size_t i = 0; i < d->n_segments; i++)
