@@ -10,7 +10,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
-#include "common/base/log.h"
+#include "common/base/read_warnings.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/late_event.h"
 #include "data/feature/values/values.h"
@@ -72,15 +72,32 @@ enum status events_create(const struct join_cfg *cfg, const char *const *names, 
     return ST_OK;
 }
 
+static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
+{
+    const char *flag = e->cfg->events.flag;
+    const struct read_warning w = {.subject = flag || !e->n_names ? flag : e->names[0],
+                                   .path = e->cfg->source.files.v[0],
+                                   .count = n_rows};
+    read_warn(
+        w, WARNED_COUNT
+        " rows get no labels from the event log " WARNED_PATH
+        ", because it has no events "
+        "around their time: it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
+}
+
+/* The cache needs the count of each range. Other readers get one warning at their end. */
+static void count_uncovered(struct events *e)
+{
+    if (e->is_finished && read_warnings_current())
+        warn_of_uncovered(e, 1);
+    else
+        e->n_uncovered++;
+}
+
 void events_destroy(struct events *e)
 {
     if (!e) return;
-    if (e->is_finished && e->n_uncovered)
-        log_line(
-            LOG_WARN, "data",
-            "%llu rows get no labels from the event log %s, because it has no events "
-            "around their time: it begins later, ends earlier or has a gap; " STRETCHES_ADVICE,
-            (unsigned long long)e->n_uncovered, e->cfg->source.files.v[0]);
+    if (e->is_finished && e->n_uncovered) warn_of_uncovered(e, e->n_uncovered);
     for (size_t i = 0; i < e->n_batches; i++) buffer_close(&e->batches[i].cells);
     mem_free(e->v);
     mem_free(e->directory);
@@ -242,7 +259,7 @@ enum event_match events_find(struct events *e, struct moment row, struct text *t
     const struct logged_event *found = known ? earliest(e, row) : NULL;
     enum event_match match = !known ? EVENT_UNKNOWN : found ? EVENT_FOUND : EVENT_NONE;
     if (isnan(row.time) || (!row.key && events_cover(e, row.time))) e->n_unmatchable++;
-    if (!known && complete) e->n_uncovered++;
+    if (!known && complete) count_uncovered(e);
     if (happened) *happened = found ? found->at.time : (double)(known ? INFINITY : NAN);
     get_cells(e, found, match, texts, fields);
     return match;
