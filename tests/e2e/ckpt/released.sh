@@ -24,6 +24,8 @@
 #   times; a run that was paused within a sweep of the shuffle; and two pickles of the Python packages.
 # released/10.tar.zst, by 0.10.0: two nights with late likes and copies of a side table; a run with a boosted rare task and
 #   an added epoch; a paused hot start that adds a task; the estimator's checkpoint; and two pickles.
+# released/11.tar.zst, by 0.11.0: a paused run with a list of numbers, whose log moved and whose rate changed; a paused hot
+#   start from it; two nights; a model of unwrapped JSON values; and a pickle whose task has a name beyond ASCII.
 # released/stateless.tar.zst, by 0.7.0: a checkpoint without the states of its counters, for hot_counter_changes.sh.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
@@ -313,8 +315,31 @@ mv later/day-[34].csv log
 expect_exit 0 "0.10.0: a third night" "${night[@]}" --count-test --test later/day-5.csv
 same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
 scores "  with the scores that the release reached" scores/bundle-third-night.csv --bundle bundles/night --input test.csv
+newer_keys_marked 0.10.0
 
-# ---- flags, keys and C functions. The lists of 0.10.0 include those of all earlier releases.
+unpack 11
+ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
+for name in added moved; do
+    checkpoint "0.11.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+    expect_exit 0 "0.11.0, $name: the paused run resumes" "$MTPS" train "$name.yaml"
+    check "  from its checkpoint" grep -qE 'resum.*step-0*(5|20)\b' "$err"
+    scores "  and ends with the scores that the release reached" "scores/$name-finished.csv" --ckpt "runs/$name" --input test.csv
+done
+same "0.11.0, retrain: the digest is the same to the bit" "$(digest runs/retrain/run-2)" "$(cat scores/retrain.digest)"
+scores "  the checkpoint gives the scores that it gave" scores/retrain.csv --ckpt runs/retrain/run-2 --input test.csv
+for name in night added; do
+    scores "0.11.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
+        --bundle "bundles/$name" --input test.csv
+done
+for model in bundles/wrapped runs/wrapped; do
+    scores "0.11.0: $model gives the scores that it gave" scores/bundle-wrapped.csv "$model" --input wrapped.jsonl
+done
+mv later/day-4.csv log
+expect_exit 0 "0.11.0: a third night" "${night[@]}" --test later/day-5.csv
+same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
+scores "  with the scores that the release reached" scores/bundle-third-night.csv --bundle bundles/night --input test.csv
+
+# ---- flags, keys and C functions. The lists of 0.11.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -330,32 +355,27 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-offered 0.10.0
-newer_keys_marked 0.10.0
+offered 0.11.0
+newer_keys_marked 0.11.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.10.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.11.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
-python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
+python=$(python_with pandas pyarrow) || skip "no Python has pandas and pyarrow (launch/install.sh test)"
 if ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
-    packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1)
-    # NumPy 2 has written the estimator's array of column names, and NumPy 1 has that module under another name.
-    for release in 10 9; do
+    packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python:$TOP/tests/e2e/ckpt" PYTHONDONTWRITEBYTECODE=1)
+    for release in 11 10 9; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: its pickles open, and the estimator learns on" "${packages[@]}" "$python" -c '
-import numpy, pandas, runpy, sys
-if numpy.__version__.startswith("1."):
-    sys.modules.update({"numpy._core": numpy.core, "numpy._core.multiarray": numpy.core.multiarray})
+import newer_pickles, runpy
 runpy.run_path("use.py")'
         cp "$out" got.csv
-        check "  and both give the scores that they gave" close got.csv scores/use.csv
+        check "  and they give the scores that they gave" close got.csv scores/use.csv
     done
     expect_exit 0 "0.9.0: the estimator learns a day, and is handed to the program" "${packages[@]}" "$python" -c '
-import mtps_infer, numpy, pandas, pickle, sys
-if numpy.__version__.startswith("1."):
-    sys.modules.update({"numpy._core": numpy.core, "numpy._core.multiarray": numpy.core.multiarray})
+import mtps_infer, newer_pickles, pandas, pickle
 model, rows = pickle.load(open("estimator.pickle", "rb")), pandas.read_csv("test.csv")
 X = rows[["user_id", "video_id"]]
 before = model.predict_proba(X)[:, 1]

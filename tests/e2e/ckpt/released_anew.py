@@ -34,6 +34,7 @@ STORED = {
     "8": ["rank rank.yaml --set train.epochs=3"],
     "9": ["swept swept.yaml --until 20"],
     "10": ["added added.yaml --until 5"],  # not rare, whose second epoch came from a resume
+    "11": ["added added.yaml --until 5"],  # not moved, whose rate changed in a resume
 }
 
 CONFIG = """version: 2
@@ -48,7 +49,7 @@ tasks:
 TRAIN = "train -c m.yaml --run-dir run"
 HOT = "train -c m.yaml --run-dir next --set 'hot_start={from: run, mode: all}'"
 DRAFT = "init --data clicks.csv --label click --quick -o draft.yaml"
-RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]
+RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"]
 
 
 def watch(keys):
