@@ -69,6 +69,9 @@ if(MTPS_MPI) # tests/machines compiles it itself; this target tells the linters 
   target_link_libraries(plain_mpi PRIVATE mtps::base MPI::MPI_C)
 endif()
 
+mtps_add_test(unit.upgrade_outcomes python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade/test_outcomes.py)
+mtps_test_properties(unit.upgrade_outcomes LABELS unit)
+
 mtps_add_test(lint.includes
   ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckIncludes.cmake)
 mtps_test_properties(lint.includes LABELS lint)

@@ -5,7 +5,9 @@ import random
 
 import draw
 import everyday
+import pandas as pd
 import python_calls
+import questions
 from record import Failed
 from shapes import ShapedLog
 from trial import Trial, sets
@@ -28,22 +30,14 @@ HOT_KEYS = {
 OWN_FOLDER = 'cd "shard-${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" && "$@"'
 
 
-def draw_released(seed):
-    """The last release refuses `bucketize` on a list."""
-    config = draw.draw(seed, True)
-    for feature in config["features"]:
-        if draw.name_of(feature) == "ages":
-            draw.drop(feature, "bucketize")
-    return config
-
-
 class User(Trial):
     """A Trial that records its commands instead of judging them."""
 
     def __init__(self, seed, folder):
         folder.mkdir()
         self.record, self.is_stuck, self.draft = None, False, None
-        super().__init__(seed, everyday.draw(seed) or draw_released(seed), folder, argparse.Namespace(old=None))
+        self.sets = []  # for every training
+        super().__init__(seed, everyday.draw(seed) or draw.draw(seed, True), folder, argparse.Namespace(old=None))
 
     def write_files(self):
         if not self.log:
@@ -70,11 +64,21 @@ class User(Trial):
             return {"kind": everyday.kind_of(self.seed), "has_new_items": self.log.has_new_items}
         return {"kind": "option table", "train.epochs": self.config["train"].get("epochs", 1)}
 
+    def settings(self):
+        return [f"--set={setting}" for setting in self.sets]
+
     def train(self, run, *words, **how):
         try:
-            super().train(run, "--json", *words, **how)
+            super().train(run, "--json", *self.settings(), *words, **how)
         finally:
             self.record.note_run(run)
+
+    def predict(self, *model):
+        rows, _ = super().predict(*model)
+        if self.log:
+            truth = pd.DataFrame(map(self.log.truth, self.asked_rows))
+            scores = pd.DataFrame(rows).rename(columns={"added": "share"}).filter(truth.columns).apply(pd.to_numeric)
+            self.record.note("true AUC", questions.aucs(truth.add_prefix("true_"), scores))
 
     def evaluate(self, model, *words):
         self.mtps("eval", model, "later.csv" if self.log else self.asked, *self.trust, *words)
@@ -162,8 +166,9 @@ def ranks(t, dice):
 
 
 def night(t, test):
-    t.record.mtps("retrain", "job.yaml", "--hot", "--runs", "nights", "--test", test, "--publish", "served", "--json",
-                  "--set=cluster.threads=1")
+    done = t.record.mtps("retrain", "job.yaml", "--hot", "--runs", "nights", "--test", test, "--publish", "served", "--json",
+                         "--set=cluster.threads=1", *t.settings())
+    t.record.is_published = not done.returncode
     t.record.note_versions("served")
     t.record.note_run("nights/current")
     t.predict("served")

@@ -34,6 +34,11 @@ class Difference:
     def is_message(self):
         return self.kind.endswith(": says")
 
+    @property
+    def may_last(self):
+        """Whether later steps may differ because of it. A message or an added member of a result is only output."""
+        return not self.is_message and not (self.kind.endswith(": result") and self.old is None)
+
     def distances(self):
         if isinstance(self.old, tuple) and isinstance(self.new, tuple) and len(self.old) == len(self.new):
             return list(map(distance, self.old, self.new))

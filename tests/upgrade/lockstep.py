@@ -42,28 +42,31 @@ class Side:
         return record
 
 
-def records(scenario, seed, releases, folder, keeps=False):
+def records(scenario, seed, releases, folder, keeps=False, training_seed=0, own_chains=False):
     """Yields each step's name with the old and the new record. scenario(seed, folder) gives a user and the steps by name.
 
-    A step takes the user and its own random numbers, and runs commands through user.record. user.is_stuck ends the scenario."""
+    A step takes the user and its own random numbers, and runs commands through user.record. user.is_stuck ends the scenario.
+    A training_seed above 0 gives other first weights on the same inputs. With own_chains, no files are taken over after the start."""
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     old, new = Side(releases[0], folder / "old"), Side(releases[1], folder / "new")
     old.user, steps = scenario(seed, folder / "work")
+    if training_seed:
+        old.user.sets.append(f"seed={seed + 1000 * training_seed}")
     (folder / "work").rename(old.folder)
     dice = random.Random(f"{seed} upgrade")
-    upgrade = dice.choice(list(steps)) if dice.random() < UPGRADED else None
+    upgrade = dice.choice(list(steps)) if dice.random() < UPGRADED and not own_chains else None
     differs = True
     for name, step in steps.items():
         if differs or name == upgrade:
             new.take_over(old)
         before, after = (side.take_step(name, step, random.Random(f"{seed} {name}")) for side in (old, new))
         found = differences.between(before.facts, after.facts)
-        differs = not all(d.is_message for d in found)
+        differs = not own_chains and any(d.may_last for d in found)
         for side in (old, new) if found and keeps else ():
             shutil.copytree(side.folder, folder / name.replace(" ", "-") / side.folder.name, symlinks=True)
         yield name, before, after
-        if old.user.is_stuck:
+        if old.user.is_stuck or own_chains and new.user.is_stuck:
             return
 
 

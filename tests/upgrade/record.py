@@ -55,6 +55,7 @@ class Record:
         self.release, self.folder = release, folder
         self.facts, self.seconds, self.drawn, self.transcript = {}, {}, drawn, []
         self.command, self.counts = "", collections.Counter()
+        self.has_sound_input, self.is_published = True, False  # a night sets these for outcomes.py
 
     def begin(self, command):
         self.counts[command] += 1

@@ -77,9 +77,12 @@ def live_night(night, team, dice):
     record = team.record
     if "short list" in team.habits:
         team.promote(night, dice)
+    record.has_sound_input = team.story.is_sound(night)
     team.prepare(night)
-    if not team.train(night):
+    version = team.version()
+    if not (done := team.train(night)):
         return
+    record.is_published = not done.returncode and team.version() > version  # a refused night may still publish a removal
     record.note_versions("served")
     record.note_run("followed" if "followed" in team.story else "runs/current")
     team.is_stuck = not team.version()

@@ -1,6 +1,7 @@
 """The daily log of the drawn short files and drafts, in more sizes and shapes."""
 
 import random
+import re
 
 import everyday
 from everyday import N_ITEMS, write_rows
@@ -27,6 +28,10 @@ class ShapedLog(everyday.Log):
         for row in rows[::3] if self.has_new_items and day in (4, 5) else ():
             row["item"] += "-new"
         return rows
+
+    def truth(self, row):
+        """The true probabilities of a row's binary labels."""
+        return self.chances(*(int(re.search(r"\d+", row[column])[0]) for column in ("user", "item")))
 
     def write_day(self, path, day):
         rows, n = self.day(day), self.files_a_day if path.parent.name in ("log", "next") else 1

@@ -1,11 +1,12 @@
 """Gives a release and this tree's program the same inputs, and lists the differences that intended.py does not explain.
 
-The exit code is 1 if there is one, or if a seed could not be compared. SEEDS is FIRST..LAST or one seed.
+The exit code is 1 if there is one, if an outcome is worse, or if a seed could not be compared. SEEDS is FIRST..LAST or one seed.
 """
 
 import argparse
 import collections
 import concurrent.futures
+import functools
 import json
 import multiprocessing
 import os
@@ -21,6 +22,7 @@ import configurations
 import differences
 import intended
 import lockstep
+import outcomes
 import seasons
 from record import Release
 from seeds import seed_range
@@ -59,19 +61,24 @@ def arguments():
     if not args.seeds:
         parser.error("give --configurations or --seasons")
     args.releases = find_release(parser, args.program, args.packages), find_release(parser, *args.new)
+    args.is_last_release = args.releases[0].version == intended.RELEASE
     return args
 
 
 def compare_seed(kind, seed, args):
     with tempfile.TemporaryDirectory() as scratch:
         folder = Path(args.keep or scratch).resolve() / f"{kind}-{seed}"
-        return lockstep.compare(SCENARIOS[kind], seed, args.releases, folder, bool(args.keep))
+        steps = lockstep.compare(SCENARIOS[kind], seed, args.releases, folder, bool(args.keep))
+        replay = functools.partial(lockstep.records, SCENARIOS[kind], seed, args.releases, folder / "replay", False)
+        judge = outcomes.Judge(replay, intended.PRICES if args.is_last_release else [])
+        judge.judge([(name, *pair) for name, pair in steps.items()])
+        return steps, judge.faults, judge.remarks
 
 
 class Report:
     def __init__(self, args):
         self.args = args
-        self.intended = intended.INTENDED if args.releases[0].version == intended.RELEASE else []
+        self.intended = intended.INTENDED if args.is_last_release else []
         self.steps, self.failing_steps, self.reasons = (collections.Counter() for _ in range(3))
         self.wrong_seeds = collections.defaultdict(list)
         self.n_facts = 0
@@ -93,8 +100,8 @@ class Report:
         self.failing_steps[name] += bool(old.failures())
         self.n_facts += len(old.facts)
 
-    def add(self, kind, seed, steps):
-        lines, excused = [], collections.defaultdict(list)
+    def add(self, kind, seed, steps, faults, remarks):
+        lines, excused = [f"  worse in {fault}" for fault in faults], collections.defaultdict(list)
         for step, (old, new) in steps.items():
             rest, reasons = self.unintended(step, old, new)
             self.count(step, old)
@@ -106,7 +113,8 @@ class Report:
                 lines += [f"    {line}" for line in differences.lines(rest, bool(self.args.keep))]
         if lines:
             self.wrong_seeds[kind].append(seed)
-        print(f"{'DIFFERS' if lines else 'ok     '} {kind} {seed}: {', '.join(steps)}", *lines,
+        verdict = "WORSE" if faults else "DIFFERS" if lines else "ok"
+        print(f"{verdict:7} {kind} {seed}: {', '.join(steps)}", *lines, *(f"  {remark}" for remark in remarks),
               *(f"  intended in {', '.join(where)}: {reason}" for reason, where in excused.items()), sep="\n", flush=True)
 
     def finish(self):
@@ -114,7 +122,7 @@ class Report:
               ", ".join(f"{step} {n} ({self.failing_steps[step]})" for step, n in sorted(self.steps.items())))
         for entry in self.intended:
             print(f"intended in {self.reasons[entry.reason]} steps: {entry.reason}")
-        print(f"{sum(map(len, self.wrong_seeds.values()))} of {len(self.args.seeds)} seeds have other differences; "
+        print(f"{sum(map(len, self.wrong_seeds.values()))} of {len(self.args.seeds)} seeds have other differences or worse outcomes; "
               f"{self.n_facts} facts were compared in {children_seconds() + time.process_time():.0f} processor seconds")
         if self.wrong_seeds:
             print("repeat them with", *(f"--{kind}s {' '.join(map(str, sorted(seeds)))}" for kind, seeds in self.wrong_seeds.items()),
@@ -137,7 +145,7 @@ def main():
                 print(f"BROKEN  {kind} {seed}:", *traceback.format_exception(job.exception()), flush=True)
                 report.wrong_seeds[kind].append(seed)
             else:
-                report.add(kind, seed, job.result())
+                report.add(kind, seed, *job.result())
     finally:
         pool.shutdown(cancel_futures=True)
     return report.finish()
