@@ -131,6 +131,23 @@ static void gather_fours(const struct batch_id *f, const struct model_input *in,
     }
 }
 
+/* Single ids with rows of sixteen floats, the usual size. */
+ALWAYS_INLINE void gather_sixteens(const struct batch_id *f, const struct model_input *in,
+                                   const struct model_rows *rows, struct range examples, float *out, size_t ld)
+{
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    const struct short_rows s = short_rows_of(16, in->table, f, rows);
+    const uint32_t *idx = f->idx;
+    const size_t n = f->n;
+    for (size_t r = examples.first; r < examples.end; r++, out += ld) {
+        const float *row = short_row(&s, idx[r]);
+        PREFETCH(out + AHEAD * ld + 15);
+        if (r + AHEAD < n) PREFETCH_FAR(short_row(&s, idx[r + AHEAD]));
+        *(v8 *)out = 0.0f + *(const v8 *)row;
+        *(v8 *)(out + 8) = 0.0f + *(const v8 *)(row + 8);
+    }
+}
+
 VECTOR_CLONES
 void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
@@ -153,6 +170,10 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
     }
     if (f->off != NULL || f->factor != NULL) {
         for (size_t r = 0; r < n; r++) gather_pooled(f, in, rows, first + r, out + r * ld);
+        return;
+    }
+    if (width == 16) {
+        gather_sixteens(f, in, rows, (struct range){first, first + n}, out, ld);
         return;
     }
     if (width == 4) {

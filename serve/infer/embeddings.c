@@ -99,7 +99,8 @@ static void request_rows(struct embeddings *e, const bool *is_small)
             is_found = true;
         }
         if (n == 0 || (is_found && !own)) continue;
-        for (size_t j = 0, k = 0; j < ids->n; j++, k = k + 1 < n ? k + 1 : 0)
+        for (size_t j = 0; j < n; j++) ids->idx[j] = (uint32_t)(slot + j);
+        for (size_t j = n, k = 0; j < ids->n; j++, k = k + 1 < n ? k + 1 : 0)
             ids->idx[j] = (uint32_t)(slot + k);
         for (; own; own = own->next) request(e, i, n, own->table, slot, &place);
         if (kinds->deep[feature] && !is_found)
@@ -125,8 +126,7 @@ static void point_at_rows(struct embeddings *e, const struct lookup_request *r,
     size_t dim = r->table->dim;
     const float **at = e->at[w->table] + w->slot;
     float *room = e->rows[w->table] + w->slot * dim;
-    for (size_t j = 0; j < r->n; j++)
-        at[j] = lookup_row(r->table, r->keys[j], r->place[j], room + j * dim);
+    lookup_rows(r, room, at);
     if (!e->model->kinds->is_given[w->table]) {
         flush_rows(r->n, dim, at, room);
         return;

@@ -239,6 +239,17 @@ const float *lookup_row(const struct lookup *l, uint64_t key, size_t place, floa
     return room;
 }
 
+void lookup_rows(const struct lookup_request *r, float *room, const float **rows)
+{
+    const struct lookup *l = r->table;
+    const float *all = l->rows;
+    const size_t dim = l->dim, n_plain = l->type == SECTION_F32 && !l->file ? l->keys.n : 0;
+    for (size_t i = 0; i < r->n; i++) {
+        const size_t place = r->place[i];
+        rows[i] = place < n_plain ? all + place * dim : lookup_row(l, r->keys[i], place, room + i * dim);
+    }
+}
+
 /* ---- writing ---- */
 
 static void pack_i8(const float *row, size_t dim, int8_t *to, float *scale)

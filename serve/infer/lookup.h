@@ -73,6 +73,8 @@ enum status lookup_key_at(const struct lookup *l, size_t i, uint64_t *out, struc
 /* The row of a key that has this place: in the file where that holds floats, else unpacked, or
  * made of the key, into room[dim]. */
 const float *lookup_row(const struct lookup *l, uint64_t key, size_t place, float *room);
+/* The same for all keys of a request whose places are known, with room[n, dim] and rows[n]. */
+void lookup_rows(const struct lookup_request *r, float *room, const float **rows);
 
 /* A row as a bundle holds it: values[dim] of the type, and the factor of i8. */
 void lookup_pack(enum section_type type, const float *row, size_t dim, void *values,
