@@ -7,6 +7,8 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/partition.h"
+#include "common/base/smaller.h"
 #include "common/kinds/metric_numbers.h"
 #include "model/metrics/metric_rank.h"
 
@@ -250,6 +252,7 @@ struct finalizing {
     struct totals *totals;
     uint64_t *rows_before; /* [n_tasks] at the members before this one */
     struct metric_share share;
+    size_t *first_rows; /* [n_blocks + 1] of each block in the share */
 };
 
 static int compare_blocks(const void *left, const void *right)
@@ -308,12 +311,20 @@ static void set_means(const struct metric *m, const struct sums *s, struct metri
 
 #define OWN_SCORE SIZE_MAX
 
-/* Fills the share with this member's rows that count for task k. They get a named score, or
- * with OWN_SCORE the task's predictions. */
-static void collect(const struct metric *m, size_t k, size_t named, struct metric_share *share)
+struct collecting {
+    const struct finalizing *finalizing;
+    size_t task, named;
+};
+
+static void collect_blocks(void *collecting, size_t thread)
 {
-    struct metric_row *to = share->rows;
-    for (size_t i = 0; i < m->n_blocks; i++) {
+    const struct collecting *c = collecting;
+    const struct finalizing *f = c->finalizing;
+    const struct metric *m = f->metric;
+    const size_t k = c->task, named = c->named;
+    const struct range own = partition_part(m->n_blocks, thread, metric_n_threads(&f->share));
+    struct metric_row *to = f->share.rows + f->first_rows[own.first];
+    for (size_t i = own.first; i < own.end; i++) {
         const struct metric_block *b = &m->blocks[i];
         for (size_t row = 0, at = k; row < b->n; row++, at += m->n_tasks) {
             float weight = b->weights != NULL ? b->weights[at] : 1;
@@ -328,7 +339,17 @@ static void collect(const struct metric *m, size_t k, size_t named, struct metri
             to++;
         }
     }
-    share->n = (size_t)(to - share->rows);
+    assert(to == f->share.rows + f->first_rows[own.end]);
+}
+
+/* Fills the share with this member's rows that count for task k. They get a named score, or
+ * with OWN_SCORE the task's predictions. */
+static void collect(struct finalizing *f, size_t k, size_t named)
+{
+    const struct metric *m = f->metric;
+    for (size_t i = 0; i < m->n_blocks; i++) f->first_rows[i + 1] = f->first_rows[i] + m->blocks[i].sums[k].rows;
+    f->share.n = f->first_rows[m->n_blocks];
+    metric_run(&f->share, collect_blocks, &(struct collecting){f, k, named});
 }
 
 static enum status rank_named(struct finalizing *f, size_t k, const struct metric_grouping *which,
@@ -339,7 +360,7 @@ static enum status rank_named(struct finalizing *f, size_t k, const struct metri
     by_named.wide = true;
     for (; out->n_named < f->metric->n_named; out->n_named++) {
         struct metric_named *named = &out->named[out->n_named];
-        collect(f->metric, k, out->n_named, &f->share);
+        collect(f, k, out->n_named);
         TRY(metric_rank_groups(&f->share, &by_named, &under, err));
         named->gauc = under.gauc;
         named->gxauc = which->gxauc ? under.gxauc : under.gauc;
@@ -361,7 +382,7 @@ static enum status rank_task(struct finalizing *f, size_t k, struct metric_resul
                                           .has_classes = two_classes,
                                           .top = m->top_k.n > 0 && !(s->seen & SEEN_NEGATIVE),
                                           .missing = m->has_missing_group ? &m->missing_group : NULL};
-    collect(m, k, OWN_SCORE, &f->share);
+    collect(f, k, OWN_SCORE);
     f->share.first = f->rows_before[k];
     f->share.total = s->rows;
     if (has_auc) TRY(metric_rank_auc(&f->share, out, err));
@@ -405,16 +426,21 @@ enum status metric_finalize(struct metric *m, const struct team *team, struct me
                             struct error *err)
 {
     struct arena arena = {0};
-    struct finalizing f = {.metric = m, .share = {.team = team, .more_threads = m->more_threads}};
+    struct finalizing f = {.metric = m, .share = {.team = team}};
     size_t n = metric_n_rows(m), totals_bytes = sizeof *f.totals + m->n_tasks * sizeof *f.totals->tasks;
     if (m->n_blocks > 1) qsort(m->blocks, m->n_blocks, sizeof *m->blocks, compare_blocks);
     f.totals = arena_own(&arena, mem_zeroed(1, totals_bytes), 1, totals_bytes);
     ARENA_ARRAY(&arena, f.rows_before, m->n_tasks);
-    ARENA_WITH(mem_array, &arena, f.share.rows, n);
+    ARENA_ARRAY(&arena, f.first_rows, m->n_blocks + 1);
+    ARENA_WITH(mem_huge, &arena, f.share.rows, n);
     ARENA_WITH(mem_array, &arena, f.share.part, n);
     ARENA_WITH(mem_array, &arena, f.share.order, n);
-    enum status st = team_agree(team, arena_status(&arena, "metrics", err), err);
+    const size_t n_threads = 1 + smaller(m->more_threads, n / METRIC_PART_ROWS);
+    enum status st = arena_status(&arena, "metrics", err);
+    if (st == ST_OK && n_threads > 1) st = threads_create_up_to(n_threads, &f.share.threads, err);
+    st = team_agree(team, st, err);
     if (st == ST_OK) st = finalize(&f, totals_bytes, out, err);
+    threads_destroy(f.share.threads);
     arena_close(&arena);
     return st;
 }

@@ -3,27 +3,51 @@
 
 #include <stdlib.h>
 
+#include "common/base/cpu_account.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "common/base/parallel.h"
 #include "common/base/partition.h"
 #include "common/base/smaller.h"
 
 enum {
-    PART_ROWS = 8192, /* are sorted within a core's cache */
     SAMPLES_PER_PART = 32,
-    PARTS_AT_ONCE = 16,   /* that a member receives in one round */
-    SLICE_ROWS = 1 << 16, /* that a thread assigns to parts at once */
+    /* The parts that a member of a team receives in one round. */
+    LEAST_AT_ONCE = 16,
+    MOST_AT_ONCE = 64,
     DIGIT_BITS = 11,
     DIGITS = 1 << DIGIT_BITS,
     WORD_DIGITS = 3
 };
 
+/* ---- threads ---- */
+
+size_t metric_n_threads(const struct metric_share *s)
+{
+    return s->threads ? threads_size(s->threads) : 1;
+}
+
+void metric_run(const struct metric_share *s, void (*work)(void *arg, size_t thread),
+                void *arg)
+{
+    if (s->threads) {
+        threads_run(s->threads, "metrics", work, arg);
+        return;
+    }
+    const enum cpu_use before = cpu_account_switch(CPU_POOLED);
+    work(arg, 0);
+    cpu_account_switch(before);
+}
+
+static struct range part_of_thread(const struct metric_share *s, size_t n, size_t thread)
+{
+    return partition_part(n, thread, metric_n_threads(s));
+}
+
 /* ---- splitting ---- */
 
 size_t metric_n_parts(const struct metric_share *s)
 {
-    return smaller(s->total / PART_ROWS + 1, METRIC_MOST_PARTS);
+    return smaller(s->total / METRIC_PART_ROWS + 1, METRIC_MOST_PARTS);
 }
 
 struct splitter {
@@ -75,21 +99,18 @@ struct splitting {
     const struct metric_share *share;
     enum metric_word major, minor;
     const struct splitter *lowest;
-    size_t n_slices;
 };
 
-static enum status split_slice(void *splitting, UNUSED size_t thread, size_t slice,
-                               UNUSED struct error *err)
+static void split_keys(void *splitting, size_t thread)
 {
     const struct splitting *x = splitting;
     const struct metric_share *s = x->share;
-    const struct range rows = partition_part(s->n, slice, x->n_slices);
+    const struct range rows = part_of_thread(s, s->n, thread);
     const size_t n_parts = metric_n_parts(s);
     for (size_t i = rows.first; i < rows.end; i++) {
         struct splitter row = {metric_key(&s->rows[i], x->major, x->minor), s->first + i};
         s->part[i] = (uint16_t)part_of(x->lowest, n_parts, row);
     }
-    return ST_OK;
 }
 
 enum status metric_split_by_key(struct metric_share *s, enum metric_word major,
@@ -107,22 +128,33 @@ enum status metric_split_by_key(struct metric_share *s, enum metric_word major,
         struct splitter *v = (void *)samples.text;
         qsort(v, samples.n / sizeof *v, sizeof *v, compare_splitters);
         for (size_t p = 1; p < n_parts; p++) v[p] = v[p * SAMPLES_PER_PART];
-        struct splitting x = {s, major, minor, v, s->n / SLICE_ROWS + 1};
-        st = parallel_for(1 + s->more_threads, x.n_slices, split_slice, &x, err);
-        st = team_agree(s->team, st, err);
+        metric_run(s, split_keys, &(struct splitting){s, major, minor, v});
     }
     buffer_close(&samples);
     return st;
 }
 
-void metric_split_by_group(struct metric_share *s, const uint64_t *skipped)
+struct grouping {
+    const struct metric_share *share;
+    const uint64_t *skipped;
+};
+
+static void split_groups(void *grouping, size_t thread)
 {
-    size_t n_parts = metric_n_parts(s);
-    for (size_t i = 0; i < s->n; i++) {
+    const struct grouping *g = grouping;
+    const struct metric_share *s = g->share;
+    const struct range rows = part_of_thread(s, s->n, thread);
+    const size_t n_parts = metric_n_parts(s);
+    for (size_t i = rows.first; i < rows.end; i++) {
         uint64_t group = metric_key(&s->rows[i], WORD_GROUP_HIGH, WORD_GROUP);
         size_t part = (hash_mix(group) >> 32) * n_parts >> 32;
-        s->part[i] = (uint16_t)(skipped && group == *skipped ? n_parts : part);
+        s->part[i] = (uint16_t)(g->skipped && group == *g->skipped ? n_parts : part);
     }
+}
+
+void metric_split_by_group(struct metric_share *s, const uint64_t *skipped)
+{
+    metric_run(s, split_groups, &(struct grouping){s, skipped});
 }
 
 /* ---- sorting a part ---- */
@@ -152,31 +184,83 @@ void metric_sort(struct metric_part *p, enum metric_word by)
 
 /* ---- reducing ---- */
 
+/* What the members add up before the first round. */
+struct team_sizes {
+    uint64_t most_threads;
+    uint64_t begins[METRIC_MOST_PARTS +
+                    1]; /* of each part, among the examples of all members */
+};
+
+struct reducing_thread {
+    /* Its examples in each part, and then their next places in share->order. */
+    uint32_t next[METRIC_MOST_PARTS + 1];
+    struct buffer spare;
+};
+
 struct reduction {
     const struct metric_share *share;
     const struct metric_reducer *reducer;
     size_t n_parts, at_once;
-    /* Where each part begins in share->order, and among the examples of all members. */
-    uint64_t own[METRIC_MOST_PARTS + 2], all[METRIC_MOST_PARTS + 1];
+    uint64_t own[METRIC_MOST_PARTS + 1]; /* where each part begins in share->order */
+    struct team_sizes all;
+    struct reducing_thread *threads;
     struct buffer *out; /* [members] the sizes of at_once parts, then their examples */
     size_t first;       /* part of the current round */
-    struct buffer parts[PARTS_AT_ONCE], summaries;
-    struct buffer spares[PARTS_AT_ONCE]; /* of each thread */
+    struct buffer parts[MOST_AT_ONCE], summaries;
 };
 
+static void count_rows(void *reduction, size_t thread)
+{
+    const struct reduction *r = reduction;
+    const struct metric_share *s = r->share;
+    const struct range rows = part_of_thread(s, s->n, thread);
+    uint32_t *counts = r->threads[thread].next;
+    for (size_t i = rows.first; i < rows.end; i++) counts[s->part[i]]++;
+}
+
+static void place_rows(void *reduction, size_t thread)
+{
+    const struct reduction *r = reduction;
+    const struct metric_share *s = r->share;
+    const struct range rows = part_of_thread(s, s->n, thread);
+    uint32_t *next = r->threads[thread].next;
+    for (size_t i = rows.first; i < rows.end; i++)
+        s->order[next[s->part[i]]++] = (uint32_t)i;
+}
+
+/* A stable counting sort. The examples that are in no part come last. */
 static void order_by_part(struct reduction *r)
 {
-    const struct metric_share *s = r->share;
-    for (size_t i = 0; i < s->n; i++) r->own[s->part[i]]++;
-    for (size_t p = 1; p <= r->n_parts; p++) r->own[p] += r->own[p - 1];
-    for (size_t i = s->n; i-- > 0;) s->order[--r->own[s->part[i]]] = (uint32_t)i;
+    const size_t n_threads = metric_n_threads(r->share);
+    uint32_t before = 0;
+    metric_run(r->share, count_rows, r);
+    for (size_t p = 0; p <= r->n_parts; p++) {
+        r->own[p] = before;
+        for (size_t t = 0; t < n_threads; t++) {
+            const uint32_t n = r->threads[t].next[p];
+            r->threads[t].next[p] = before;
+            before += n;
+        }
+    }
+    metric_run(r->share, place_rows, r);
 }
 
 static void add_own_sizes(void *arg, void *state)
 {
     const struct reduction *r = arg;
-    uint64_t *all = state;
-    for (size_t p = 0; p <= r->n_parts; p++) all[p] += r->own[p];
+    struct team_sizes *all = state;
+    const size_t n_threads = metric_n_threads(r->share);
+    if (n_threads > all->most_threads) all->most_threads = n_threads;
+    for (size_t p = 0; p <= r->n_parts; p++) all->begins[p] += r->own[p];
+}
+
+/* Each thread gets a part. Larger rounds save messages, of which one process has none. */
+static size_t choose_at_once(const struct reduction *r)
+{
+    const size_t members = team_size(r->share->team);
+    size_t wanted = smaller(r->all.most_threads, MOST_AT_ONCE);
+    if (members > 1 && wanted < LEAST_AT_ONCE) wanted = LEAST_AT_ONCE;
+    return smaller((r->n_parts + members - 1) / members, wanted);
 }
 
 static uint64_t own_before(const struct reduction *r, size_t part)
@@ -196,77 +280,119 @@ static void begin_message(const struct reduction *r, size_t first, struct buffer
     buffer_extend(out, n * sizeof(struct metric_row));
 }
 
-static enum status pack_part(void *reduction, UNUSED size_t thread, size_t i,
-                             UNUSED struct error *err)
+/* The first of the parts that a member receives in this round. */
+static size_t first_of(const struct reduction *r, size_t member)
+{
+    return r->first + member * r->at_once;
+}
+
+/* Copies the examples at n places of share->order. */
+static void gather(const struct metric_share *s, size_t first, size_t n,
+                   struct metric_row *to)
+{
+    for (size_t i = 0; i < n; i++) to[i] = s->rows[s->order[first + i]];
+}
+
+static void fill_messages(void *reduction, size_t thread)
 {
     const struct reduction *r = reduction;
-    const struct buffer *out = &r->out[i / r->at_once];
-    const size_t part = r->first + i, begin = r->own[part - i % r->at_once];
-    if (out->failed) return ST_OK; /* team_swap() reports it */
-    struct metric_row *to = (void *)(out->text + r->at_once * sizeof(uint64_t));
-    for (size_t k = r->own[part]; k < r->own[part + 1]; k++)
-        to[k - begin] = r->share->rows[r->share->order[k]];
-    return ST_OK;
+    const struct metric_share *s = r->share;
+    for (size_t m = 0; m < team_size(s->team); m++) {
+        if (m == team_self(s->team) || r->out[m].failed) continue;
+        const size_t first = own_before(r, first_of(r, m));
+        const struct range own =
+            part_of_thread(s, own_before(r, first_of(r, m + 1)) - first, thread);
+        struct metric_row *to = (void *)(r->out[m].text + r->at_once * sizeof(uint64_t));
+        gather(s, first + own.first, own.end - own.first, to + own.first);
+    }
 }
 
-/* A failure shows in the messages. */
+/* A member's message to itself stays empty. A failure shows in the messages, and team_swap() reports it. */
 static void pack_parts(struct reduction *r)
 {
-    const size_t members = team_size(r->share->team);
-    const size_t n = smaller(members * r->at_once, r->n_parts - r->first);
-    for (size_t m = 0; m < members; m++)
-        begin_message(r, r->first + m * r->at_once, &r->out[m]);
-    r->out->failed |=
-        parallel_for(1 + r->share->more_threads, n, pack_part, r, NULL) != ST_OK;
+    const struct team *team = r->share->team;
+    for (size_t m = 0; m < team_size(team); m++)
+        if (m != team_self(team)) begin_message(r, first_of(r, m), &r->out[m]);
+    if (team_size(team) > 1) metric_run(r->share, fill_messages, r);
 }
 
-static enum status take_parts(void *arg, UNUSED size_t from, struct text bytes,
+static void take_own_rows(void *reduction, size_t thread)
+{
+    struct reduction *r = reduction;
+    const struct range own = part_of_thread(r->share, r->at_once, thread);
+    for (size_t i = own.first; i < own.end; i++) {
+        const size_t part = first_of(r, team_self(r->share->team)) + i;
+        const size_t first = own_before(r, part), n = own_before(r, part + 1) - first;
+        struct metric_row *to = (void *)buffer_extend(&r->parts[i], n * sizeof *to);
+        if (to) gather(r->share, first, n, to);
+    }
+}
+
+struct unpacking {
+    struct reduction *reduction;
+    const void *message;
+};
+
+static void take_sent_rows(void *unpacking, size_t thread)
+{
+    const struct unpacking *u = unpacking;
+    struct reduction *r = u->reduction;
+    const struct range own = part_of_thread(r->share, r->at_once, thread);
+    const uint64_t *sizes = u->message;
+    const struct metric_row *rows = (const void *)(sizes + r->at_once);
+    for (size_t i = 0; i < own.end; rows += sizes[i++])
+        if (i >= own.first) buffer_add(&r->parts[i], rows, sizes[i] * sizeof *rows);
+}
+
+static enum status take_parts(void *arg, size_t from, struct text bytes,
                               struct error *err)
 {
     struct reduction *r = arg;
-    const uint64_t *sizes = (const void *)bytes.s;
-    const struct metric_row *rows = (const void *)(sizes + r->at_once);
-    for (size_t i = 0; i < r->at_once; rows += sizes[i++]) {
-        buffer_add(&r->parts[i], rows, sizes[i] * sizeof *rows);
+    if (from == team_self(r->share->team))
+        metric_run(r->share, take_own_rows, r);
+    else
+        metric_run(r->share, take_sent_rows, &(struct unpacking){r, bytes.s});
+    for (size_t i = 0; i < r->at_once; i++)
         if (r->parts[i].failed) return mem_error(err, "metrics", r->parts[i].n + bytes.n);
-    }
     return ST_OK;
 }
 
 struct summarizing {
     struct reduction *reduction;
-    size_t parts[PARTS_AT_ONCE]; /* the places in the round of those that have examples */
+    size_t parts[MOST_AT_ONCE],
+        n; /* the places in the round of those that have examples */
 };
 
-static enum status summarize_part(void *summarizing, size_t thread, size_t i,
-                                  struct error *err)
+static void summarize_own_parts(void *summarizing, size_t thread)
 {
     const struct summarizing *x = summarizing;
     struct reduction *r = x->reduction;
-    const size_t first = r->first + team_self(r->share->team) * r->at_once;
-    struct buffer *rows = &r->parts[x->parts[i]], *spare = &r->spares[thread];
-    buffer_clear(spare);
-    struct metric_part part = {(void *)rows->text, buffer_extend(spare, rows->n),
-                               rows->n / sizeof *part.rows, r->all[first + x->parts[i]]};
-    if (spare->failed) return mem_error(err, "metrics", rows->n);
-    char *summary = r->summaries.text + i * r->reducer->summary_bytes;
-    memset(summary, 0, r->reducer->summary_bytes);
-    r->reducer->summarize(r->reducer->arg, &part, summary);
-    buffer_clear(rows);
-    return ST_OK;
+    const uint64_t *begins = r->all.begins + first_of(r, team_self(r->share->team));
+    const struct range own = part_of_thread(r->share, x->n, thread);
+    for (size_t i = own.first; i < own.end; i++) {
+        struct buffer *rows = &r->parts[x->parts[i]], *spare = &r->threads[thread].spare;
+        buffer_clear(spare);
+        struct metric_part part = {(void *)rows->text, buffer_extend(spare, rows->n),
+                                   rows->n / sizeof *part.rows, begins[x->parts[i]]};
+        if (spare->failed) return;
+        char *summary = r->summaries.text + i * r->reducer->summary_bytes;
+        memset(summary, 0, r->reducer->summary_bytes);
+        r->reducer->summarize(r->reducer->arg, &part, summary);
+        buffer_clear(rows);
+    }
 }
 
 /* A failure shows in r->summaries, which team_gather() reports. */
 static void summarize_parts(struct reduction *r)
 {
     struct summarizing x = {.reduction = r};
-    size_t n = 0;
     for (size_t i = 0; i < r->at_once; i++)
-        if (r->parts[i].n) x.parts[n++] = i;
+        if (r->parts[i].n) x.parts[x.n++] = i;
     buffer_clear(&r->summaries);
-    if (!n || !buffer_extend(&r->summaries, n * r->reducer->summary_bytes)) return;
-    r->summaries.failed =
-        parallel_for(1 + r->share->more_threads, n, summarize_part, &x, NULL) != ST_OK;
+    if (!x.n || !buffer_extend(&r->summaries, x.n * r->reducer->summary_bytes)) return;
+    metric_run(r->share, summarize_own_parts, &x);
+    for (size_t t = 0; t < metric_n_threads(r->share); t++)
+        r->summaries.failed |= r->threads[t].spare.failed;
 }
 
 static enum status join_summaries(void *arg, UNUSED size_t from, struct text bytes,
@@ -284,8 +410,10 @@ static enum status run_rounds(struct reduction *r, struct error *err)
     const struct team *team = r->share->team;
     size_t members = team_size(team);
     order_by_part(r);
-    TRY(team_fold(team, r->all, (r->n_parts + 1) * sizeof *r->all, add_own_sizes, r,
-                  err));
+    const size_t bytes =
+        offsetof(struct team_sizes, begins) + (r->n_parts + 1) * sizeof(uint64_t);
+    TRY(team_fold(team, &r->all, bytes, add_own_sizes, r, err));
+    r->at_once = choose_at_once(r);
     for (; r->first < r->n_parts; r->first += members * r->at_once) {
         pack_parts(r);
         TRY(team_swap(team, r->out, take_parts, r, err));
@@ -298,21 +426,17 @@ static enum status run_rounds(struct reduction *r, struct error *err)
 enum status metric_reduce(const struct metric_share *s,
                           const struct metric_reducer *reducer, struct error *err)
 {
-    size_t members = team_size(s->team);
+    const size_t members = team_size(s->team), n_threads = metric_n_threads(s);
     struct reduction r = {.share = s, .reducer = reducer, .n_parts = metric_n_parts(s)};
-    /* Larger rounds save messages, of which one process has none. */
-    r.at_once = smaller((r.n_parts + members - 1) / members, PARTS_AT_ONCE);
-    if (members == 1) r.at_once = smaller(r.at_once, 1 + s->more_threads);
-    r.out = mem_zeroed(members, sizeof *r.out);
-    enum status st = r.out ? ST_OK : mem_error(err, "metrics", members * sizeof *r.out);
-    st = team_agree(s->team, st, err);
-    if (st == ST_OK && r.out) st = run_rounds(&r, err);
+    struct arena arena = {0};
+    ARENA_ARRAY(&arena, r.out, members);
+    ARENA_ARRAY(&arena, r.threads, n_threads);
+    enum status st = team_agree(s->team, arena_status(&arena, "metrics", err), err);
+    if (st == ST_OK) st = run_rounds(&r, err);
     for (size_t m = 0; r.out && m < members; m++) buffer_close(&r.out[m]);
-    for (size_t i = 0; i < PARTS_AT_ONCE; i++) {
-        buffer_close(&r.parts[i]);
-        buffer_close(&r.spares[i]);
-    }
+    for (size_t t = 0; r.threads && t < n_threads; t++) buffer_close(&r.threads[t].spare);
+    for (size_t i = 0; i < r.at_once; i++) buffer_close(&r.parts[i]);
     buffer_close(&r.summaries);
-    mem_free(r.out);
+    arena_close(&arena);
     return st;
 }

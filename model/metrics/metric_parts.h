@@ -12,8 +12,12 @@
 
 #include "common/base/order.h"
 #include "common/base/team.h"
+#include "common/base/threads.h"
 
-enum { METRIC_MOST_PARTS = 1024 };
+enum {
+    METRIC_PART_ROWS = 8192, /* are sorted within a core's cache */
+    METRIC_MOST_PARTS = 1024
+};
 
 /* The 32-bit words by which examples are sorted. */
 enum metric_word {
@@ -69,11 +73,16 @@ struct metric_share {
     const struct team *team;
     struct metric_row *rows; /* [n] */
     size_t n;
-    uint64_t first, total; /* examples of the members before it, and of all */
-    uint16_t *part;        /* [n] set by the two functions below */
-    uint32_t *order;       /* [n] scratch */
-    size_t more_threads;   /* that work beside the caller */
+    uint64_t first, total;   /* examples of the members before it, and of all */
+    uint16_t *part;          /* [n] set by the two functions below */
+    uint32_t *order;         /* [n] scratch */
+    struct threads *threads; /* NULL: the caller works alone */
 };
+
+size_t metric_n_threads(const struct metric_share *s);
+/* Calls `work` on each of these threads, and waits for all. */
+void metric_run(const struct metric_share *s, void (*work)(void *arg, size_t thread),
+                void *arg);
 
 size_t metric_n_parts(const struct metric_share *s);
 /* Splits by ranges of metric_key(). Equal keys are ordered by position and may span parts,

@@ -5,6 +5,7 @@
 #include <float.h>
 #include <math.h>
 
+#include "common/base/partition.h"
 #include "common/kinds/metric_numbers.h"
 #include "model/metrics/metric_pairs.h"
 
@@ -185,6 +186,13 @@ static void join_label_part(void *arg, const void *summary)
     metric_pairs_join(&pass->total.labels, &s->counts.labels);
 }
 
+static void rank_by_part(void *share, size_t thread)
+{
+    const struct metric_share *s = share;
+    const struct range own = partition_part(s->n, thread, metric_n_threads(s));
+    for (size_t i = own.first; i < own.end; i++) s->rows[i].word[WORD_RANK] = s->part[i];
+}
+
 enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out,
                              struct error *err)
 {
@@ -196,7 +204,7 @@ enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out,
                                             join_label_part, &pass};
     TRY(metric_split_by_key(s, WORD_SCORE, WORD_LABEL, err));
     TRY(metric_reduce(s, &by_score, err));
-    for (size_t i = 0; i < s->n; i++) s->rows[i].word[WORD_RANK] = s->part[i];
+    metric_run(s, rank_by_part, s);
     TRY(metric_split_by_key(s, WORD_LABEL, WORD_SCORE, err));
     TRY(metric_reduce(s, &by_label, err));
     out->xauc = xauc_of(pass.total);
