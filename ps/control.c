@@ -2,13 +2,74 @@
  * answered here; a request that fails is answered with its status and text, and
  * the server goes on. Pulls change nothing and may run in several threads at once;
  * everything else comes when no step is at work. */
+#include <stdatomic.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/smaller.h"
 #include "common/math/tiny.h"
 #include "common/net/key_order.h"
 #include "ps/server_impl.h"
+
+/* The keys of one table in a pull, and the offset of their embedding rows in the reply. */
+struct table_pull {
+    struct wire_keys keys;
+    size_t at;
+};
+
+struct shared_pull {
+    const struct server *server;
+    struct table_pull *tables;
+    struct buffer *reply;
+    size_t n_threads;
+    atomic_bool is_refused;
+    struct error *err; /* belongs to the thread that has set is_refused */
+};
+
+/* Each thread takes an equal part of every table's keys. With all threads, that is about its own shard. */
+static void pull_share(void *shared_pull, size_t thread)
+{
+    struct shared_pull *p = shared_pull;
+    for (size_t t = 0; t < p->server->spec.n_tables; t++) {
+        const struct wire_keys all = p->tables[t].keys;
+        const struct range own = partition_part(all.n, thread, p->n_threads);
+        struct error why;
+        if (own.first == own.end) continue;
+        /* The check includes the next thread's first key. */
+        if (key_order_check(all.keys + own.first, smaller(own.end + 1, all.n) - own.first, &why) != ST_OK) {
+            if (!atomic_exchange(&p->is_refused, true)) *p->err = why;
+            return;
+        }
+        float *rows = (float *)(void *)(p->reply->text + p->tables[t].at);
+        server_pull(p->server, t, own.end - own.first, all.keys + own.first,
+                    rows + own.first * p->server->tables[t].dim);
+    }
+}
+
+static enum status answer_tables(struct shared_pull *p, struct wire_reader *r)
+{
+    enum { THREAD_KEYS = 1024 }; /* fewer take no longer than waking a thread */
+    const struct server *s = p->server;
+    size_t n_keys = 0;
+    for (size_t t = 0; t < s->spec.n_tables; t++) {
+        const size_t n = (size_t)wire_get(r);
+        const uint64_t *keys = wire_get_array(r, n, sizeof *keys);
+        if (r->bad) break;
+        wire_put(p->reply, n);
+        p->tables[t] = (struct table_pull){{n, keys}, wire_put_room(p->reply, n * s->tables[t].dim * sizeof(float))};
+        n_keys += n;
+    }
+    TRY(wire_close(r, p->err));
+    TRY(wire_finish(p->reply, p->err));
+    struct threads *threads = s->pull_threads ? threads_first(s->pull_threads, n_keys / THREAD_KEYS) : NULL;
+    p->n_threads = threads ? threads_size(threads) : 1;
+    if (threads)
+        threads_run(threads, "pull", pull_share, p);
+    else
+        pull_share(p, 0);
+    return p->is_refused ? ST_PEER : ST_OK;
+}
 
 /* Rows of keys for evaluation: {dense wanted, tables, per table n and keys} ->
  * {dense floats or 0, dense, per table n and rows}. Nothing is inserted. */
@@ -22,17 +83,11 @@ static enum status handle_pull(struct server *s, struct wire_reader *r,
     wire_begin_reply(reply, ST_OK, NULL);
     wire_put(reply, dense ? s->n_dense : 0);
     wire_put_bytes(reply, s->params, dense ? s->n_dense * sizeof *s->params : 0);
-    for (size_t t = 0; t < s->spec.n_tables; t++) {
-        uint64_t n = wire_get(r);
-        const uint64_t *keys = wire_get_array(r, n, sizeof *keys);
-        if (r->bad) break;
-        TRY(key_order_check(keys, (size_t)n, err));
-        wire_put(reply, n);
-        size_t at = wire_put_room(reply, (size_t)n * s->tables[t].dim * sizeof(float));
-        if (reply->failed) break;
-        server_pull(s, t, (size_t)n, keys, (float *)(void *)(reply->text + at));
-    }
-    return wire_close(r, err);
+    struct table_pull *tables = mem_array(n_tables, sizeof *tables);
+    if (!tables) return mem_error(err, "a pull", n_tables * sizeof *tables);
+    enum status st = answer_tables(&(struct shared_pull){.server = s, .tables = tables, .reply = reply, .err = err}, r);
+    mem_free(tables);
+    return st;
 }
 
 static enum status handle_dense_get(struct server *s, struct wire_reader *r,

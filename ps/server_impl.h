@@ -125,6 +125,8 @@ struct server {
     /* Called while saving and loading; NULL in one process. */
     void (*progress)(void *arg, uint64_t counter);
     void *progress_arg;
+    /* They share a large read-only pull. NULL in one process, where each thread pulls for itself. */
+    struct threads *pull_threads;
 };
 
 /* Keeping workers in step (step_sync.c): check that a message may come now, record its

@@ -180,6 +180,30 @@ static enum status take_step(struct server_loop *r, size_t i, struct error *err)
     return server_step_ready(r->server) ? do_step(r, err) : ST_OK;
 }
 
+struct reply_copy {
+    struct threads *threads;
+    struct piece reply;
+};
+
+static void copy_reply(const void *reply_copy, unsigned char *to)
+{
+    const struct reply_copy *c = reply_copy;
+    struct copies todo;
+    copies_begin(&todo, c->threads);
+    copies_add(&todo, COPY_BYTES, to, c->reply.data, c->reply.bytes);
+    copies_finish(&todo);
+}
+
+/* For a worker on this host, all threads copy the reply into shared memory. */
+static enum status send_reply(struct server_loop *r, size_t w, struct error *err)
+{
+    const struct buffer *reply = &r->workers[w].reply;
+    const struct reply_copy copy = {r->threads, {reply->text, reply->n}};
+    const struct pieces borrowed = {&copy.reply, 1};
+    const struct message_writer writer = {reply->n, copy_reply, &copy, &borrowed};
+    return transport_write(r->net, rank_of(r, w), CHANNEL_CONTROL, &writer, err);
+}
+
 static enum status take_request(struct server_loop *r, size_t w, struct error *err)
 {
     struct message m;
@@ -190,8 +214,7 @@ static enum status take_request(struct server_loop *r, size_t w, struct error *e
     bool bye = reader.kind == WIRE_BYE;
     enum status st = server_control(r->server, &m, &v->reply, err);
     if (st != ST_OK) return error_wrap(err, st, "worker %zu", w);
-    const struct piece piece = {v->reply.text, v->reply.n};
-    TRY(transport_send(r->net, rank_of(r, w), CHANNEL_CONTROL, &piece, 1, err));
+    TRY(send_reply(r, w, err));
     if (bye && !v->left) {
         v->left = true;
         r->n_left++;
@@ -304,6 +327,7 @@ enum status server_run(struct server *s, struct transport *t,
                     .requests = requests};
     s->progress = on_progress;
     s->progress_arg = t;
+    s->pull_threads = threads;
     enum status st = run_make(&r, err);
     r.profile = step_profile_open("server", s->spec.index, threads, t);
     if (st == ST_OK) st = serve(&r, err);
@@ -311,5 +335,6 @@ enum status server_run(struct server *s, struct transport *t,
     run_close(&r);
     server_save_stop(s); /* its thread tells of progress, too */
     s->progress = NULL;
+    s->pull_threads = NULL;
     return st;
 }

@@ -68,7 +68,7 @@ static enum status fill(struct client *c, const struct client_spec *spec,
     c->spec.dim = NULL;
     c->depth = spec->depth ? spec->depth : 1;
     ARENA_ARRAY(&c->arena, c->dim, spec->n_tables);
-    ARENA_ARRAY(&c->arena, c->done, spec->n_tables);
+    ARENA_ARRAY(&c->arena, c->pulled, n_links * spec->n_tables);
     ARENA_ARRAY(&c->arena, c->links, n_links);
     ARENA_ARRAY(&c->arena, c->calls, n_links);
     ARENA_ARRAY(&c->arena, c->exchanges, c->depth);

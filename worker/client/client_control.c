@@ -42,58 +42,12 @@ enum status client_call(struct client *c, size_t server, const char *what, struc
 
 enum status client_call_all(struct client *c, const char *what, struct error *err)
 {
-    for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, i, err));
-    for (size_t i = 0; i < c->n_links; i++) TRY(await_reply(c, i, what, err));
+    /* Each host begins with another server, so that the replies do not queue at one link. */
+    const size_t first = c->first_sent, n = c->n_links;
+    for (size_t i = 0; i < n; i++) TRY(ask_one(c, (first + i) % n, err));
+    for (size_t i = 0; i < n; i++) TRY(await_reply(c, (first + i) % n, what, err));
     for (size_t i = 0; i < c->n_links; i++) TRY(open_reply(c, i, &c->calls[i].reader, err));
     return ST_OK;
-}
-
-static enum status read_pull(const struct client *c, const struct link *l,
-                             struct wire_reader *r, size_t *done, float *const *rows,
-                             float *dense, struct error *err)
-{
-    uint64_t n_dense = wire_get(r);
-    size_t expected = dense ? l->dense.end - l->dense.first : 0;
-    if (n_dense != expected) r->bad = true;
-    const float *d = wire_get_array(r, n_dense, sizeof *d);
-    if (dense && d) memcpy(dense + l->dense.first, d, expected * sizeof *d);
-    for (size_t t = 0; t < c->spec.n_tables; t++) {
-        uint64_t n = wire_get(r);
-        if (n != l->pulls[t].n) r->bad = true;
-        const float *v = wire_get_array(r, n, c->dim[t] * sizeof *v);
-        if (!v || !n) continue;
-        memcpy(rows[t] + done[t] * c->dim[t], v, (size_t)n * c->dim[t] * sizeof *v);
-        done[t] += (size_t)n;
-    }
-    return wire_close(r, err);
-}
-
-enum status client_pull(struct client *c, const struct wire_keys *keys,
-                        float *const *rows, float *dense, struct error *err)
-{
-    for (size_t i = 0; i < c->n_links; i++) {
-        struct link *l = &c->links[i];
-        wire_begin(&c->calls[i].request, WIRE_PULL);
-        wire_put(&c->calls[i].request, dense != NULL);
-        wire_put(&c->calls[i].request, c->spec.n_tables);
-        for (size_t t = 0; t < c->spec.n_tables; t++) {
-            l->pulls[t] = link_slice_keys(l, &keys[t]);
-            wire_put(&c->calls[i].request, l->pulls[t].n);
-            wire_put_bytes(&c->calls[i].request, l->pulls[t].keys,
-                           l->pulls[t].n * sizeof(uint64_t));
-        }
-    }
-    TRY(client_call_all(c, "embedding rows", err));
-    memset(c->done, 0, c->spec.n_tables * sizeof *c->done);
-    for (size_t i = 0; i < c->n_links; i++)
-        TRY(read_pull(c, &c->links[i], &c->calls[i].reader, c->done, rows, dense, err));
-    return ST_OK;
-}
-
-void client_pull_local(const struct client *c, size_t table, const struct wire_keys *keys,
-                       float *rows)
-{
-    c->port->pull(c->port->server, table, keys->n, keys->keys, rows);
 }
 
 /* Requests without a payload that comes back. */

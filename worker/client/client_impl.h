@@ -3,7 +3,7 @@
 #define MTPS_WORKER_CLIENT_CLIENT_IMPL_H
 
 #include "common/net/link.h"
-#include "worker/client/client.h"
+#include "worker/client/client_pull.h"
 
 /* A request to one server. */
 struct server_call {
@@ -44,7 +44,7 @@ struct client {
     uint64_t n_begun, n_here, n_ended; /* steps sent, answered, and answered to the caller */
     struct exchange *lacks_rows;       /* the step of which only the dense half is here, or NULL */
     uint64_t oldest_dense;             /* see client_retire_dense() */
-    size_t *done; /* [n_tables] rows copied so far */
+    struct pulled_run *pulled;         /* [n_links, n_tables] of a read-only pull */
 };
 
 /* Sends the request of one server and opens its reply. */

@@ -1,0 +1,33 @@
+/* A read-only pull for a caller that copies the embedding rows out of the replies itself.
+ *
+ * A large pull travels in pieces, one after another. Each piece asks every server for an equal
+ * fraction of its keys, so all servers and links work at once. */
+#ifndef MTPS_WORKER_CLIENT_CLIENT_PULL_H
+#define MTPS_WORKER_CLIENT_CLIENT_PULL_H
+
+#include "common/base/partition.h"
+#include "worker/client/client.h"
+
+/* About the most bytes of keys and embedding rows in a piece, for all servers together. */
+enum { PULL_PIECE_BYTES = 8 << 20 };
+
+/* The embedding rows of one table in one reply. */
+struct pulled_run {
+    struct range keys; /* among the table's keys in the whole pull */
+    const float *rows;
+};
+
+struct pulled_piece {
+    const struct pulled_run *runs; /* [n_servers, n_tables] */
+    size_t n_servers;
+};
+
+/* The piece is valid during the call. */
+typedef void pulled_take(void *arg, struct pulled_piece piece);
+
+/* keys[n_tables] and dense are those of client_pull(). */
+enum status client_pull_pieces(struct client *c, const struct wire_keys *keys,
+                               float *dense, pulled_take *take, void *arg,
+                               struct error *err) MUST_USE;
+
+#endif
