@@ -190,13 +190,14 @@ static const float *values_of(struct predicting *p, const struct scored_block *b
 static enum status write_block(struct predicting *p, const struct scored_block *b,
                                struct error *err)
 {
+    struct score_lines *lines = score_file_lines(p->file, 0);
     size_t n_keep = p->spec->file->n_keep;
     for (size_t row = 0; row < b->n; row++) {
         for (size_t k = 0; k < n_keep; k++)
-            score_file_put_kept(p->file, b->kept[row * n_keep + k]);
-        score_file_put_values(p->file, values_of(p, b, row));
+            score_lines_put_kept(lines, b->kept[row * n_keep + k]);
+        score_lines_put_values(lines, values_of(p, b, row));
     }
-    score_file_end_block(p->file);
+    score_lines_end_block(lines);
     return score_file_write(p->file, ST_OK, err);
 }
 
@@ -253,9 +254,11 @@ static enum status score_all(struct predicting *p, struct error *err)
 static enum status give_rows(void *arg, struct score_file *file, struct error *err)
 {
     struct predicting *p = arg;
+    struct score_lines *lines = score_file_lines(file, 0);
     p->file = file;
+    score_lines_put_header(lines);
     TRY(score_all(p, err));
-    score_file_end_block(file); /* data without rows still has its header */
+    score_lines_end_block(lines); /* data without rows still has its header */
     return score_file_write(file, ST_OK, err);
 }
 
@@ -360,7 +363,7 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     struct from_bundle_spec continued = *spec;
     continued.settings = &settings;
     struct predicting p = {.spec = &continued};
-    const struct score_source source = {spec->model->model, NULL, give_rows, &p};
+    const struct score_source source = {spec->model->model, NULL, give_rows, &p, 1};
     *metrics = NULL;
     TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
     TRY(continue_counters(spec, &settings, err));

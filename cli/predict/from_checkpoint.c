@@ -1,10 +1,10 @@
 /* The rows are cut into stripes. In each round, the workers score and format consecutive
  * stripes, one each, and the leader writes their text in that order. The others score the next
  * round meanwhile, so the leader's stripes are shorter by the time that writing takes. The
- * file's bytes do not depend on where stripes end. */
+ * file's bytes do not depend on where stripes end. Within a stripe, each thread formats and
+ * compresses the blocks that it has scored. */
 #include "cli/predict/from_checkpoint.h"
 
-#include <string.h>
 #include <time.h>
 
 #include "common/base/mem.h"
@@ -29,114 +29,115 @@ struct prediction {
     struct score_file *file;
     struct team team;
     struct scorer *scorer;
-    size_t width;         /* floats of a row */
-    size_t stripe_blocks; /* the leader's choice */
-    uint64_t first_block; /* of the current stripe */
-    uint64_t *rows;       /* [stripe] numbers in the data set */
-    float *values;        /* [stripe, width] what users see */
-    float *logits;        /* [width] scratch */
-    size_t skipped;       /* the next row that cannot be read */
+    size_t width;                 /* floats of a row */
+    size_t stripe_blocks;         /* the leader's choice */
+    struct formatter *formatters; /* [n_threads] */
+    size_t n_threads;
+    bool has_warned; /* of a bad input of the named scores */
     struct costs costs;
-    struct named_scores named;
     struct arena arena;
 };
 
-static enum status keep_block(void *arg, uint64_t block, const struct batch *b,
-                              const float *z, UNUSED struct error *err)
-{
-    struct prediction *p = arg;
-    const struct scorer_spec *scorer = p->scoring;
-    size_t at = (size_t)(block - p->first_block) * SCORE_BLOCK;
-    float *values = p->values + at * p->width;
-    memcpy(p->rows + at, b->row, b->n_rows * sizeof *b->row);
-    if (scorer->vectors) memcpy(values, z, b->n_rows * p->width * sizeof *z);
-    if (scorer->vectors) return ST_OK;
-    for (size_t i = 0; i < b->n_rows; i++)
-        scorer_scores(scorer->session, b, i, z + i * b->n_tasks, values + i * p->width,
-                      p->logits);
-    return ST_OK;
-}
+/* What one thread owns. */
+struct formatter {
+    _Alignas(64) const struct prediction *prediction;
+    struct score_lines *lines;
+    float *values;  /* [SCORE_BLOCK, width] what users see; NULL for vectors */
+    float *logits;  /* [width] scratch */
+    size_t skipped; /* the next row that cannot be read */
+    struct kept_reader kept;
+    struct named_scores named;
+};
 
-/* Passes over the unreadable rows that belong to the stripes before this row. */
-static enum status find_skipped(struct prediction *p, uint64_t row, struct error *err)
-{
-    struct dataset *d = p->scoring->data;
-    for (size_t end = p->spec->every_row ? dataset_skipped(d) : 0; p->skipped < end;) {
-        size_t middle = p->skipped + (end - p->skipped) / 2;
-        uint64_t at;
-        TRY(dataset_skipped_at(d, middle, &at, err));
-        if (at < row)
-            p->skipped = middle + 1;
-        else
-            end = middle;
-    }
-    return ST_OK;
-}
-
-/* Rows before this one that cannot be scored have a line, too, with empty scores; not where
+/* Rows that cannot be scored have a line, too, with empty scores; not where
  * rows are selected, since nobody knows whether they would have been. */
-static enum status put_skipped(struct prediction *p, uint64_t row, struct error *err)
+static size_t n_skipped_lines(const struct prediction *p)
 {
-    const struct score_file_spec *spec = p->spec;
-    struct dataset *d = p->scoring->data;
-    if (!spec->every_row) return ST_OK;
-    for (; p->skipped < dataset_skipped(d); p->skipped++) {
-        uint64_t at;
-        TRY(dataset_skipped_at(d, p->skipped, &at, err));
-        if (at > row) break;
-        for (size_t i = 0; i < spec->n_keep; i++)
-            score_file_put_kept(p->file,
-                                dataset_skipped_text(d, p->skipped, spec->keep[i]));
-        score_file_put_values(p->file, NULL);
+    return p->spec->every_row ? dataset_skipped(p->scoring->data) : 0;
+}
+
+static enum status put_skipped(struct formatter *f, size_t end, struct error *err)
+{
+    const struct score_file_spec *spec = f->prediction->spec;
+    for (; f->skipped < end; f->skipped++) {
+        for (size_t k = 0; k < spec->n_keep; k++) {
+            struct text t;
+            TRY(kept_skipped_text(&f->kept, spec->keep[k], f->skipped, &t, err));
+            score_lines_put_kept(f->lines, t);
+        }
+        score_lines_put_values(f->lines, NULL);
     }
     return ST_OK;
 }
 
-static enum status put_row(struct prediction *p, size_t i, struct error *err)
+/* An unreadable row belongs to the block of the next readable one. */
+static enum status put_rows(struct formatter *f, const struct batch *b,
+                            const float *values, struct error *err)
 {
-    const struct score_file_spec *spec = p->spec;
-    TRY(put_skipped(p, p->rows[i], err));
-    for (size_t k = 0; k < spec->n_keep; k++) {
-        struct text t;
-        TRY(dataset_kept(p->scoring->data, spec->keep[k], p->rows[i], &t, err));
-        score_file_put_kept(p->file, t);
+    const struct prediction *p = f->prediction;
+    const bool has_skipped = n_skipped_lines(p) > 0;
+    if (has_skipped && b->row[0] > 0)
+        TRY(kept_skipped_before(&f->kept, b->row[0] - 1, &f->skipped, err));
+    for (size_t i = 0; i < b->n_rows; i++) {
+        size_t n_before = 0;
+        if (has_skipped) TRY(kept_skipped_before(&f->kept, b->row[i], &n_before, err));
+        TRY(put_skipped(f, n_before, err));
+        for (size_t k = 0; k < p->spec->n_keep; k++) {
+            struct text t;
+            TRY(kept_text(&f->kept, p->spec->keep[k], b->row[i], &t, err));
+            score_lines_put_kept(f->lines, t);
+        }
+        score_lines_put_values(f->lines, values + i * p->width);
     }
-    score_file_put_values(p->file, p->values + i * p->width);
     return ST_OK;
 }
 
-/* They follow the other scores of each row. */
-static enum status add_named_scores(struct prediction *p, size_t first, size_t n,
-                                    struct error *err)
+/* The last block has fewer than SCORE_BLOCK readable rows, and the unreadable ones behind them. */
+static enum status end_last_block(struct formatter *f, struct error *err)
 {
-    if (!p->named.ranking) return ST_OK;
-    return named_scores_append(&p->named, p->rows + first, n,
-                               p->values + first * p->width, p->width, err);
+    TRY(put_skipped(f, n_skipped_lines(f->prediction), err));
+    score_lines_end_block(f->lines);
+    return ST_OK;
 }
 
-/* The last stripe has the unreadable rows at the end. Data
- * without rows has one empty stripe. */
+static enum status compute_values(struct formatter *f, const struct batch *b,
+                                  const float *z, struct error *err)
+{
+    const struct prediction *p = f->prediction;
+    for (size_t i = 0; i < b->n_rows; i++)
+        scorer_scores(p->scoring->session, b, i, z + i * b->n_tasks,
+                      f->values + i * p->width, f->logits);
+    return named_scores_append(&f->named, b->row, b->n_rows, f->values, p->width, err);
+}
+
+static enum status format_block(void *formatter, uint64_t block, const struct batch *b,
+                                const float *z, struct error *err)
+{
+    struct formatter *f = formatter;
+    const struct scorer_spec *scoring = f->prediction->scoring;
+    if (block == 0) score_lines_put_header(f->lines);
+    if (!scoring->vectors) TRY(compute_values(f, b, z, err));
+    TRY(put_rows(f, b, scoring->vectors ? z : f->values, err));
+    if (b->n_rows == SCORE_BLOCK) score_lines_end_block(f->lines);
+    return block + 1 == scorer_n_blocks(scoring->data) ? end_last_block(f, err) : ST_OK;
+}
+
+/* Data without rows has one empty stripe. */
 static enum status make_stripe(struct prediction *p, size_t first, size_t length,
                                struct error *err)
 {
-    struct dataset *d = p->scoring->data;
-    size_t n_blocks = scorer_n_blocks(d);
+    const size_t n_blocks = scorer_n_blocks(p->scoring->data);
     if (first > 0 && first >= n_blocks) return ST_OK;
-    const struct range blocks = {first, smaller(first + length, n_blocks)};
-    size_t n_rows =
-        smaller(blocks.end * SCORE_BLOCK, dataset_rows(d)) - first * SCORE_BLOCK;
-    p->first_block = first;
-    TRY(scorer_score(p->scorer, blocks, keep_block, p, err));
-    if (first > 0) TRY(find_skipped(p, p->rows[0], err));
-    for (size_t i = 0; i < n_rows; i++) {
-        if (i % SCORE_BLOCK == 0)
-            TRY(add_named_scores(p, i, smaller(n_rows - i, SCORE_BLOCK), err));
-        TRY(put_row(p, i, err));
-        if ((i + 1) % SCORE_BLOCK == 0) score_file_end_block(p->file);
+    if (n_blocks == 0) {
+        score_lines_put_header(p->formatters->lines);
+        return end_last_block(p->formatters, err);
     }
-    if (blocks.end < n_blocks) return ST_OK;
-    TRY(put_skipped(p, UINT64_MAX, err));
-    score_file_end_block(p->file);
+    const struct range blocks = {first, smaller(first + length, n_blocks)};
+    const struct scorer_takers takers = {format_block, NULL, p->formatters,
+                                         sizeof *p->formatters};
+    TRY(scorer_score_in_threads(p->scorer, blocks, &takers, err));
+    for (size_t i = 0; i < p->n_threads; i++)
+        named_scores_warn(&p->formatters[i].named, &p->has_warned);
     return ST_OK;
 }
 
@@ -154,12 +155,21 @@ static size_t choose_stripe_blocks(const struct prediction *p)
 
 static enum status open_prediction(struct prediction *p, struct error *err)
 {
-    size_t n_rows = p->stripe_blocks * SCORE_BLOCK;
-    ARENA_WITH(mem_array, &p->arena, p->rows, n_rows);
-    ARENA_WITH(mem_array, &p->arena, p->values, n_rows * p->width);
-    ARENA_WITH(mem_array, &p->arena, p->logits, p->width);
+    const size_t n_threads = threads_size(p->scoring->threads);
+    ARENA_ARRAY(&p->arena, p->formatters, n_threads);
     TRY(arena_status(&p->arena, "scores", err));
-    if (!p->scoring->vectors) TRY(named_scores_open(p->scoring->data, &p->named, err));
+    p->n_threads = n_threads;
+    for (size_t i = 0; i < n_threads; i++) {
+        struct formatter *f = &p->formatters[i];
+        *f = (struct formatter){.prediction = p,
+                                .lines = score_file_lines(p->file, i),
+                                .kept.data = p->scoring->data};
+        if (p->scoring->vectors) continue;
+        ARENA_WITH(mem_array, &p->arena, f->values, SCORE_BLOCK * p->width);
+        ARENA_ARRAY(&p->arena, f->logits, p->width);
+        TRY(named_scores_open(p->scoring->data, &f->named, err));
+    }
+    TRY(arena_status(&p->arena, "scores", err));
     return scorer_open(p->scoring, NULL, &p->scorer, err);
 }
 
@@ -225,10 +235,14 @@ enum status from_checkpoint_write(const struct scorer_spec *scorer,
 {
     struct prediction p = {
         .scoring = scorer, .spec = file, .team = crew_team(scorer->crew)};
-    const struct score_source source = {scorer->session->model, &p.team, give_rows, &p};
+    const struct score_source source = {scorer->session->model, &p.team, give_rows, &p,
+                                        threads_size(scorer->threads)};
     enum status st = score_file_make(file, &source, err);
     scorer_close(p.scorer);
-    named_scores_close(&p.named);
+    for (size_t i = 0; i < p.n_threads; i++) {
+        kept_close(&p.formatters[i].kept);
+        named_scores_close(&p.formatters[i].named);
+    }
     arena_close(&p.arena);
     return st;
 }

@@ -37,6 +37,7 @@ struct score_source {
     /* Gives all rows with the functions below. All members of the team return the same status. */
     enum status (*give_rows)(void *arg, struct score_file *file, struct error *err);
     void *arg;
+    size_t n_threads; /* that give rows at the same time; at least 1 */
 };
 
 /* Collective over the team, whose leader writes. After a failure, an earlier file of this name
@@ -49,16 +50,21 @@ enum status score_file_make(const struct score_file_spec *spec,
 
 /* The number of floats that a row has. */
 size_t score_file_width(const struct score_file *f);
+/* The lines that one thread has given since the last write. */
+struct score_lines;
+struct score_lines *score_file_lines(struct score_file *f, size_t thread);
+/* The first block begins with this, even if it has no rows. */
+void score_lines_put_header(struct score_lines *l);
 /* A row is the text of each kept column in turn, then its values[width]. A row that cannot be scored
  * has NULL for them. */
-void score_file_put_kept(struct score_file *f, struct text text);
-void score_file_put_values(struct score_file *f, const float *values);
+void score_lines_put_kept(struct score_lines *l, struct text text);
+void score_lines_put_values(struct score_lines *l, const float *values);
 /* Rows are compressed block by block. A source ends its blocks at rows that do not depend on the
- * number of processes, so that the file's bytes do not either. */
-void score_file_end_block(struct score_file *f);
-/* Collective. Writes the blocks that have ended, in the order of the team's members. `mine` is how
- * this member's rows went; if any member has failed, all do, and nothing is written. A failed write is
- * returned by the next call, or by score_file_make(). */
+ * number of processes or threads, so that the file's bytes do not either. */
+void score_lines_end_block(struct score_lines *l);
+/* Collective. Writes the blocks that have ended, in the order of the team's members and of their threads.
+ * `mine` is how this member's rows went; if any member has failed, all do, and nothing is written.
+ * A failed write is returned by the next call, or by score_file_make(). */
 enum status score_file_write(struct score_file *f, enum status mine,
                              struct error *err) MUST_USE;
 

@@ -114,6 +114,7 @@ struct scoring {
     struct stored_scores *stored;
     const struct scorer_spec *spec;
     struct named_scores named;
+    bool has_warned;
     size_t first_block;
     struct buffer own; /* the records of this worker */
     size_t n_gathered; /* bytes, at the leader */
@@ -130,6 +131,7 @@ static enum status keep_block(void *arg, uint64_t block, const struct batch *b,
     size_t first = (size_t)(block - c->first_block) * SCORE_BLOCK;
     size_t n_terms = c->stored->n_terms;
     TRY(named_scores_terms(&c->named, b->row, b->n_rows, c->terms, err));
+    named_scores_warn(&c->named, &c->has_warned);
     for (size_t i = 0; i < b->n_rows; i++) {
         struct stored_row r = row_at(c->stored, c->own.text, first + i);
         *r.group = b->group[i];

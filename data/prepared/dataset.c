@@ -8,7 +8,6 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/read/cursor.h"
 #include "data/prepared/rows/parser.h"
 
 enum status dataset_check_stop(const struct dataset_spec *spec, struct error *err)
@@ -92,9 +91,6 @@ static enum status fill(struct dataset *d, struct error *err)
 
 enum status dataset_sample_again(struct dataset *d, struct error *err)
 {
-    cursor_close(d->kept);
-    cursor_close(d->skipped);
-    d->kept = d->skipped = NULL;
     parse_report_close(&d->report);
     arena_close(&d->sampled);
     d->n_segments = 0;
@@ -132,8 +128,6 @@ void dataset_close(struct dataset *d)
     if (!d) return;
     parsers_close(d->counted);
     if (d->lock >= 0) close(d->lock);
-    cursor_close(d->kept);
-    cursor_close(d->skipped);
     parse_report_close(&d->report);
     inputs_close(&d->inputs);
     buffer_close(&d->sample);

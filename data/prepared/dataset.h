@@ -86,21 +86,10 @@ enum status dataset_released_digest(const struct dataset *d, bool side_filters,
  * also the largest N. */
 void dataset_caps(const struct dataset *d, size_t rows, size_t *max_distinct);
 
-/* ---- kept columns: one thread at a time, and fastest in the order of the rows ---- */
-
-/* Gives the text of a kept column on an accepted row; valid until the next call. */
-enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
-                         struct text *out, struct error *err) MUST_USE;
-/* The same for n columns, except that the s of a missing value is NULL. */
-enum status dataset_kept_values(struct dataset *d, const char *const *columns, size_t n,
-                                uint64_t row, struct text *out,
-                                struct error *err) MUST_USE;
-/* The number of bad rows; how many accepted rows precede bad row i; and, after that call,
- * the text of one of its kept columns ("" if it has none). */
+/* The number of bad rows. */
 size_t dataset_skipped(const struct dataset *d);
-enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out,
-                               struct error *err) MUST_USE;
-struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *column);
+
+/* ---- kept columns; read/kept.h gives their texts ---- */
 
 /* An expression over kept columns. `what` names it in errors, and is borrowed. ST_USAGE
  * when a column is not in the data. */

@@ -49,7 +49,6 @@ struct dataset {
     /* The cache's list of the segments, which is locked while they are in use. */
     char path[PATH_MAX];
     int lock;
-    struct cursor *kept, *skipped; /* opened on demand */
     /* [n_counted_tasks, n_blocks] selected rows with a label above 0. They are counted only for
      * training rows that may fill several shuffle windows (stream/mixing.h). */
     uint16_t *positives;

@@ -29,10 +29,12 @@ void calibrator_add(struct histograms *t, const struct session *s, size_t by,
     }
 }
 
+/* What one thread has added. */
 struct fitting {
-    const struct session *session;
+    _Alignas(64) const struct session *session;
     size_t by;
     struct histograms histograms;
+    struct histograms *all; /* the worker's */
 };
 
 static enum status add_block(void *arg, UNUSED uint64_t block, const struct batch *b,
@@ -41,6 +43,35 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     struct fitting *f = arg;
     calibrator_add(&f->histograms, f->session, f->by, b, logits);
     return ST_OK;
+}
+
+/* With many segments, each thread would otherwise hold nearly all bins. */
+static enum status limit_bins(void *arg, UNUSED uint64_t block,
+                              UNUSED const struct batch *b, UNUSED const float *logits,
+                              UNUSED struct error *err)
+{
+    enum { MOST_THREAD_BINS = 1 << 15 };
+    struct fitting *f = arg;
+    if (f->histograms.places.n > MOST_THREAD_BINS)
+        histograms_take(f->all, &f->histograms);
+    return ST_OK;
+}
+
+static enum status add_own_rows(const struct scorer_spec *raw, struct histograms *all,
+                                struct error *err)
+{
+    const size_t n = threads_size(raw->threads);
+    size_t by;
+    TRY(calibration_feature(raw->session->schema, &by, err));
+    struct fitting *f = mem_array(n, sizeof *f);
+    if (!f) return mem_error(err, "the calibration", n * sizeof *f);
+    for (size_t i = 0; i < n; i++)
+        f[i] = (struct fitting){.session = raw->session, .by = by, .all = all};
+    const struct scorer_takers takers = {add_block, limit_bins, f, sizeof *f};
+    const enum status st = scorer_run_in_threads(raw, NULL, &takers, err);
+    for (size_t i = 0; i < n; i++) histograms_take(all, &f[i].histograms);
+    mem_free(f);
+    return st;
 }
 
 static void warn_of_little_evidence(const struct settings *s, const struct evidence *e,
@@ -79,19 +110,17 @@ enum status calibrator_fit(const struct scorer_spec *scorer, const char *what,
     const struct team team = crew_team(scorer->crew);
     const struct schema *schema = scorer->session->schema;
     struct scorer_spec raw = *scorer;
-    struct fitting f = {.session = scorer->session};
+    struct histograms histograms = {0};
     struct evidence evidence = {0};
     raw.uncalibrated = true;
     *out = NULL;
-    enum status st = calibration_feature(schema, &f.by, err);
-    if (st == ST_OK) st = scorer_run(&raw, NULL, add_block, &f, err);
-    st = team_agree(&team, st, err);
-    if (st == ST_OK) st = histograms_join(&f.histograms, &team, &evidence, err);
+    enum status st = team_agree(&team, add_own_rows(&raw, &histograms, err), err);
+    if (st == ST_OK) st = histograms_join(&histograms, &team, &evidence, err);
     if (st == ST_OK) {
         if (!team.self) st = fit_maps(schema, &evidence, what, out, err);
         st = team_agree(&team, st, err);
     }
-    histograms_close(&f.histograms);
+    histograms_close(&histograms);
     evidence_close(&evidence);
     return st;
 }

@@ -78,6 +78,13 @@ void histograms_add(struct histograms *t, const struct labelled_logit *row)
     add_bin(t, &one);
 }
 
+void histograms_take(struct histograms *t, struct histograms *from)
+{
+    t->failed |= from->failed;
+    for (size_t i = 0; i < from->places.n; i++) add_bin(t, &from->bins[i]);
+    histograms_close(from);
+}
+
 /* ---- evidence ---- */
 
 void evidence_close(struct evidence *e)

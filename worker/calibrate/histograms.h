@@ -58,6 +58,9 @@ struct labelled_logit {
 /* A row without a label, a weight or a finite logit does not count. */
 void histograms_add(struct histograms *t, const struct labelled_logit *row);
 
+/* Adds the histograms of another thread, and empties them. */
+void histograms_take(struct histograms *t, struct histograms *from);
+
 /* Collective. Adds the histograms of all members to the leader's evidence, and empties them.
  * The evidence keeps the CALIBRATION_MOST_SEGMENTS segments with the most rows. */
 enum status histograms_join(struct histograms *t, const struct team *team,

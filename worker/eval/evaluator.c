@@ -16,12 +16,10 @@ struct evaluation {
     size_t n_scores, n_sets; /* of outputs: the mean's, each member's, the uncalibrated ones */
     size_t n; /* columns: n_scores of each set */
     size_t n_grouped, n_named; /* the sets with metrics of groups; the named scores */
-    struct named_scores ranking;
-    double *named; /* [SCORE_BLOCK, n_named] */
+    bool has_warned;           /* of a bad input of the named scores */
     struct metric *metric;
     struct arena arena;
     struct evaluation_thread *threads; /* [n_threads] */
-    void **args;                       /* their addresses */
     size_t n_threads;
 };
 
@@ -30,6 +28,8 @@ struct evaluation_thread {
     float *scores, *logits, *labels; /* [SCORE_BLOCK, n] */
     float *weights;                  /* the same; NULL: all are 1 */
     struct metric *metric;           /* has the thread's last block */
+    struct named_scores ranking;
+    double *named; /* [SCORE_BLOCK, n_named] */
 };
 
 /* Whether each score is the sigmoid of its task's logit, which is computed for a whole block at once. */
@@ -45,7 +45,7 @@ static bool are_sigmoids(const struct settings *s)
 static enum status sum_block(void *arg, uint64_t block, const struct batch *b, const float *z,
                              struct error *err)
 {
-    const struct evaluation_thread *t = arg;
+    struct evaluation_thread *t = arg;
     const struct evaluation *e = t->evaluation;
     const struct settings *s = e->session->spec.settings;
     const bool is_at_once = are_sigmoids(s);
@@ -61,21 +61,20 @@ static enum status sum_block(void *arg, uint64_t block, const struct batch *b, c
             if (t->weights) scorer_weights(s, b->weights + i * b->n_tasks, t->weights + at);
         }
     if (is_at_once) fmath_sigmoids(b->n_rows * e->n, t->logits, t->scores);
-    return metric_add(t->metric, block, b->n_rows, t->scores, t->logits, t->labels, t->weights,
-                      b->group, err);
+    TRY(metric_add(t->metric, block, b->n_rows, t->scores, t->logits, t->labels, t->weights,
+                   b->group, err));
+    if (!e->n_named) return ST_OK;
+    TRY(named_scores_of(&t->ranking, b->row, b->n_rows, t->scores, e->n, t->named, err));
+    metric_add_named(t->metric, block, t->named);
+    return ST_OK;
 }
 
-/* Named scores read the data set's kept columns, which only one thread may do. */
-static enum status add_block(void *arg, uint64_t block, const struct batch *b,
+static enum status add_block(void *arg, UNUSED uint64_t block, UNUSED const struct batch *b,
                              UNUSED const float *z, struct error *err)
 {
     const struct evaluation_thread *t = arg;
-    struct evaluation *e = t->evaluation;
-    TRY(metric_take_blocks(e->metric, t->metric, err));
-    if (!e->n_named) return ST_OK;
-    TRY(named_scores_of(&e->ranking, b->row, b->n_rows, t->scores, e->n, e->named, err));
-    metric_add_named(e->metric, block, e->named);
-    return ST_OK;
+    named_scores_warn(&t->ranking, &t->evaluation->has_warned);
+    return metric_take_blocks(t->evaluation->metric, t->metric, err);
 }
 
 size_t evaluator_n_named(const struct settings *s)
@@ -124,24 +123,24 @@ static enum status create_metric(const struct evaluation *e, struct metric **out
     return ST_OK;
 }
 
-static enum status open_evaluation(struct evaluation *e, size_t n_threads, struct error *err)
+static enum status open_evaluation(struct evaluation *e, const struct scorer_spec *spec, struct error *err)
 {
-    const size_t n = SCORE_BLOCK * e->n;
-    ARENA_ARRAY(&e->arena, e->named, SCORE_BLOCK * e->n_named);
+    const size_t n = SCORE_BLOCK * e->n, n_threads = threads_size(spec->threads);
     ARENA_ARRAY(&e->arena, e->threads, n_threads);
-    ARENA_ARRAY(&e->arena, e->args, n_threads);
     TRY(arena_status(&e->arena, "scores", err));
     TRY(create_metric(e, &e->metric, err));
     metric_set_threads(e->metric, n_threads);
     while (e->n_threads < n_threads) {
-        struct evaluation_thread *t = e->args[e->n_threads] = &e->threads[e->n_threads];
-        e->n_threads++;
+        struct evaluation_thread *t = &e->threads[e->n_threads++];
         t->evaluation = e;
         ARENA_WITH(mem_array, &e->arena, t->scores, n);
         ARENA_WITH(mem_array, &e->arena, t->logits, n);
         ARENA_WITH(mem_array, &e->arena, t->labels, n);
         if (scorer_weighs(e->session->spec.settings)) ARENA_WITH(mem_array, &e->arena, t->weights, n);
         TRY(create_metric(e, &t->metric, err));
+        if (!e->n_named) continue;
+        ARENA_WITH(mem_array, &e->arena, t->named, SCORE_BLOCK * e->n_named);
+        TRY(named_scores_open(spec->data, &t->ranking, err));
     }
     return arena_status(&e->arena, "scores", err);
 }
@@ -149,8 +148,10 @@ static enum status open_evaluation(struct evaluation *e, size_t n_threads, struc
 static void close_evaluation(struct evaluation *e)
 {
     metric_destroy(e->metric);
-    for (size_t i = 0; i < e->n_threads; i++) metric_destroy(e->threads[i].metric);
-    named_scores_close(&e->ranking);
+    for (size_t i = 0; i < e->n_threads; i++) {
+        metric_destroy(e->threads[i].metric);
+        named_scores_close(&e->threads[i].ranking);
+    }
     arena_close(&e->arena);
 }
 
@@ -163,10 +164,9 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     e.n_sets = e.n_grouped + spec->also_uncalibrated;
     e.n = e.n_scores * e.n_sets;
     e.n_named = what ? 0 : evaluator_n_named(settings); /* importance does not need them */
-    enum status st = open_evaluation(&e, threads_size(spec->threads), err);
-    if (st == ST_OK && e.n_named) st = named_scores_open(spec->data, &e.ranking, err);
-    if (st == ST_OK)
-        st = scorer_run_in_threads(spec, what, &(struct scorer_takers){sum_block, add_block, e.args}, err);
+    enum status st = open_evaluation(&e, spec, err);
+    const struct scorer_takers takers = {sum_block, add_block, e.threads, sizeof *e.threads};
+    if (st == ST_OK) st = scorer_run_in_threads(spec, what, &takers, err);
     const struct team team = crew_team(spec->crew);
     st = team_agree(&team, st, err);
     if (st == ST_OK && spec->health) st = health_combine(spec->health, &team, err);

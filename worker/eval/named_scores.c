@@ -49,7 +49,7 @@ enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena,
 enum status named_scores_open(struct dataset *d, struct named_scores *out,
                               struct error *err)
 {
-    *out = (struct named_scores){.data = d};
+    *out = (struct named_scores){.kept.data = d};
     TRY(ranking_create(dataset_schema(d)->settings, NULL, 0, &out->ranking, err));
     TRY(ranking_work_create(out->ranking, &out->work, err));
     ARENA_ARRAY(&out->arena, out->texts, out->ranking->n_columns + 1);
@@ -60,6 +60,7 @@ enum status named_scores_open(struct dataset *d, struct named_scores *out,
 
 void named_scores_close(struct named_scores *s)
 {
+    kept_close(&s->kept);
     ranking_work_destroy(s->work);
     ranking_destroy(s->ranking);
     arena_close(&s->arena);
@@ -72,14 +73,18 @@ enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, siz
     const struct ranking *r = s->ranking;
     if (r->n_terms)
         for (size_t i = 0; i < n; i++) {
-            TRY(dataset_kept_values(s->data, r->columns, r->n_columns, rows[i], s->texts,
-                                    err));
+            TRY(kept_values(&s->kept, r->columns, r->n_columns, rows[i], s->texts, err));
             TRY(ranking_terms_of_file(s->work, s->texts, terms + i * r->n_terms, err));
         }
-    const char *warning = ranking_warning(s->work);
-    if (warning && !s->warned) log_line(LOG_WARN, "data", "%s", warning);
-    s->warned = warning != NULL;
     return ST_OK;
+}
+
+void named_scores_warn(const struct named_scores *s, bool *has_warned)
+{
+    const char *warning = s->work ? ranking_warning(s->work) : NULL;
+    if (!warning || *has_warned) return;
+    log_line(LOG_WARN, "data", "%s", warning);
+    *has_warned = true;
 }
 
 enum status named_scores_of(struct named_scores *s, const uint64_t *rows, size_t n,

@@ -1,13 +1,13 @@
 /* The named scores (data/feature/ranking/ranking.h) of the rows of a data set. Their input
  * columns are among its kept columns. A text that should be a number but is none counts as
- * missing, with one warning.
+ * missing.
  *
- * Used by one thread at a time, and fastest in the order of the rows. */
+ * Each thread needs an object of its own, which is fastest in the order of the rows. */
 #ifndef MTPS_WORKER_EVAL_NAMED_SCORES_H
 #define MTPS_WORKER_EVAL_NAMED_SCORES_H
 
 #include "data/feature/ranking/ranking.h"
-#include "data/prepared/dataset.h"
+#include "data/prepared/read/kept.h"
 #include "data/prepared/rows/layout.h"
 #include "worker/session/session.h"
 
@@ -21,10 +21,9 @@ enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena,
 struct named_scores {
     struct ranking *ranking; /* of the data set's settings */
     struct ranking_work *work;
-    struct dataset *data;
+    struct kept_reader kept;
     struct text *texts;    /* [n_columns] of one row */
     double *terms, *exact; /* of some rows */
-    bool warned;
     struct arena arena;
 };
 
@@ -32,6 +31,9 @@ struct named_scores {
 enum status named_scores_open(struct dataset *d, struct named_scores *out,
                               struct error *err) MUST_USE;
 void named_scores_close(struct named_scores *s);
+
+/* Warns of the first text so far that is no number. Objects that share *has_warned give one warning in all. */
+void named_scores_warn(const struct named_scores *s, bool *has_warned);
 
 /* Writes terms[n, n_terms]. rows[n] are numbers in the data set, as in batch.row. */
 enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, size_t n,

@@ -1,16 +1,21 @@
 #include "worker/eval/row_cache.h"
 
-#include <string.h>
+#include <stdatomic.h>
 
-#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 
 static const char WHAT[] = "the cache of embedding rows";
 
+/* The owner of a slot that a thread is writing. */
+static const uint32_t BEING_WRITTEN = UINT32_MAX;
+
+enum { GROUP = 64 }; /* keys whose slots are prefetched together */
+
 struct slot {
     uint64_t key;
-    uint32_t owner; /* the table's number + 1; 0 in an empty slot */
+    _Atomic uint32_t owner; /* the table's number + 1; 0 in an empty slot */
     float row[];
 };
 
@@ -24,19 +29,11 @@ struct cached_table {
     struct pool pool;
     size_t dim;
     uint32_t owner;
-    /* Of the keys that the last find has missed: */
-    uint64_t *keys;
-    size_t *places; /* among the keys that it was given */
-    size_t max_keys, max_places, max_floats;
 };
 
 struct row_cache {
     size_t n_tables;
     struct cached_table *tables;
-    struct wire_keys *missed; /* [n_tables] */
-    float **missed_rows;      /* [n_tables] */
-    struct slot **slots;      /* scratch: those of one table's keys */
-    size_t max_slots;
     struct arena arena;
 };
 
@@ -64,8 +61,6 @@ static enum status make(struct row_cache *c, size_t n_tables, const size_t *dim,
                         size_t bytes, struct error *err)
 {
     ARENA_ARRAY(&c->arena, c->tables, n_tables);
-    ARENA_ARRAY(&c->arena, c->missed, n_tables);
-    ARENA_ARRAY(&c->arena, c->missed_rows, n_tables);
     TRY(arena_status(&c->arena, WHAT, err));
     c->n_tables = n_tables;
     for (size_t t = 0; t < n_tables; t++)
@@ -92,12 +87,6 @@ enum status row_cache_create(size_t n_tables, const size_t *dim, size_t bytes,
 void row_cache_destroy(struct row_cache *c)
 {
     if (!c) return;
-    for (size_t t = 0; t < c->n_tables; t++) {
-        mem_free(c->tables[t].keys);
-        mem_free(c->tables[t].places);
-        mem_free(c->missed_rows[t]);
-    }
-    mem_free(c->slots);
     arena_close(&c->arena);
     mem_free(c);
 }
@@ -112,65 +101,56 @@ static struct slot *slot_of(const struct cached_table *t, uint64_t key)
     return (struct slot *)(void *)(t->pool.slots + index * t->pool.stride);
 }
 
-/* For the single weights of a linear model, a call would cost more than the look-up. */
-static void copy_row(float *to, const float *from, size_t dim)
+/* Finds the slots of the first keys, and returns their number. */
+static size_t locate_group(const struct cached_table *t, const uint64_t *keys, size_t n,
+                           struct slot *slots[GROUP])
 {
-    if (dim == 1)
-        *to = *from;
-    else
-        memcpy(to, from, dim * sizeof *to);
+    n = smaller(n, GROUP);
+    for (size_t i = 0; i < n; i++) {
+        slots[i] = slot_of(t, keys[i]);
+        PREFETCH(slots[i]);
+        PREFETCH((const char *)slots[i] + t->pool.stride - 1);
+    }
+    return n;
 }
 
-/* Returns the number of misses. Hits and misses alternate at random, so both take the same
- * path, and the wrong rows that this copies are overwritten by row_cache_fill(). */
-static size_t find_rows(const struct cached_table *table, struct wire_keys asked,
-                        struct slot **slots, float *rows)
+/* Hits and misses alternate at random, so both take the same path. The pull overwrites the wrong rows
+ * that this copies. */
+void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys asked,
+                    float *rows, struct row_misses *misses)
 {
-    const struct cached_table t = *table; /* a copy, which no store can change */
-    size_t n_missed = 0;
-    for (size_t i = 0; i < asked.n; i++) {
-        slots[i] = slot_of(&t, asked.keys[i]);
-        __builtin_prefetch(slots[i]);
+    const struct cached_table t =
+        c->tables[table]; /* a copy, which no store can change */
+    struct row_misses m = {0, misses->keys, misses->places};
+    struct slot *slots[GROUP];
+    for (size_t i = 0; i < asked.n;) {
+        const size_t n = locate_group(&t, asked.keys + i, asked.n - i, slots);
+        for (size_t k = 0; k < n; k++, i++) {
+            struct slot *s = slots[k];
+            const uint32_t owner = atomic_load_explicit(&s->owner, memory_order_relaxed);
+            row_copy(rows + i * t.dim, s->row, t.dim);
+            m.keys[m.n] = asked.keys[i];
+            m.places[m.n] = (uint32_t)i;
+            m.n += (s->key != asked.keys[i]) | (owner != t.owner);
+        }
     }
-    for (size_t i = 0; i < asked.n; i++) {
-        const struct slot *s = slots[i];
-        copy_row(rows + i * t.dim, s->row, t.dim);
-        t.keys[n_missed] = asked.keys[i];
-        t.places[n_missed] = i;
-        n_missed += (s->key != asked.keys[i]) | (s->owner != t.owner);
-    }
-    return n_missed;
+    misses->n = m.n;
 }
 
-enum status row_cache_find(struct row_cache *c, const struct wire_keys *keys,
-                           float *const *rows, struct row_misses *misses,
-                           struct error *err)
+/* If two threads want one slot at the same time, the second does without it. */
+void row_cache_keep(struct row_cache *c, size_t table, const struct row_misses *misses,
+                    const float *rows)
 {
-    for (size_t i = 0; i < c->n_tables; i++) {
-        struct cached_table *t = &c->tables[i];
-        size_t most = keys[i].n + 1; /* no array stays NULL */
-        TRY(ARRAY_NEED(c->slots, c->max_slots, most, WHAT, err));
-        TRY(ARRAY_NEED(t->keys, t->max_keys, most, WHAT, err));
-        TRY(ARRAY_NEED(t->places, t->max_places, most, WHAT, err));
-        TRY(ARRAY_NEED(c->missed_rows[i], t->max_floats, most * t->dim, WHAT, err));
-        c->missed[i] =
-            (struct wire_keys){find_rows(t, keys[i], c->slots, rows[i]), t->keys};
-    }
-    *misses = (struct row_misses){c->missed, c->missed_rows};
-    return ST_OK;
-}
-
-void row_cache_fill(struct row_cache *c, float *const *rows)
-{
-    for (size_t i = 0; i < c->n_tables; i++) {
-        const struct cached_table *t = &c->tables[i];
-        for (size_t k = 0; k < c->missed[i].n; k++) {
-            const float *pulled = c->missed_rows[i] + k * t->dim;
-            struct slot *s = slot_of(t, t->keys[k]);
-            s->key = t->keys[k];
-            s->owner = t->owner;
-            copy_row(s->row, pulled, t->dim);
-            copy_row(rows[i] + t->places[k] * t->dim, pulled, t->dim);
+    const struct cached_table t = c->tables[table];
+    struct slot *slots[GROUP];
+    for (size_t i = 0; i < misses->n;) {
+        const size_t n = locate_group(&t, misses->keys + i, misses->n - i, slots);
+        for (size_t k = 0; k < n; k++, i++) {
+            struct slot *s = slots[k];
+            if (atomic_exchange(&s->owner, BEING_WRITTEN) == BEING_WRITTEN) continue;
+            s->key = misses->keys[i];
+            row_copy(s->row, rows + misses->places[i] * t.dim, t.dim);
+            atomic_store_explicit(&s->owner, t.owner, memory_order_release);
         }
     }
 }

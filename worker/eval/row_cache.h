@@ -5,12 +5,15 @@
  * A pull through the cache has three steps:
  *
  *   row_cache_find   copies the embedding rows that the cache has, and lists the others
- *   client_pull      fetches those into the list
- *   row_cache_fill   copies them to their places, and keeps them
+ *   a pull           fetches those into their places
+ *   row_cache_keep   stores them
  *
- * Each key has one slot, and replaces the key that was there. One thread owns a cache. */
+ * Each key has one slot, and replaces the key that was there. Many threads may find at the same
+ * time, and many may keep, but no thread may find while another keeps. */
 #ifndef MTPS_WORKER_EVAL_ROW_CACHE_H
 #define MTPS_WORKER_EVAL_ROW_CACHE_H
+
+#include <string.h>
 
 #include "common/base/status.h"
 #include "common/net/wire.h"
@@ -23,17 +26,33 @@ enum status row_cache_create(size_t n_tables, const size_t *dim, size_t bytes,
                              struct row_cache **out, struct error *err) MUST_USE;
 void row_cache_destroy(struct row_cache *c);
 
-/* What must be pulled. It belongs to the cache, and is valid until the next find. */
+/* What must be pulled. The caller gives both arrays room for all keys that it asks for. */
 struct row_misses {
-    const struct wire_keys *keys; /* [n_tables], in the order in which they were asked */
-    float *const *rows;           /* [n_tables] -> [keys, dim], for the caller to fill */
+    size_t n;
+    uint64_t *keys;   /* in the order in which they were asked */
+    uint32_t *places; /* among the asked keys */
 };
 
-/* keys[n_tables] and rows[n_tables] are those of client_pull(). */
-enum status row_cache_find(struct row_cache *c, const struct wire_keys *keys,
-                           float *const *rows, struct row_misses *misses,
-                           struct error *err) MUST_USE;
-/* Completes the `rows` of the last find. */
-void row_cache_fill(struct row_cache *c, float *const *rows);
+/* Both take rows[asked keys, dim]. */
+void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys asked,
+                    float *rows, struct row_misses *misses);
+void row_cache_keep(struct row_cache *c, size_t table, const struct row_misses *misses,
+                    const float *rows);
+
+/* For the single weights of a linear model, a call would cost more than the look-up. */
+static inline void row_copy(float *to, const float *from, size_t dim)
+{
+    if (dim == 1)
+        *to = *from;
+    else
+        memcpy(to, from, dim * sizeof *to);
+}
+
+/* Prefetches both ends of an embedding row, which often lie in two cache lines. */
+ALWAYS_INLINE void row_prefetch(const float *row, size_t dim)
+{
+    PREFETCH(row);
+    PREFETCH(row + dim - 1);
+}
 
 #endif

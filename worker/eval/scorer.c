@@ -3,15 +3,14 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/phase.h"
 #include "common/kinds/loss.h"
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "worker/eval/block_rows.h"
 #include "worker/eval/known_users.h"
-#include "worker/eval/row_cache.h"
 #include "worker/calibrate/applied/session_calibration.h"
 
 /* What one thread owns. */
@@ -20,8 +19,7 @@ struct scorer_thread {
     struct infer_work *work;
     struct watch *watch; /* NULL: nobody asks */
     struct batch_view view;
-    float **rows;       /* [n_tables] -> [keys, dim] */
-    size_t *max_floats; /* [n_tables] of these */
+    const float *const *rows; /* [n_tables] -> [keys, dim] */
     float *
         logits; /* [SCORE_BLOCK, scorer_width], and so many of each member when they are asked for */
     const struct batch *given; /* the next batch, without a scan */
@@ -37,10 +35,10 @@ struct scorer {
     struct infer *infer;
     struct scorer_thread *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
-    struct wire_keys *keys;   /* [n_tables] of a pull */
-    struct row_cache *cache;  /* or NULL */
+    struct block_rows *rows;
     size_t n, n_used;         /* threads; those that have buffers */
-    const struct scorer_takers *takers; /* or NULL */
+    struct range blocks;      /* that are being scored */
+    struct scorer_takers takers;
     struct arena arena;
 };
 
@@ -117,11 +115,8 @@ static enum status make_hand(struct scorer *s, struct scorer_thread *h, struct e
     TRY(infer_work_create(s->infer, SCORE_BLOCK, &h->work, err));
     if (s->spec->health) TRY(watch_create(session->model, h->work, &h->watch, err));
     TRY(batch_view_make(session->tables, &h->view, err));
-    size_t n_tables = session->tables->n;
     size_t n_outputs = (s->spec->also_uncalibrated ? 2 : 1) + (s->spec->members ? model_n_members(session->model) : 0);
     ARENA_WITH(mem_array, &s->arena, h->logits, n_outputs * SCORE_BLOCK * scorer_width(s->spec));
-    ARENA_ARRAY(&s->arena, h->rows, n_tables);
-    ARENA_ARRAY(&s->arena, h->max_floats, n_tables);
     return arena_status(&s->arena, "scorer", err);
 }
 
@@ -130,12 +125,12 @@ static enum status make(struct scorer *s, struct error *err)
     s->n = threads_size(s->spec->threads);
     ARENA_ARRAY(&s->arena, s->hands, s->n);
     ARENA_ARRAY(&s->arena, s->nowhere, s->spec->session->tables->n);
-    ARENA_ARRAY(&s->arena, s->keys, s->spec->session->tables->n);
     TRY(arena_status(&s->arena, "scorer", err));
     TRY(make_infer(s, err));
     const struct model_tables *tables = s->spec->session->tables;
-    if (s->spec->cache_bytes && !client_is_local(s->spec->client))
-        TRY(row_cache_create(tables->n, tables->dim, s->spec->cache_bytes, &s->cache, err));
+    const struct block_rows_spec rows = {s->spec->client, s->spec->threads, tables->n,
+                                         tables->dim,     tables->source,   s->spec->cache_bytes};
+    TRY(block_rows_create(&rows, &s->rows, err));
     for (size_t i = 0; i < s->n && i < s->n_used; i++)
         TRY(make_hand(s, &s->hands[i], err));
     return ST_OK;
@@ -150,11 +145,9 @@ void scorer_close(struct scorer *s)
         watch_destroy(h->watch);
         infer_work_destroy(h->work);
         batch_view_close(&h->view);
-        for (size_t t = 0; h->rows && t < s->spec->session->tables->n; t++)
-            mem_free(h->rows[t]);
     }
     arena_close(&s->arena);
-    row_cache_destroy(s->cache);
+    block_rows_destroy(s->rows);
     infer_destroy(s->infer);
     mem_free(s);
 }
@@ -175,21 +168,6 @@ enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchan
 
 /* ---- running ---- */
 
-static struct wire_keys keys_of(const struct batch *b, size_t table)
-{
-    return (struct wire_keys){b->tables[table].n, b->tables[table].keys};
-}
-
-static enum status reserve_rows(const struct scorer *s, struct scorer_thread *h)
-{
-    for (size_t t = 0; t < h->batch->n_tables; t++) {
-        size_t n = h->batch->tables[t].n * s->spec->session->tables->dim[t] + 1;
-        TRY(ARRAY_NEED(h->rows[t], h->max_floats[t], n, "scorer", &h->err));
-    }
-    return ST_OK;
-}
-
-/* In a single process each thread also looks up its block's embedding rows. */
 static void read_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
@@ -199,17 +177,12 @@ static void read_phase(void *arg, size_t thread)
     h->status = h->scan ? scan_next(h->scan, &h->batch, &h->err) : ST_OK;
     if (h->status != ST_OK || !h->batch) return;
     h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
-    h->status = reserve_rows(s, h);
-    if (h->status != ST_OK) return;
-    for (size_t t = 0; client_is_local(s->spec->client) && t < h->batch->n_tables; t++) {
-        const struct wire_keys keys = keys_of(h->batch, t);
-        client_pull_local(s->spec->client, t, &keys, h->rows[t]);
-    }
+    h->status = block_rows_ask(s->rows, thread, h->batch->tables, &h->err);
 }
 
 static void infer_block(const struct scorer *s, struct scorer_thread *h)
 {
-    struct model_rows rows = {.rows = (const float *const *)h->rows, .place = s->nowhere};
+    struct model_rows rows = {.rows = h->rows, .place = s->nowhere};
     if (s->spec->side_rows) {
         infer_side(s->infer, h->batch, &rows, *s->spec->vectors, s->spec->side_rows->task, h->work, h->logits);
         return;
@@ -229,25 +202,25 @@ static void infer_block(const struct scorer *s, struct scorer_thread *h)
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
 }
 
+static enum status call_taker(const struct scorer *s, scorer_take *take, size_t thread, struct error *err)
+{
+    const struct scorer_thread *h = &s->hands[thread];
+    if (!take) return ST_OK;
+    return take((char *)s->takers.args + thread * s->takers.arg_bytes, h->block, h->batch, h->logits, err);
+}
+
 static void infer_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
     struct scorer_thread *h = &s->hands[thread];
+    const struct rows_of_side *side = s->spec->side_rows;
     if (!h->batch) return;
+    h->rows = block_rows_take(s->rows, thread);
     infer_block(s, h);
-    if (s->takers)
-        h->status = s->takers->first(s->takers->args[thread], h->block, h->batch, h->logits, &h->err);
-}
-
-static enum status pull(struct scorer *s, struct scorer_thread *h, struct error *err)
-{
-    for (size_t t = 0; t < h->batch->n_tables; t++) s->keys[t] = keys_of(h->batch, t);
-    if (!s->cache) return client_pull(s->spec->client, s->keys, h->rows, NULL, err);
-    struct row_misses misses;
-    TRY(row_cache_find(s->cache, s->keys, h->rows, &misses, err));
-    TRY(client_pull(s->spec->client, misses.keys, misses.rows, NULL, err));
-    row_cache_fill(s->cache, h->rows);
-    return ST_OK;
+    if (side && side->is_known)
+        h->status = known_users_find(s->spec->session, h->batch, h->rows,
+                                     side->is_known + h->block * SCORE_BLOCK, &h->err);
+    if (h->status == ST_OK) h->status = call_taker(s, s->takers.first, thread, &h->err);
 }
 
 static enum status status_of(const struct scorer_thread *h, struct error *err)
@@ -257,30 +230,25 @@ static enum status status_of(const struct scorer_thread *h, struct error *err)
 }
 
 /* One block per thread; *more is false when none had any. */
-static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take, void *arg,
-                                   struct error *err)
+static enum status round_of_blocks(struct scorer *s, bool *more, struct error *err)
 {
     threads_run(s->spec->threads, "read", read_phase, s);
     *more = false;
     for (size_t i = 0; i < s->n; i++) {
-        struct scorer_thread *h = &s->hands[i];
-        TRY(status_of(h, err));
-        if (!h->batch) continue;
-        *more = true;
-        if (!client_is_local(s->spec->client)) TRY(pull(s, h, err));
-        if (s->spec->side_rows && s->spec->side_rows->is_known)
-            TRY(known_users_find(s->spec->session, h->batch, (const float *const *)h->rows,
-                                 s->spec->side_rows->is_known + h->block * SCORE_BLOCK, err));
-        if (s->spec->unseen && s->spec->crew->worker == 0)
-            unseen_add(s->spec->unseen, h->batch, (const float *const *)h->rows);
+        TRY(status_of(&s->hands[i], err));
+        *more |= s->hands[i].batch != NULL;
     }
+    if (!*more) return ST_OK;
+    TRY(block_rows_pull(s->rows, err));
     threads_run(s->spec->threads, "infer", infer_phase, s);
     for (size_t i = 0; i < s->n; i++) {
         struct scorer_thread *h = &s->hands[i];
         if (!h->batch) continue;
         TRY(status_of(h, err));
         if (h->watch) TRY(health_take(s->spec->health, h->block, h->watch, err));
-        TRY(take(s->takers ? s->takers->args[i] : arg, h->block++, h->batch, h->logits, err));
+        if (s->spec->unseen && s->spec->crew->worker == 0) unseen_add(s->spec->unseen, h->batch, h->rows);
+        TRY(call_taker(s, s->takers.then, i, err));
+        h->block++;
     }
     return ST_OK;
 }
@@ -310,36 +278,38 @@ static enum status open_scan(struct scorer *s, size_t thread, struct range block
                    : scan_open(data, fit, first, end, SCORE_BLOCK, &h->scan, err);
 }
 
-enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
-                         struct error *err)
+static void open_phase(void *arg, size_t thread)
 {
-    for (size_t i = 0; i < s->n; i++) TRY(open_scan(s, i, blocks, err));
+    struct scorer *s = arg;
+    s->hands[thread].status = open_scan(s, thread, s->blocks, &s->hands[thread].err);
+}
+
+enum status scorer_score_in_threads(struct scorer *s, struct range blocks,
+                                    const struct scorer_takers *takers, struct error *err)
+{
+    s->blocks = blocks;
+    s->takers = *takers;
+    threads_run(s->spec->threads, "read", open_phase, s);
+    for (size_t i = 0; i < s->n; i++) TRY(status_of(&s->hands[i], err));
     struct phase phase = phase_begin("eval", "scoring", blocks.end - blocks.first);
     uint64_t done = 0;
     for (bool more = true; more;) {
-        TRY(round_of_blocks(s, &more, take, arg, err));
+        TRY(round_of_blocks(s, &more, err));
         phase_tell(&phase, done += s->n);
     }
     return ST_OK;
 }
 
-/* Closes the scorer. */
-static enum status score_own_blocks(struct scorer *s, scorer_take *take, void *arg, struct error *err)
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
+                         struct error *err)
 {
-    const struct scorer_spec *spec = s->spec;
-    struct range own = partition_part(scorer_n_blocks(spec->data), spec->crew->worker,
-                                      spec->crew->n_workers);
-    enum status st = scorer_score(s, own, take, arg, err);
-    scorer_close(s);
-    return st;
+    return scorer_score_in_threads(s, blocks, &(struct scorer_takers){.then = take, .args = arg}, err);
 }
 
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
                        scorer_take *take, void *arg, struct error *err)
 {
-    struct scorer *s = NULL;
-    TRY(scorer_open(spec, what, &s, err));
-    return score_own_blocks(s, take, arg, err);
+    return scorer_run_in_threads(spec, what, &(struct scorer_takers){.then = take, .args = arg}, err);
 }
 
 enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct scan_exchange *what,
@@ -347,8 +317,11 @@ enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct s
 {
     struct scorer *s = NULL;
     TRY(scorer_open(spec, what, &s, err));
-    s->takers = takers;
-    return score_own_blocks(s, takers->then, NULL, err);
+    struct range own = partition_part(scorer_n_blocks(spec->data), spec->crew->worker,
+                                      spec->crew->n_workers);
+    enum status st = scorer_score_in_threads(s, own, takers, err);
+    scorer_close(s);
+    return st;
 }
 
 struct side_output {
@@ -373,7 +346,8 @@ enum status scorer_side(struct scorer *s, struct range rows, float *vectors, flo
                         struct error *err)
 {
     const struct range blocks = {rows.first / SCORE_BLOCK, (rows.end + SCORE_BLOCK - 1) / SCORE_BLOCK};
-    return scorer_score(s, blocks, copy_side, &(struct side_output){s->spec, rows.first, vectors, bias}, err);
+    struct side_output to = {s->spec, rows.first, vectors, bias};
+    return scorer_score_in_threads(s, blocks, &(struct scorer_takers){.first = copy_side, .args = &to}, err);
 }
 
 static enum status copy_logits(void *logits, uint64_t block, const struct batch *b,
@@ -388,7 +362,7 @@ enum status scorer_batches(const struct scorer_spec *spec, const struct batch *c
 {
     struct scorer *s = mem_alloc(sizeof *s);
     if (!s) return mem_error(err, "scorer", sizeof *s);
-    *s = (struct scorer){.spec = spec, .n_used = n};
+    *s = (struct scorer){.spec = spec, .n_used = n, .takers = {.first = copy_logits, .args = logits}};
     enum status st = make(s, err);
     for (size_t next = 0; next < n && st == ST_OK;) {
         bool more;
@@ -396,7 +370,7 @@ enum status scorer_batches(const struct scorer_spec *spec, const struct batch *c
             s->hands[i].block = next;
             s->hands[i].given = batches[next++];
         }
-        st = round_of_blocks(s, &more, copy_logits, logits, err);
+        st = round_of_blocks(s, &more, err);
     }
     scorer_close(s);
     return st;

@@ -89,11 +89,15 @@ enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchang
                        scorer_take *take, void *arg, struct error *err) MUST_USE;
 
 /* The same for a caller with much work on each block. The thread that has scored a block calls `first`, and
- * the scorer's own thread `then`, before that thread gets another block. Both get that thread's argument. */
+ * the scorer's own thread `then`, before that thread gets another block. Both get that thread's argument,
+ * and `then` may be NULL. The threads take consecutive ranges of the blocks, each in rising order. */
 struct scorer_takers {
     scorer_take *first, *then;
-    void *const *args; /* [threads] */
+    void *args;       /* [threads] */
+    size_t arg_bytes; /* of each; with 0, all threads get the same one */
 };
+enum status scorer_score_in_threads(struct scorer *s, struct range blocks,
+                                    const struct scorer_takers *takers, struct error *err) MUST_USE;
 enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct scan_exchange *what,
                                   const struct scorer_takers *takers, struct error *err) MUST_USE;
 

@@ -18,8 +18,10 @@ struct bin {
     struct metric *metric;
 };
 
+/* Each thread fills bins of its own, whose blocks the first thread's slicing takes at the end. */
 struct slicing {
     const struct scorer_spec *spec;
+    bool *has_warned; /* of a bad input of the named scores, in any thread */
     struct row_values *by;
     size_t n_scores, n;
     struct bin bins[MAX_SLICES];
@@ -53,6 +55,7 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin, str
     if (!b->value) return mem_error(err, "--by", value.n);
     s->n++;
     TRY(evaluator_metric(s->spec->session->spec.settings, s->n_scores, &b->metric, err));
+    metric_set_threads(b->metric, threads_size(s->spec->threads));
     metric_set_named(b->metric, s->n_named, s->n_scores);
     return ST_OK;
 }
@@ -91,6 +94,24 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b, c
         TRY(bin_of(s, value, &s->of_row[i], err));
     }
     for (size_t bin = 0; bin < s->n; bin++) TRY(add_bin(s, bin, block, b, logits, err));
+    return ST_OK;
+}
+
+static enum status warn_of_block(void *arg, UNUSED uint64_t block, UNUSED const struct batch *b,
+                                 UNUSED const float *logits, UNUSED struct error *err)
+{
+    const struct slicing *s = arg;
+    named_scores_warn(&s->ranking, s->has_warned);
+    return ST_OK;
+}
+
+static enum status take_bins(struct slicing *s, const struct slicing *from, struct error *err)
+{
+    for (const struct bin *b = from->bins; b < from->bins + from->n; b++) {
+        size_t bin;
+        TRY(bin_of(s, (struct text){b->value, strlen(b->value)}, &bin, err));
+        TRY(metric_take_blocks(s->bins[bin].metric, b->metric, err));
+    }
     return ST_OK;
 }
 
@@ -227,6 +248,8 @@ static enum status results(struct slicing *s, struct slice **out, size_t *n, str
 
 static enum status make(struct slicing *s, const struct text_cfg *by, struct error *err)
 {
+    s->team = crew_team(s->spec->crew);
+    s->n_scores = s->spec->session->spec.settings->n_scores;
     size_t n = SCORE_BLOCK * s->n_scores;
     ARENA_ARRAY(&s->arena, s->scores, n);
     ARENA_ARRAY(&s->arena, s->logits, n);
@@ -239,25 +262,36 @@ static enum status make(struct slicing *s, const struct text_cfg *by, struct err
     return row_values_open(s->spec->data, by, by->at.file, &s->by, err);
 }
 
-enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cfg *by,
-                            struct slice **slices, size_t *n, struct error *err)
+static void close_slicing(struct slicing *s)
 {
-    struct slicing *s = mem_zeroed(1, sizeof *s);
-    *slices = NULL;
-    *n = 0;
-    if (!s) return mem_error(err, "--by", sizeof *s);
-    s->spec = spec;
-    s->team = crew_team(spec->crew);
-    s->n_scores = spec->session->spec.settings->n_scores;
-    enum status st = make(s, by, err);
-    if (st == ST_OK) st = scorer_run(spec, NULL, add_block, s, err);
-    st = team_agree(&s->team, st, err);
-    if (st == ST_OK) st = share_values(s, err);
-    if (st == ST_OK) st = results(s, slices, n, err);
     for (size_t i = 0; i < s->n; i++) metric_destroy(s->bins[i].metric);
     row_values_close(s->by);
     named_scores_close(&s->ranking);
     arena_close(&s->arena);
+}
+
+enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cfg *by,
+                            struct slice **slices, size_t *n, struct error *err)
+{
+    const size_t n_threads = threads_size(spec->threads);
+    struct slicing *s = mem_zeroed(n_threads, sizeof *s);
+    *slices = NULL;
+    *n = 0;
+    if (!s) return mem_error(err, "--by", n_threads * sizeof *s);
+    bool has_warned = false;
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n_threads; i++) {
+        s[i].spec = spec;
+        s[i].has_warned = &has_warned;
+        st = make(&s[i], by, err);
+    }
+    const struct scorer_takers takers = {add_block, warn_of_block, s, sizeof *s};
+    if (st == ST_OK) st = scorer_run_in_threads(spec, NULL, &takers, err);
+    for (size_t i = 1; st == ST_OK && i < n_threads; i++) st = take_bins(s, &s[i], err);
+    st = team_agree(&s->team, st, err);
+    if (st == ST_OK) st = share_values(s, err);
+    if (st == ST_OK) st = results(s, slices, n, err);
+    for (size_t i = 0; i < n_threads; i++) close_slicing(&s[i]);
     mem_free(s);
     return st;
 }

@@ -1,9 +1,10 @@
 /* Gives the texts of kept columns by row number, both of accepted rows and of the bad ones that
  * were *skipped*, and the values of expressions over these columns. */
-#include "data/prepared/read/cursor.h"
+#include "data/prepared/read/kept.h"
 
-#include <assert.h>
 #include <strings.h>
+
+#include "data/prepared/read/cursor.h"
 
 /* A column may have been requested in other capitals (known_spelling()). */
 static size_t find_kept(const struct layout *l, const char *column)
@@ -25,26 +26,36 @@ static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
     return t.s ? t : (struct text){missing, 0};
 }
 
-enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
-                         struct text *out, struct error *err)
+static enum status need_cursor(struct kept_reader *r, struct error *err)
 {
-    size_t kept = find_kept(&d->inputs.layout, column);
+    return r->cursor ? ST_OK : cursor_open(r->data, &r->cursor, err);
+}
+
+void kept_close(struct kept_reader *r)
+{
+    cursor_close(r->cursor);
+    r->cursor = NULL;
+}
+
+enum status kept_text(struct kept_reader *r, const char *column, uint64_t row,
+                      struct text *out, struct error *err)
+{
+    size_t kept = find_kept(&r->data->inputs.layout, column);
     if (kept == SIZE_MAX)
         return error_set(err, ST_INTERNAL,
                          "column \"%s\" is not stored in the prepared data", column);
-    struct cursor *c = d->kept;
-    if (!c) TRY(cursor_open(d, &c, err));
-    d->kept = c;
+    TRY(need_cursor(r, err));
+    struct cursor *c = r->cursor;
     TRY(cursor_seek(c, row, err));
     *out = text_at(c, kept, row - c->first_row);
     return ST_OK;
 }
 
-enum status dataset_kept_values(struct dataset *d, const char *const *columns, size_t n,
-                                uint64_t row, struct text *out, struct error *err)
+enum status kept_values(struct kept_reader *r, const char *const *columns, size_t n,
+                        uint64_t row, struct text *out, struct error *err)
 {
     for (size_t i = 0; i < n; i++) {
-        TRY(dataset_kept(d, columns[i], row, &out[i], err));
+        TRY(kept_text(r, columns[i], row, &out[i], err));
         if (out[i].s == missing) out[i].s = NULL;
     }
     return ST_OK;
@@ -56,25 +67,36 @@ size_t dataset_skipped(const struct dataset *d)
     return d->segments[d->n_segments].first_skipped;
 }
 
-enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out,
-                               struct error *err)
+enum status kept_skipped_before(struct kept_reader *r, uint64_t row, size_t *out,
+                                struct error *err)
 {
-    struct cursor *c = d->skipped;
-    if (!c) TRY(cursor_open(d, &c, err));
-    d->skipped = c;
-    TRY(cursor_seek_skipped(c, i, err));
-    *out = c->first_row + c->page.skipped[i - c->first_skipped];
+    TRY(need_cursor(r, err));
+    struct cursor *c = r->cursor;
+    TRY(cursor_seek(c, row, err));
+    size_t low = 0;
+    for (size_t high = c->page.n_skipped; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (c->first_row + c->page.skipped[middle] <= row)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *out = c->first_skipped + low;
     return ST_OK;
 }
 
-struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *column)
+enum status kept_skipped_text(struct kept_reader *r, const char *column, size_t i,
+                              struct text *out, struct error *err)
 {
-    const struct cursor *c = d->skipped;
-    assert(c); /* dataset_skipped_at() has found the row */
-    size_t kept = find_kept(&d->inputs.layout, column);
-    if (kept == SIZE_MAX) return (struct text){"", 0};
+    const size_t kept = find_kept(&r->data->inputs.layout, column);
+    *out = (struct text){"", 0};
+    if (kept == SIZE_MAX) return ST_OK;
+    TRY(need_cursor(r, err));
+    struct cursor *c = r->cursor;
+    TRY(cursor_seek_skipped(c, i, err));
     /* In a page, the texts of the skipped rows follow those of the accepted ones. */
-    return text_at(c, kept, c->page.n_rows + i - c->first_skipped);
+    *out = text_at(c, kept, c->page.n_rows + i - c->first_skipped);
+    return ST_OK;
 }
 
 struct row_values {

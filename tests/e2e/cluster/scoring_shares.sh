@@ -41,7 +41,8 @@ expect_exit 0 "eval of the rows that have a user" "$MTPS" eval runs/c --json --s
 for metric in gauc gxauc ndcg@3; do
     same "$metric leaves out the others" "$(json "$metric" <"$out" | cut -c1-11)" "$(json "$metric" <alone.json | cut -c1-11)"
 done
-expect_exit 0 "eval on three workers, of which one meets new users" ranks 4 "$MTPS" eval runs/c --json --by 'is new'
+expect_exit 0 "eval on three workers, of which one meets new users" ranks 4 "$MTPS" eval runs/c --json --by 'is new' \
+    --set cluster.threads=3
 check "gives the same metrics" cmp alone.json "$out"
 
 predict=(predict runs/c input.csv --keep row)
@@ -49,7 +50,7 @@ expect_exit 0 "predict in one process" "$MTPS" "${predict[@]}" -o alone.csv
 same "has a line for every row, in order" "$(cut -d, -f1 input.csv | checksum)" "$(cut -d, -f1 alone.csv | checksum)"
 expect_exit 0 "predict on three threads" "$MTPS" "${predict[@]}" --set cluster.threads=3
 check "gives the same bytes" cmp alone.csv "$out"
-expect_exit 0 "predict on two workers" ranks 3 "$MTPS" "${predict[@]}" -o two.csv.gz
+expect_exit 0 "predict on two workers" ranks 3 "$MTPS" "${predict[@]}" -o two.csv.gz --set cluster.threads=5
 check "says nothing of lanes, which only training has" test -z "$(grep 'workers are idle' "$err")"
 same_bytes "gives the same text, compressed" alone.csv <(gzip -dc two.csv.gz)
 expect_exit 0 "one process compresses" "$MTPS" "${predict[@]}" -o alone.csv.gz
@@ -63,6 +64,6 @@ expect_exit 0 "scores into a compressed file" "$MTPS" predict --bundle bundle in
 same_bytes "the same text" alone.csv <(gzip -dc bundle.csv.gz)
 check "and reports rows without a group" grep -q '^warning: --input: 100000 of 300000 labelled rows have no value in user' "$err"
 head -n 4 input.csv >few.csv
-expect_exit 0 "predict with more workers than rows" ranks 4 "$MTPS" predict runs/c few.csv --keep row
+expect_exit 0 "predict with more workers than rows" ranks 4 "$MTPS" predict runs/c few.csv --keep row --set cluster.threads=3
 same_bytes "gives the same bytes" <(head -n 4 alone.csv) "$out"
 finish

@@ -1,6 +1,7 @@
 /* data/dataset: which rows are selected, kept columns, batches from rows. */
 #include "common/base/hash.h"
 #include "data/prepared/read/dataset_stats.h"
+#include "data/prepared/read/kept.h"
 #include "tests/lib/failing.h"
 #include "tests/unit/prepared/data_sample.h"
 
@@ -157,21 +158,23 @@ static void test_kept_texts(void **state)
                s, BODY, SETS("data.joins=[{files: [\"${dir}/users.csv\"], key: user}]")));
     s->spec.keep = (struct keep_request){keep, 3, "--keep"};
     expect_ok(s, data_sample_open(s, USE_TRAIN));
+    struct kept_reader kept = {.data = s->data};
     for (uint64_t i = 0; i < ROWS; i += 37) {
         char want[64];
         struct text t;
-        expect_ok(s, dataset_kept(s->data, "row", i, &t, &s->err));
+        expect_ok(s, kept_text(&kept, "row", i, &t, &s->err));
         snprintf(want, sizeof want, "%d", (int)i);
         assert_int_equal(t.n, strlen(want));
         assert_memory_equal(t.s, want, t.n);
-        expect_ok(s, dataset_kept(s->data, "city", i, &t, &s->err));
+        expect_ok(s, kept_text(&kept, "city", i, &t, &s->err));
         uint64_t user = i * 7919 % 53;
         const char *city = user == 0 ? "Bonn, am Rhein" : user == 1 ? "y" : "";
         assert_int_equal(t.n, strlen(city));
         assert_memory_equal(t.s, city, t.n);
     }
     struct text t;
-    assert_int_equal(dataset_kept(s->data, "nothing", 0, &t, &s->err), ST_INTERNAL);
+    assert_int_equal(kept_text(&kept, "nothing", 0, &t, &s->err), ST_INTERNAL);
+    kept_close(&kept);
 }
 
 /* A column to keep that is not there is a usage error with the nearest one. */

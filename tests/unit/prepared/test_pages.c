@@ -4,6 +4,7 @@
 #include "data/prepared/read/cursor.h"
 #include "data/prepared/read/selected_rows.h"
 #include "data/prepared/read/store.h"
+#include "data/prepared/read/kept.h"
 #include "tests/unit/prepared/checks.h"
 
 #define DATA "data: {train: {files: [\"${dir}/a.csv\"]}, bad_rows: {max: 5000}}\n"
@@ -412,22 +413,24 @@ static void test_bad_rows_among_good_ones(void **state)
         data_sample_train(s, BODY, NULL);
         expect_pages(s, &shape);
         assert_int_equal(dataset_skipped(s->data), n_bad);
+        struct kept_reader kept = {.data = s->data};
         for (size_t i = 0, bad = 0; i <= shape.n_rows; i++) {
             char want[32];
             struct text got;
             for (size_t k = 0; k < bad_before(i); k++, bad++) {
-                uint64_t at;
-                expect_ok(s, dataset_skipped_at(s->data, bad, &at, &s->err));
-                assert_int_equal(at, i);
+                expect_ok(s, kept_skipped_text(&kept, "id", bad, &got, &s->err));
                 snprintf(want, sizeof want, "bad%zu", bad);
-                expect_same_text(dataset_skipped_text(s->data, bad, "id"),
-                                 bad % 3 ? want : "");
+                expect_same_text(got, bad % 3 ? want : "");
             }
             if (i == shape.n_rows) break;
             snprintf(want, sizeof want, "%zu", i);
-            expect_ok(s, dataset_kept(s->data, "x", i, &got, &s->err));
+            expect_ok(s, kept_text(&kept, "x", i, &got, &s->err));
             expect_same_text(got, want);
+            size_t before;
+            expect_ok(s, kept_skipped_before(&kept, i, &before, &s->err));
+            assert_int_equal(before, bad);
         }
+        kept_close(&kept);
     }
 }
 

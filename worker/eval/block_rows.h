@@ -1,0 +1,37 @@
+/* Fetches the embedding rows for a round of scoring, in which each thread has one block of examples.
+ *
+ * In a single process, each thread looks up its own. Otherwise the threads merge their keys, so that
+ * one pull serves the whole round and has each key once. Each thread then copies its embedding rows
+ * out of the replies. So a worker holds only one piece of a pull (client_pull.h) beside its blocks. */
+#ifndef MTPS_WORKER_EVAL_BLOCK_ROWS_H
+#define MTPS_WORKER_EVAL_BLOCK_ROWS_H
+
+#include "data/feature/batch.h"
+#include "worker/client/client.h"
+
+/* All pointers are borrowed. */
+struct block_rows_spec {
+    struct client *client;
+    struct threads *threads;
+    size_t n_tables;
+    const size_t *dim;    /* [n_tables] */
+    const size_t *source; /* as in lanes_spec */
+    size_t cache_bytes;   /* for what other ranks have sent (row_cache.h); may be 0 */
+};
+
+struct block_rows;
+enum status block_rows_create(const struct block_rows_spec *spec, struct block_rows **out,
+                              struct error *err) MUST_USE;
+void block_rows_destroy(struct block_rows *r);
+
+/* A round has three steps, and each must end before the next begins. */
+
+/* 1. Each thread that has a block gives its tables[n_tables], which stay borrowed for the round. */
+enum status block_rows_ask(struct block_rows *r, size_t thread,
+                           const struct batch_table *tables, struct error *err) MUST_USE;
+/* 2. The pool's owner calls this between two runs. */
+enum status block_rows_pull(struct block_rows *r, struct error *err) MUST_USE;
+/* 3. Each thread that has asked takes its [n_tables] -> [keys, dim], which are valid until it asks again. */
+const float *const *block_rows_take(struct block_rows *r, size_t thread);
+
+#endif
