@@ -89,6 +89,11 @@ static void plan_tables(struct guess *g, const struct recipe *r)
             p->item_optimizer = guess_print(g, "adagrad: {lr: 0.02%s}", start);
 }
 
+static double usual_epochs(double rows)
+{
+    return fmin(MOST_EPOCHS, 2800 / sqrt(rows));
+}
+
 /* Sets g->plan for training on so many rows: AdamW with a cosine schedule. Its weight decay
  * keeps the network from growing overconfident, so it can train to the end of the schedule. */
 static void apply(struct guess *g, const struct recipe *r, double rows)
@@ -117,7 +122,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
         p->batch_size *= 2;
     /* A short length must not shorten the limit too, or counters would get fewer epochs than their rival. */
-    double epochs = r->length * fmin(MOST_EPOCHS, 2800 / sqrt(rows));
+    double epochs = r->length * usual_epochs(rows);
     epochs = fmax(1, floor(fmin(epochs, fmax(r->length, 1) * r->most_epochs)));
     if (r->is_steady) epochs = ceil(r->length);
     double rate = rows < 5e5 && !r->is_steady ? 0.01 : 0.003;
@@ -126,7 +131,9 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->optimizer = guess_print(g, "adam: {lr: %g, weight_decay: %.2g}", rate, decay);
     plan_tables(g, r);
     p->schedule = r->is_steady && epochs == 1 ? NULL : "cosine: {}";
-    p->reset = epochs > 1 && !r->is_steady;
+    /* Tables that restart are spared the decay, which would keep rare ids from learning the later rows. So they
+     * also suit a log that is too large for a second epoch. */
+    p->reset = (epochs > 1 || usual_epochs(g->rows) < 2) && !r->is_steady;
 }
 
 /* The work of training g->plan on so many rows. Reading a value costs about as much as 300

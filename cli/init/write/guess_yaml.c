@@ -230,7 +230,11 @@ static void write_tables(struct guess *g, struct buffer *b)
     size_t n_rare = 0;
     for (size_t i = 0; p->reset && i < g->n_columns; i++) n_rare += guess_has_rare_ids(g, &g->columns[i]);
     buffer_puts(b, "tables:\n");
-    if (n_rare)
+    if (n_rare && !strcmp(p->epochs, "1"))
+        text_comment(b, 2,
+                     "Tables with each_epoch keep their learning rate during the decay, because their ids "
+                     "have few examples each. In a second epoch they would restart.");
+    else if (n_rare)
         text_comment(b, 2,
                      "Tables with each_epoch restart in every epoch, because their ids have few "
                      "examples each and later epochs would memorise the labels. A hot start keeps "

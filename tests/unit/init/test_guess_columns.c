@@ -370,6 +370,26 @@ static void test_any_size(void **state)
     }
 }
 
+/* The decay of a large log's only epoch spares the tables of rare ids. */
+static void test_one_epoch_spares_rare_ids(void **state)
+{
+    struct guess_sample *f = *state;
+    struct settings *s;
+    guess_line(f, "shop,page,click");
+    for (int i = 0; i < 2000; i++)
+        guess_line(f, "s%d,p%d,%d", i % 331, i % 7, guess_click(i));
+    guess_good(f, "click");
+    f->g->rows = 2e6;
+    assert_int_equal(guess_tune(f->g, false, &f->err), ST_OK);
+    assert_int_equal(guess_yaml(f->g, &f->yaml, &f->err), ST_OK);
+    assert_int_equal(settings_parse(f->yaml, "draft", NULL, 0, &s, &f->err), ST_OK);
+    assert_true(s->train.epochs == 1 && s->train.schedule.decay == DECAY_COSINE);
+    assert_int_equal(s->n_tables, 2);
+    assert_string_equal(s->tables[1].name, "shop");
+    assert_true(s->tables[1].evict.each_epoch && !s->tables[0].evict.each_epoch);
+    settings_destroy(s);
+}
+
 /* Whichever allocation fails, it is said and nothing leaks. */
 static void test_memory(void **state)
 {
@@ -419,6 +439,7 @@ int main(void)
         GUESS_TEST(test_yaml_of_odd_names),
         GUESS_TEST(test_yaml_ranges),
         GUESS_TEST(test_any_size),
+        GUESS_TEST(test_one_epoch_spares_rare_ids),
         GUESS_TEST(test_memory),
     };
     return cmocka_run_group_tests_name("guess_columns", tests, NULL, NULL);
