@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,8 +12,11 @@
 #include "common/config/auto_epochs.h"
 #include "common/config/decisions.h"
 #include "common/config/print/diff.h"
+#include "common/config/shape.h"
+#include "common/math/optim_convert.h"
 #include "common/store/earlier_run.h"
 #include "worker/early_stop.h"
+#include "worker/hot/plan/rates.h"
 #include "worker/learnt/new_rows.h"
 #include "worker/report/decisions_file.h"
 #include "worker/session/shape_history.h"
@@ -102,6 +106,82 @@ static void log_shape(const struct train_run *r)
                  now->bf16 ? "f32 to bf16" : "bf16 to f32", r->state.step);
 }
 
+#define IF_FORGOTTEN                                                                     \
+    "if you did not mean that, stop the run and set the earlier rate again"
+
+static bool is_frozen(const struct rates *r, uint8_t place)
+{
+    return r->v[place].from == UINT64_MAX || r->v[place].scale == 0;
+}
+
+static bool is_network_frozen(const struct rates *r)
+{
+    for (size_t i = 0; r && i < r->n_dense; i++)
+        if (!is_frozen(r, r->dense[i])) return false;
+    return r != NULL;
+}
+
+static void warn_of_network_rate(const struct session *session,
+                                 const struct settings *then)
+{
+    const struct train_cfg *t = &session->spec.settings->train;
+    const struct optimizer_cfg a = shape_optimizer(t, then->train.optimizer),
+                               b = shape_optimizer(t, t->optimizer);
+    if (a.lr == b.lr) return;
+    const double rate = optim_rescaled_rate(&b);
+    if (is_network_frozen(session->rates))
+        log_line(LOG_WARN, "train",
+                 "the new learning rate in train.optimizer has no effect, "
+                 "because the hot start has frozen the network");
+    else if (b.batches > 1 && fabs(rate - optim_rescaled_rate(&a)) <= 1e-6 * rate)
+        log_line(
+            LOG_WARN, "train",
+            "the new learning rate in train.optimizer has no effect: "
+            "for batches of %zu rows, both %g and %g are rescaled to the limit of %.3g; "
+            "choose a rate below %.3g or above %.3g",
+            t->batch_size, a.lr, b.lr, rate, rate / sqrt(b.batches), rate);
+    else if (b.lr > a.lr)
+        log_line(
+            LOG_WARN, "train",
+            "this resume raises the learning rate in train.optimizer from %g to %g; " IF_FORGOTTEN,
+            a.lr, b.lr);
+}
+
+static double rate_of(const struct settings *s, const char *table)
+{
+    return model_tables_cfg(s, table).optimizer.lr;
+}
+
+static void warn_of_table_rates(const struct session *session,
+                                const struct settings *then)
+{
+    const struct settings *now = session->spec.settings;
+    const struct model_tables *tables = session->tables;
+    const struct rates *r = session->rates;
+    bool is_changed = now->tables[0].optimizer.lr != then->tables[0].optimizer.lr,
+         acts = false;
+    const char *raised = NULL;
+    size_t n_raised = 0;
+    for (size_t i = 0; i < tables->n; i++) {
+        const double a = rate_of(then, tables->name[i]),
+                     b = rate_of(now, tables->name[i]);
+        is_changed |= a != b;
+        if (a == b || tables->is_given[i] || (r && is_frozen(r, r->tables[i]))) continue;
+        acts = true;
+        if (b > a && !n_raised++) raised = tables->name[i];
+    }
+    if (raised)
+        log_line(
+            LOG_WARN, "train",
+            "this resume raises the learning rate of table %s from %g to %g%s; " IF_FORGOTTEN,
+            raised, rate_of(then, raised), rate_of(now, raised),
+            n_raised > 1 ? ", and that of other tables too" : "");
+    if (is_changed && !acts)
+        log_line(LOG_WARN, "train",
+                 "the new learning rate of the embeddings has no effect, "
+                 "because each table is frozen or has a rate of its own");
+}
+
 static void log_changes(const struct train_run *r, const struct settings *then,
                         const struct train_state *stored)
 {
@@ -110,6 +190,10 @@ static void log_changes(const struct train_run *r, const struct settings *then,
     log_length(r, then);
     const struct decision *rates = decisions_find(now, RATE_CHANGES);
     if (rates) log_line(LOG_INFO, "train", "the learning rates change %s", rates->text);
+    if (r->state.step < r->total_steps && !r->state.stopped_early) {
+        warn_of_network_rate(r->spec->session, then);
+        warn_of_table_rates(r->spec->session, then);
+    }
     if (stored->has_best && stored->best_step != stored->step && !now->train.early_stop)
         log_line(LOG_WARN, "train",
                  "early stopping is now off, so the best checkpoint, of step %" PRIu64

@@ -8,7 +8,7 @@
 #include "common/config/decisions.h"
 #include "common/config/shape.h"
 #include "common/kinds/optimizer.h"
-#include "common/math/optim.h"
+#include "common/math/optim_convert.h"
 #include "worker/early_stop.h"
 #include "worker/hot/plan/rates.h"
 
@@ -58,10 +58,9 @@ static const char *why_batch(const struct settings *s)
 static void record_rate(const struct settings *s, const char *name, const char *table,
                         struct optimizer_cfg cfg)
 {
-    enum { AFTER_RISING = 1000 }; /* updates */
     cfg = shape_optimizer(&s->train, cfg);
     if (!optimizer_entry(&cfg)->raises_rate || cfg.batches == 1) return;
-    const double rate = cfg.lr * (double)optim_make(&cfg, cfg.lr, AFTER_RISING).rise;
+    const double rate = optim_rescaled_rate(&cfg);
     decisions_put(s,
                   (struct decision){name, DECIDED_NUMBER(rate), .of = table,
                                     .key = "train.base_batch_size"},

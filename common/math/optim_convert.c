@@ -4,6 +4,13 @@
 #include <float.h>
 #include <math.h>
 
+double optim_rescaled_rate(const struct optimizer_cfg *cfg)
+{
+    enum { AFTER_RISING = 1000 }; /* updates */
+    if (!optimizer_entry(cfg)->raises_rate) return cfg->lr;
+    return cfg->lr * (double)optim_make(cfg, cfg->lr, AFTER_RISING).rise;
+}
+
 const char *optim_other_meaning(const struct optimizer_cfg *now,
                                 const struct optimizer_cfg *then)
 {

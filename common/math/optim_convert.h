@@ -29,4 +29,7 @@ float optim_convert(const struct optimizer_cfg *now, const struct optim_conversi
 /* FTRL computes each weight anew from z and n. This gives the z with which w stays. */
 float optim_anchor(const struct optimizer_cfg *cfg, float w, float z, float n);
 
+/* The learning rate that a step of cfg->batches base batches has once it has risen, without a schedule. */
+double optim_rescaled_rate(const struct optimizer_cfg *cfg);
+
 #endif

@@ -26,6 +26,7 @@ before=$(error_of_a)
 expect_exit 75 "  is given a rate, and takes no step" "${train[@]}" "$sparse" --until 2
 expect_exit 75 "  goes on with another dense rate" "${train[@]}" "$dense" --until 5
 expect_exit 0 "  and with another sparse one, on three ranks" ranks 3 "${train[@]}" "$dense" "$sparse"
+same "  does not warn of lower rates" 0 "$(grep -cE 'resume raises|has no effect' "$err")"
 check "  logs both" grep -qF "$changes" "$err"
 check "  and has used each from its step on" \
     awk "BEGIN { exit !(($(error_of_a) / ($before * 0.88 ^ 3 * 0.94 ^ 3) - 1) ^ 2 < 1e-8) }"
@@ -35,7 +36,18 @@ same "  and its result has the changes" "$changes" "$(jq -r .rate_changes "$out"
 cp run/config.yaml stored.yaml
 expect_error 78 'already finished.*lr from 0.01 to 0.05' "  but it refuses another rate" "${train[@]}" "$sparse"
 same_bytes "  and keeps its configuration" stored.yaml run/config.yaml
-expect_exit 0 "  unless it gets more steps" "${train[@]}" --set train.epochs=2
+expect_exit 0 "  unless it gets more steps" "${train[@]}" --set train.epochs=2 -q
+check "  and then warns of the higher dense rate" grep -q 'raises .* train.optimizer from 0.01 to 0.05' "$err"
+check "  and of the sparse one" grep -q 'raises .* table id from 0.04 to 0.1' "$err"
+
+# Adam's rate is doubled for four base batches, up to 0.01.
+capped() { "$MTPS" train m.yaml -q --set train.base_batch_size=2 "$sparse" --run-dir "$1" --set train.optimizer.adam.lr="$2" "${@:3}"; }
+expect_exit 75 "a run with a raised batch" capped capped 0.009 --until 2
+expect_exit 75 "  takes rates that cannot act" capped capped 0.006 --until 4 --set tables.default.optimizer.sgd.lr=0.2
+check "  and names one that would" grep -q 'has no effect.*below 0.005' "$err"
+check "  and says that no table has the default" grep -q 'embeddings has no effect' "$err"
+expect_exit 0 "  takes that rate" capped capped 0.004 --set tables.default.optimizer.sgd.lr=0.2
+same "  without a warning" 0 "$(grep -c 'has no effect' "$err")"
 
 early=("$MTPS" train m.yaml --run-dir early --set data.valid=rows.csv --set train.epochs=50
     --set train.early_stop.metric=rmse --set train.early_stop.patience=1)
