@@ -6,6 +6,8 @@
 
 #include "common/base/mem.h"
 #include "common/config/config.h"
+#include "common/config/decisions.h"
+#include "common/config/large_batch.h"
 #include "worker/session/session_shape.h"
 #include "worker/session/shape_history.h"
 
@@ -106,6 +108,24 @@ static enum status set_lowered(struct job *j, struct run_shape shape,
     return shape_set(j->settings, small.shape, err);
 }
 
+static void warn_of_missed_batch(const struct job *j)
+{
+    const struct settings *s = j->settings;
+    if (s->made_of) return; /* a pretraining has other keys */
+    struct large_batch b = large_batch_missed(s, session_shape_facts(j->session, s));
+    if (b.batch) {
+        log_line(
+            LOG_WARN, "train",
+            "this run is long enough for batches of %zu rows, which are much faster on many cores, "
+            "but it keeps %zu, because %s; for the large batch, start a new run with%s",
+            b.batch, s->train.batch_size, b.causes.text, b.options.text);
+        decisions_put(
+            s, (struct decision){"train.missed_batch_size", DECIDED_COUNT(b.batch)},
+            "%s; a new run gets this batch with%s", b.causes.text, b.options.text);
+    }
+    large_batch_close(&b);
+}
+
 enum status job_shape_choose(struct job *j, const char **obstacle, struct error *err)
 {
     struct run_shape shape;
@@ -119,8 +139,10 @@ enum status job_shape_choose(struct job *j, const char **obstacle, struct error 
             (unsigned long long)shape.staleness,
             shape.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32",
             (unsigned long long)shape.network_staleness);
-    return obstacle ? set_lowered(j, shape, obstacle, err)
-                    : shape_set(j->settings, shape, err);
+    if (!obstacle) return shape_set(j->settings, shape, err);
+    TRY(set_lowered(j, shape, obstacle, err));
+    warn_of_missed_batch(j);
+    return ST_OK;
 }
 
 enum status job_shape_choose_again(struct job *j, struct error *err)
@@ -138,7 +160,9 @@ enum status job_shape_choose_again(struct job *j, struct error *err)
     if (!changes)
         log_line(LOG_INFO, "train", "train.batch_size: auto keeps the run's %zu rows",
                  kept.batch);
-    return shape_set(s, changes ? shape : kept, err);
+    TRY(shape_set(s, changes ? shape : kept, err));
+    warn_of_missed_batch(j);
+    return ST_OK;
 }
 
 void job_shape_warn(const struct job *j)

@@ -335,19 +335,24 @@ size_t shape_least_steps(size_t factor)
     return factor <= 32 ? 2000 : 1500;
 }
 
-static size_t factor_for(const struct settings *s, struct shape_facts facts)
+size_t shape_factor(size_t base, struct shape_facts facts, double epochs)
 {
-    const double rows = (double)facts.rows;
-    if (shape_why_fixed(s) || shape_decays_strongly(s, rows * s->train.epochs)) return 1;
-    const double all = rows * shape_counted_epochs(s, facts.continues_model);
+    const double rows = (double)facts.rows, all = rows * epochs;
     double most = fmin(rows / LEAST_EPOCH_STEPS, MOST_BATCH);
     if (facts.row_floats)
         most = fmin(most, MOST_INPUT_BYTES / (double)(facts.row_floats * sizeof(float)));
     for (size_t k = SHAPE_MOST_FACTOR; k >= SHAPE_LEAST_FACTOR; k /= 2)
-        if ((double)(k * s->train.base_batch_size) <=
-            fmin(most, all / (double)shape_least_steps(k)))
+        if ((double)(k * base) <= fmin(most, all / (double)shape_least_steps(k)))
             return k;
     return 1;
+}
+
+static size_t factor_for(const struct settings *s, struct shape_facts facts)
+{
+    const double rows = (double)facts.rows * s->train.epochs;
+    if (shape_why_fixed(s) || shape_decays_strongly(s, rows)) return 1;
+    return shape_factor(s->train.base_batch_size, facts,
+                        shape_counted_epochs(s, facts.continues_model));
 }
 
 /* Many lanes can be dealt evenly, but merging their keys takes a notable part of a small model's step. */

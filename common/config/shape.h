@@ -37,6 +37,8 @@ struct shape_facts {
 
 /* The steps that auto leaves a run whose batch is so many base batches. */
 size_t shape_least_steps(size_t factor);
+/* The base batches in the batch of a run of so many epochs, if no setting prevents a large one. */
+size_t shape_factor(size_t base, struct shape_facts facts, double epochs);
 
 /* Whether the configuration lacks this key, or has it as auto. That holds after shape_set() too. */
 bool shape_is_open(const struct settings *s, const char *key);

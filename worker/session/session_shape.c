@@ -68,11 +68,18 @@ enum status session_small_batch(const struct session *s, const struct settings *
     return ST_OK;
 }
 
-enum status session_shape(const struct session *s, const struct settings *settings,
-                          size_t workers, struct run_shape *out, struct error *err)
+struct shape_facts session_shape_facts(const struct session *s,
+                                       const struct settings *settings)
 {
     struct shape_facts facts = facts_of_rows(s);
     facts.row_floats = count_row_floats(settings, s->schema);
+    return facts;
+}
+
+enum status session_shape(const struct session *s, const struct settings *settings,
+                          size_t workers, struct run_shape *out, struct error *err)
+{
+    struct shape_facts facts = session_shape_facts(s, settings);
     *out = shape_for(settings, facts, workers);
     if (out->batch == settings->train.batch_size) return ST_OK;
     TRY(count_params(settings, s->schema, &facts.params, err));

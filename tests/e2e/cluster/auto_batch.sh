@@ -67,6 +67,12 @@ same "trains in the same shape" "$long" "$(shape "$cell")"
 expect_exit 0 "a run with its seed" train seeded --seed "${cell##*-}"
 same "has the same model" "$(digest runs/seeded)" "$(digest "runs/$cell")"
 
+decayed=(--set train.optimizer.adam.weight_decay=0.1)
+expect_exit 0 "a long run with a strong weight decay" train decayed --dry-run -q "${decayed[@]}"
+check "is told a value that fits" grep -q 'batches of 16 rows.* --set train.optimizer.adam.weight_decay=0.01$' "$err"
+expect_exit 0 "its plan" "$MTPS" plan long.yaml "${decayed[@]}"
+check "too" grep -q 'weight_decay=0.01$' "$err"
+
 large=(--dry-run --set train.batch_size=2048 --set train.epochs=200)
 expect_exit 0 "a named batch with enough steps" train named "${large[@]}"
 same "gets no warning" 0 "$(grep -c 'of AUC' "$err")"

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/config/large_batch.h"
 #include "common/config/shape.h"
 #include "common/config/small_batch.h"
 #include "tests/unit/config/config_text.h"
@@ -223,6 +224,69 @@ static void test_steps_keep_their_rows(void **state)
     assert_int_equal(shape_steps(&t, UINT64_MAX), UINT64_MAX);
 }
 
+static size_t batch_with_options(const char *lines, char *options,
+                                 struct shape_facts facts)
+{
+    const char *sets[8] = {0};
+    char text[1024];
+    for (size_t n = 0; (options = strstr(options, " --set ")); n++) {
+        *options = '\0';
+        options += strlen(" --set ");
+        sets[n] = *options == '\'' ? strtok_r(options, "'", &options) : options;
+    }
+    snprintf(text, sizeof text, "%s%s", config_least, lines);
+    struct settings *s = config_parse(text, sets);
+    const size_t batch = shape_for(s, facts, 2).batch;
+    settings_destroy(s);
+    return batch;
+}
+
+#define AUTO " --set train.batch_size=auto"
+#define DECAY "optimizer: {adam: {lr: 0.003, weight_decay: 0.05}}"
+
+static void test_the_advised_values_give_the_large_batch(void **state)
+{
+    (void)state;
+    static const struct {
+        uint64_t millions;
+        const char *lines, *options;
+    } cases[] = {
+        {100, "", NULL},
+        {30, "train: {batch_size: 32, " DECAY "}", NULL},
+        {900, "train: {batch_size: 8192}", NULL},
+        {100, "train: {max_steps: 1000}", NULL},
+        {100, "follow: {enabled: true}\ntrain: {batch_size: 1024}", NULL},
+        {100, "train: {" DECAY "}", " --set train.optimizer.adam.weight_decay=0.0011"},
+        {100, "train: {batch_size: 512, " DECAY "}",
+         AUTO
+         " --set train.base_batch_size=512 --set train.optimizer.adam.weight_decay=0.00057"},
+        {100, "train: {schedule: {warmup_steps: 100}}", AUTO},
+        {100, "train: {eval_every: 6400 steps}",
+         AUTO " --set 'train.eval_every=100 steps'"},
+        {100, "train: {max_steps: 50000}",
+         AUTO " --set train.max_steps=null --set train.epochs=0.512"},
+        {100, "train: {optimizer: sgd}", " --set train.optimizer=adam"},
+        {100, "tables: {default: {optimizer: adam}}",
+         " --set tables.default.optimizer=adagrad"},
+        {100, "tables: {user: {optimizer: sgd}}", " --set tables.user.optimizer=adagrad"},
+        {2, "train: {epochs: 50}\ntables: {user: {evict: {each_epoch: true}}}",
+         " --set tables.user.evict.each_epoch=false"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct settings *s = config_more(cases[i].lines);
+        struct error err;
+        const struct shape_facts facts = rows(cases[i].millions * 1000000);
+        assert_int_equal(shape_set(s, shape_for(s, facts, 2), &err), ST_OK);
+        struct large_batch b = large_batch_missed(s, facts);
+        assert_string_equal(b.batch ? b.options.text : "",
+                            cases[i].options ? cases[i].options : "");
+        if (b.batch)
+            assert_int_equal(batch_with_options(cases[i].lines, b.options.text, facts),
+                             b.batch);
+        large_batch_close(&b);
+        settings_destroy(s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +297,7 @@ int main(void)
         cmocka_unit_test(test_the_file_decides_what_it_names),
         cmocka_unit_test(test_a_resume_keeps_what_is_open),
         cmocka_unit_test(test_steps_keep_their_rows),
+        cmocka_unit_test(test_the_advised_values_give_the_large_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,19 @@
+/* Finds the settings that keep a long run from the batch that `train.batch_size: auto` gives such a run
+ * (shape.h), and values for them that fit it. */
+#ifndef MTPS_CONFIG_LARGE_BATCH_H
+#define MTPS_CONFIG_LARGE_BATCH_H
+
+#include "common/base/containers/buffer.h"
+#include "common/config/shape.h"
+
+struct large_batch {
+    size_t batch;          /* 0: no setting prevents a large batch */
+    struct buffer causes;  /* clauses that name the settings */
+    struct buffer options; /* " --set KEY=VALUE" for each; together they give `batch` */
+};
+
+/* The settings have their shape. */
+struct large_batch large_batch_missed(const struct settings *s, struct shape_facts facts);
+void large_batch_close(struct large_batch *b);
+
+#endif

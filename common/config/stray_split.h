@@ -1,0 +1,10 @@
+/* Warns if the filters that split one log by a hash are still in force although the test has other files. */
+#ifndef MTPS_CONFIG_STRAY_SPLIT_H
+#define MTPS_CONFIG_STRAY_SPLIT_H
+
+#include "common/config/settings.h"
+
+/* Leader. data.eval.where has kept so many of all rows of its files. */
+void stray_split_warn(const struct data_cfg *data, uint64_t kept, uint64_t all);
+
+#endif
