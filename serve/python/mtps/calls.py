@@ -7,8 +7,7 @@ import os
 from collections.abc import Iterator
 from typing import Any
 
-from mtps.config import OPERATIONAL, Setup, unresolved
-from mtps.program import Error, call
+from mtps.config import OPERATIONAL, Setup, stored_settings, unresolved
 
 ID = "call.id"  # file in a run directory that identifies the settings of its train() call
 _BASE_BATCH = 1024  # what a run without a batch size had up to release 0.8.0, unless it stored a base batch
@@ -49,7 +48,7 @@ def _is_of_call(folder: str, setup: Setup) -> bool:
     if set(ids) & set(setup.ids()):
         return True
     # Up to release 0.8.0 there is only the hash of all keys, which no other release can compute.
-    return len(ids) == 1 and _has_settings(folder, setup)
+    return len(ids) == 1 and has_settings(folder, setup)
 
 
 def _decisions(folder: str) -> dict[str, Any]:
@@ -66,14 +65,11 @@ def _has_mixed_rates(folder: str) -> bool:
     return any("train.rate_changes" in _decisions(os.path.join(folder, part)) for part in ("", "holdout", "pretrain"))
 
 
-def _has_settings(folder: str, setup: Setup) -> bool:
+def has_settings(folder: str, setup: Setup) -> bool:
     """Whether the run's config.yaml, as this release reads it, is what the call asks for."""
-    try:
-        stored = json.loads(call(["config", "get", "-c", os.path.join(folder, "config.yaml")], False))
-    except Error:
+    if not (stored := stored_settings(folder)):
         return False
-    wanted = json.loads(call(["config", "get", *setup.words], False))
-    then, now = dict(_leaves(stored)), dict(_leaves(wanted))
+    then, now = dict(_leaves(stored)), dict(_leaves(setup.settings))
     were_set = _set_keys(folder, stored)
     return all(
         then.get(path) == now.get(path) or _is_decided(path, then.get(path), now.get(path), setup, were_set)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import json
 import os
@@ -263,6 +264,19 @@ def settings_of(config: ConfigLike, *options: str) -> Any:
     return json.loads(call(["config", "get", *options, "-c", file_of(config)]))
 
 
+def _get_quietly(*words: str) -> Any:
+    """`mtps config get` without the warnings, which training gives too."""
+    return json.loads(call(["config", "get", *words], reword=lambda line: None if line.startswith("warning: ") else line))
+
+
+def stored_settings(run: str) -> Any:
+    """Those of a run directory. They are empty if it is damaged, which training reports."""
+    try:
+        return _get_quietly("-c", os.path.join(run, "config.yaml"))
+    except Error:
+        return {}
+
+
 def find(tree: Any, key: str) -> Any:
     """The value of a key such as data.joins.0.files in the result of settings_of(), or None."""
     for name in key.split("."):
@@ -294,6 +308,11 @@ class Setup:
 
     def __init__(self, config: ConfigLike, changes: Optional[Mapping[str, Any]], **sources: Data) -> None:
         sources = {name: tables.as_table(data) for name, data in sources.items()}
+        self._given = {*(changes or ()), *(f"data.{name}.files" for name, data in sources.items() if data is not None)}
+        split = self._validation_split(config, changes or {}, sources)
+        self.has_drafted_validation = "data.valid.where" in split and isinstance(config, Config)
+        # The program takes no fraction beside files. splits.py removes the filters, which a begun run may need.
+        changes = {**{key: None for key in split if key != "data.valid.where"}, **(changes or {})}
         self.words = arguments(config, changes, sources)
         self._yaml = json.loads(call(["config", "show", "--json", *self.words]))["text"]
         self._written = json.loads(call(["config", "get", "--written", *self.words]))
@@ -303,6 +322,34 @@ class Setup:
         found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*)$', self._yaml, re.M)
         text = found[1] if found else "model"
         self.name: str = json.loads(text) if text.startswith('"') else text
+
+    def _validation_split(self, config: ConfigLike, changes: Mapping[str, Any], sources: Mapping[str, Data]) -> list[str]:
+        """The keys that choose validation rows among the training rows, although the call passes its own."""
+        if not self.passes("valid"):
+            return []
+        others = {key: value for key, value in changes.items() if not key.startswith("data.valid")}
+        words = arguments(config, others, {**sources, "valid": None})
+        try:
+            own = _get_quietly("data.valid", *words)
+        except Error:  # the configuration has no such rows
+            return []
+        keys = [f"data.valid.{name}" for name in ("fraction", "by", "where") if find(own, name) and not own.get("files")]
+        return [key for key in keys if not self.sets(key)]
+
+    @functools.cached_property
+    def settings(self) -> Any:
+        return _get_quietly(*self.words)
+
+    def sets(self, key: str) -> bool:
+        """Whether the call gives this key, or a section that has it."""
+        return any(f"{key}.".startswith(f"{name}.") for name in self._given)
+
+    def passes(self, role: str) -> bool:
+        """Whether the call gives the rows of train, eval or valid."""
+        return self.sets(f"data.{role}.files")
+
+    def has_filters(self) -> bool:
+        return "\n    where: " in self._yaml
 
     def ids(self) -> tuple[str, str]:
         """Two hashes of the settings that affect the model. The first covers all keys, so a written default does

@@ -13,11 +13,12 @@ import sys
 import uuid
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Optional, Union
+from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
-from mtps import advice, drafts, former_names, hot, inputs, labels, models, saving, sides, tables, unused
+from mtps import advice, calls, drafts, former_names, hot, inputs, kept_drafts, labels, models, saving, sides, splits
+from mtps import tables, unused
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
-from mtps.config import arguments, assign, draft, find, joined, settings_of, with_files
+from mtps.config import arguments, assign, draft, find, joined, paths, settings_of, with_files
 from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas
 from mtps.run import scores_of, train_in
@@ -38,6 +39,15 @@ _STALE_ADVICE = (
     "; to score a later log with mtps.Estimator, pass continue_counters=True and keep the labels in X, "
     "so that each row sees the earlier ones"
 )
+
+
+class _Start(NamedTuple):
+    """What fit() trains."""
+
+    config: ConfigLike
+    changes: Keys
+    reasons: Mapping[str, str]  # why a draft has left out columns
+    record: Keys  # for the run directory
 
 
 class Estimator:
@@ -90,7 +100,7 @@ class Estimator:
         y: a column, a table, a dict of columns or an array. A missing label trains only the other tasks.
             Without y, X has the labels, and may also be a path.
         sample_weight: how many times each row counts, in all tasks
-        run_dir: keeps the run there, with its report; by default it is temporary"""
+        run_dir: keeps the run there, with its report and its draft; by default it is temporary"""
         rows = given = inputs.training_rows(X, y)
         has_numbered_run, run_tasks = former_names.in_run(run_dir)
         if y is not None and inputs.is_frame_of_array(X) and not (self._may_name_columns() or has_numbered_run):
@@ -101,29 +111,56 @@ class Estimator:
         if y is not None:
             named = {**dict.fromkeys(run_tasks), **(self.set or {})}
             labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, named)
-        config: ConfigLike
-        reasons: dict[str, str] = {}
+        weighted, weight_column = _with_weights(labelled, weights)
+        folder, own = os.fspath(run_dir) if run_dir else None, {**self._seed(), **(self.set or {})}
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
-            config = draft(labelled, tasks or self.label, advice.for_estimator, self.progress, **self._params(_DRAFTING))
-            drafted, reasons = settings_of(config), drafts.dropped_columns(config)
-            numbers = {name: tasks[name] for name in classes if classes[name] is None}
-            changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
-            changes.update(drafts.without_test_rows(drafted))
+            start = self._drafted(labelled, weighted, weight_column, tasks, classes, own, folder)
         else:
-            config, changes = self.config, {}
+            changes = {}
             for name, label in tasks.items():
                 key = f"tasks.{name}.label" if name in configured else f"tasks.{name}"
                 changes[key] = label if name in configured else self._new_task(label, label)
-        changes.update({**self._seed(), **(self.set or {})})
-        weighted, weight_column = _with_weights(labelled, weights)
-        self._train(config, weighted, weight_column, changes, classes, run_dir)
+            start = _Start(self.config, {**changes, **own}, {}, {"arguments": None})
+        with kept_drafts.storing(folder, start.record):
+            self._train(start.config, weighted, weight_column, start.changes, classes, run_dir)
         self._remember_columns(rows)
         if rows is not given:
             self.feature_names_in_[:] = given.columns
         remedy = unused.OF_DRAFT if self.config is None else unused.OF_CONFIG
-        self._warn_of_unused(X, labelled, self.join, reasons, remedy)
+        self._warn_of_unused(X, labelled, self.join, start.reasons, remedy)
         return self
+
+    def _drafted(
+        self,
+        labelled: Data,
+        weighted: Data,
+        weight_column: Optional[str],
+        tasks: Mapping[str, str],
+        classes: Classes,
+        own: Keys,
+        folder: Optional[str],
+    ) -> _Start:
+        """A new draft, or that of the run in the folder. `own` has the caller's keys."""
+        label, params = tasks or self.label, self._params(_DRAFTING)
+        asked = kept_drafts.arguments_of(labelled, label, params) if folder else {}
+        kept = kept_drafts.read(folder, asked) if folder else None
+        config = kept or draft(labelled, label, advice.for_estimator, self.progress, **params)
+        drafted, reasons = settings_of(config), drafts.dropped_columns(config)
+        numbers = {name: tasks[name] for name in classes if classes[name] is None}
+        changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
+        changes.update({**drafts.without_test_rows(drafted), **own})
+        start = _Start(config, changes, reasons, {"arguments": asked, "draft": config.text})
+        if not folder or not kept_drafts.is_unrecorded(folder):
+            return start
+        with contextlib.suppress(Error):  # the caller's keys may fit only the older draft
+            if calls.has_settings(folder, _weighted_setup(config, changes, weighted, weight_column)[0]):
+                return start
+        if not kept_drafts.may_be_of_call(folder, asked, paths(weighted), drafted, own):
+            return start
+        config, own = kept_drafts.from_run(folder, weight_column, own)
+        changes = drafts.regression_keys(settings_of(config), numbers, self._only_regresses)
+        return _Start(config, {**changes, **own}, reasons, {})
 
     def partial_fit(
         self,
@@ -236,15 +273,11 @@ class Estimator:
         order: Sequence[str] = (),
     ) -> None:
         """rows: None if the changes name them"""
-        own_weights: dict[str, Optional[str]] = {}
-        if weight_column:
-            tasks = json.loads(call(["config", "get", "tasks", *arguments(config, changes, {"train": rows})]))
-            own_weights = {name: task.get("row_weight") for name, task in tasks.items()}
-            products = {name: f"({own}) * " * (own is not None) + weight_column for name, own in own_weights.items()}
-            changes = {**changes, **{f"tasks.{name}.row_weight": product for name, product in products.items()}}
+        setup, own_weights = _weighted_setup(config, changes, rows, weight_column)
+        split = splits.for_estimator(setup, keeps_run=bool(run_dir))
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
-            run = train_in(folder, Setup(config, changes, train=rows), self.progress, advice.for_fitting)
+            run = train_in(folder, setup, self.progress, advice.for_fitting, split=split)
             model, whole = run.model(), hot.config_of(run.folder, os.getcwd())
             self._checkpoint = saving.read_folder(models.checkpoint_of(run.folder))
         self.model_, self.config_ = model, whole
@@ -653,6 +686,19 @@ def _with_weights(rows: Data, weights: Any) -> tuple[Data, Optional[str]]:
     while column in rows.columns:
         column += "_"
     return rows.with_columns({column: import_pandas().Series(weights)}), column
+
+
+def _weighted_setup(
+    config: ConfigLike, changes: Keys, rows: Optional[Data], weight_column: Optional[str]
+) -> tuple[Setup, dict[str, Optional[str]]]:
+    """A setup in which the column multiplies each task's row_weight, and these row weights without it."""
+    own_weights: dict[str, Optional[str]] = {}
+    if weight_column:
+        tasks = json.loads(call(["config", "get", "tasks", *arguments(config, changes, {"train": rows})]))
+        own_weights = {name: task.get("row_weight") for name, task in tasks.items()}
+        products = {name: f"({own}) * " * (own is not None) + weight_column for name, own in own_weights.items()}
+        changes = {**changes, **{f"tasks.{name}.row_weight": product for name, product in products.items()}}
+    return Setup(config, changes, train=rows), own_weights
 
 
 def _side_by_side(columns: Sequence[numpy.ndarray]) -> numpy.ndarray:

@@ -65,6 +65,8 @@ def start_keys(
         is_part = find(settings, f"data.{name}.files") == find(settings, "data.train.files")
         if (data := files if given is None and is_part else given) is not None:
             changes.update(new_files(settings, f"data.{name}", data))
+    if others.get("valid") is not None and find(settings, "data.valid.fraction"):
+        changes.update(dict.fromkeys(("data.valid.fraction", "data.valid.by")))
     return changes
 
 

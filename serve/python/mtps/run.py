@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, former_names, hot, models, tables
+from mtps import advice, calls, former_names, hot, models, splits, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
 from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
 from mtps_infer import _files
@@ -43,7 +43,7 @@ def train(
     """Trains and evaluates a model.
 
     config: a file, a dict of the keys in docs/reference/configuration.md, or the result of init()
-    train, eval, valid: data that replaces the configured files
+    train, eval, valid: data that replaces the configured files, and a draft's own split
     set: overrides of configuration keys, such as {"train.epochs": 3}
     run_dir: the run directory. The default is the first of runs/NAME, runs/NAME-2, ... that is unused
         or has a run with the same settings. Such a run is resumed, or returned if it has finished.
@@ -71,9 +71,11 @@ def train(
 
 
 def train_in(
-    folder: Union[str, os.PathLike[str]], setup: Setup, progress: Optional[bool], reword: Reword, fresh: bool = False
+    folder: Union[str, os.PathLike[str]], setup: Setup, progress: Optional[bool], reword: Reword, fresh: bool = False,
+    split: Optional[Mapping[str, Any]] = None,
 ) -> Run:
     words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh]
+    words += splits.for_run(setup, os.fspath(folder), fresh, split)
     call([*words, f"--run-dir={os.fspath(folder)}"], progress, reword=reword)
     return Run(folder)
 
@@ -194,7 +196,9 @@ class Run:
         attrs["learnt"] is set if the model had learnt some of the rows."""
         pandas = import_pandas()
         words = ["eval", "--json", f"--ckpt={self._path}", *([] if by is None else [f"--by={by}"])]
-        if data is not None:
+        if data is None:
+            words += splits.for_scoring(self._path)
+        else:
             files = [absolute(path) for path in paths(self._rows(data), [])]
             words += source("data.eval", files) + [f"--data={path}" for path in files]
         result = json.loads(call(words, progress, self._home))
@@ -217,7 +221,8 @@ class Run:
         if data is not None and tables.is_table(data) and not len(data):
             tasks = [*(list(self.metrics.index) or self._keys_under("tasks:")), *self._keys_under("ranking:\n  scores:")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
-        scores = scores_of(self._path, self._rows(data), keep=keep, progress=progress, home=self._home)
+        test = splits.for_scoring(self._path) if data is None else []
+        scores = scores_of(self._path, self._rows(data), *test, keep=keep, progress=progress, home=self._home)
         index = getattr(data, "index", None)
         if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index

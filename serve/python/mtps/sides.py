@@ -25,7 +25,8 @@ def of_settings(settings: Mapping[str, Any]) -> list[Side]:
 
 def replace(settings: Mapping[str, Any], sides: Sequence[Side], known: Sequence[Side] = ()) -> dict[str, Any]:
     """The keys that put these tables in place of those with the same keys. A known table changes nothing."""
-    old, changes = of_settings(settings), {}
+    old = of_settings(settings)
+    changes: dict[str, Any] = {}
     for key in dict.fromkeys(side[0] for side in sides if side not in known):
         given = [side for side in sides if side[0] == key]
         places = [i for i, side in enumerate(old) if side[0].lower() == key.lower()]

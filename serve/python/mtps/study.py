@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Optional, Union
 
+from mtps import splits
 from mtps.config import ConfigLike, Data, Setup, Texts, texts
 from mtps.program import call, import_pandas
 from mtps.run import Run, inline
@@ -44,6 +45,7 @@ def compare(
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
     out = out or os.path.join("runs", f"{setup.name}-compare")
     words = ["compare", "--json", *setup.words, f"--out={os.fspath(out)}", f"--seeds={seeds}"]
+    words += splits.for_comparison(setup, os.fspath(out))
     for key, values in vary.items():
         listed = values if isinstance(values, str) else ",".join(map(_yaml, values))
         words.append(f"--vary={key}={listed}")

@@ -1,0 +1,131 @@
+"""Lets a repeated Estimator.fit() go on with the draft that its run began with, whatever `mtps init` writes today."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import warnings
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Optional
+
+from mtps import frames, hot, models, sides, tables
+from mtps.config import Config, Data, Label, find, paths, stored_settings, texts, with_changes
+
+Keys = Mapping[str, Any]
+_FILE = "draft.json"  # in a run directory: the arguments of the draft, and its text
+
+
+def arguments_of(rows: Data, label: Optional[Label], params: Keys) -> dict[str, Any]:
+    """What decides a draft, as JSON has it. Unset parameters are left out, so that a release may add some."""
+    labels = [f"{name}={x}" for name, x in label.items()] if isinstance(label, Mapping) else texts(label or ())
+    named: dict[str, Any] = {**params, "rows": paths(rows), "label": labels, "ids": texts(params["ids"])}
+    named.update(join=sides.of_join(params["join"]), categories=tables.is_table(rows) and frames.categories(rows))
+    return dict(json.loads(json.dumps({name: value for name, value in named.items() if value}, default=str)))
+
+
+def _record(folder: str) -> dict[str, Any]:
+    try:
+        with open(os.path.join(folder, _FILE), encoding="utf-8") as file:
+            return dict(json.load(file))
+    except (OSError, ValueError, TypeError):
+        return {}
+
+
+def read(folder: str, arguments: Keys) -> Optional[Config]:
+    """The draft of a run that began with these arguments."""
+    record = _record(folder)
+    return Config(record["draft"]) if record.get("arguments") == arguments and models.checkpoint_of(folder) else None
+
+
+def _write(folder: str, record: Keys) -> None:
+    own = os.path.join(folder, f".{_FILE}.{os.getpid()}")
+    with contextlib.suppress(OSError):  # training reports a folder that cannot be written
+        os.makedirs(folder, exist_ok=True)
+        with open(own, "w", encoding="utf-8") as file:
+            json.dump(record, file, indent=2)
+        os.replace(own, os.path.join(folder, _FILE))
+
+
+@contextlib.contextmanager
+def storing(folder: Optional[str], record: Keys) -> Iterator[None]:
+    """Stores the record of the training in the block. A begun run gets it only once it has accepted the call."""
+    if folder and record and not models.checkpoint_of(folder):
+        _write(folder, record)
+    yield
+    if folder and "draft" in record and _record(folder) != record:
+        _write(folder, record)
+
+
+# ---- runs of release 0.11.0 or earlier, which have only their config.yaml ----
+
+
+def is_unrecorded(folder: str) -> bool:
+    return bool(models.checkpoint_of(folder)) and not _record(folder)
+
+
+def may_be_of_call(folder: str, arguments: Keys, files: list[str], drafted: Keys, keys: Keys) -> bool:
+    """Whether nothing in the run's configuration contradicts the call.
+
+    drafted: the settings of today's draft
+    keys: those that the call sets, which training compares itself"""
+    stored = stored_settings(folder)
+    if find(stored, "data.train.files") != files:
+        return False
+    expected = {"name": drafted["name"], "seed": drafted["seed"]}
+    expected.update(dict.fromkeys(("data.eval", "data.holdout", "hot_start.from")))
+    for name, task in drafted["tasks"].items():
+        if {task.get("label"), f"{name}={task.get('label')}"} & {*arguments.get("label", ())}:
+            expected[f"tasks.{name}.label"] = task["label"]
+    if any(find(stored, key) != value and not _touches(keys, key) for key, value in expected.items()):
+        return False
+    if "label" in arguments and any(not _touches(keys, f"tasks.{x}") for x in {*stored["tasks"]} ^ {*drafted["tasks"]}):
+        return False
+    if _side_tables(stored) != _side_tables(drafted) and not _touches(keys, "data.joins"):
+        return False
+    return _has_roles(stored, arguments, drafted, keys)
+
+
+def _touches(keys: Iterable[str], key: str) -> bool:
+    """Whether one of the keys is this key, or is above or below it."""
+    return any(f"{key}.".startswith(f"{name}.") or name.startswith(f"{key}.") for name in keys)
+
+
+def _side_tables(settings: Keys) -> set[tuple[str, ...]]:
+    return {(key, *files) for key, files in sides.of_settings(settings)}
+
+
+def _has_roles(stored: Keys, arguments: Keys, drafted: Keys, keys: Keys) -> bool:
+    """Whether the columns that the call names have the roles in the run that today's draft gives them."""
+    for role in {"user", "item", "group", "time"} & {*arguments}:
+        column, key = re.compile(rf"(?<!\w){re.escape(str(arguments[role]))}(?!\w)"), f"data.{role}"
+        then, now = (column.search(find(settings, key) or "") for settings in (stored, drafted))
+        if now and not then and not _touches(keys, key):
+            return False
+    named = (name for name in arguments.get("ids", ()) if not _touches(keys, f"features.{name}"))
+    return all(_kinds(stored).get(name) == _kinds(drafted).get(name) for name in named)
+
+
+def _kinds(settings: Keys) -> dict[str, Any]:
+    """The kind of each feature."""
+    return {name: f.get("kind", "id") for f in settings["features"] for name in f.get("names") or [f.get("name")]}
+
+
+def from_run(folder: str, weight_column: Optional[str], keys: Keys) -> tuple[Config, dict[str, Any]]:
+    """The run's configuration in place of its draft, and the call's keys that can be applied to it again."""
+    warnings.warn(
+        f"the run in {folder} has the same rows, but other settings than this call would get today, and an earlier "
+        "release has not stored its arguments; it goes on with its config.yaml, so pass another run_dir "
+        "if you have changed the call or want a new draft",
+        stacklevel=4,
+    )
+    stored, unweighted = stored_settings(folder), {}
+    for name, task in stored["tasks"].items():
+        if weight_column and (own := re.fullmatch(rf"(?:\((.*)\) \* )?{weight_column}", task.get("row_weight", ""))):
+            unweighted[f"tasks.{name}.row_weight"] = own[1]
+    features = [f"features.{name}" for name in _kinds(stored)]
+    removals = [key for key, value in keys.items() if value is None and key.startswith("features.")]
+    done = [key for key in removals if not _touches(features, key)]
+    config = with_changes(hot.config_of(folder, os.getcwd()), unweighted)
+    return config, {key: value for key, value in keys.items() if key not in done}

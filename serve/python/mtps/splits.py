@@ -1,0 +1,116 @@
+"""Lets the rows that a caller passes replace the split with which a draft has divided its own rows."""
+
+from __future__ import annotations
+
+import fnmatch
+import glob
+import os
+import re
+import warnings
+from collections.abc import Mapping
+from typing import Any, Optional
+
+from mtps import models
+from mtps.config import Setup, assign, find, stored_settings, texts, unresolved
+
+Keys = Mapping[str, Any]
+_TRAIN, _EVAL, _VALID = "data.train.where", "data.eval.where", "data.valid.where"
+_FORMAT = "data.eval.format"
+
+
+def for_run(setup: Setup, folder: str, fresh: bool, of_estimator: Optional[Keys]) -> list[str]:
+    """The further arguments of a training in this folder. A begun run can change only its test rows.
+
+    of_estimator: the result of for_estimator()"""
+    keys = {**_replaced(setup), **(of_estimator or {})}
+    stored = stored_settings(folder) if keys and not fresh and models.checkpoint_of(folder) else {}
+    for key in _TRAIN, _VALID:
+        if key in keys and _has_filters(stored, setup, [key], ["train"]):
+            _warn(f"the run in {folder}", key, "run_dir")
+            keys = {} if of_estimator else {name: value for name, value in keys.items() if name != key}
+    return _words(keys)
+
+
+def for_comparison(setup: Setup, folder: str) -> list[str]:
+    """The same for a comparison. All its runs must have the same rows, so a begun one keeps its test rows too."""
+    keys = _replaced(setup)
+    runs = glob.glob(os.path.join(glob.escape(folder), "cells", "*", "seed-*")) if keys else []
+    if any(_has_filters(stored_settings(run), setup, list(keys), ["train", "eval", "valid"]) for run in runs):
+        _warn(f"the comparison in {folder}", " and ".join(keys), "out")
+        return []
+    return _words(keys)
+
+
+def for_estimator(setup: Setup, keeps_run: bool) -> dict[str, Any]:
+    """The keys with which an estimator learns all rows. A run that is kept gets its metrics from a holdout."""
+    if _EVAL in _replaced(setup) or not (_is_drafted(setup, _TRAIN, "!=") and _is_drafted(setup, _EVAL, "==")):
+        return {}
+    return {_TRAIN: None, "data.eval": None, "data.holdout": find(setup.settings, _EVAL) if keeps_run else None}
+
+
+def for_scoring(folder: str) -> list[str]:
+    """The arguments that score a run's whole test. Its checkpoint has the split if the run had finished before
+    that was replaced."""
+    stored = stored_settings(folder)
+    if find(stored, _EVAL) or not str(find(stored, _TRAIN)).startswith("hash(") or not _files(stored, "eval"):
+        return []
+    return _words({_EVAL: None, "data.eval.files": _files(stored, "eval"), _FORMAT: find(stored, _FORMAT)})
+
+
+def _replaced(setup: Setup) -> dict[str, Any]:
+    """The filters that would cut the passed rows, each with the value None."""
+    dropped = [_VALID] if setup.has_drafted_validation and _is_apart(setup.settings, "valid") else []
+    if setup.has_filters() and _is_apart(setup.settings, "eval"):
+        if setup.passes("eval") and _is_drafted(setup, _EVAL, "=="):
+            dropped.append(_EVAL)
+        # While the test is a tenth of the draft's rows, the filter must keep those out of any training rows.
+        is_test_whole = _EVAL in dropped or not find(setup.settings, _EVAL)
+        if is_test_whole and setup.passes("train") and _is_drafted(setup, _TRAIN, "!="):
+            dropped.append(_TRAIN)
+    return dict.fromkeys(dropped)
+
+
+def _is_drafted(setup: Setup, key: str, operator: str) -> bool:
+    """Whether the filter is one that `mtps init` writes: it hashes several columns, or the group."""
+    if not setup.has_filters() or setup.sets(key):
+        return False
+    found = re.fullmatch(rf"hash\((.*)\) % 10 {operator} \d", str(find(setup.settings, key)))
+    if not found or re.search(r"\b(and|or)\b", re.sub("`[^`]*`", "", found[1])):
+        return False
+    return found[1].startswith("concat(") or found[1].strip("`") == str(find(setup.settings, "data.group")).strip("`")
+
+
+def _is_apart(settings: Keys, role: str) -> bool:
+    """Whether the role has files, and none of them is a training file."""
+    own, train = ([os.path.realpath(x) for x in _files(settings, name)] for name in (role, "train"))
+    return bool(own) and not any(_covers(a, b) or _covers(b, a) for a in own for b in train)
+
+
+def _files(settings: Keys, role: str) -> list[str]:
+    return texts(find(settings, f"data.{role}.files") or ())
+
+
+def _covers(pattern: str, path: str) -> bool:
+    return path == pattern or fnmatch.fnmatchcase(path + "/", pattern + "/*")
+
+
+def _has_filters(stored: Keys, setup: Setup, filters: list[str], roles: list[str]) -> bool:
+    """Whether a run has applied the call's filters to the call's files, which may have moved."""
+
+    def names(settings: Keys) -> list[str]:
+        return [os.path.basename(path) for role in roles for path in _files(settings, role)]
+
+    same = (unresolved(find(stored, key) or "") == unresolved(find(setup.settings, key)) for key in filters)
+    return all(same) and names(stored) == names(setup.settings)
+
+
+def _warn(subject: str, key: str, argument: str) -> None:
+    warnings.warn(
+        f"{subject} began with the draft's split in {key}, so it still leaves out some of the rows that you passed; "
+        f"to use them all, pass another {argument}",
+        stacklevel=2,
+    )
+
+
+def _words(keys: Keys) -> list[str]:
+    return [word for key, value in keys.items() for word in assign(key, value)]

@@ -1,0 +1,108 @@
+"""The cases of drafts.sh."""
+
+import json
+import os
+import pathlib
+import warnings
+from unittest import mock
+
+import mtps
+import numpy as np
+import pandas as pd
+from mtps import splits
+from mtps.config import Setup
+from refusal import refuses
+
+random = np.random.default_rng(1)
+QUICK = {"cluster.threads": 1, "train.epochs": 1, "model.members": 1}
+
+
+def rows(n):
+    user, item = random.integers(200, size=(2, n))
+    click, like = (1 * (random.random(n) < 0.2 + 0.5 * (x % 2)) for x in (item, user))
+    return pd.DataFrame({"user_id": user, "item_id": item, "price": random.random(n), "click": click, "like": like})
+
+
+def learnt(folder):
+    return json.loads(pathlib.Path(folder, "decisions.json").read_text())["decisions"]["rows.trained"]["value"]
+
+
+def warned(text, call):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        result = call()
+    assert any(text in str(w.message) for w in caught), text
+    return result
+
+
+first, train, test, valid = rows(1000), rows(800), rows(300), rows(200)
+draft = mtps.init(first, ["click", "like"], quick=True, progress=False)
+options = {"set": QUICK, "progress": False}
+
+
+def test_passed_rows_replace_the_split():
+    run = mtps.train(draft, train, test, valid=valid, run_dir="whole", **options)
+    assert (learnt("whole"), run.metrics["rows"].min(), run.history["valid.click.rows"].max()) == (800, 300, 200)
+    run = mtps.train(draft, run_dir="own", **options).add_task({"both": "click * like"}, train, test, valid=valid, **options)
+    assert (learnt(run.folder), len(run.predict())) == (800, 300)
+    study = mtps.compare(draft, {}, train, test, valid=valid, **options)
+    assert (learnt(study.run(0).folder), study.run(0).metrics["rows"].min()) == (800, 300)
+    mtps.Estimator(draft, set={**QUICK, "data.valid": None, "train.early_stop": None}).fit(train, run_dir="fitted")
+    assert learnt("fitted") == 800
+    assert 40 < mtps.Run("fitted").metrics["rows"].min() < 120
+
+
+def test_which_filters_go():
+    def removed(config=draft, keys=None, **sources):
+        words = splits.for_run(Setup(config, keys, **sources), "absent", False, None)
+        return [word.split(".")[1] for word in words[1::2]]
+
+    draft.save("saved.yaml")
+    assert removed("saved.yaml", {"data.eval.files": test}) == ["eval"]
+    assert removed(train=pd.concat([first, train])) == []
+    assert removed(train=[train, test], eval=test) == []
+    assert removed(keys={"data.eval.where": "hash(concat(price)) % 10 == 0"}, eval=test) == []
+    assert removed(mtps.Config(draft.text.replace("% 10 == 0", "% 10 == 0 and price > 0")), eval=test) == []
+    assert removed(mtps.Config(draft.text.replace("fraction: 0.1", "where: price > 0.9")), valid=valid) == ["valid"]
+
+
+def test_begun_runs_keep_their_training_rows():
+    with mock.patch.object(splits, "_replaced", return_value={}):
+        run = mtps.train(draft, train, test, **options)
+        study = mtps.compare(draft, {}, train, test, out="begun", **options)
+    scores = run.predict(test)
+    again = warned("data.train.where", lambda: mtps.train(draft, train, test, **options))
+    assert again.folder == run.folder
+    assert again.predict().equals(scores)
+    later = warned("another out", lambda: mtps.compare(draft, {}, train, test, out="begun", **options))
+    assert later.run(0).folder == study.run(0).folder
+
+
+def test_an_estimator_keeps_the_draft_of_its_run():
+    X, y = train[["user_id", "item_id", "price"]], train.click
+
+    def fit(y=y, keys=None, **params):
+        model = mtps.Estimator(quick=True, set={**QUICK, "features.user_id": None, **(keys or {})}, **params)
+        return model.fit(X, y, 1 + X.price, run_dir="kept").predict_proba(X).tolist()
+
+    def other_calls_are_refused():
+        for change in {"y": 1 - y}, {"ids": ["price"]}, {"random_state": 7}:
+            assert refuses(mtps.Error, "", fit, **change).code == 78, change
+
+    with mock.patch.dict(os.environ, MTPS_PROGRAM="./older"):
+        scores = fit()
+    assert "dim: 5" in pathlib.Path("kept/config.yaml").read_text()
+    other_calls_are_refused()
+    assert fit() == scores
+    os.remove("kept/draft.json")  # release 0.11.0 wrote none
+    other_calls_are_refused()
+    assert warned("goes on with its config.yaml", fit) == scores
+    steps = mtps.Run("kept").status["step"]
+    fit(keys={"train.epochs": 2})
+    assert mtps.Run("kept").status["step"] == 2 * steps
+
+
+test_passed_rows_replace_the_split()
+test_which_filters_go()
+test_begun_runs_keep_their_training_rows()
+test_an_estimator_keeps_the_draft_of_its_run()
