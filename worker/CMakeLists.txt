@@ -29,7 +29,7 @@ mtps_library(worker
     hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c
     hot/plan/rates.c
     judge/arrival.c judge/evidence.c judge/judge.c judge/sample.c
-    report/decisions_file.c report/old_tasks.c
+    report/data_file.c report/decisions_file.c report/old_tasks.c
     learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/new_rows.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c

@@ -13,6 +13,7 @@
 #include "data/prepared/learnt/record.h"
 #include "worker/ckpt/spares.h"
 #include "worker/eval/evaluator.h"
+#include "worker/report/data_file.h"
 #include "worker/report/old_tasks.h"
 #include "worker/learnt/held_out.h"
 #include "worker/loop.h"
@@ -286,6 +287,7 @@ static json_t *result_json(const struct train_run *r, uint64_t scored)
     }
     if (doc && r->spec->publisher)
         json_object_set_new(doc, "version", json_integer((json_int_t)publisher_newest(r->spec->publisher)));
+    if (doc) json_object_set_new(doc, "data", data_file_json(r->spec->session));
     if (doc) held_out_add_json(r->spec->session, doc);
     if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
     if (doc && r->spec->session->eval && !r->spec->skips_eval) {

@@ -8,6 +8,7 @@
 #include "common/config/print/flat.h"
 #include "common/base/os/file.h"
 #include "worker/report/curves.h"
+#include "worker/report/data_file.h"
 #include "worker/report/decisions_file.h"
 
 enum { MAX_PATH = 4096, MAX_LOG_LINE = 4096 };
@@ -284,6 +285,8 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
     if (*out)
         json_object_set_new(*out, "decided",
                             read_object(run_dir, DECISIONS_FILE, warnings));
+    if (*out)
+        json_object_set_new(*out, "data", read_object(run_dir, DATA_FILE, warnings));
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
     if (st != ST_OK) json_decref(*out);
     return st;

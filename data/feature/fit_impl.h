@@ -39,6 +39,7 @@ struct fit {
     enum fit_labels *labels;               /* [n_tasks] */
     struct fit_limits *limits;             /* [n_tasks] */
     struct funnel_rows *funnel;            /* [n_tasks] counted by fit_compute alone */
+    const struct overview *overview;       /* likewise; NULL if loaded */
     double *distinct_share, *mean_per_row; /* [n_ids] */
     const struct histories *histories;     /* borrowed: fit_set_histories() */
     struct named_array *arrays;

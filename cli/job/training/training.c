@@ -20,6 +20,7 @@
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
 #include "worker/ckpt/saver.h"
+#include "worker/report/data_file.h"
 #include "worker/report/decisions_file.h"
 #include "worker/report/model_file.h"
 #include "worker/report/report.h"
@@ -225,6 +226,7 @@ static void describe(const struct job *j)
     if (!j->leader) return;
     session_log_model(j->session);
     model_file_write(j->session->model, j->settings->run_dir);
+    data_file_show(j->session);
     const char *about = j->settings->data.one_pass ? "about " : "";
     const unsigned long long steps = session_total_steps(j->session);
     log_line(LOG_INFO, "data", "%s%llu rows to train on, %s%llu step%s%s", about,

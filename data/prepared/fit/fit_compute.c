@@ -315,6 +315,9 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
 {
     const struct schema *schema = g->schema;
     struct fit *fit = g->fit;
+    fit->overview = arena_own(fit->arena, s->overview, 1, overview_bytes(schema->settings->n_tasks));
+    s->overview = NULL;
+    if (!fit->overview) return no_memory(err);
     for (size_t q = 0; q < s->n_numbers; q++) {
         const struct number_summary *t = &s->numbers[q];
         fit->observed[q] = (struct fit_observed){(double)t->n, t->low, t->high};

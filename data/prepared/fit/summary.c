@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "common/config/seen.h"
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
 #include "data/feature/label_rules.h"
@@ -11,7 +12,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 8, /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 9, /* raise this when the same rows give another summary */
     LEAST_LEVELS =
         1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
@@ -52,6 +53,8 @@ static enum status summary_open(const struct summary_request *request, struct su
     ARENA_ARRAY(&s->arena, s->items, schema->plan->n_multi);
     ARENA_ARRAY(&s->arena, s->row_labels, settings->n_tasks);
     TRY(arena_status(&s->arena, "statistics", err));
+    s->overview = overview_create(settings->n_tasks);
+    if (!s->overview) return no_memory(err);
     for (size_t f = 0; f < schema->n_features; f++) {
         const struct feature_cfg *c = schema->features[f].cfg;
         const size_t q = number_list_statistics_at(schema, f);
@@ -76,6 +79,8 @@ void summary_close(struct summary *s)
         histogram_close(&s->histograms[i]);
     for (size_t o = 0; s->levels && o < schema_of(s)->n_one_hot; o++)
         level_count_close(&s->levels[o]);
+    mem_free(s->overview);
+    row_expr_close(&s->time);
     arena_close(&s->arena);
     *s = (struct summary){0};
 }
@@ -217,6 +222,7 @@ static enum status count_slice(void *summary, const struct page_slice *slice,
         if (!count_list_numbers(s, slice, m)) return no_memory(err);
     for (size_t o = 0; o < plan->n_one_hot; o++)
         if (!count_levels(s, slice, o)) return no_memory(err);
+    if (s->request->is_first) overview_count(s->overview, slice, &s->time);
     if (!s->request->labels) return ST_OK;
     for (size_t i = 0; i < slice->n; i++) {
         count_labels(s, slice->page, slice->rows[i]);
@@ -235,6 +241,7 @@ static void pack_summary(const struct summary *s, struct buffer *out)
     const struct schema *schema = schema_of(s);
     pack(out, s->numbers, s->n_numbers * sizeof *s->numbers);
     pack(out, s->labels, schema->settings->n_tasks * sizeof *s->labels);
+    pack(out, s->overview, overview_bytes(schema->settings->n_tasks));
     pack(out, s->items, schema->plan->n_multi * sizeof *s->items);
     for (size_t i = 0; i < n_histograms(s); i++) histogram_pack(&s->histograms[i], out);
     for (size_t o = 0; o < schema->n_one_hot; o++) level_count_pack(&s->levels[o], out);
@@ -267,6 +274,8 @@ static enum status merge(struct summary *s, struct unpacker *u, struct error *er
     size_t n_numbers = s->n_numbers, n_tasks = schema->settings->n_tasks;
     const struct number_summary *numbers = unpack(u, n_numbers, sizeof *numbers);
     const struct label_summary *labels = unpack(u, n_tasks, sizeof *labels);
+    const struct overview *overview = unpack(u, 1, overview_bytes(n_tasks));
+    if (overview) overview_merge(s->overview, overview);
     for (size_t q = 0; numbers && q < n_numbers; q++) {
         struct number_summary *t = &s->numbers[q];
         extend(t, numbers[q].n, numbers[q].low, numbers[q].high);
@@ -291,6 +300,8 @@ static struct source_hash first_round_key(const struct summary_request *r)
 {
     const struct schema *s = r->fit->schema;
     struct source_hash h = {SUMMARY_VERSION, 1};
+    const struct text_cfg *time = seen_clock(&s->settings->data);
+    source_hash_text(&h, time ? time->text : "");
     for (size_t k = 0; k < s->n_dense; k++) {
         const struct feature_cfg *c = r->fit->columns[k].cfg;
         const uint64_t column[] = {c->default_mean, r->stage[k]};
@@ -319,6 +330,8 @@ static enum status summarise_segment(void *total, struct cursor *c, size_t segme
 {
     struct summary own;
     enum status st = summary_open(((const struct summary *)total)->request, &own, err);
+    if (st == ST_OK && own.request->is_first)
+        st = row_expr_open_time(&c->d->inputs.layout, &own.time, err);
     if (st == ST_OK) st = cursor_walk_segment(c, segment, count_slice, &own, err);
     if (st == ST_OK) pack_summary(&own, out);
     summary_close(&own);

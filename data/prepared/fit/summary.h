@@ -13,6 +13,7 @@
 #include "data/prepared/fit/extremes.h"
 #include "data/prepared/fit/histogram.h"
 #include "data/prepared/fit/level_count.h"
+#include "data/prepared/fit/overview.h"
 
 #define NO_STAGE SIZE_MAX
 
@@ -62,6 +63,8 @@ struct summary {
     struct label_summary *labels;   /* [n_tasks] */
     uint64_t *items;                /* [M] in all lists */
     float *row_labels;              /* [n_tasks] scratch */
+    struct overview *overview;      /* owned; later rounds leave it empty */
+    struct row_expr time;           /* open while the first round counts a segment */
     struct arena arena;
 };
 

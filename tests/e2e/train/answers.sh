@@ -33,7 +33,7 @@ piped() { # SENTENCE MOST-LINES command...
 
 table_values() { awk '$1 ~ /^(click|like|finish)$/ { $1 = $1; print }' "$out"; }
 
-piped "a training into pipes" 10 "${train[@]}" --run-dir piped
+piped "a training into pipes" 12 "${train[@]}" --run-dir piped
 cp "$out" result
 values=$(awk '$2 == "auc" { for (i = 1; i <= NF; i += 2) printf "%s%s", $i, i < NF ? " " : "\n" }' result)
 same "  prints only the lines that programs know" "click like finish checkpoint" "$(cut -d' ' -f1 result | xargs)"
@@ -47,7 +47,7 @@ for detail in 'eval +click +auc' 'config +model type mmoe does not use' 'eval +h
 done
 MTPS_VERBOSE=1 expect_exit 0 "a training with -q" "${train[@]}" --run-dir quiet -q
 check "  logs nothing" test ! -s "$err"
-piped "a training for the Python package" 12 "${train[@]}" --run-dir json --json --set data.valid.fraction=0.2
+piped "a training for the Python package" 14 "${train[@]}" --run-dir json --json --set data.valid.fraction=0.2
 check "  logs the result" grep -qE ' I w00 eval +click +auc 0' "$err"
 check "  and the validation in one line" grep -qE ' valid +step [0-9]+  valid auc click 0.* finish 0' "$err"
 
@@ -56,18 +56,18 @@ has_table() { # RUN
     same "  ends with the report" "report        $1/report.html" "$(tail -n 1 "$out")"
     same "  neither warns nor advises" 0 "$(grep -cE 'warning|without mpirun|1 servers|health' "$out")"
 }
-watched "a training on a terminal" 11 "${train[@]}" --run-dir alone
+watched "a training on a terminal" 13 "${train[@]}" --run-dir alone
 has_table alone
-watched "mtps launch" 11 "$TOP/launch/local.sh" 3 "${train[@]}" --run-dir launched
+watched "mtps launch" 13 "$TOP/launch/local.sh" 3 "${train[@]}" --run-dir launched
 has_table launched
-watched "a resume under plain mpirun" 12 "${mpirun[@]}" -n 2 "${train[@]}" --run-dir alone
+watched "a resume under plain mpirun" 14 "${mpirun[@]}" -n 2 "${train[@]}" --run-dir alone
 has_table alone
-watched "mpirun with its results in a file" 6 bash -c '"$@" >lines' - "${mpirun[@]}" -n 2 "${train[@]}" --run-dir piped
+watched "mpirun with its results in a file" 8 bash -c '"$@" >lines' - "${mpirun[@]}" -n 2 "${train[@]}" --run-dir piped
 same_bytes "  writes the lines that programs know" result lines
 
 rows 5001 8000 >new.csv
 hot=(--set hot_start.from=alone --set data.train=new.csv --set 'tasks.long={label: play > 10}')
-watched "a hot start" 24 "${train[@]}" "${hot[@]}" --run-dir hot
+watched "a hot start" 26 "${train[@]}" "${hot[@]}" --run-dir hot
 check "  sums its plan up" grep -qE 'loads 4 of [0-9]+ tables and 0 of [0-9]+ dense tensors; new tasks: long' "$out"
 check "  keeps the advice" grep -q '^hot_start.mode=all would also load' "$out"
 check "  and logs the whole plan" grep -qE ' hot +loaded +table/user ' hot/logs/rank-000.worker.log

@@ -76,6 +76,8 @@
   fact(keys.includes("model.experts.count") && !keys.includes("train.batch_size"), "settings that differ are listed, others are not", keys);
   const rows = all("tbody tr", section("embedding-tables")).map((r) => r.textContent);
   fact(rows.some((r) => r.startsWith("user8211")), "tables have their rows", rows);
+  const read = all("tbody tr", section("data-read")).map((r) => r.textContent), kept = data.runs[0].data.training.rows_kept;
+  fact(read[0].includes(kept.toLocaleString("en")) && read.some((r) => r.includes("<b>x<!--<script>")), "the rows and labels that were read are there", read);
   fact(section("warnings").textContent.includes("<i>careful</i></script>"), "warnings of the log are there", section("warnings").textContent);
 
   const members = Object.values(data.runs[1].lines.findLast((l) => l.members).members).flat();

@@ -1,0 +1,34 @@
+/* The period and the labels of a data set's selected rows, as a run shows them to its user. They are
+ * counted in the first round of the statistics (summary.h), and no model depends on them. */
+#ifndef MTPS_DATA_PREPARED_FIT_OVERVIEW_H
+#define MTPS_DATA_PREPARED_FIT_OVERVIEW_H
+
+#include "common/math/exact_sum.h"
+#include "data/prepared/read/times.h"
+#include "data/prepared/rows/filter.h"
+
+/* A task's labels as the rows have them: without weights, limits or funnels. */
+struct overview_labels {
+    uint64_t n;
+    struct exact_sum sum;
+};
+
+/* Plain data of overview_bytes(), which may be stored and sent. */
+struct overview {
+    struct row_times times;
+    uint64_t n_tasks;
+    struct overview_labels labels[];
+};
+
+size_t overview_bytes(size_t n_tasks);
+/* An overview of no rows, for mem_free(). NULL when memory is short. */
+struct overview *overview_create(size_t n_tasks);
+/* `time` is of row_expr_open_time(). */
+void overview_count(struct overview *o, const struct page_slice *rows,
+                    struct row_expr *time);
+void overview_merge(struct overview *to, const struct overview *more);
+
+/* That of the training rows. NULL if the statistics were loaded from a checkpoint. */
+const struct overview *overview_of(const struct fit *fit);
+
+#endif
