@@ -108,11 +108,11 @@ static const struct learnt_file *first_entry(const struct run_files *f)
     return f->record->files + f->record->n_earlier;
 }
 
-/* A full record may lack some of the run's files, and is of no use. */
+/* A record that lacks some of the run's files is of no use. */
 static size_t count_entries(const struct run_files *f)
 {
     const size_t n = f->record->n_files - f->record->n_earlier;
-    return n < LEARNT_MOST_FILES ? n : 0;
+    return learnt_lacks_own_files(f->record) ? 0 : n;
 }
 
 /* A file that cannot be read is left for the training to report. */

@@ -110,7 +110,7 @@ static bool can_tell(const struct learnt *l, const char *where)
         if (strcmp(l->splits[i].where, where) != 0) return false;
     for (size_t i = 0; i < l->n_earlier_samples; i++)
         if (l->samples[i].head.is_partial) return false;
-    return !l->is_incomplete;
+    return !l->may_lack_rows;
 }
 
 /* A frozen part would stay as it is initialised. Only a side table's vectors need no training. */

@@ -11,7 +11,7 @@ static void use(struct learnt *l)
     struct buffer bytes = {0};
     struct error err;
     for (size_t i = 0; i < l->n_files; i++) FUZZ_CHECK(l->files[i].split < l->n_splits);
-    FUZZ_CHECK(learnt_hand_on_files(l, &err) == ST_OK);
+    FUZZ_CHECK(learnt_hand_on_files(l, 0, &err) == ST_OK);
     FUZZ_CHECK(learnt_hand_on_samples(l, &err) == ST_OK);
     learnt_pack(l, &bytes);
     struct unpacker u = unpacker_of(&bytes);

@@ -360,7 +360,8 @@ static enum status hand_on(struct session *s, struct ckpt *from, struct error *e
     }
     if (!s->continues_job) TRY(learnt_hand_on_samples(l, err));
     TRY(new_rows_plan(s, from, err));
-    return learnt_hand_on_files(l, err);
+    const size_t n_present = session_follows(s) ? 0 : learnt_count_present(s->train);
+    return learnt_hand_on_files(l, n_present, err);
 }
 
 enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct error *err)

@@ -116,8 +116,8 @@ enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *so
     if (source_is_command(source)) return ST_OK;
     TRY(learnt_create(&l, err));
     enum status st = learnt_read(l, ckpt, LEARNT_ARRAY, err);
-    /* A full list may lack some of the run's files. */
-    if (l->n_files - l->n_earlier >= LEARNT_MOST_FILES) l->n_files = l->n_earlier;
+    out->is_list_cut = learnt_lacks_own_files(l);
+    if (out->is_list_cut) l->n_files = l->n_earlier;
     out->n = l->n_files - l->n_earlier;
     if (st == ST_OK) st = list_paths(source, arena, &paths, err);
     if (st == ST_OK)

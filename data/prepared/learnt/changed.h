@@ -11,10 +11,11 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
 /* What has become of the files of a checkpoint's own run. */
 struct own_files {
     size_t n, n_lost; /* n is 0 if the checkpoint lists none */
-    struct list_cfg
-        intact; /* as patterns: those that are unchanged, or have only grown */
-    struct list_cfg
-        newer;         /* the same for all files of the source but the unchanged ones */
+    bool is_list_cut; /* it lists only some, and n is 0 too */
+    /* Patterns for the files that are unchanged, or have only grown. */
+    struct list_cfg intact;
+    /* Patterns for all files of the source but the unchanged ones. */
+    struct list_cfg newer;
     const char *other; /* a file of the source that is not intact, or NULL */
     bool has_deleted;  /* not all lost files can have been rewritten */
 };

@@ -14,11 +14,14 @@
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/pass/feed.h"
 #include "data/raw/io/source_input.h"
+#include "data/raw/listing/left_out.h"
 
 #define WHAT "the record of learnt files"
 
 enum { PERIODS_OF_0_8_0 = 1, PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
+/* What a stored record lacks. */
+enum { LACKS_NOTHING, MAY_LACK_ROWS, LACKS_ONLY_FILES };
 static_assert(sizeof(struct learnt_file) == 96, "checkpoints store this struct");
 
 enum status learnt_create(struct learnt **out, struct error *err)
@@ -60,6 +63,12 @@ struct learnt learnt_earlier(const struct learnt *l)
     view.n_samples = view.n_earlier_samples;
     view.passes = NULL;
     return view;
+}
+
+bool learnt_lacks_own_files(const struct learnt *l)
+{
+    return l->n_files - l->n_earlier == LEARNT_MOST_FILES &&
+           (l->passes || l->may_lack_rows);
 }
 
 /* ---- splits ---- */
@@ -124,7 +133,8 @@ static enum status add_split(struct learnt *l, struct learnt_split split, uint32
 void learnt_pack(const struct learnt *l, struct buffer *out)
 {
     pack_u64(out, FORMAT);
-    pack_u64(out, l->is_incomplete);
+    const uint64_t lack = l->may_lack_rows ? MAY_LACK_ROWS : LACKS_ONLY_FILES;
+    pack_u64(out, l->is_incomplete ? lack : LACKS_NOTHING);
     pack_u64(out, l->n_splits);
     for (size_t i = 0; i < l->n_splits; i++) {
         const struct learnt_split *s = &l->splits[i];
@@ -195,7 +205,9 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *er
 {
     assert(!l->n_splits && !l->n_files);
     if (unpack_u64(u) != FORMAT) return damaged(err);
-    l->is_incomplete = unpack_u64(u) != 0;
+    const uint64_t lack = unpack_u64(u);
+    l->is_incomplete = lack != LACKS_NOTHING;
+    l->may_lack_rows = l->is_incomplete && lack != LACKS_ONLY_FILES;
     for (uint64_t left = unpack_u64(u); left && !u->bad; left--)
         TRY(append_split(l, unpack_split(u), err));
     uint64_t n_earlier = unpack_u64(u);
@@ -218,7 +230,7 @@ enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array,
 {
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *a = ckpt_find_state(ckpt, array);
-    l->is_incomplete = true;
+    l->is_incomplete = l->may_lack_rows = true;
     if (!a || a->type != DTYPE_U8 || !a->rows) return ST_OK;
     enum status st = learnt_unpack(l, &(struct unpacker){a->data, a->rows, false}, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
@@ -279,12 +291,11 @@ void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model
     l->before.rules = SLOT_RULES_0_10;
 }
 
-static void forget_oldest(struct learnt *l)
+static void forget_oldest(struct learnt *l, size_t n)
 {
-    if (l->n_files <= LEARNT_MOST_FILES) return;
-    size_t n = l->n_files - LEARNT_MOST_FILES;
-    memmove(l->files, l->files + n, LEARNT_MOST_FILES * sizeof *l->files);
+    if (!n) return;
     l->n_files -= n;
+    memmove(l->files, l->files + n, l->n_files * sizeof *l->files);
     l->n_earlier = l->n_earlier > n ? l->n_earlier - n : 0;
     l->is_incomplete = true;
 }
@@ -321,23 +332,46 @@ enum status learnt_hand_on_samples(struct learnt *l, struct error *err)
     return ST_OK;
 }
 
-enum status learnt_hand_on_files(struct learnt *l, struct error *err)
+static uint32_t add_entry(struct key_set *entries, struct learnt_file *f)
+{
+    f->stamp = 0;
+    return key_set_add(entries, hash_bytes(f, sizeof *f, 0));
+}
+
+/* Forgets all that precedes the last `most` distinct entries. So a file that was read again stays. */
+static enum status keep_latest(struct learnt *l, size_t most, struct error *err)
+{
+    struct key_set entries = {0};
+    size_t first = l->n_files;
+    uint32_t index = 0;
+    while (first && (index = add_entry(&entries, &l->files[first - 1])) < most) first--;
+    key_set_close(&entries);
+    if (index == SET_NONE) return mem_error(err, WHAT, most * sizeof(uint64_t));
+    forget_oldest(l, first);
+    return ST_OK;
+}
+
+enum status learnt_hand_on_files(struct learnt *l, size_t n_present, struct error *err)
 {
     struct key_set entries = {0};
     size_t n = 0;
     uint32_t index = 0;
+    TRY(keep_latest(l, n_present + LEARNT_MOST_FILES, err));
     for (size_t i = 0; i < l->n_files && index != SET_NONE; i++) {
-        l->files[i].stamp = 0;
-        index = key_set_add(&entries, hash_bytes(&l->files[i], sizeof *l->files, 0));
+        index = add_entry(&entries, &l->files[i]);
         if (index == n) l->files[n++] = l->files[i];
     }
     key_set_close(&entries);
     l->n_earlier = l->n_files = n;
-    forget_oldest(l);
     return index == SET_NONE ? mem_error(err, WHAT, n * sizeof(uint64_t)) : ST_OK;
 }
 
 /* ---- finished data ---- */
+
+size_t learnt_count_present(const struct dataset *train)
+{
+    return train->inputs.n_files + left_out_count();
+}
 
 enum status learnt_place_files(const struct dataset *d, struct file_place **out,
                                struct error *err)
@@ -403,11 +437,9 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
                              struct error *err)
 {
     const struct inputs *in = &train->inputs;
-    size_t first = in->n_files > LEARNT_MOST_FILES ? in->n_files - LEARNT_MOST_FILES : 0;
-    size_t n = in->n_files - first;
+    const size_t n = in->n_files;
     uint32_t split;
     struct file_place *places;
-    l->is_incomplete |= first > 0;
     const struct settings *settings = train->spec.schema->settings;
     struct learnt_split own = learnt_split_of(settings, train->spec.source);
     if (train->overrides.is_unsplit)
@@ -416,13 +448,12 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
     TRY(add_split(l, own, &split, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));
     TRY(learnt_place_files(train, &places, err));
-    struct sampling s = {train, in->files + first, l->files + l->n_files, n};
+    struct sampling s = {train, in->files, l->files + l->n_files, n};
     enum status st = parallel_for(train->spec.threads, n, sample_file, &s, err);
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         struct learnt_file f = s.files[i];
-        f.end_row = places[first + i].n_rows;
-        f.number =
-            l->splits[split].valid_fraction > 0 ? places[first + i].split_number : 0;
+        f.end_row = places[i].n_rows;
+        f.number = l->splits[split].valid_fraction > 0 ? places[i].split_number : 0;
         f.split = split;
         f.is_whole = true;
         if (f.bytes && f.end_row) l->files[l->n_files++] = f;
@@ -513,6 +544,6 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s,
         f.is_whole = e->complete && !f.first_row;
         *entry = f;
     }
-    forget_oldest(l);
+    if (l->n_files > LEARNT_MOST_FILES) forget_oldest(l, l->n_files - LEARNT_MOST_FILES);
     return ST_OK;
 }

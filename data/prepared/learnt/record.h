@@ -24,7 +24,8 @@ struct source_guard;
 /* The array with the two numbers of learnt_times(), which bundles have too. */
 #define LEARNT_TIMES_ARRAY "learnt_times"
 
-/* Beyond these numbers, the oldest files, samples and checksums are forgotten. */
+/* Beyond these numbers, the oldest files, samples and checksums are forgotten. A run whose data has an end
+ * also lists all of its own files, and has room for those that its source still has. */
 enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 1 << 14 };
 /* The end of the rows of a file that data.one_pass has read, which does not count them. */
 #define LEARNT_UNCOUNTED UINT64_MAX
@@ -80,6 +81,9 @@ struct learnt {
     size_t n_earlier;   /* so many of the first files are those of earlier runs */
     bool is_incomplete; /* the model has also learnt files that are not listed */
     bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
+    /* The samples may lack learnt rows too, as after a run without a record. Releases up to 0.11.0
+     * do not tell this from forgotten files. */
+    bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
     /* Earlier runs have one for each kind of fingerprint. The run's own come last. */
@@ -129,8 +133,17 @@ bool learnt_times(const struct learnt *l, double out[2]);
 /* A view without the run's own rows. It is empty for NULL. */
 struct learnt learnt_earlier(const struct learnt *l);
 
-/* These make the files, without repeated entries, and the samples those of earlier runs. */
-enum status learnt_hand_on_files(struct learnt *l, struct error *err) MUST_USE;
+/* Whether some of the run's own files may not be listed. A followed job and releases up to 0.11.0 list
+ * only the last LEARNT_MOST_FILES. */
+bool learnt_lacks_own_files(const struct learnt *l);
+
+/* Counts the files of the data set's source, including those that the run leaves unread. */
+size_t learnt_count_present(const struct dataset *train);
+/* Makes the files those of earlier runs, without repeated entries. It keeps the
+ * n_present + LEARNT_MOST_FILES that were read last. */
+enum status learnt_hand_on_files(struct learnt *l, size_t n_present,
+                                 struct error *err) MUST_USE;
+/* Makes the samples those of earlier runs. */
 enum status learnt_hand_on_samples(struct learnt *l, struct error *err) MUST_USE;
 /* Leader. Adds the files of the training data, and reads a sample of each. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train,

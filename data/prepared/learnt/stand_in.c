@@ -1,5 +1,6 @@
 #include "data/prepared/learnt/stand_in.h"
 
+#include "common/base/log.h"
 #include "common/config/config.h"
 #include "data/counters/finished/history.h"
 #include "data/prepared/learnt/changed.h"
@@ -48,6 +49,13 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     /* Whoever counts the files reports those that cannot be read. */
     enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    if (own.is_list_cut)
+        log_line(
+            LOG_WARN, "data",
+            "this checkpoint of an earlier release lists only %d of its training files, "
+            "so the counters lack the rows of any that were deleted; "
+            "score with a bundle from 'mtps export --with-counters'",
+            LEARNT_MOST_FILES);
     if (!own.n || (!own.n_lost && stand_in_may_lack_events(data))) return ST_OK;
     /* Counting the remaining files again would lose the rows of the deleted ones. */
     const bool lacks_files =

@@ -49,6 +49,11 @@ const char *left_out_list(void)
     return current ? current : "";
 }
 
+size_t left_out_count(void)
+{
+    return entries.n;
+}
+
 bool left_out_has(const struct source_cfg *source, const char *path)
 {
     return current && key_set_find(&entries, left_out_entry(source, path)) != SET_NONE;

@@ -18,6 +18,7 @@ void left_out_append(struct buffer *list, const struct source_cfg *source,
 enum status left_out_set(const char *list, struct error *err) MUST_USE;
 /* Valid until the next left_out_set(). */
 const char *left_out_list(void);
+size_t left_out_count(void);
 
 bool left_out_has(const struct source_cfg *source, const char *path);
 

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "data/prepared/learnt/record.h"
 
@@ -32,6 +33,64 @@ static void test_many_files_keep_the_newest(UNUSED void **state)
     assert_true(bytes.n < 2000000);
     buffer_close(&bytes);
     learnt_destroy(l);
+}
+
+static void add_files(struct learnt *l, uint64_t first, size_t n)
+{
+    assert_true(ARRAY_RESERVE(l->files, l->max_files, l->n_files + n));
+    for (size_t i = 0; i < n; i++)
+        l->files[l->n_files++] = (struct learnt_file){.hash = first + i, .end_row = 9};
+}
+
+static struct learnt *stored_and_read(struct learnt *l)
+{
+    struct buffer bytes = {0};
+    learnt_pack(l, &bytes);
+    learnt_destroy(l);
+    struct unpacker u = unpacker_of(&bytes);
+    assert_int_equal(learnt_create(&l, NULL), ST_OK);
+    assert_int_equal(learnt_unpack(l, &u, NULL), ST_OK);
+    buffer_close(&bytes);
+    return l;
+}
+
+/* Run i reads `n_fixed` files that never change, and `n_read` from the file i * n_new on. */
+static void test_a_chain_lists_the_present_files_and_stays_bounded(UNUSED void **state)
+{
+    enum { RUNS = 10, FIXED = 1 << 30 };
+    static const struct {
+        size_t n_fixed, n_read, n_new;
+        bool keeps_all;
+        size_t n_listed;
+    } chains[] = {
+        {0, 25000, 9000, false, 45000}, /* a sliding window */
+        {0, 9000, 9000, true, 90000},   /* old files stay, and are not read again */
+        {5, 9000, 9000, false, 29005},
+        {0, 20000, 20000, false, 40000}};
+    for (size_t c = 0; c < sizeof chains / sizeof *chains; c++) {
+        struct learnt *l;
+        assert_int_equal(learnt_create(&l, NULL), ST_OK);
+        /* This gives the files their split. */
+        assert_int_equal(learnt_add_pass(l, &followed, (struct file_entries){0}, NULL),
+                         ST_OK);
+        for (size_t run = 0; run < RUNS; run++) {
+            const size_t n_unread = chains[c].keeps_all ? (run + 1) * chains[c].n_new : 0;
+            add_files(l, FIXED, chains[c].n_fixed);
+            add_files(l, run * chains[c].n_new, chains[c].n_read);
+            l = stored_and_read(l);
+            assert_false(learnt_lacks_own_files(l) || l->may_lack_rows);
+            assert_int_equal(
+                learnt_hand_on_files(l, n_unread + chains[c].n_fixed + chains[c].n_read,
+                                     NULL),
+                ST_OK);
+            size_t n_fixed = 0;
+            for (size_t i = 0; i < l->n_files; i++) n_fixed += l->files[i].hash >= FIXED;
+            assert_int_equal(n_fixed, chains[c].n_fixed);
+        }
+        assert_int_equal(l->n_files, chains[c].n_listed);
+        assert_int_equal(l->is_incomplete, !chains[c].keeps_all);
+        learnt_destroy(l);
+    }
 }
 
 /* The rows from 20 to 30 are those of a pass that was set aside. */
@@ -113,6 +172,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_many_files_keep_the_newest),
+        cmocka_unit_test(test_a_chain_lists_the_present_files_and_stays_bounded),
         cmocka_unit_test(test_adjacent_passes_of_a_file_are_one_entry),
         cmocka_unit_test(test_joined_slots_keep_exact_sums),
         cmocka_unit_test(test_sketches_estimate_the_differing_rows),
