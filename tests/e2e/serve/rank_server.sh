@@ -40,6 +40,8 @@ check_forms() {
     same "and columns" "$want" "$(post :rank "\"context\": $user, \"inputs\": {\"item\": $ids}")"
     same "item names the input of ids" "$(post :rank "\"candidates\": $rows")" \
         "$(post :rank "\"candidates\": $ids, \"item\": \"item\"")"
+    check "the user's list counts once toward --max-values" grep -q '"ranking"' \
+        <(post :rank "\"user\": {\"tags\": [$(seq -s, 50)]}, \"candidates\": $rows")
     same "no candidate gives no ranking" '{"by":"feed","ranking":[]}' "$(post :rank '"candidates": []')"
 }
 
@@ -56,7 +58,7 @@ check_errors() {
     refused 400 'candidate 1: price: not a number' '"candidates": [{}, {"price": "dear"}]'
     refused 400 'user: price: not a number' '"user": {"price": "dear"}, "candidates": [{}]'
     refused 413 'more than 8 rows' "\"user\": $user, \"candidates\": [1, 2, 3, 4, 5, 6, 7, 8, 9]"
-    refused 413 'more than 60 values' "\"user\": {\"tags\": [$(seq -s, 31)]}, \"candidates\": [{}, {}]"
+    refused 413 'more than 60 values' "\"user\": {\"tags\": [$(seq -s, 61)]}, \"candidates\": [{}, {}]"
 }
 
 # Requests to rank and to predict wait in one queue, and each gets its own answer.
@@ -86,7 +88,7 @@ for options in "--rank-cache 0" "--batch-rows 64 --batch-window 100000"; do
     check_forms
     check_errors
     curl -sS -m "$patience" "$url/metrics" >metrics.txt
-    check "the answers are counted" grep -qx 'mtps_answers_total{form="rank",code="200"} 11' metrics.txt
+    check "the answers are counted" grep -qx 'mtps_answers_total{form="rank",code="200"} 12' metrics.txt
     check_together
     kill "$job"
     wait "$job" || true
