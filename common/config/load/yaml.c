@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/os/input.h"
 #include "common/base/text/raw_text.h"
 
@@ -26,7 +27,7 @@ struct reader {
     bool lines;
     struct anchor anchors[MAX_ANCHORS];
     size_t n_anchors;
-    size_t n_nodes;
+    size_t n_nodes; /* that aliases have added */
     struct origin last; /* of the newest event that has one */
     struct error *err;
 };
@@ -61,16 +62,13 @@ static enum status check_text(struct reader *r)
         return ST_USAGE;
     }
     struct origin at = {r->file, 1, 1};
-    size_t line_start = 0;
     for (size_t i = 0; i < r->n;) {
         size_t length = utf8_length((const unsigned char *)r->text + i, r->n - i);
         if (!length) return fail(r, at, "not valid UTF-8 text");
-        if (i - line_start > YAML_MAX_LINE) return fail(r, at, "line is longer than 64 KiB");
         at.column++;
         if (r->text[i] == '\n') {
             at.line++;
             at.column = 1;
-            line_start = i + 1;
         }
         i += length;
     }
@@ -212,6 +210,7 @@ static enum status merge_key(struct reader *r, struct node *map, const struct no
 static enum status add_entry(struct reader *r, struct node *map, struct node *key,
                              struct node *value)
 {
+    if (map->n == YAML_MAX_KEYS) return fail(r, key->at, "a mapping has more than 100,000 keys");
     size_t i = node_find(map, key->text);
     if (i == map->n)
         return node_append(r->arena, map, key, value) ? ST_OK : no_memory(r);
@@ -276,7 +275,6 @@ static enum status read_node(struct reader *r, struct fy_event *event, size_t de
                              struct node **out)
 {
     struct origin at = event_origin(r, event);
-    if (++r->n_nodes > YAML_MAX_NODES) return fail(r, at, "more than 200,000 values");
     switch (event->type) {
     case FYET_SCALAR:
         return read_scalar(r, event, at, out);
@@ -362,13 +360,17 @@ enum status yaml_parse(struct arena *a, const char *text, size_t n, const char *
 
 /* ---- files ---- */
 
-static enum status read_all(FILE *f, const char *file, char *text, size_t *n, struct error *err)
+static enum status read_all(FILE *f, const char *file, struct buffer *text, struct error *err)
 {
-    *n = fread(text, 1, YAML_MAX_BYTES + 1, f);
+    char piece[BUFSIZ];
+    for (size_t n; text->n <= YAML_MAX_BYTES && (n = fread(piece, 1, sizeof piece, f));) {
+        buffer_add(text, piece, n);
+        if (text->failed) return mem_error(err, "configuration text", text->n + n);
+    }
     if (ferror(f))
         return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", file, strerror(errno));
-    if (*n > YAML_MAX_BYTES)
-        return error_set(err, ST_USAGE, "%s: configuration is larger than 1 MiB", file);
+    if (text->n > YAML_MAX_BYTES)
+        return error_set(err, ST_USAGE, "%s: configuration is larger than 64 MiB", file);
     return ST_OK;
 }
 
@@ -383,12 +385,10 @@ enum status yaml_read(struct arena *a, const char *file, struct node **out, stru
         if (fd >= 0) close(fd);
         return error_hint(err, ST_NOINPUT, "paths are relative to the current directory");
     }
-    char *text = mem_alloc(YAML_MAX_BYTES + 1);
-    size_t n = 0;
-    enum status st = text ? read_all(f, file, text, &n, err)
-                          : mem_error(err, "configuration text", YAML_MAX_BYTES + 1);
+    struct buffer text = {0};
+    enum status st = read_all(f, file, &text, err);
     fclose(f);
-    if (st == ST_OK) st = yaml_parse(a, text, n, file, true, out, err);
-    mem_free(text);
+    if (st == ST_OK) st = yaml_parse(a, text.n ? text.text : "", text.n, file, true, out, err);
+    buffer_close(&text);
     return st;
 }

@@ -5,10 +5,11 @@
 #include "common/config/tree/node.h"
 
 enum {
-    YAML_MAX_BYTES = 1024 * 1024, /* of one file */
-    YAML_MAX_LINE = 64 * 1024,
+    /* Of one file. A run's own configuration has all defaults, so it is far longer than the written one. */
+    YAML_MAX_BYTES = 64 << 20,
+    YAML_MAX_KEYS = 100000, /* of one mapping: each is compared with those before */
     YAML_MAX_DEPTH = 16,
-    YAML_MAX_NODES = 200000, /* after aliases: a short text may name a huge tree */
+    YAML_MAX_NODES = 200000, /* that aliases add: a short text may name a huge tree */
 };
 
 /* Parse one document. An empty text is an empty mapping. Anchors, aliases and

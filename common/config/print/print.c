@@ -3,11 +3,12 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
+#include "common/config/load/yaml.h"
 #include "common/config/presets/presets.h"
 
 enum {
     INDENT = 2,
-    /* Lists go on in another line behind this: a reader takes lines of 64 KiB. */
+    /* Lists go on in another line behind this: releases up to 0.11.0 read lines of 64 KiB. */
     LONG_LINE = 24 * 1024,
     FLOW_INDENT = 32 /* deeper than any key */
 };
@@ -185,7 +186,10 @@ enum status settings_print(const struct settings *s, bool origins, char **out,
         .origins = origins, .model = &s->model, .type_name = settings_model_name(s),
         .written = s->tree->written};
     put_map(&p, &option_root, s->tree->root, 0, false);
-    return buffer_take(&p.out, out, err);
+    if (origins || p.out.n <= YAML_MAX_BYTES) return buffer_take(&p.out, out, err);
+    error_set(err, ST_USAGE, "with all defaults, the configuration has %zu bytes, but a run can store only 64 MiB", p.out.n);
+    buffer_close(&p.out);
+    return error_hint(err, ST_USAGE, "name files by patterns, and list features with the same settings under `names`");
 }
 
 /* ---- a model's definition ---- */

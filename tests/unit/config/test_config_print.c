@@ -60,7 +60,7 @@ static void reads_back(const char *text)
     settings_destroy(third);
 }
 
-/* Thousands of names go over several lines: one may have 64 KiB. */
+/* Thousands of names go over several lines. */
 static void long_lists_read_back(void **state)
 {
     (void)state;
@@ -69,6 +69,20 @@ static void long_lists_read_back(void **state)
     char *at = text + sprintf(text, "data: {train: {files: [a.csv]}}\ntasks: {c: {label: c}}\n"
                                     "model: {type: lr}\nfeatures:\n  - names:\n");
     for (int i = 0; i < NAMES; i++) at += sprintf(at, "    - sensor_%d\n", i);
+    reads_back(text);
+    mem_free(text);
+}
+
+/* A string that is written on many lines is printed on one. */
+static void long_strings_read_back(void **state)
+{
+    (void)state;
+    enum { LINES = 6000, ROOM = 24 };
+    char *text = mem_alloc(LINES * ROOM + 1000);
+    char *at = text + sprintf(text, "features: [{name: a}]\ntasks: {c: {label: c}}\nmodel: {type: lr}\n"
+                                    "data:\n  train:\n    files: [a.csv]\n    where: |\n      a in (\n");
+    for (int i = 0; i < LINES; i++) at += sprintf(at, "      \"%d\",\n", i);
+    strcpy(at, "      \"x\")\n");
     reads_back(text);
     mem_free(text);
 }
@@ -237,6 +251,7 @@ int main(void)
         cmocka_unit_test(origins_are_printed),
         cmocka_unit_test(resume_allows_what_does_not_change_training),
         cmocka_unit_test(long_lists_read_back),
+        cmocka_unit_test(long_strings_read_back),
         cmocka_unit_test(resume_names_what_differs),
         cmocka_unit_test(ways_of_writing_do_not_differ),
         cmocka_unit_test(scoring_compares_the_model),

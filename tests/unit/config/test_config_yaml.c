@@ -139,21 +139,15 @@ static void bytes_that_are_no_text_are_refused(void **state)
     refused("a: \x1b[0m", 7, "f:1:4: not valid UTF-8 text");
 }
 
-/* Nesting, length of lines and size are bounded. */
+/* Nesting and size are bounded. */
 static void sizes_are_bounded(void **state)
 {
     (void)state;
     refused("[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]", 35, "f:1:17: nested deeper than 16 levels");
     parsed("[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]");
-    static char line[YAML_MAX_LINE + 100];
-    memset(line, 'x', sizeof line);
-    struct node *root;
-    assert_int_equal(yaml_parse(arena, line, sizeof line, "f", true, &root, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "line is longer than 64 KiB"));
     static char big[YAML_MAX_BYTES + 1];
-    memset(big, '\n', sizeof big);
     refused(big, sizeof big,
-            "f: configuration has 1048577 bytes, at most 1048576 are allowed");
+            "f: configuration has 67108865 bytes, at most 67108864 are allowed");
 }
 
 /* A few lines of aliases of aliases do not become a huge tree. */
