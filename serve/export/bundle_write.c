@@ -133,7 +133,7 @@ static enum status place_sections(struct bundle_writer *w, struct error *err)
     w->header_bytes = strlen(text);
     mem_free(text);
     if (w->header_bytes > BUNDLE_MAX_HEADER)
-        return error_set(err, ST_CANTCREATE, "%s: the bundle's header would exceed the limit of 16 MiB", w->path);
+        return error_set(err, ST_CANTCREATE, "%s: the bundle's header would exceed the limit of 256 MiB", w->path);
     uint64_t at = bundle_align(BUNDLE_PREFIX + w->header_bytes);
     for (size_t i = 0; i < p->n; i++) {
         struct bundle_section *s = &p->sections[i];

@@ -202,7 +202,7 @@ static enum status read_prefix(const struct bundle *b, int fd, struct bundle_pre
                                        "%llu", b->path,
                          (unsigned long long)b->bytes, (unsigned long long)p->file_bytes);
     if (p->header_bytes > BUNDLE_MAX_HEADER || p->header_bytes > b->bytes - BUNDLE_PREFIX)
-        return damaged(b, err, "corrupt bundle: the header's length exceeds the file size or 16 MiB");
+        return damaged(b, err, "corrupt bundle: the header's length exceeds the file size or 256 MiB");
     return ST_OK;
 }
 
@@ -361,7 +361,7 @@ static enum status read_sections(struct bundle *b, uint64_t at, struct error *er
 {
     const struct node *list = node_get(b->header, "sections");
     if (!list || list->kind != NODE_LIST || list->n > BUNDLE_MAX_SECTIONS)
-        return header_fault(b, "sections", "expected a list of at most 65536 entries", err);
+        return header_fault(b, "sections", "expected a list of at most 1048576 entries", err);
     b->n_sections = list->n;
     b->sections = arena_take(b->arena, list->n + 1, sizeof *b->sections);
     if (!b->sections) return mem_error(err, b->path, list->n * sizeof *b->sections);

@@ -47,8 +47,8 @@ enum {
     BUNDLE_ALIGN = 64,
     BUNDLE_PREFIX = 64,
     BUNDLE_PIECE = 4096, /* bytes of the file that are read and checked together */
-    BUNDLE_MAX_HEADER = 16 << 20,
-    BUNDLE_MAX_SECTIONS = 65536,
+    BUNDLE_MAX_HEADER = 256 << 20,
+    BUNDLE_MAX_SECTIONS = 1 << 20,
     BUNDLE_MAX_NAME = 1024, /* of a section; each part between '/' has 255 at most */
     BUNDLE_ID = 33 /* hexadecimal digits and the final 0 */
 };

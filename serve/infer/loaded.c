@@ -82,7 +82,7 @@ enum status loaded_columns(const struct mtps_model *m, const char *member, struc
 {
     const struct node *list = node_get(m->bundle->header, member);
     if (!list || list->kind != NODE_LIST || list->n > LOADED_MAX_FEATURES)
-        return member_fault(m, member, "expected a list of at most 65536 entries", err);
+        return member_fault(m, member, "expected a list of at most 1048576 entries", err);
     const char **names = arena_take(m->arena, list->n + 1, sizeof *names);
     int *owner = arena_take(m->arena, list->n + 1, sizeof *owner);
     if (!names || !owner) return loaded_no_memory(err);

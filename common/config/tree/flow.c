@@ -9,6 +9,9 @@
 
 /* Keys of a mapping are compared with those before: 6,000 in one mapping. */
 enum { MAX_COMPARED = 20000000 };
+/* A long text may have more comparisons and nodes, in proportion to its bytes. A tensor in a bundle's
+ * header has 6 nodes in 50 bytes or more. */
+enum { COMPARED_PER_BYTE = 4, BYTES_PER_NODE = 8 };
 
 struct flow {
     struct arena *arena;
@@ -148,7 +151,7 @@ static enum status member(struct flow *f, size_t depth, struct node *map)
     if (!is_next(f, ':')) return fail(f, "':' is expected");
     f->at++;
     f->n_compared += map->n;
-    if (f->n_compared > MAX_COMPARED) return fail(f, "too many keys");
+    if (f->n_compared > MAX_COMPARED + COMPARED_PER_BYTE * f->n) return fail(f, "too many keys");
     if (node_find(map, key->text) < map->n) return fail(f, "a key is given twice");
     TRY(value(f, depth, &item));
     return node_append(f->arena, map, key, item) ? ST_OK : no_memory(f);
@@ -186,7 +189,8 @@ static enum status value(struct flow *f, size_t depth, struct node **out)
 {
     skip_blanks(f);
     if (f->at >= f->n) return fail(f, "a value is expected");
-    if (++f->n_nodes > FLOW_MAX_NODES) return fail(f, "too many values; the limit is 400,000");
+    if (++f->n_nodes > FLOW_MAX_NODES && f->n_nodes > f->n / BYTES_PER_NODE)
+        return fail(f, "too many values for a text of this size");
     char c = f->text[f->at];
     if (c == '"') return quoted(f, out);
     if (c != '[' && c != '{') return word(f, false, out);

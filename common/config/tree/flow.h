@@ -11,7 +11,8 @@ enum { FLOW_MAX_DEPTH = 24, FLOW_MAX_NODES = 400000 };
 
 /* One value and nothing behind it. Strings in double quotes have the escapes of JSON
  * and \\xHH; a character 0, a key that stands twice, more than FLOW_MAX_DEPTH levels or
- * FLOW_MAX_NODES nodes are errors. Origins carry name alone, which must live as long as
+ * FLOW_MAX_NODES nodes (in a long text, one for every 8 bytes) are errors.
+ * Origins carry name alone, which must live as long as
  * the tree. ST_USAGE with "NAME: byte N: ...". */
 enum status flow_parse(struct arena *a, const char *text, size_t n, const char *name,
                        struct node **out, struct error *err) MUST_USE;

@@ -19,7 +19,7 @@
 #include "common/store/ckpt/verified_files.h"
 #include "common/store/sha256.h"
 
-enum { MANIFEST_LIMIT = 64 << 20, MAX_FILES = 100000 };
+enum { MANIFEST_LIMIT = INT32_MAX, MAX_FILES = 100000 };
 
 #define FORMAT_NAME "mtps-checkpoint"
 /* The last line: 64 hexadecimal digits between these. */
@@ -189,6 +189,11 @@ enum status manifest_print(const struct manifest *m, char **out, size_t *bytes,
             "%s: cannot be written as JSON (a string is not valid UTF-8, or memory ran out)",
             MANIFEST_NAME);
     size_t n = strlen(body) - 2; /* without the final line break and brace */
+    if (n + TAIL_BYTES > MANIFEST_LIMIT || m->n_files > MAX_FILES) {
+        free(body);
+        return error_set(err, ST_CANTCREATE, "%s: %zu tensors and %zu files exceed its limits of 2 GiB and %d files",
+                         MANIFEST_NAME, m->n_tensors, m->n_files, MAX_FILES);
+    }
     char hex[SHA256_HEX];
     bytes_sha256(body, n, hex);
     char *whole = mem_alloc(n + TAIL_BYTES + 1);

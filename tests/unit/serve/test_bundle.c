@@ -443,6 +443,34 @@ static void huge_headers_are_refused(void **state)
     mem_free(value);
 }
 
+static enum status fill_nothing(UNUSED const void *arg, UNUSED struct bundle_writer *w, UNUSED struct error *err)
+{
+    return ST_OK;
+}
+
+/* Cross layers over some hundred features have so many tensors, and a header of over 16 MiB. */
+static void very_many_sections_are_read(void **state)
+{
+    enum { SECTIONS = 80000 };
+    struct bundle_sample *s = *state;
+    struct bundle_plan plan = {.shares = true};
+    struct stored_part part;
+    struct bundle *b;
+    char name[256], path[8192];
+    for (int i = 0; i < SECTIONS; i++) {
+        snprintf(name, sizeof name, "tensor/%0200d", i);
+        assert_int_equal(bundle_plan_put(&plan, name, SECTION_U8, 1, 0, "x", &s->err), ST_OK);
+    }
+    snprintf(path, sizeof path, "%s.many", s->path);
+    assert_int_equal(bundle_write(path, &plan, "\"part\": \"dense\"", fill_nothing, NULL, &part, &s->err), ST_OK);
+    bundle_plan_close(&plan);
+    assert_int_equal(bundle_open(path, BUNDLE_CHECK_ALL, &b, &s->err), ST_OK);
+    assert_int_equal(b->n_sections, SECTIONS);
+    assert_memory_equal(bundle_find(b, name)->data, "x", 1);
+    bundle_close(b);
+    unlink(path);
+}
+
 /* Four bytes of a section, with checksums that fit. */
 struct forgery {
     const char *section, *why;
@@ -632,6 +660,7 @@ int main(void)
         CASE(rows_that_are_not_finite_are_refused), CASE(hostile_side_tables_are_refused),
         CASE(other_files_are_refused),      CASE(a_bundle_larger_than_memory_is_mapped),
         CASE(any_allocation_may_fail),      CASE(threads_read_and_check_a_large_file),
+        CASE(very_many_sections_are_read),
     };
     return cmocka_run_group_tests_name("bundle", tests, NULL, NULL);
 }

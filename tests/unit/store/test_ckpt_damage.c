@@ -299,6 +299,26 @@ static void test_other_versions(void **state)
     OK(f, ckpt_verify(f->path, &f->err));
 }
 
+/* A model with 700,000 tensors has a manifest of this size. */
+static void test_a_manifest_over_64_mib(void **state)
+{
+    enum { BLANKS = 65 << 20 };
+    struct fixture *f = *state;
+    struct ckpt *c;
+    size_t n;
+    char *good = load(f, "MANIFEST.json", &n), *all = mem_alloc(BLANKS + n), hex[SHA256_HEX];
+    memset(all, ' ', BLANKS);
+    memcpy(all + BLANKS, good, n);
+    char *hash = all + BLANKS + n - strlen("\"\n}\n") - (SHA256_HEX - 1);
+    bytes_sha256(all, (size_t)(hash - all) - strlen(",\n  \"sha256\": \""), hex);
+    memcpy(hash, hex, SHA256_HEX - 1);
+    store(f, "MANIFEST.json", all, BLANKS + n);
+    OK(f, ckpt_open(f->path, true, &c, &f->err));
+    ckpt_close(c);
+    mem_free(all);
+    mem_free(good);
+}
+
 /* Each field of the manifest is needed, and of its own kind. */
 static void test_missing_fields(void **state)
 {
@@ -621,7 +641,7 @@ int main(void)
         T(test_foreign_file),         T(test_folder_of_another_step),
         T(test_other_versions),       T(test_missing_fields),
         T(test_edited_entries),       T(test_tables_without_weights),
-        T(test_signed_nonsense),
+        T(test_signed_nonsense),      T(test_a_manifest_over_64_mib),
         T(test_faults_of_the_writer), T(test_changed_rows_are_not_read),
         T(test_rows_checked_while_read),
         T(test_a_tensor_that_is_no_number),
