@@ -29,10 +29,9 @@ static enum status find_table(const struct ckpt *c, const char *name, size_t *ou
 {
     const char *known[MAX_TABLES];
     size_t n = ckpt_n_tables(c) < MAX_TABLES ? ckpt_n_tables(c) : MAX_TABLES;
-    for (*out = 0; *out < n; ++*out) {
-        known[*out] = ckpt_table(c, *out)->name;
-        if (!strcmp(known[*out], name)) return ST_OK;
-    }
+    for (*out = 0; *out < ckpt_n_tables(c); ++*out)
+        if (!strcmp(ckpt_table(c, *out)->name, name)) return ST_OK;
+    for (size_t i = 0; i < n; i++) known[i] = ckpt_table(c, i)->name;
     error_set(err, ST_NOINPUT, "ckpt dump: the checkpoint has no table '%s'", name);
     const char *nearest = nearest_word(name, known, n);
     if (nearest) return error_hint(err, ST_NOINPUT, "did you mean '%s'?", nearest);
