@@ -8,7 +8,7 @@ mtps_library(from_rows
 mtps_library(cli
   SOURCES
     cli.c options.c
-    cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_views.c config/train_check.c
+    cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
     config/queries.c
     plan/step_advice.c plan/step_model.c
     predict/score_text.c

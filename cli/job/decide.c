@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/config/model_limits.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/holdout.h"
@@ -437,6 +438,9 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
                       "%s", err->text);
     TRY(st);
     st = j->is_server ? ST_OK : start_model(j, start, err);
+    if (st == ST_OK && j->leader && !start->run)
+        st = model_limits_check(j->session->model, j->session->schema,
+                                j->session->tables->n, err);
     if (j->leader)
         decide_record(j->session, st == ST_OK ? start->hot.plan : NULL, start->ckpt);
     if (st == ST_OK && j->leader && !start->run) job_shape_warn(j);

@@ -100,6 +100,7 @@ static enum status fit_maps(const struct schema *schema, const struct evidence *
     for (size_t k = 0; k < s->n_tasks; k++)
         if (calibration_covers(s, k)) warn_of_little_evidence(s, e, k, what);
     TRY(maps_fit(schema, e, out, err));
+    maps_warn_if_full(*out);
     maps_shrink(*out, e);
     return ST_OK;
 }

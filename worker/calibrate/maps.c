@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <math.h>
 
+#include "common/base/log.h"
 #include "common/math/fmath.h"
 #include "worker/calibrate/map_fit.h"
 
@@ -147,6 +148,16 @@ enum status maps_fit(const struct schema *schema, const struct evidence *e,
     for (size_t k = 0; k < schema->settings->n_tasks; k++)
         if ((*out)->maps[k] && maps_can_fit(e, k)) fit_task(*out, e, k);
     return ST_OK;
+}
+
+bool maps_warn_if_full(const struct calibration *c)
+{
+    if (c->n_segments < CALIBRATION_MOST_SEGMENTS) return false;
+    log_line(LOG_WARN, "calibration",
+             "calibration.by: only the %d values with the most rows have their own maps, "
+             "and any others get the map of all rows; choose a feature with fewer values",
+             CALIBRATION_MOST_SEGMENTS);
+    return true;
 }
 
 /* By how much the map lowers the summed log loss of the rows. */

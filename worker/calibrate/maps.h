@@ -12,6 +12,9 @@
 enum status maps_fit(const struct schema *schema, const struct evidence *e,
                      struct calibration **out, struct error *err) MUST_USE;
 
+/* Warns if so many segments have maps that further ones get none, and says whether it did. */
+bool maps_warn_if_full(const struct calibration *c);
+
 /* Weakens the fitted maps of each task with fewer than calibration.min_rows rows. They keep that
  * share of their shifts, or more if they fit the rows far better than chance explains. */
 void maps_shrink(struct calibration *c, const struct evidence *e);

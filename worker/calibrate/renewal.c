@@ -30,6 +30,7 @@ struct renewal {
     /* At the leader. */
     struct evidence evidence;
     json_t *comparison;
+    bool has_warned; /* of too many segments */
     struct arena arena;
 };
 
@@ -109,6 +110,7 @@ static enum status fit_anew(struct renewal *r, struct error *err)
     const struct schema *schema = r->session->schema;
     struct calibration *c;
     TRY(maps_fit(schema, &r->evidence, &c, err));
+    r->has_warned = r->has_warned || maps_warn_if_full(c);
     session_set_calibration(r->session, c);
     r->comparison = calibrator_comparison(c, "the pass", r->results,
                                           r->results + schema->settings->n_tasks, false);

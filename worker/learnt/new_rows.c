@@ -501,6 +501,14 @@ static enum status mask_learnt_labels(struct choice *c, struct error *err)
         decisions_put(s, masked,
                       "only the labels of other tasks have changed in these rows");
     }
+    if (s->n_tasks > MOST_MASKED_TASKS && d->masks[0].rows &&
+        !team_self(c->session->team))
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: only the first %d tasks skip the labels that they have learnt, "
+            "so task %s and those after it learn the changed periods again; "
+            "if they overfit, train from scratch",
+            MOST_MASKED_TASKS, s->tasks[MOST_MASKED_TASKS].name);
     return ST_OK;
 }
 

@@ -8,6 +8,7 @@
 
 #include "build_id.h"
 #include "cli/config/from_rows.h"
+#include "cli/config/model_limits.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/inherit.h"
@@ -264,6 +265,9 @@ static enum status make_model(struct following *g, struct error *err)
     if (g->resumed) st = session_after_model(j->session, g->resumed, NULL, err);
     if (g->f->hot->ckpt) st = resume_plan_hot(&origin, err);
     if (st == ST_OK && j->leader) st = resume_report_hot(&origin, err);
+    if (st == ST_OK && j->leader)
+        st = model_limits_check(j->session->model, j->session->schema,
+                                j->session->tables->n, err);
     struct publisher *publisher = g->f->run.publisher;
     if (st == ST_OK && publisher) st = publisher_check(publisher, j->session, err);
     return job_agree(j, st, "planning the hot start", err);

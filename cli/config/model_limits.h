@@ -1,0 +1,18 @@
+/* Compares a model with the limits of checkpoints, bundles and servers, which a run would otherwise
+ * meet only after it has trained. */
+#ifndef MTPS_CLI_CONFIG_MODEL_LIMITS_H
+#define MTPS_CLI_CONFIG_MODEL_LIMITS_H
+
+#include <stddef.h>
+
+#include "common/base/status.h"
+
+struct model;
+struct schema;
+
+/* ST_USAGE if no checkpoint can store the model. What only stands in the way of serving gets a
+ * warning, because a run need not export. */
+enum status model_limits_check(const struct model *model, const struct schema *schema,
+                               size_t n_tables, struct error *err) MUST_USE;
+
+#endif
