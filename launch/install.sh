@@ -4,6 +4,7 @@
 #   launch/install.sh            what it takes to build and run mtps
 #   launch/install.sh test       also the tools of tests/run.sh
 #   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, linters
+#   launch/install.sh thorough   also PyTorch and the other oracles of tests/thorough.sh, from conda-forge
 #   launch/install.sh ccache     only the compiler cache, and only as root on Debian
 #
 # It takes the first of these that works, and otherwise says what is missing:
@@ -49,6 +50,11 @@ conda_test=(
 )
 # An S3 server and its client. Debian has no SeaweedFS, and its rclone is too old.
 conda_store=(rclone=1.73.3 seaweedfs=4.18)
+# What the thorough tests compare mtps with. PyPI's PyTorch would bring gigabytes of CUDA.
+conda_oracles=(
+    python=3.12 pytorch-cpu=2.13 'libblas=*=*openblas' scikit-learn=1.9 python-duckdb=1.5
+    scipy pandas pyarrow h5py pyyaml
+)
 ruff=0.17.5        # a linter
 duckdb=2.0.1       # reads Parquet where pyarrow is absent
 pyarrow=26.0.1     # reads Parquet; installed beside the duckdb program
@@ -230,7 +236,7 @@ provide_tools() {
             echo "warning: the tests that need these will be skipped: ${missing//$'\n'/, }"
         fi
     fi
-    if [ "$group" = extended ]; then
+    if [ "$group" != test ]; then
         if conda_is_made build/tools; then python=build/tools/bin/python3; fi
         debian_promtool
         provide_store
@@ -242,11 +248,15 @@ provide_tools() {
         pypi_module "kubernetes_validate==$kubernetes"
         pypi_modules build/python-ml "${python_ml[@]}"
     fi
+    if [ "$group" = thorough ]; then
+        conda_make build/oracles "${conda_oracles[@]}" ||
+            echo "warning: PyTorch could not be installed from conda-forge; the tests that need it will be skipped"
+    fi
     compile_imports
 }
 
 group=${1:-}
-[[ $group =~ ^(test|extended|ccache)?$ ]] || fail "$group: unknown package group" "launch/install.sh [test | extended | ccache]" 64
+[[ $group =~ ^(test|extended|thorough|ccache)?$ ]] || fail "$group: unknown package group" "launch/install.sh [test | extended | thorough | ccache]" 64
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # It is in no other group, because a build that gains ccache compiles everything again.

@@ -224,7 +224,7 @@ report_skips() {
 # python_with MODULE...: prints the first Python that has these modules; fails if there is none.
 python_with() {
     local program
-    for program in ${MTPS_PYTHON:+"$MTPS_PYTHON"} "$TOP/build/python/bin/python" python3 /usr/bin/python3; do
+    for program in ${MTPS_PYTHON:+"$MTPS_PYTHON"} "$TOP/build/python/bin/python" python3 /usr/bin/python3 "$TOP/build/oracles/bin/python"; do
         if "$program" -c 'import importlib.util as u, sys; sys.exit(not all(map(u.find_spec, sys.argv[1:])))' \
             "$@" 2>/dev/null; then
             echo "$program"
