@@ -256,7 +256,7 @@ int cmd_eval(int argc, char **argv)
     struct error err = {0};
     struct job job;
     char *path = NULL;
-    const enum copies copies = one_rank_find_copies(argc, argv);
+    const struct copies_of_command copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && !a.is_bundle)
         st = scoring_settings(&a.scoring, &path, &settings, &err);

@@ -9,6 +9,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "cli/predict/work_claim.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/launcher.h"
@@ -70,7 +71,7 @@ static bool starts_only_mtps(char *line)
     return is_among(word, (const char *const[]){program_invocation_short_name, NULL});
 }
 
-static enum copies copies_of(char *line, int argc, char **argv)
+static enum copy_certainty certainty_of(char *line, int argc, char **argv)
 {
     /* A value of --set may read the rank from the environment. */
     const bool has_variable = strstr(line, "${") != NULL;
@@ -82,13 +83,17 @@ static enum copies copies_of(char *line, int argc, char **argv)
                : COPIES_POSSIBLE;
 }
 
-enum copies one_rank_find_copies(int argc, char **argv)
+struct copies_of_command one_rank_find_copies(int argc, char **argv)
 {
-    if (launcher_size() == 1 && !launcher_strangers()) return COPIES_NONE;
+    struct copies_of_command copies = {COPIES_NONE, 0};
+    if (launcher_size() == 1 && !launcher_strangers()) return copies;
     char *line = launcher_command();
-    if (!line) return launcher_is_parent() ? COPIES_POSSIBLE : COPIES_NONE;
-    const enum copies copies = copies_of(line, argc, argv);
+    if (line)
+        copies.certainty = certainty_of(line, argc, argv);
+    else if (launcher_is_parent())
+        copies.certainty = COPIES_POSSIBLE;
     mem_free(line);
+    copies.work = work_claim_identify(argc, argv);
     return copies;
 }
 
@@ -122,35 +127,59 @@ static bool hosts_share_files(const char *const *inputs, size_t n_inputs,
     return n_inputs && (output_is_stdout(output) || is_on_shared_disk(output));
 }
 
-bool one_rank_works(enum copies copies, const char *const *inputs, size_t n_inputs,
-                    const char *output)
+static const char EVERY_RANK[] =
+    "every rank prints its own result, even for the same rows";
+static const char EACH_HOST[] =
+    "one rank of each host scores the files that its host sees";
+
+static void warn(const char *effect)
+{
+    log_line(LOG_WARN, "job",
+             "this command works in one process, so %s; start it without mpirun or srun",
+             effect);
+}
+
+/* mpirun passes its standard input only to the first rank. */
+static bool reads_input_of_mpirun(const char *const *inputs, size_t n_inputs)
+{
+    for (size_t i = 0; i < n_inputs; i++)
+        if (strcmp(inputs[i], "-") == 0) return !work_claim_has_own_input();
+    return false;
+}
+
+/* Whether this rank prints, if the launcher's command does not settle that. */
+static bool prints_own_work(struct copies_of_command copies, const char *const *inputs,
+                            size_t n_inputs)
+{
+    const bool is_one_host = launcher_host().size == launcher_size();
+    if (copies.certainty != COPIES_NONE && launcher_rank() == 0 &&
+        !(copies.work && is_one_host))
+        warn(copies.work ? EACH_HOST : EVERY_RANK);
+    if (!copies.work) return true;
+    const bool works = reads_input_of_mpirun(inputs, n_inputs)
+                           ? launcher_rank() == 0
+                           : work_claim_take(copies.work);
+    /* The warning is claimed too, so that only one idle rank gives it. */
+    if (!works && is_one_host && work_claim_take(~copies.work))
+        warn("only one of the ranks with the same folder and arguments works");
+    return works;
+}
+
+bool one_rank_works(struct copies_of_command copies, const char *const *inputs,
+                    size_t n_inputs, const char *output)
 {
     struct stat out;
     const bool prints = output_is_stdout(output);
     /* A launcher collects the output through a pipe or a terminal, so a file is this rank's own. */
-    const bool is_redirected = fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode);
-    if (copies == COPIES_NONE || (prints ? is_redirected : copies != COPIES_CERTAIN))
-        return true;
+    if (prints && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode)) return true;
     const struct launcher_host host = launcher_host();
-    const char *effect = "every rank prints its own result, even for the same rows";
-    bool works = true;
-    /* MPICH's ranks on other hosts never learn the command, so they work in any case. */
-    const bool all_know = launcher_kind() != LAUNCHER_HYDRA;
-    if (copies == COPIES_CERTAIN &&
-        (host.size == launcher_size() ||
-         (all_know && hosts_share_files(inputs, n_inputs, output)))) {
-        effect = "all ranks but the first do nothing";
-        works = launcher_rank() == 0;
-    } else if (copies == COPIES_CERTAIN && all_know) {
-        effect = "one rank of each host scores the files that its host sees";
-        works = host.rank == 0;
-    } else if (!prints) {
-        return true;
-    }
+    const bool is_one_host = host.size == launcher_size();
+    /* MPICH's ranks on other hosts never learn the command. */
+    if (copies.certainty != COPIES_CERTAIN ||
+        (!is_one_host && launcher_kind() == LAUNCHER_HYDRA))
+        return !prints || prints_own_work(copies, inputs, n_inputs);
+    const bool is_once = is_one_host || hosts_share_files(inputs, n_inputs, output);
     if (launcher_rank() == 0)
-        log_line(
-            LOG_WARN, "job",
-            "this command works in one process, so %s; start it without mpirun or srun",
-            effect);
-    return works;
+        warn(is_once ? "all ranks but the first do nothing" : EACH_HOST);
+    return (is_once ? launcher_rank() : host.rank) == 0;
 }

@@ -6,15 +6,21 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Whether other ranks run the same command. */
-enum copies { COPIES_NONE, COPIES_POSSIBLE, COPIES_CERTAIN };
+enum copy_certainty { COPIES_NONE, COPIES_POSSIBLE, COPIES_CERTAIN };
+
+struct copies_of_command {
+    enum copy_certainty certainty; /* by the command that the launcher was given */
+    uint64_t work;                 /* from work_claim_identify() */
+};
 
 /* Call this before cli_parse(), which changes the words. */
-enum copies one_rank_find_copies(int argc, char **argv);
+struct copies_of_command one_rank_find_copies(int argc, char **argv);
 /* Whether this process writes the output, which is a path or "-". `inputs` are the files on the command line.
  * The first of several ranks warns. */
-bool one_rank_works(enum copies copies, const char *const *inputs, size_t n_inputs,
-                    const char *output);
+bool one_rank_works(struct copies_of_command copies, const char *const *inputs,
+                    size_t n_inputs, const char *output);
 
 #endif

@@ -304,7 +304,7 @@ int cmd_recommend(int argc, char **argv)
     struct error err = {0};
     char *ckpt = NULL;
     a.exploration = mtps_default_exploration();
-    const enum copies copies = one_rank_find_copies(argc, argv);
+    const struct copies_of_command copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && a.keeps_seen && a.drops_seen)
         st =

@@ -89,6 +89,28 @@ bool launcher_is_parent(void)
     return is_of_mpirun(line) || strstr(line, "(slurmstepd");
 }
 
+/* A number of /proc/PID/stat, by its place in proc(5). The name, in place 2, may hold spaces. */
+static unsigned long long field_of(const char *stat, int place)
+{
+    const char *at = strrchr(stat, ')');
+    for (int i = 2; at && i < place; i++) at = strchr(at + 1, ' ');
+    return at ? strtoull(at, NULL, 10) : 0;
+}
+
+struct launcher_ancestors launcher_ancestors(void)
+{
+    enum { PARENT = 4, START_TIME = 22 };
+    char line[1024];
+    for (long child = getpid(), pid = getppid(); pid > 0;) {
+        read_of_process(pid, "stat", line, sizeof line);
+        if (is_of_mpirun(line))
+            return (struct launcher_ancestors){pid, child, field_of(line, START_TIME)};
+        child = pid;
+        pid = (long)field_of(line, PARENT);
+    }
+    return (struct launcher_ancestors){0};
+}
+
 static bool read_command(char *out, size_t size)
 {
     const char *program = getenv("OMPI_COMMAND"), *words = getenv("OMPI_ARGV");

@@ -38,6 +38,14 @@ bool launcher_is_parent(void);
  * on mpirun's host, and begins with mpirun's options. */
 char *launcher_command(void);
 
+/* The processes above this one, through any scripts. All numbers are 0 if mpirun is not among them. */
+struct launcher_ancestors {
+    long daemon;                     /* mpirun, or its daemon on this host */
+    long started;                    /* the daemon's child, which may be this process */
+    unsigned long long daemon_began; /* clock ticks since the boot */
+};
+struct launcher_ancestors launcher_ancestors(void);
+
 /* The ranks on this host. Both numbers are 0 unless mpirun has started them. */
 struct launcher_host {
     long rank, size;

@@ -72,6 +72,21 @@ same "  also if they print" 402 "$("${inside[@]}" 2>"$err" </dev/null | wc -l)"
 same "a wrapper that treats all ranks alike prints once" "$(cat 4.scores)" \
     "$(ranks 2 nice -n 1 env A=b "$MTPS" predict hot.bundle 4.csv 2>"$err" </dev/null)"
 find_mpirun
+scripted() { # SCRIPT INPUT
+    echo "rank=\${OMPI_COMM_WORLD_RANK:-\$PMI_RANK}; $1" >wrapper.sh
+    "${mpirun[@]}" -n 2 sh wrapper.sh "$MTPS" predict "$PWD/hot.bundle" "$2" 2>"$err"
+}
+while IFS=: read -r lines input script; do
+    same "$lines lines after the script: $script" "$lines" "$(scripted "$script" "$input" </dev/null | wc -l)"
+done <<'ROWS'
+201:4.csv:export TZ=UTC; exec "$@"
+201:rows.csv:cd rank0; "$@"; true
+201:4.csv:[ $rank = 0 ] || "$@"
+402:4.csv:"$@"; "$@"
+402:-:"$@" <rank$rank/rows.csv
+402:4.csv:"$@" | sed "s/^/$rank,/"
+ROWS
+same "mpirun's own input is scored once" "$(cat 4.scores)" "$(scripted '"$@"' - <4.csv)"
 if [ "$mpi" = mpich ]; then words=(-genv A b -iface lo); else words=(timeout 9m); fi
 same "  also after ${words[*]}" "$(cat 4.scores)" \
     "$("${mpirun[@]}" -n 2 "${words[@]}" "$MTPS" predict hot.bundle 4.csv 2>"$err" </dev/null)"

@@ -1,0 +1,19 @@
+/* Lets the ranks of one host find out, without MPI, that they would print the same result. A script may start
+ * mtps on only some ranks, so no rank waits for another: the first one that claims a piece of work does it. */
+#ifndef MTPS_CLI_PREDICT_WORK_CLAIM_H
+#define MTPS_CLI_PREDICT_WORK_CLAIM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A hash of the launch, the current folder, the words and the files that they name. It is 0 if
+ * the output does not go to mpirun, or if the words may mean something else on another rank. */
+uint64_t work_claim_identify(int argc, char **argv);
+
+/* Whether the standard input is known not to be the one that mpirun has given to this rank. */
+bool work_claim_has_own_input(void);
+
+/* False if another rank has claimed this work. A rank may repeat its own work. */
+bool work_claim_take(uint64_t work);
+
+#endif
