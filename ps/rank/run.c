@@ -198,10 +198,17 @@ static void copy_reply(const void *reply_copy, unsigned char *to)
 static enum status send_reply(struct server_loop *r, size_t w, struct error *err)
 {
     const struct buffer *reply = &r->workers[w].reply;
-    const struct reply_copy copy = {r->threads, {reply->text, reply->n}};
+    const struct reply_copy copy = {r->server->pull_threads, {reply->text, reply->n}};
     const struct pieces borrowed = {&copy.reply, 1};
     const struct message_writer writer = {reply->n, copy_reply, &copy, &borrowed};
     return transport_write(r->net, rank_of(r, w), CHANNEL_CONTROL, &writer, err);
+}
+
+static enum status answer_signals(struct server_loop *r, struct buffer *reply, struct error *err)
+{
+    wire_begin_reply(reply, ST_OK, NULL);
+    wire_put(reply, r->requests ? r->requests() & WIRE_REQUESTS : 0);
+    return wire_finish(reply, err);
 }
 
 static enum status take_request(struct server_loop *r, size_t w, struct error *err)
@@ -212,7 +219,8 @@ static enum status take_request(struct server_loop *r, size_t w, struct error *e
     struct wire_reader reader;
     TRY(wire_open(&m, &reader, err));
     bool bye = reader.kind == WIRE_BYE;
-    enum status st = server_control(r->server, &m, &v->reply, err);
+    enum status st = reader.kind == WIRE_SIGNALS ? answer_signals(r, &v->reply, err)
+                                                 : server_control(r->server, &m, &v->reply, err);
     if (st != ST_OK) return error_wrap(err, st, "worker %zu", w);
     TRY(send_reply(r, w, err));
     if (bye && !v->left) {
@@ -323,7 +331,7 @@ enum status server_run(struct server *s, struct transport *t,
     struct server_loop r = {.server = s,
                     .net = t,
                     .topology = topology,
-                    .threads = threads,
+                    .threads = threads_first(threads, s->spec.n_shards),
                     .requests = requests};
     s->progress = on_progress;
     s->progress_arg = t;

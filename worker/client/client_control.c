@@ -286,6 +286,17 @@ enum status client_stats_each(struct client *c, struct wire_stats *out, struct e
     return ST_OK;
 }
 
+enum status client_take_signals(struct client *c, uint32_t *flags, struct error *err)
+{
+    begin_all(c, WIRE_SIGNALS, NULL);
+    TRY(client_call_all(c, "the requests that a server has got by signal", err));
+    for (size_t i = 0; i < c->n_links; i++) {
+        *flags |= (uint32_t)wire_get(&c->calls[i].reader);
+        TRY(wire_close(&c->calls[i].reader, err));
+    }
+    return ST_OK;
+}
+
 enum status client_bye(struct client *c, struct error *err)
 {
     begin_all(c, WIRE_BYE, NULL);

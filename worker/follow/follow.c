@@ -258,8 +258,9 @@ static enum status do_chores(struct follow_run *f, bool waited, struct error *er
     assert(leads(r));
     TRY(mirror_check(f->spec->mirror, err));
     order_update_mirror(f);
-    if (r->saving || (waited && f->spec->crew->net))
-        TRY(client_stats(f->spec->client, &servers, err));
+    if (waited && f->spec->crew->net)
+        TRY(client_take_signals(f->spec->client, &f->asked, err));
+    if (r->saving) TRY(client_stats(f->spec->client, &servers, err));
     if (r->saving && saver_is_over(r->saving, servers.saving)) TRY(run_settle(r, err));
     apply_retention(f);
     prometheus_write(f->follow->prometheus);
