@@ -13,6 +13,7 @@
 #include "common/base/os/mapped_file.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/terminal.h"
+#include "common/base/os/thread_limits.h"
 #include "common/base/text/nearest.h"
 #include "common/net/step_profile.h"
 
@@ -124,6 +125,7 @@ int main(int argc, char **argv)
     rank_variables_receive();
     terminal_protect();
     memory_use_fit_limit();
+    thread_limits_fit_stacks();
     allow_many_files();
     /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */
     signal(SIGPIPE, SIG_IGN);

@@ -372,6 +372,7 @@ struct loading {
     const struct wire_load *loads;
     const struct wire_keys *only;
     atomic_uint_fast64_t rows;
+    size_t n_threads;
 };
 
 static enum status load_tables(struct loading *l, struct shard *shard, struct error *err)
@@ -385,20 +386,23 @@ static enum status load_tables(struct loading *l, struct shard *shard, struct er
     return ST_OK;
 }
 
-static void load_shard(void *arg, size_t i)
+static void load_shards(void *arg, size_t thread)
 {
     struct loading *l = arg;
-    struct shard *h = &l->server->shards[i];
-    h->status = load_tables(l, h, &h->err);
+    for (size_t i = thread; i < l->server->spec.n_shards; i += l->n_threads) {
+        struct shard *h = &l->server->shards[i];
+        h->status = load_tables(l, h, &h->err);
+    }
 }
 
 static enum status load_all(struct loading *l, struct error *err)
 {
     const struct server *s = l->server;
     struct threads *threads;
-    TRY(threads_create(s->spec.n_shards, &threads, err));
+    TRY(threads_create_up_to(s->spec.n_shards, &threads, err));
+    l->n_threads = threads_size(threads);
     numa_spread(threads); /* like the threads that will use the rows */
-    threads_run(threads, "load", load_shard, l);
+    threads_run(threads, "load", load_shards, l);
     threads_destroy(threads);
     for (size_t i = 0; i < s->spec.n_shards; i++) {
         if (s->shards[i].status == ST_OK) continue;

@@ -171,6 +171,18 @@ static struct step_cost cost_of(const struct session *session, struct first_deal
                               .all_parts = (double)deal.all_parts};
 }
 
+static enum status start_threads(size_t wanted, struct threads **out, struct error *err)
+{
+    TRY(threads_create_up_to(wanted, out, err));
+    if (threads_size(*out) < wanted)
+        log_line(
+            LOG_WARN, "plan",
+            "a step was timed on %zu instead of %zu threads, so its estimate is too long; "
+            "raise the limit on processes (ulimit -u, pids.max) or on virtual memory (ulimit -v)",
+            threads_size(*out), wanted);
+    return ST_OK;
+}
+
 static enum status measure(const struct step_trial_spec *spec, struct session *session,
                            struct step_cost *out, struct error *err)
 {
@@ -181,7 +193,7 @@ static enum status measure(const struct step_trial_spec *spec, struct session *s
     struct samples s = {0};
     struct first_deal deal;
     TRY(first_deal(spec->shape.lanes, spec->hosts, &deal, err));
-    TRY(threads_create(smaller(spec->threads, MAX_THREADS), &j.threads, err));
+    TRY(start_threads(smaller(spec->threads, MAX_THREADS), &j.threads, err));
     enum status st = train(&j, deal.lanes, &s, err);
     client_destroy(j.client);
     server_destroy(j.server);

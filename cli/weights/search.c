@@ -278,7 +278,7 @@ static enum status open_searching(struct searching *w, const struct stored_score
     TRY(set_bounds(w, err));
     for (size_t i = 0; i < n_threads; i++)
         TRY(groups_work_create(w->groups, &w->work[i], err));
-    return threads_create(n_threads, &w->threads, err);
+    return threads_create_up_to(n_threads, &w->threads, err);
 }
 
 static enum status find_weights(struct search *s, const struct stored_scores *valid,

@@ -73,7 +73,7 @@ enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg
         cpu_account_switch(before);
         return l.status;
     }
-    TRY(threads_create(n_threads, &pool, err));
+    TRY(threads_create_up_to(n_threads, &pool, err));
     threads_run(pool, "loop", run, &l);
     threads_destroy(pool);
     return l.status;

@@ -536,7 +536,7 @@ static enum status open_readers(struct sampler *x, struct error *err)
     size_t n = 1;
     if (c->threads > 1 && x->all_bytes >= LEAST_BYTES_FOR_THREADS) {
         if (suits_several_readers(x)) n = parallel_threads(c->threads, ROW_READERS);
-        TRY(threads_create(parallel_threads(c->threads, n + c->n), &x->pool, err));
+        TRY(threads_create_up_to(parallel_threads(c->threads, n + c->n), &x->pool, err));
     }
     ARENA_ARRAY(&x->arena, x->readers, n);
     TRY(arena_status(&x->arena, "readers of a sample", err));

@@ -44,7 +44,8 @@ static enum status make_block(struct row_scoring *s, struct error *err)
 
 static enum status open_shares(struct row_scoring *s, struct error *err)
 {
-    s->n_shares = s->spec->n_threads ? smaller(s->spec->n_threads, MOST_SHARES) : 1;
+    TRY(threads_create_up_to(smaller(s->spec->n_threads, MOST_SHARES), &s->threads, err));
+    s->n_shares = threads_size(s->threads);
     for (size_t i = 0; i < s->n_shares; i++) {
         struct mtps_error api;
         if (mtps_scorer_create(s->spec->model, &s->shares[i].scorer, &api) != MTPS_OK)
@@ -52,8 +53,7 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
     }
     s->reader = s->shares[0].scorer;
     mtps_scorer_set_wide_rows(s->reader, s->n_values > s->model->inputs.n);
-    TRY(scorer_keep_fields(s->reader, s->keep_states, s->spec->n_keep, err));
-    return threads_create(s->n_shares, &s->threads, err);
+    return scorer_keep_fields(s->reader, s->keep_states, s->spec->n_keep, err);
 }
 
 static enum status open_reader(struct row_scoring *s, struct bad_rows *ledger, struct error *err)
@@ -290,7 +290,7 @@ static enum status score_share(const struct row_scoring *s, struct chunk_share *
 static void score_in_thread(void *arg, size_t thread)
 {
     struct row_scoring *s = arg;
-    if (thread < s->filling) s->shares[thread].status = score_share(s, &s->shares[thread]);
+    s->shares[thread].status = score_share(s, &s->shares[thread]);
 }
 
 static enum status close_chunk(struct row_scoring *s, struct error *err)
@@ -306,7 +306,7 @@ static enum status score_shares(struct row_scoring *s, struct error *err)
 {
     TRY(close_chunk(s, err));
     if (!s->filling) return ST_OK;
-    threads_run(s->threads, "scoring", score_in_thread, s);
+    threads_run(threads_first(s->threads, s->filling), "scoring", score_in_thread, s);
     for (const struct chunk_share *share = s->shares; share < s->shares + s->filling; share++) {
         if (share->status != ST_OK) return error_set(err, share->status, "%s", share->err.text);
         if (!s->spec->vectors && !s->spec->unscored) score_warnings_add_chunk(&s->warnings, share->scorer);

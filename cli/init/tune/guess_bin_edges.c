@@ -428,8 +428,8 @@ enum status guess_bin_edges(struct guess *g, const struct guess_shape **shapes,
     if (st == ST_OK && t.n_columns)
         st = guess_label_values(g, g->rows_seen, t.n_columns, add_block, &t, err);
     if (st == ST_OK)
-        st = threads_create(parallel_threads(guess_threads(t.n_rows), t.n_all), &t.pool,
-                            err);
+        st = threads_create_up_to(parallel_threads(guess_threads(t.n_rows), t.n_all),
+                                  &t.pool, err);
     if (st == ST_OK && t.n_columns && t.n_rows) {
         for (size_t i = 0; i < t.n_columns; i++) find_bins(&t, i);
         for (size_t k = 0; k < SHADOWS; k++) add_shadow(&t, k);

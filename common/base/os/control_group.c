@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/os/thread_limits.h"
+
 enum { PATH = 4096 };
 
 /* Reads a file with one number. "max", or a file that cannot be read, means no limit. */
@@ -194,5 +196,9 @@ size_t allowed_cores(void)
 
 size_t usable_cores(void)
 {
-    return allowed_cores();
+    /* It is read once, or the process's own threads would lower it. The mask may still grow. */
+    static _Atomic size_t fitting;
+    if (!fitting) fitting = thread_limits_cores("", CPU_SETSIZE);
+    const size_t cores = allowed_cores(), most = fitting;
+    return cores < most || most == CPU_SETSIZE ? cores : most;
 }

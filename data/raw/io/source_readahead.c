@@ -69,7 +69,7 @@ enum status source_readahead_start(struct source_file *file,
     pthread_mutex_init(&a->lock, NULL);
     pthread_cond_init(&a->changed, NULL);
     enum status st = background_start(&a->thread, "read ahead", "the read-ahead thread",
-                                      reader_main, a, err);
+                                      reader_main, a, NULL);
     if (st == ST_OK) {
         *out = a;
         return ST_OK;
@@ -78,7 +78,8 @@ enum status source_readahead_start(struct source_file *file,
     pthread_mutex_destroy(&a->lock);
     mem_free(a->bytes);
     mem_free(a);
-    return st;
+    *out = NULL;
+    return ST_OK;
 }
 
 enum status source_readahead_read(struct source_readahead *a, char *to, size_t *n,

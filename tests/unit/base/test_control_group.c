@@ -11,6 +11,7 @@
 
 #include "common/base/os/control_group.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/os/thread_limits.h"
 #include "tests/lib/tmpdir.h"
 
 static void put(const struct tmpdir *d, const char *name, const char *text)
@@ -52,6 +53,21 @@ static void so_do_groups_of_the_first_version(void **state)
     assert_int_equal(memory_left(d.path), 2000);
     put(&d, "sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
     assert_true(memory_left(d.path) == UINT64_MAX);
+    tmpdir_remove(&d);
+}
+
+static void a_limit_on_tasks_leaves_fewer_cores(void **state)
+{
+    (void)state;
+    struct tmpdir d;
+    tmpdir_create(&d);
+    assert_int_equal(thread_limits_cores(d.path, 16), 16);
+    put(&d, "proc/self/cgroup", "0::/job\n");
+    put(&d, "sys/fs/cgroup/job/pids.max", "100\n");
+    put(&d, "sys/fs/cgroup/job/pids.current", "40\n");
+    assert_int_equal(thread_limits_cores(d.path, 16), 10);
+    put(&d, "sys/fs/cgroup/job/pids.current", "101\n");
+    assert_int_equal(thread_limits_cores(d.path, 16), 1);
     tmpdir_remove(&d);
 }
 
@@ -122,6 +138,7 @@ int main(void)
         cmocka_unit_test(available_memory_is_the_less_of_host_and_group),
         cmocka_unit_test(so_do_groups_of_the_first_version),
         cmocka_unit_test(a_limit_is_not_reached_by_the_page_cache_alone),
+        cmocka_unit_test(a_limit_on_tasks_leaves_fewer_cores),
         cmocka_unit_test(processors_count_whole),
     };
     return cmocka_run_group_tests_name("control_group", tests, NULL, NULL);
