@@ -273,7 +273,22 @@ struct shard_phase {
 static void run_shards(void *arg, size_t thread)
 {
     const struct shard_phase *p = arg;
-    for (size_t i = thread; i < p->server->spec.n_shards; i += p->n_threads) p->run(p->server, i);
+    const struct range own = partition_part(p->server->spec.n_shards, thread, p->n_threads);
+    for (size_t i = own.first; i < own.end; i++) p->run(p->server, i);
+}
+
+static void run_phase(struct server *s, struct threads *threads, const char *name,
+                      void (*run)(struct server *s, size_t shard))
+{
+    threads_run(threads, name, run_shards, &(struct shard_phase){s, run, threads_size(threads)});
+}
+
+/* A small network has work for few threads, however many the embedding rows need. */
+static struct threads *dense_threads(const struct server *s, struct threads *threads)
+{
+    enum { LEAST = 8, THREAD_BLOCKS = 4 };
+    const size_t n = s->n_blocks * s->n_senders / THREAD_BLOCKS;
+    return threads_first(threads, n > LEAST ? n : LEAST);
 }
 
 enum status server_update(struct server *s, struct threads *threads,
@@ -281,13 +296,16 @@ enum status server_update(struct server *s, struct threads *threads,
                           void *arg, struct error *err)
 {
     assert(server_step_ready(s)); /* no float is added before all workers' parts are here */
-    size_t n = threads_size(threads);
+    threads = threads_first(threads, s->spec.n_shards);
     if (server_clips(s) && s->pushing && s->half != WIRE_ROWS_HALF) {
-        threads_run(threads, "join", run_shards, &(struct shard_phase){s, server_join, n});
+        run_phase(s, dense_threads(s, threads), "join", server_join);
         double norm = server_norm(s);
         if (global_norm) TRY(global_norm(arg, &norm, err));
         server_set_norm(s, norm);
     }
-    threads_run(threads, s->half == WIRE_DENSE_HALF ? "apply dense" : "apply", run_shards, &(struct shard_phase){s, server_apply, n});
+    if (s->half == WIRE_DENSE_HALF)
+        run_phase(s, dense_threads(s, threads), "apply dense", server_apply);
+    else
+        run_phase(s, threads, "apply", server_apply);
     return ST_OK;
 }

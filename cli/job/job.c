@@ -10,12 +10,14 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/job/binding.h"
 #include "cli/job/layout.h"
 #include "cli/job/lend.h"
 #include "cli/launch/mpirun.h"
 #include "common/base/log.h"
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
+#include "common/base/os/control_group.h"
 #include "common/base/os/numa.h"
 #include "common/base/parallel_limit.h"
 #include "common/config/shape.h"
@@ -29,6 +31,7 @@
 #include "worker/session/shape_history.h"
 #include "worker/session/signals.h"
 #include "worker/step/staleness.h"
+#include "worker/step/useful_threads.h"
 
 /* ---- ranks and roles ---- */
 
@@ -110,12 +113,16 @@ static enum status open_ranks(struct job *j, size_t n_servers, struct error *err
 static enum status setup(struct job *j, struct error *err)
 {
     const struct cluster_cfg *c = &j->settings->cluster;
-    size_t threads = j->is_server ? c->server_threads : c->threads, share = layout_threads(j);
-    parallel_set_limit(threads);
-    if (!threads) threads = j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
+    const size_t written = j->is_server ? c->server_threads : c->threads;
+    parallel_set_limit(written);
     if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
-    TRY(threads_create(threads, &j->threads, err));
-    numa_spread(j->threads);
+    TRY(written ? threads_create(written, &j->threads, err)
+                : threads_create_up_to(layout_threads(j), &j->threads, err));
+    if (j->leader && !written && usable_cores() < allowed_cores())
+        log_line(LOG_INFO, "job",
+                 "only %zu of %zu cores are used; for more, raise the limit on processes "
+                 "(ulimit -u, pids.max) or on virtual memory (ulimit -v)",
+                 usable_cores(), allowed_cores());
     long_wait_watch_files(true);
     return ST_OK;
 }
@@ -196,18 +203,39 @@ static enum status drop_surplus_ranks(struct job *j, size_t n_servers, struct er
     return ST_OK;
 }
 
+/* A wrapper that has bound any rank has bound them all, even where the result looks like mpirun's. */
+static enum status settle_binding(struct job *j, const struct binding *b, struct error *err)
+{
+    struct error why = {0};
+    const enum status vote = b->kind == BINDING_OF_WRAPPER ? ST_USAGE : ST_OK;
+    const enum status st = job_agree(j, vote, "CPU binding", &why);
+    if (st != ST_OK && st != ST_USAGE) {
+        *err = why;
+        return st;
+    }
+    if (b->kind != BINDING_DOUBTFUL) return ST_OK;
+    if (st == ST_USAGE)
+        binding_move_threads(&b->given);
+    else if (j->leader)
+        log_line(LOG_INFO, "job",
+                 "the ranks' binding to cores looks like mpirun's default, and was removed; "
+                 "if your wrapper binds them, add --bind-to none to mpirun");
+    return ST_OK;
+}
+
 static enum status open_job(struct job *j, struct settings *settings, size_t n_servers, bool trains,
                             enum status mine, struct error *err)
 {
     *j = (struct job){.settings = settings, .leader = true};
     TRY(check_launcher(err));
-    layout_unbind();
+    const struct binding binding = binding_remove_default();
     TRY(join_ranks(j, err));
     TRY(job_agree(j, mine, "configuration", err));
     if (n_servers == SIZE_MAX) n_servers = settings->cluster.servers;
     TRY(open_ranks(j, n_servers, err));
     job_log_level(j, (enum log_level)settings->log.level);
     log_quiet_terminal(!j->leader);
+    TRY(settle_binding(j, &binding, err));
     if (trains && j->net) TRY(drop_surplus_ranks(j, n_servers, err));
     TRY(job_agree(j, setup(j, err), "starting", err));
     return layout_gather(j, err);
@@ -301,6 +329,29 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
 
 /* ---- servers ---- */
 
+static bool has_steps(const struct session *s)
+{
+    return s->train && s->spec.uses & SESSION_TRAIN;
+}
+
+static size_t useful_shards(const struct job *j)
+{
+    if (!j->net || !has_steps(j->session)) return LEAST_SERVER_THREADS;
+    return useful_server_threads(j->session, j->settings->train.batch_size, j->topology.n_senders,
+                                 j->topology.n_servers);
+}
+
+/* The threads that work in each step of this rank. A server has a shard for each. */
+static struct threads *step_threads(const struct job *j, const json_t *plan)
+{
+    if (j->is_server ? j->settings->cluster.server_threads > 0 : !j->threads || !has_steps(j->session))
+        return j->threads;
+    if (j->is_server)
+        return threads_first(j->threads, (size_t)json_integer_value(json_object_get(plan, "shards")));
+    const size_t lanes = (j->settings->train.lanes + j->crew.n_workers - 1) / j->crew.n_workers;
+    return threads_first(j->threads, useful_worker_threads(j->session, lanes));
+}
+
 /* What servers must know and only workers can tell, as JSON. */
 static char *plan_text(const struct job *j)
 {
@@ -313,7 +364,8 @@ static char *plan_text(const struct job *j)
     /* One pass has no second epoch, though it may take longer than expected. */
     uint64_t epoch_steps = s->train && !j->settings->data.one_pass ? session_epoch_steps(s) : 0;
     struct model_direct direct = model_direct_params(s->model);
-    json_t *doc = json_pack("{s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}", "later_rate",
+    json_t *doc = json_pack("{s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}",
+                            "shards", (json_int_t)useful_shards(j), "later_rate",
                             s->later_rate, "later_step",
                             (json_int_t)shape_history_epoch_end(s, 0), "step_shift",
                             (json_int_t)shape_history_shift(s), "first_epoch",
@@ -379,7 +431,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .n_servers = j->net ? j->topology.n_servers : 1,
         .n_workers = j->crew.n_workers,
         .n_lanes = s->train.lanes,
-        .n_shards = j->threads ? threads_size(j->threads) : 1,
+        .n_shards = j->threads ? threads_size(step_threads(j, plan)) : 1,
         .seed = s->seed,
         .tables = specs,
         .n_tables = n,
@@ -425,12 +477,11 @@ static enum status make_client(struct job *j, struct error *err)
 
 static enum status make_ends(struct job *j, const char *plan, struct error *err)
 {
-    enum status st = ST_OK;
-    if (j->is_server || !j->net) {
-        json_t *doc = json_loads(plan, 0, NULL);
-        st = doc ? make_server(j, doc, err) : mem_error(err, "plan", strlen(plan));
-        json_decref(doc);
-    }
+    json_t *doc = json_loads(plan, 0, NULL);
+    if (!doc) return mem_error(err, "plan", strlen(plan));
+    if (j->threads) numa_spread(step_threads(j, doc));
+    enum status st = j->is_server || !j->net ? make_server(j, doc, err) : ST_OK;
+    json_decref(doc);
     if (st == ST_OK && !j->is_server) st = make_client(j, err);
     return st;
 }

@@ -14,23 +14,11 @@
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 #include "common/net/mpi_network.h"
+#include "worker/step/useful_threads.h"
 
 enum { MAX_LOGGED_HOSTS = 16 }; /* hosts that get a log line each */
 
 /* ---- cores ---- */
-
-void layout_unbind(void)
-{
-    if (!launcher_bound_unasked()) return;
-    cpu_set_t all;
-    CPU_ZERO(&all);
-    for (int i = 0; i < CPU_SETSIZE; i++) CPU_SET(i, &all);
-    /* The kernel ignores the cores that this process is not allowed to use. */
-    if (sched_setaffinity(0, sizeof all, &all))
-        log_line(LOG_WARN, "job",
-                 "the CPU binding set by mpirun could not be removed, so this rank may "
-                 "leave some cores unused");
-}
 
 /* Whether another rank runs on this host and may use one of our cores. */
 static bool shares_cores(const struct job *j, int rank, const cpu_set_t *own)
@@ -193,7 +181,11 @@ static void describe_host(const struct job *j, int first, char *out, size_t size
             int r = (server ? t->server_rank : t->worker_rank)[i];
             if (strcmp(transport_host(j->net, r), transport_host(j->net, first)))
                 continue;
-            threads[server] += j->resources[r].threads;
+            const uint32_t own = j->resources[r].threads;
+            const bool is_sized_by_work = server && !j->settings->cluster.server_threads;
+            threads[server] += is_sized_by_work && own > LEAST_SERVER_THREADS
+                                   ? LEAST_SERVER_THREADS
+                                   : own;
             if (at < size)
                 at += (size_t)snprintf(
                     out + at, size - at, "%s%s %zu (rank %d, %u thread%s)",

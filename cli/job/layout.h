@@ -16,12 +16,6 @@ struct rank_resources {
     uint32_t withheld;       /* cores of its host that binding keeps all workers from */
 };
 
-/* By default Open MPI binds each rank to one core (with two ranks) or one socket (with
- * more). This undoes that binding where it is known that the user did not ask for it;
- * layout_log() warns of the rest. The limits of a batch system stay. Call it before MPI
- * starts. */
-void layout_unbind(void);
-
 /* The lowest rank on the host of `rank`. */
 int layout_first_on_host(const struct transport *t, int rank);
 /* Numbers the host of each rank, for topology_make(). A host that may run no server

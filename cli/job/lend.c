@@ -1,12 +1,12 @@
 #include "cli/job/lend.h"
 
 #include <assert.h>
-#include <dirent.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/job/binding.h"
 #include "cli/job/layout.h"
 #include "cli/launch/rank_variables.h"
 #include "common/base/mem.h"
@@ -76,17 +76,6 @@ static void advise(const struct job *j, const char *obstacle)
 
 /* ---- lending ---- */
 
-/* The threads of the transport and of MPI exist already. */
-static void move_threads(const cpu_set_t *cores)
-{
-    (void)sched_setaffinity(0, sizeof *cores, cores); /* may_use() has tried it */
-    DIR *threads = opendir("/proc/self/task");
-    if (!threads) return;
-    for (const struct dirent *e; (e = readdir(threads));)
-        (void)sched_setaffinity((pid_t)strtol(e->d_name, NULL, 10), sizeof *cores, cores);
-    closedir(threads);
-}
-
 /* Gives the working ranks the roles that they would have without the others. It overwrites
  * host[size] and rank[size]. */
 static enum status assign_roles(struct job *j, int *host, int *rank, struct error *err)
@@ -149,7 +138,7 @@ static enum status lend(struct job *j, size_t n_servers, int *host, int *keeper,
     }
     sleepers_begin(j->net, keeper);
     if (lend_sleeps(j)) return ST_OK;
-    move_threads(&cores);
+    binding_move_threads(&cores); /* may_use() has tried them */
     announce(j);
     return job_agree(j, assign_roles(j, host, keeper, err), "roles", err);
 }
@@ -177,13 +166,14 @@ bool lend_sleeps(const struct job *j)
 
 enum status lend_sleep(struct job *j, int *code, struct error *err)
 {
-    const pid_t server =
-        (pid_t)transport_pid(j->net, sleepers_keeper(j->net, transport_rank(j->net)));
-    assert(server > 0); /* its cores were read */
+    /* A worker acts on a signal even while the job prepares its data. */
+    const pid_t worker = (pid_t)transport_pid(
+        j->net, layout_first_on_host(j->net, transport_rank(j->net)));
+    assert(worker > 0); /* its cores were read */
     for (uint32_t before = 0; lend_sleeps(j);) {
         const uint32_t requests = signals_take();
-        if (requests & WIRE_CHECKPOINT) kill(server, SIGUSR1);
-        if (requests & ~before & WIRE_STOP) kill(server, SIGUSR2);
+        if (requests & WIRE_CHECKPOINT) kill(worker, SIGUSR1);
+        if (requests & ~before & WIRE_STOP) kill(worker, SIGUSR2);
         before = requests;
         TRY(sleepers_nap(j->net, code, err));
     }

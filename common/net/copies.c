@@ -7,6 +7,7 @@
 
 enum {
     LINE = 64,               /* a copy is only cut at multiples of it */
+    THREAD_BYTES = 32 << 10, /* the least that a thread is woken for */
     SPREAD_BYTES = 128 << 10 /* less takes no longer than waking the threads */
 };
 
@@ -33,10 +34,15 @@ static void copy_part(const struct copy *c, size_t first, size_t end)
         memcpy(to, from + first, end - first);
 }
 
+static struct threads *copiers(const struct copies *c)
+{
+    return threads_first(c->threads, c->bytes / THREAD_BYTES);
+}
+
 static void copy_share(void *arg, size_t thread)
 {
     const struct copies *c = arg;
-    struct range own = partition_part(c->bytes / LINE, thread, threads_size(c->threads));
+    struct range own = partition_part(c->bytes / LINE, thread, threads_size(copiers(c)));
     size_t at = 0; /* lines before the copy */
     for (const struct copy *x = c->v; at < own.end; at += lines_of(x->bytes), x++) {
         size_t first = own.first > at ? (own.first - at) * LINE : 0,
@@ -78,7 +84,7 @@ void copies_add_delta(struct copies *c, float *after, const float *before,
 void copies_finish(struct copies *c)
 {
     if (c->bytes >= SPREAD_BYTES)
-        threads_run(c->threads, "copy messages", copy_share, c);
+        threads_run(copiers(c), "copy messages", copy_share, c);
     else
         for (size_t i = 0; i < c->n; i++) copy_part(&c->v[i], 0, c->v[i].bytes);
     c->n = c->bytes = 0;

@@ -8,7 +8,8 @@
 
 enum {
     BLOCK = 256, /* pairs of neighbouring keys whose buckets are computed together */
-    SPREAD_KEYS = 8192 /* fewer take no longer than waking the threads */
+    THREAD_KEYS = 4096, /* the least that a thread is woken for */
+    SPREAD_KEYS = 8192  /* fewer take no longer than waking the threads */
 };
 
 /* Compares key i with key i + 1, for each i in `pairs`. */
@@ -72,7 +73,10 @@ enum status key_order_check_step(const struct wire_step *m, struct threads *thre
 {
     struct check c = {.message = m, .n_threads = 1};
     walk(m, &c.counted);
-    if (threads && c.counted.at >= SPREAD_KEYS) c.n_threads = threads_size(threads);
+    if (threads && c.counted.at >= SPREAD_KEYS) {
+        threads = threads_first(threads, c.counted.at / THREAD_KEYS);
+        c.n_threads = threads_size(threads);
+    }
     if (c.n_threads > 1)
         threads_run(threads, "check keys", check_share, &c);
     else

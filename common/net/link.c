@@ -102,7 +102,8 @@ static void slice_some(void *arg, size_t thread)
 static void slice_all(struct link *links, size_t n, const struct wire_step *m)
 {
     enum { SPREAD_LINKS = 3 }; /* fewer take no longer than waking the threads */
-    struct threads *threads = links->spec->threads;
+    struct threads *threads =
+        links->spec->threads ? threads_first(links->spec->threads, n) : NULL;
     struct slicing s = {links, n,
                         threads && n >= SPREAD_LINKS ? threads_size(threads) : 1, m};
     if (m->flags & WIRE_DENSE_HALF) s.n_threads = 1; /* it has no keys */

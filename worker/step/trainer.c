@@ -21,6 +21,7 @@
 #include "worker/step/reply_queue.h"
 #include "worker/step/lanes.h"
 #include "worker/hot/plan/rates.h"
+#include "worker/step/useful_threads.h"
 
 /* A step from its message until the answer to it: whether it counts is known then. */
 struct in_flight_step {
@@ -31,6 +32,7 @@ struct in_flight_step {
 
 struct trainer {
     struct trainer_spec spec;
+    struct threads *threads; /* those of spec.threads that its lanes have work for */
     struct arena arena; /* owns the arrays */
     size_t n_local, first_lane, n_tables, n_tasks;
     bool bf16;
@@ -82,12 +84,12 @@ static enum status make_lane(struct trainer *t, size_t i, struct error *err)
 static enum status make_dense_sums(struct trainer *t, struct error *err)
 {
     const struct model *m = t->spec.session->model;
-    t->waves = waves_choose(m, &t->caps.caps, t->n_local, threads_size(t->spec.threads));
+    t->waves = waves_choose(m, &t->caps.caps, t->n_local, threads_size(t->threads));
     const struct dense_sums_spec spec = {.lanes = {t->first_lane, t->first_lane + t->n_local},
                                          .wave = t->waves.full,
                                          .n_params = model_n_params(m),
                                          .bf16 = t->bf16,
-                                         .threads = t->spec.threads};
+                                         .threads = t->threads};
     return dense_sums_create(&spec, &t->dense, err);
 }
 
@@ -95,7 +97,7 @@ static enum status make_work(struct trainer *t, size_t wave, struct model_work *
 {
     model_work_destroy(*work);
     *work = NULL;
-    return wave ? model_work_create(t->spec.session->model, &t->caps.caps, wave, t->spec.threads, work, err) : ST_OK;
+    return wave ? model_work_create(t->spec.session->model, &t->caps.caps, wave, t->threads, work, err) : ST_OK;
 }
 
 /* Makes, or makes again, everything whose size follows from t->caps. */
@@ -113,7 +115,7 @@ static enum status make_buffers(struct trainer *t, struct error *err)
                               .n_params = model_n_params(s->model),
                               .n_slots = t->n_slots,
                               .bf16 = t->bf16,
-                              .threads = t->spec.threads};
+                              .threads = t->threads};
     if (t->lanes) {
         TRY(ARRAY_NEED(t->outgrown, t->max_outgrown, t->n_outgrown + 1, "trainer", err));
         t->outgrown[t->n_outgrown++] = t->lanes;
@@ -157,7 +159,7 @@ static enum status make_batches(struct trainer *t, struct error *err)
                                .end_step = reply_queue_prefetch_end(t->replies, t->spec.end_step),
                                .n_slots = t->n_slots,
                                .position = t->spec.position};
-    return batches_open(s, t->spec.threads, &spec, &t->batches, err);
+    return batches_open(s, t->threads, &spec, &t->batches, err);
 }
 
 static enum status make_replies(struct trainer *t, struct error *err)
@@ -203,6 +205,7 @@ static enum status fill(struct trainer *t, struct error *err)
         lane_table_range(t->spec.lane_table, settings->train.lanes, t->spec.worker);
     t->first_lane = own.first;
     t->n_local = own.end - own.first;
+    t->threads = threads_first(t->spec.threads, useful_worker_threads(s, t->n_local));
     t->n_tables = s->tables->n;
     t->n_tasks = settings->n_tasks;
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;

@@ -5,8 +5,7 @@
 
 enum { PATH = 4096, LIST = 4096 };
 
-/* Reads a list such as "0-15,32-47". A file that cannot be read is an empty list. */
-static void read_list(const char *path, cpu_set_t *out)
+void numa_read_list(const char *path, cpu_set_t *out)
 {
     char list[LIST] = "";
     FILE *f = fopen(path, "r");
@@ -25,14 +24,14 @@ void numa_read(const char *root, const cpu_set_t *allowed, struct numa_nodes *ou
     char path[PATH];
     cpu_set_t online; /* numbers of nodes, which may have gaps */
     snprintf(path, sizeof path, "%s/sys/devices/system/node/online", root);
-    read_list(path, &online);
+    numa_read_list(path, &online);
     out->n = out->n_processors = 0;
     for (size_t node = 0; node < CPU_SETSIZE && out->n < NUMA_MAX_NODES; node++) {
         if (!CPU_ISSET(node, &online)) continue;
         cpu_set_t *set = &out->processors[out->n];
         snprintf(path, sizeof path, "%s/sys/devices/system/node/node%zu/cpulist", root,
                  node);
-        read_list(path, set);
+        numa_read_list(path, set);
         CPU_AND(set, set, allowed);
         out->n_processors += (size_t)CPU_COUNT(set);
         out->n += CPU_COUNT(set) > 0;

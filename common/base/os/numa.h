@@ -30,4 +30,7 @@ void numa_read(const char *root, const cpu_set_t *allowed, struct numa_nodes *ou
  * and only the scheduler knows which node is free. */
 const cpu_set_t *numa_place(const struct numa_nodes *nodes, size_t i, size_t n);
 
+/* Reads a file of /sys with a list such as "0-15,32-47". One that cannot be read is an empty list. */
+void numa_read_list(const char *path, cpu_set_t *out);
+
 #endif

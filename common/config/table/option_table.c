@@ -259,7 +259,7 @@ static const struct option cluster_rows[] = {
      .unit = "threads", AT(cluster_cfg, server_threads),
      OPERATIONAL,
      .help = "Threads per parameter server. auto: the available cores divided among "
-             "their servers, at most 8."},
+             "their servers; a step wakes more than 8 only if it has work for them."},
     {"wire", OPTION_ENUM, .def = "auto", .names = wire_formats, AT(cluster_cfg, wire),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
      .help = "Number format of the gradients, parameters and embeddings that workers and servers "

@@ -59,6 +59,15 @@ if [ "$(nproc)" -gt 1 ]; then
     expect_exit 0 "ranks that are bound to one core" \
         ranks 2 taskset -c "$first_core" "$MTPS" train "${common[@]}" --run-dir runs/bound
     check "are warned of" grep -q 'CPU binding keeps the workers off .*--bind-to none' "$err"
+    threads_under() { # COMMAND...: that starts mtps
+        "$@" "$MTPS" train "${common[@]}" --set train.max_steps=1 --run-dir "$(mktemp -d runs/XXXXXX)" 2>&1 </dev/null |
+            sed -n 's/.*1 worker with \([0-9]*\) thread.*/\1/p' | sed -n 1p
+    }
+    echo "exec taskset -c $first_core \"\$@\"" >bind.sh
+    same "taskset also holds without --bind-to none" 1 "$(threads_under "${mpirun[@]}" -n 2 taskset -c "$first_core")"
+    same "  and before mpirun" 1 "$(threads_under taskset -c "$first_core" "${mpirun[@]}" -n 2)"
+    [ "$first_core" != 0 ] || same "  and in a script" 1 "$(threads_under "${mpirun[@]}" -n 2 sh bind.sh)"
+    check "another wrapper leaves the worker all cores" test "$(threads_under "${mpirun[@]}" -n 2 env A=b)" -gt 1
 fi
 
 # ---- signals. No checkpoint is completed until `rm hold`.

@@ -38,6 +38,19 @@ same "the first rank was the worker, and the last one the server" "0.worker 8.se
 steps=$(json step <bound/status.json)
 expect_exit 0 "(one process)" "${train[@]}" --set train.epochs=100000 --set "train.max_steps=$steps" --run-dir alone
 same "the model is that of one process" "$(digest alone)" "$(digest bound)"
+
+mkdir log
+printf '%s\n' user,click a,0 b,1 a,1 b,0 >log/1.csv
+touch -d '1 hour ago' log/1.csv
+echo '{version: 2, data: {train: log}, features: [{name: user}], tasks: {click: {label: click}}, model: lr}' >idle.yaml
+in_background "$TOP/launch/local.sh" 9 "$MTPS" train idle.yaml --follow --run-dir idle
+until_true grep -q 'pass 1:' "$err"
+until_true grep -q '"idle"' idle/status.json
+kill -USR1 "$(rank_pid "$job" 8)"
+eventually "the server of an idle job passes on a request for a checkpoint" compgen -G 'idle/checkpoints/step-*1'
+kill -TERM "$(rank_pid "$job" 2)"
+eventually "and a sleeping rank one to stop" grep -q '"stopped"' idle/status.json
+run wait "$job"
 [ "${1:-}" = all ] || finish
 
 endless confined "$TOP/launch/local.sh" 9 taskset -c "$last"

@@ -37,11 +37,22 @@ expect_exit 0 "a generous limit is enough" limited $((least + 1024)) "${train[@]
 run "$MTPS" "${train[@]}" --run-dir unlimited
 same "and gives the same model as no limit" "$(digest enough)" "$(digest unlimited)"
 
-# The stack of a thread does not fit under the limit.
-no_threads() { (ulimit -s $((2048 * 1024 + least * 1024)) && limited $((least + 1024)) "$@"); }
-if (ulimit -s $((2048 * 1024 + least * 1024))) 2>/dev/null; then
-    run "$MTPS" export unlimited -o bundle
-    expect_exit 71 "a server that cannot start a thread" no_threads serve --bundle bundle --port 0
-    check "names the limits" grep -q '^hint: .*ulimit -u' "$err"
-fi
+# A login node with 128 cores, where a single stack of `ulimit -s` would not fit.
+cc -D_GNU_SOURCE -shared -fPIC -o more_cores.so "$TOP/tests/bench/scaling/more_cores.c" -ldl
+login_node() (
+    ulimit -s $((2048 * 1024 + least * 1024)) 2>/dev/null || true
+    LD_PRELOAD=$PWD/more_cores.so SEEN_CORES=128 limited $((least + 512)) "$@"
+)
+expect_exit 0 "a training has fewer threads than cores" login_node train small.yaml --run-dir few
+check "  and says so" grep -q 'only [0-9]* of [0-9]* cores are used.*ulimit -v' "$err"
+run "$MTPS" train small.yaml --run-dir all
+same "  with the same model" "$(digest all)" "$(digest few)"
+expect_exit 0 "  which is exported" login_node export few -o bundle
+same "  and scores" "$("$MTPS" predict bundle eval.csv)" "$(login_node predict bundle eval.csv)"
+awk 'BEGIN { print "user,price,click"; for (n = 0; n < 30000; n++) print "u" n % 97 "," rand() "," (rand() < .3) }' >log.csv
+draft=(init --quick --data log.csv --label click)
+same "a draft is the same" "$("$MTPS" "${draft[@]}")" "$(login_node "${draft[@]}")"
+expect_error 71 'cannot start a compute thread' "threads that the user has asked for must all start" \
+    login_node train small.yaml --run-dir many --set cluster.threads=1024
+check "  and the hint names the limits" grep -q '^hint: .*ulimit -u' "$err"
 finish

@@ -1,0 +1,39 @@
+/* The cores that a rank is bound to. By default, Open MPI binds each of two ranks to one core, and each
+ * of more ranks to a socket or NUMA node. mtps removes that binding, and keeps one that the user has made. */
+#ifndef MTPS_CLI_JOB_BINDING_H
+#define MTPS_CLI_JOB_BINDING_H
+
+#include <sched.h>
+#include <stdbool.h>
+
+enum binding_kind {
+    BINDING_SETTLED, /* it is kept or removed, whatever the other ranks find */
+    BINDING_DOUBTFUL, /* it looked like mpirun's and is removed, but a wrapper may have made it */
+    BINDING_OF_WRAPPER
+};
+
+struct binding {
+    enum binding_kind kind;
+    cpu_set_t given; /* the cores that the rank started with */
+};
+
+/* Gives this rank the cores of its launcher, unless the user has bound it. Call it before MPI starts. */
+struct binding binding_remove_default(void);
+
+/* Binds all threads of this process. */
+void binding_move_threads(const cpu_set_t *cores);
+
+/* Whether a command line starts mtps through a tool that binds it. It cuts the line into words. */
+bool binding_is_in_command(char *line);
+
+/* What a rank knows of its place. All sets hold processors that it is allowed to use. */
+struct binding_place {
+    long n_ranks, rank_on_host;
+    cpu_set_t given;
+    /* These surround the first processor of `given`. `node` is the part of its NUMA node in that socket. */
+    cpu_set_t core, socket, node;
+};
+/* Whether Open MPI's default may have bound a rank in this way. */
+bool binding_looks_default(const struct binding_place *p);
+
+#endif
