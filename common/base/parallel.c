@@ -7,6 +7,7 @@
 #include "common/base/cpu_account.h"
 #include "common/base/os/control_group.h"
 #include "common/base/parallel_limit.h"
+#include "common/base/read_warnings.h"
 #include "common/base/threads.h"
 
 struct loop {
@@ -14,10 +15,11 @@ struct loop {
     void *arg;
     size_t n;
     _Atomic size_t next;
-    pthread_mutex_t lock; /* guards the failure */
+    pthread_mutex_t lock; /* guards the failure and the warnings */
     size_t failed;        /* its iteration */
     enum status status;
     struct error *err;
+    struct read_warnings *warnings; /* the caller's collection, or NULL */
 };
 
 static _Atomic size_t limit;
@@ -60,6 +62,20 @@ static void run(void *arg, size_t thread)
     }
 }
 
+/* Each thread has a collection of its own, so that a warning for every row takes no lock. */
+static void run_collecting(void *arg, size_t thread)
+{
+    struct loop *l = arg;
+    struct read_warnings own = {.ignores = l->warnings->ignores, .arg = l->warnings->arg};
+    struct read_warnings *before = read_warnings_collect(&own);
+    run(l, thread);
+    read_warnings_collect(before);
+    pthread_mutex_lock(&l->lock);
+    read_warnings_merge(l->warnings, &own);
+    pthread_mutex_unlock(&l->lock);
+    read_warnings_close(&own);
+}
+
 enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg,
                          struct error *err)
 {
@@ -73,8 +89,9 @@ enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg
         cpu_account_switch(before);
         return l.status;
     }
+    l.warnings = read_warnings_current();
     TRY(threads_create_up_to(n_threads, &pool, err));
-    threads_run(pool, "loop", run, &l);
+    threads_run(pool, "loop", l.warnings ? run_collecting : run, &l);
     threads_destroy(pool);
     return l.status;
 }

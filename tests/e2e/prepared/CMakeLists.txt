@@ -1,6 +1,7 @@
 mtps_e2e(file_order file_order)
 mtps_e2e(growing_lists growing_lists COST 5 ROOMS data/prepared worker)
 mtps_e2e(prepare_days prepare_days)
+mtps_e2e(cached_warnings cached_warnings ROOMS data/prepared data/raw worker)
 mtps_e2e(bounded_memory bounded_memory)
 mtps_e2e(shares shares COST 8)
 mtps_e2e(cache_command cache_command ROOMS cli data/prepared)
