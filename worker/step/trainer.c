@@ -11,6 +11,7 @@
 #include "common/base/partition.h"
 #include "common/net/step_profile.h"
 #include "data/feature/task_boost.h"
+#include "data/prepared/dataset_impl.h"
 #include "model/train/waves.h"
 #include "model/train/work.h"
 #include "worker/client/client_halves.h"
@@ -497,7 +498,10 @@ static double labelled_rows(const struct session *s, const struct batch *b, size
     const struct settings *settings = s->spec.settings;
     const double presence = fit_presence(s->fit, task);
     const bool is_even = presence == 1 && !settings->tasks[task].row_weight.text;
-    if (is_even || task >= settings->n_ranking_tasks) return (double)b->n_rows;
+    const bool is_ranking = task < settings->n_ranking_tasks;
+    /* The statistics know neither the later passes nor the labels that a hot start skips. */
+    const bool may_differ = session_follows(s) ? is_ranking : s->train->masks[0].rows != NULL;
+    if ((is_even || !is_ranking) && !may_differ) return (double)b->n_rows;
     double weight = 0;
     for (size_t at = task; at < b->n_rows * b->n_tasks; at += b->n_tasks)
         weight += isnan(b->labels[at]) ? 0 : (double)b->weights[at];

@@ -84,6 +84,9 @@ trains 500 "  gets usual rows" untimed $untimed
 log 0 $((old + 500)) "if (n >= $old) click = n % 20 > 0" >log/a.csv
 trains $((old + 500)) "  gets rows that are nearly all clicks" untimed $untimed
 decided rows.masked.like $old
+# Logged over all rows, the loss of a task that learns 500 of them would be a fiftieth of its rows' entropy, 0.41.
+check "  and logs the loss of the rows that a task learns" awk -v loss="$(grep '"train"' next/metrics.jsonl | json like)" \
+    'BEGIN { exit !(loss > 0.3 && loss < 0.6) }'
 mv next rebalanced
 trains 0 "  and has then learnt them" rebalanced $untimed
 
