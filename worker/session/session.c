@@ -6,7 +6,6 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/auto_epochs.h"
-#include "common/config/stray_split.h"
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/learnt/record.h"
 #include "data/prepared/stream/stream.h"
@@ -32,8 +31,6 @@ enum status session_open(const struct session_spec *spec, struct session **out, 
         session_close(s);
         return st;
     }
-    if (s->eval && !(spec->uses & SESSION_INPUT) && !team_self(s->team))
-        stray_split_warn(&spec->settings->data, dataset_rows(s->eval), dataset_rows_all(s->eval));
     /* The large arrays of a training cannot reuse the small blocks that preparing has freed. */
     if (spec->uses & SESSION_TRAIN) malloc_trim(0);
     *out = s;

@@ -10,6 +10,7 @@
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/config/seen.h"
+#include "common/config/stray_split.h"
 #include "common/store/earlier_run.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/cache/digest.h"
@@ -394,7 +395,11 @@ bool session_has_eval(const struct session *s)
 enum status session_open_eval(struct session *s, struct error *err)
 {
     if (s->eval || !session_has_eval(s)) return ST_OK;
-    return open_source(s, USE_EVAL, &s->eval, err);
+    TRY(open_source(s, USE_EVAL, &s->eval, err));
+    if (leads(s) && s->eval)
+        stray_split_warn(&s->spec.settings->data, dataset_rows(s->eval),
+                         dataset_rows_all(s->eval));
+    return ST_OK;
 }
 
 /* A mistake in the files or their columns should not wait for the end of training. */
