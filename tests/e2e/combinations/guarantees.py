@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import random
+import re
 import shutil
 import sys
 
@@ -190,13 +191,33 @@ def added_task(t):
     compare("the model with an added task", [{name: row[name] for name in want[0]} for row in got], want, routes.REORDERED)
 
 
+def warnings_of(t, run, *words, ranks=1):
+    """Trains, and gives the warnings about the data and the hot start, and what the run says that it has read."""
+    t.train(run, *words, ranks=ranks)
+    found = re.findall(r" W w\d+ (?:data|hot) +(.*)| I w00 data +((?:kept|labelled share) .*)", t.messages)
+    return sorted("".join(texts).replace(f"{run}/", "RUN/") for texts in found)
+
+
 def cache(t):
-    """After a change that keeps the size of a file, the old cache gives the model of an empty one."""
+    """After a change that keeps the size of a file, the old cache gives the model and the warnings of an empty one.
+
+    The cache that the second run has filled gives those warnings too.
+    """
+    keys = []
+    if t.log:  # only parsing finds a hexadecimal id that is read as a number
+        keys = ["--set=data.hex_ids=false"]
+        everyday.rewrite([t.folder / "log/1.csv"], lambda row: row | {"user": "1234e5"} if row["user"] == "u3" else row)
+        t.train("filling", *keys)
     files = sorted(path for pattern in ("log/*", "items*.*", "items/*") for path in t.folder.glob(pattern))
     path = t.dice.choice(files)
     path.write_bytes(path.read_bytes().replace(b"u1", b"u2").replace(b"s1", b"s2"))
-    t.train("cached")
-    t.train("uncached", "--set=data.cache=empty-cache")
+    ranks = 3 if "follow" not in t.config and t.dice.random() < 0.25 else 1
+    partly = warnings_of(t, "cached", *keys, ranks=ranks)
+    empty = warnings_of(t, "uncached", "--set=data.cache=empty-cache", *keys, ranks=ranks)
+    full = warnings_of(t, "refilled", "--set=data.cache=empty-cache", *keys, ranks=ranks)
+    for kind, got in ("old", partly), ("full", full):
+        if got != empty:
+            raise Broken(f"the run with the {kind} cache says {got} instead of {empty}")
     if t.digest("cached") != t.digest("uncached"):
         raise Broken(f"the cache changes the model after {path.name} has changed")
     compare("the run with the cache", t.predict("cached")[0], t.predict("uncached")[0])
