@@ -35,5 +35,38 @@ class Price:
                 and harm.auc_loss <= self.most_auc_loss and self.applies(old.drawn, old.facts, new.facts))
 
 
-INTENDED = []
+def matching(facts, pattern):
+    return {name for name in facts if re.fullmatch(pattern, name)}
+
+
+def added(reason, steps, facts, is_drawn=lambda drawn: True):
+    """An entry for facts that may appear. Those that the release has must stay as they are."""
+    return Intended(reason, steps, facts,
+                    lambda drawn, old, new: is_drawn(drawn) and all(old[name] == new.get(name) for name in matching(old, facts)))
+
+
+def has_event_log(drawn):
+    return drawn.get("kind") == "option table" or "event-log" in drawn.get("story", "")
+
+
+def gains_advice(old, new):
+    """Whether each warning of the release about uncovered rows still comes, with the same count."""
+    return all(any(name.startswith(warning) for name in new) for warning in matching(old, UNCOVERED))
+
+
+UNCOVERED = r".*: says .*rows get no labels from the event log.*"
+CACHED_WARNINGS = (r".*: says .*(its values are missing in all files without it|a line repeats the header"
+                   r"|is stale for the (first|last) rows|rows as repeats, because).*")
+
+INTENDED = [
+    added("A training's result says what it has read, because misread logs went unnoticed.",
+          ".*", r"(re)?train( \d)?: result\.(test\.)?data\..*"),
+    added("A run from the cache gives the warnings of the run that filled it, because a second run looked sound.",
+          ".*", CACHED_WARNINGS),
+    Intended("The warning of rows that an event log does not cover advises heartbeats, and also comes from the cache.",
+             ".*", UNCOVERED, lambda drawn, old, new: has_event_log(drawn) and gains_advice(old, new)),
+    added("A resume warns if it raises a learning rate, because a forgotten --set did that in silence.",
+          "rerun", "train 2: says this resume raises the learning rate in train.optimizer .*",
+          lambda drawn: drawn["pauses"] and "train.optimizer" in drawn["first"] | drawn["second"]),
+]
 PRICES = []
