@@ -51,7 +51,7 @@ add_executable(mtps
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
   job/training/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
-  plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/step_trial.c plan/whole_job.c
+  plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/scoring_trial.c plan/step_trial.c plan/whole_job.c
   predict/cmd_predict.c predict/from_checkpoint.c predict/one_rank.c predict/work_claim.c
   recommend/cmd_recommend.c recommend/list_file.c
   retrain/cmd_retrain.c

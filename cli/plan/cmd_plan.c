@@ -10,6 +10,7 @@
 #include "cli/job/decide.h"
 #include "cli/job/layout.h"
 #include "cli/plan/estimate.h"
+#include "cli/plan/scoring_trial.h"
 #include "cli/plan/step_advice.h"
 #include "cli/plan/step_trial.h"
 #include "cli/plan/whole_job.h"
@@ -73,6 +74,7 @@ struct planner {
     bool lanes_follow_hosts;
     struct auto_batch auto_batch;
     double byte_s;
+    struct step_setup setup; /* of the job as configured */
     struct estimate estimate;
     struct step_advice speed;
     struct whole_job whole;
@@ -158,7 +160,7 @@ static struct run_shape shape_on(const struct planner *p, size_t hosts, bool aut
 static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step_job *out,
                            struct error *err)
 {
-    const struct planner *p = arg;
+    struct planner *p = arg;
     const struct args *a = p->args;
     const struct cluster_cfg *c = &p->settings->cluster;
     const struct run_shape shape = shape_on(p, hosts, auto_batch);
@@ -183,6 +185,7 @@ static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step
                            ? (double)trial.fresh_steps / (double)trial.steps
                            : 1,
         .bf16 = shape.wire == WIRE_FORMAT_BF16};
+    if (hosts == a->hosts && !auto_batch) p->setup = out->setup;
     return ST_OK;
 }
 
@@ -209,6 +212,20 @@ static enum status find_speed(struct planner *p, struct error *err)
     return step_advice(&spec, &p->speed, err);
 }
 
+static enum status find_scoring_speed(struct planner *p, size_t threads,
+                                      struct error *err)
+{
+    struct whole_job *w = &p->whole;
+    const bool scores_rows =
+        w->own.valid_rows || w->own.test_rows || w->holdout.test_rows;
+    if (!scores_rows || !p->settings->n_ranking_tasks) return ST_OK;
+    struct scoring_cost cost;
+    TRY(scoring_trial(p->session, p->settings, threads, &cost, err));
+    cost.byte_s = p->byte_s;
+    w->scoring_row_s = scoring_model(&cost, &p->setup);
+    return ST_OK;
+}
+
 /* ---- printing ---- */
 
 /* Prints an option and its value, quoted for a shell where necessary. */
@@ -226,19 +243,30 @@ static void print_option(const char *option, const char *value)
     if (!plain) putchar('\'');
 }
 
-static void advise_command(const struct planner *p, bool fits_one)
+/* Says why the command is not for the hosts that were asked for. */
+static void print_fewer_hosts(const struct planner *p, size_t hosts)
+{
+    if (hosts == p->args->hosts) return;
+    if (hosts > 1)
+        printf("use %zu of the %zu hosts: ", hosts, p->args->hosts);
+    else
+        printf("one host is %s: ",
+               p->speed.options[p->speed.n - 1].speedup < 1 ? "faster" : "enough");
+}
+
+static void advise_command(const struct planner *p, size_t hosts)
 {
     const struct args *a = p->args;
     const struct step_advice *speed = &p->speed;
-    bool one = a->hosts == 1 || (fits_one && speed->options[speed->n - 1].speedup < 1);
-    printf("advice            %smtps%s train",
-           one && a->hosts > 1 ? "one host is faster: " : "",
-           one ? "" : " launch --hosts HOSTS");
+    fputs("advice            ", stdout);
+    print_fewer_hosts(p, hosts);
+    printf("mtps%s train", hosts == 1 ? "" : " launch --hosts HOSTS");
     print_option("-c", a->common.config);
     for (size_t i = 0; i < a->common.n_sets; i++)
         print_option("--set", a->common.sets[i]);
     /* The changes were chosen for the hosts that were asked for. */
-    for (size_t i = 1; i < speed->n && (!one || a->hosts == 1); i++) {
+    for (size_t i = 1; i < speed->n; i++) {
+        if (hosts == 1 && !step_advice_helps_one(speed, i)) continue;
         print_option("--set", speed->options[i].set);
         for (size_t k = 0;
              speed->options[i].set == AUTO_BATCH && k < p->auto_batch.n_with; k++)
@@ -248,7 +276,7 @@ static void advise_command(const struct planner *p, bool fits_one)
 }
 
 /* A host needs a lane, and a core needs a block of examples. */
-static void advise_lanes(const struct planner *p)
+static void advise_lanes(const struct planner *p, size_t advised_hosts)
 {
     const struct args *a = p->args;
     const bool changes_batch = p->speed.takes[STEP_CHANGE_BATCH];
@@ -257,14 +285,13 @@ static void advise_lanes(const struct planner *p)
     size_t blocks =
         lanes * ((shape.batch / lanes + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS);
     size_t used = smaller(smaller(lanes, a->hosts) * a->cores, blocks);
-    size_t more = settings_lanes_for(p->settings, a->hosts),
-           hosts = (used + a->cores - 1) / a->cores;
+    size_t more = settings_lanes_for(p->settings, a->hosts);
     if (used >= cores) return;
     printf("advice            only %zu of %zu cores would be used", used, cores);
     if (lanes < a->hosts && more > lanes && !changes_batch && shape.base % more == 0)
         printf(": plan again with --set train.lanes=%zu", more);
-    else if (hosts < a->hosts)
-        printf(": plan again with --hosts %zu", hosts);
+    else if (advised_hosts < a->hosts)
+        printf(": plan again with --hosts %zu", advised_hosts);
     putchar('\n');
 }
 
@@ -290,11 +317,12 @@ static void advise(const struct planner *p)
     const struct args *a = p->args;
     const struct estimate *e = &p->estimate;
     uint64_t host = a->memory << 30, servers = e->memory + e->messages;
+    const double needed =
+        ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1));
     if (servers / a->hosts + e->worker > host) {
         printf("advice            the model does not fit on %zu hosts of %zu GiB: use "
                "at least %.0f hosts\n",
-               a->hosts, a->memory,
-               ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1)));
+               a->hosts, a->memory, needed);
         return;
     }
     if (p->settings->train.batch_size > SHAPE_BASE_BATCH &&
@@ -303,9 +331,15 @@ static void advise(const struct planner *p)
             "advice            the run has fewer than %d steps, which can lower the AUC: set "
             "train.batch_size to auto (docs/train/tuning.md)\n",
             FEW_STEPS);
-    advise_lanes(p);
+    const size_t hosts =
+        step_advice_hosts(&p->speed, e->alone <= host ? 1 : (size_t)fmax(needed, 2));
+    if (hosts > p->speed.pays.hosts)
+        printf(
+            "advice            the model needs the memory of %zu hosts, although so many do not pay in speed\n",
+            hosts);
+    advise_lanes(p, hosts);
     print_costs(p);
-    advise_command(p, e->alone <= host);
+    advise_command(p, hosts);
 }
 
 static json_t *speed_json(const struct planner *p)
@@ -354,6 +388,7 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     size_t threads = at_most(a->cores, s->cluster.threads);
     if (st == ST_OK) st = estimate_make(p.session, a->hosts, threads, &p.estimate, err);
     if (st == ST_OK) st = find_speed(&p, err);
+    if (st == ST_OK) st = find_scoring_speed(&p, threads, err);
     if (st == ST_OK)
         whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options,
                            (struct job_hosts){.cores = threads,

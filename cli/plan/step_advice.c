@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "common/base/smaller.h"
+
 static const double MIN_SPEEDUP = 1.1, MIN_EFFICIENCY = 0.5;
 
 /* The measurements of one batch: on the hosts that were asked for, and in one process. */
@@ -95,6 +97,18 @@ enum status step_advice(const struct step_advice_spec *spec, struct step_advice 
     for (enum step_change c = STEP_CHANGE_NONE + 1; c < STEP_CHANGES; c++)
         TRY(consider(spec, c, &best, out, err));
     return compare_hosts(spec, &best, out, err);
+}
+
+size_t step_advice_hosts(const struct step_advice *a, size_t least)
+{
+    return smaller(a->options->hosts, a->pays.hosts > least ? a->pays.hosts : least);
+}
+
+bool step_advice_helps_one(const struct step_advice *a, size_t i)
+{
+    const struct step_speed *with = &a->options[i], *without = with - 1;
+    return with->rows_per_s / with->speedup >=
+           MIN_SPEEDUP * without->rows_per_s / without->speedup;
 }
 
 /* ---- printing ---- */

@@ -67,6 +67,11 @@ struct step_advice {
 enum status step_advice(const struct step_advice_spec *spec, struct step_advice *out,
                         struct error *err) MUST_USE;
 
+/* The hosts to use, of those that were asked for: no more than pay, unless the model needs `least`. */
+size_t step_advice_hosts(const struct step_advice *a, size_t least);
+/* Whether option i > 0 also makes a single process clearly faster. */
+bool step_advice_helps_one(const struct step_advice *a, size_t i);
+
 void step_advice_print(const struct step_advice *a);
 /* A new JSON object with "speed", which lists the options, "by_hosts" and "hosts_that_pay". */
 json_t *step_advice_json(const struct step_advice *a);

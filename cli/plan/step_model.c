@@ -5,12 +5,16 @@
 #include <math.h>
 
 #include "common/net/wire.h"
+#include "model/metrics/metric_parts.h"
 
 /* These costs are multiples of a plain copy of a byte. They are rough, and are checked
  * against tests/bench/scaling/large_hosts.sh and tests/bench/hosts.sh. */
 static const double PACK_FLOAT = 4; /* packing or unpacking a float */
 static const double JOIN_FLOAT = 4; /* adding a float of one part */
 static const double JOIN_KEY = 50;  /* a key on one level of the merge */
+static const double FIND_KEY = 500; /* a look-up in a server's table */
+/* The metrics of one score of one row: on any thread, and on a worker's main thread. */
+static const double MEASURE_SCORE = 1000, MEASURE_SERIAL = 100;
 static const struct tcp_cost {
     double byte, message;
 } SENDING = {4, 200000}, RECEIVING = {8, 400000};
@@ -182,4 +186,40 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
         s->staleness ? overlap_all(plain, &r, s->staleness) : overlap_rows(plain, c, s);
     t.step += s->synchronous * (plain.step - t.step);
     return t;
+}
+
+/* ---- scoring ---- */
+
+/* Nothing overlaps a round's pull, and its embedding rows travel as f32 with any cluster.wire. */
+static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
+{
+    const struct step_cost copying = {.byte_s = c->byte_s};
+    const double hosts = (double)s->hosts, keys = c->round_rows * c->keys;
+    const double asked = sizeof(uint64_t) * keys,
+                 answered = sizeof(float) * c->round_rows * c->row_floats;
+    const double merge =
+        (JOIN_KEY * c->round_rows * c->block_keys * log2(c->threads) + answered) /
+        c->threads;
+    const double serve = (FIND_KEY * keys + answered) * hosts / serving(s) /
+                         fmin((double)s->server_threads, (double)s->cores);
+    return c->byte_s * (merge + serve) +
+           transfer_s(transfer_of(&copying, s, asked, hosts * asked, true), s) +
+           transfer_s(transfer_of(&copying, s, answered, hosts * answered, false), s);
+}
+
+/* To be sorted, most scores go to another host. */
+static double sorting_wire_s(const struct scoring_cost *c, const struct step_setup *s)
+{
+    return c->scores * sizeof(struct metric_row) * (1 - 1 / (double)s->hosts) /
+           (PAYLOAD * s->bytes_per_s);
+}
+
+double scoring_model(const struct scoring_cost *c, const struct step_setup *s)
+{
+    const double metrics_s =
+        c->byte_s * c->scores * (MEASURE_SCORE / c->threads + MEASURE_SERIAL);
+    const double own_s = c->compute_s / c->threads + metrics_s;
+    if (s->hosts == 1) return own_s;
+    return (own_s + pull_s(c, s) / c->round_rows + sorting_wire_s(c, s)) /
+           (double)s->hosts;
 }

@@ -44,4 +44,19 @@ struct step_time {
 
 struct step_time step_model(const struct step_cost *c, const struct step_setup *s);
 
+/* The cost of an evaluation. A worker scores a *round* of rows on all its threads, after one pull. */
+struct scoring_cost {
+    double threads, round_rows;
+    double byte_s; /* as in step_cost */
+    /* Of one row: */
+    double compute_s;  /* on one core: reading, look-ups and the forward pass */
+    double scores;     /* that get metrics */
+    double block_keys; /* keys that are distinct in their thread's block */
+    double keys,
+        row_floats; /* keys that are distinct in their round, and the floats of their embedding rows */
+};
+
+/* The seconds that each row adds to an evaluation on all hosts. */
+double scoring_model(const struct scoring_cost *c, const struct step_setup *s);
+
 #endif

@@ -20,8 +20,8 @@
 #include "data/prepared/rows/layout.h"
 #include "data/raw/raw_range.h"
 
-/* Scoring a row has no backward pass and no update, but it has the metrics. */
-static const double SCORING_COST = 0.5;
+/* The queries of retrieval tasks are not timed. A row is taken to cost this share of a training row. */
+static const double RETRIEVAL_COST = 0.5;
 
 /* ---- measuring ---- */
 
@@ -263,8 +263,10 @@ static void estimate_times(struct whole_job *w, const struct settings *s,
     w->pretrain_s = w->pretrain.rows * row_s;
     w->holdout_s = w->holdout.rows * row_s;
     w->train_s = w->own.rows * row_s;
+    const double retrieval_s =
+        s->n_tasks > s->n_ranking_tasks ? RETRIEVAL_COST * row_s : 0;
     w->evaluate_s =
-        SCORING_COST * row_s *
+        (w->scoring_row_s + retrieval_s) *
         (scored_rows(s, &w->own, w->train_s) + scored_rows(s, &w->holdout, w->holdout_s));
 }
 

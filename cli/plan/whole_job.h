@@ -1,7 +1,8 @@
 /* What a job needs besides its steps: the time of each phase, the peak of memory, and the disk.
  *
  * `mtps plan` prepares the data as training does, so that phase is measured. The others follow from the
- * speed of a step. The shared disk's time is added to theirs, as if no work went on meanwhile. */
+ * speeds of a step and of scoring. The shared disk's time is added to theirs,
+ * as if no work went on meanwhile. */
 #ifndef MTPS_CLI_PLAN_WHOLE_JOB_H
 #define MTPS_CLI_PLAN_WHOLE_JOB_H
 
@@ -28,6 +29,9 @@ struct whole_job {
     uint64_t cache_bytes;   /* of the prepared data */
     uint64_t temporary_bytes;
     uint64_t prepare_memory, kept_memory; /* the peak, and what stays in use afterwards */
+
+    /* Set by the caller: the seconds in which all hosts evaluate the ranking tasks on one row. */
+    double scoring_row_s;
 
     /* Estimated by whole_job_estimate(). */
     double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;

@@ -8,7 +8,7 @@ expect_exit 0 "plan" "$MTPS" plan -c small.yaml --hosts 2 --cores 4
 check "counts the rows of each table" grep -qE "^user +8 +$users " "$out"
 check "names checkpoint, step and memory" grep -q '^a checkpoint .*measured in' "$out"
 check "finds work for all cores in a batch of 128" test "$(grep -c 'cores would be used' "$out")" = 0
-expect_exit 0 "plan for more cores" "$MTPS" plan -c small.yaml --hosts 2 --cores 8
+expect_exit 0 "plan for more cores" "$MTPS" plan -c small.yaml --hosts 2 --cores 8 --latency 1000000
 check "finds the batch too small, and the run too short for a larger one" \
     grep -q 'advice .*8 of 16 cores would be used: plan again with --hosts 1$' "$out"
 expect_exit 0 "plan with a large batch for a short run" "$MTPS" plan -c small.yaml --set train.batch_size=2048
@@ -83,6 +83,9 @@ planned() { # CACHE KEY option...: of a plan that prepares the data again
 check "the shared disk carries the log, the cache and the checkpoints" awk -v planned="$(json traffic_bytes <pairs.json)" \
     -v least="$(find pairs.csv pairs-cache runs/pairs/{,holdout/}checkpoints -type f -printf '%s\n' | awk '{ n += $1 } END { print n }')" \
     'BEGIN { exit !(planned > least / 1.5 && planned < 1.5 * least) }'
+# Each of two hosts scores half of the 10,000 rows, in rounds of 2,048 that take two seconds.
+scoring=$(planned pairs-cache evaluate_s --hosts 2 --cores 2 --latency 1000000)
+check "evaluating waits for the network in each round ($scoring s)" awk "BEGIN { exit !($scoring > 4.8 && $scoring < 6) }"
 slow_disk=$(planned slow-disk disk_s --cores 1 --disk 0.001)
 check "a slow one adds its time ($slow_disk s)" awk "BEGIN { d = $slow_disk * 1000 / $(json traffic_bytes <slow-disk.json)
     exit !(d > 0.999 && d < 1.001 && $(json total_s <slow-disk.json) > $slow_disk) }"

@@ -151,6 +151,8 @@ static void test_advice_is_what_pays(void **state)
     assert_string_equal(a.options[2].set, "batch");
     assert_string_equal(a.options[3].set, "wire");
     assert_int_equal(a.pays.hosts, 1); /* 122 ms on the link, and 147 ms alone */
+    for (size_t i = 1; i < a.n; i++)
+        assert_int_equal(step_advice_helps_one(&a, i), i == 2);
     job.steps = 999;
     assert_false(advice_for(job, 4, NULL).takes[STEP_CHANGE_STALENESS]);
     job.steps++;
@@ -183,6 +185,41 @@ static void test_hosts_are_compared_with_one_process(void **state)
     assert_int_equal(advice_for(job, 8, "batch").pays.hosts, 64);
 }
 
+static void test_advised_hosts_pay_or_are_needed(void **state)
+{
+    (void)state;
+    static const struct {
+        size_t asked, needed, advised;
+    } cases[] = {{1, 1, 1},  {3, 1, 3},   {10, 1, 10},
+                 {12, 1, 8}, {100, 5, 8}, {100, 20, 20}};
+    struct step_job job = {cost, four, 1024, 8000};
+    job.cost.compute_s = 1e6;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct step_advice a = advice_for(job, cases[i].asked, NULL);
+        assert_int_equal(step_advice_hosts(&a, cases[i].needed), cases[i].advised);
+    }
+}
+
+static void test_scoring_waits_for_each_pull(void **state)
+{
+    (void)state;
+    /* A round takes 5 ms on two threads, asks for 0.4 MB, and gets 4 MB. */
+    struct scoring_cost c = {.threads = 2,
+                             .round_rows = 1000,
+                             .compute_s = 10e-6,
+                             .keys = 50,
+                             .row_floats = 1000};
+    struct step_setup s = four;
+    assert_us(4000 * scoring_model(&c, &s), 5000 + 3000 + 30000 + 2000);
+    s.bf16 = s.stale_rows = true; /* they only speed up steps */
+    c.scores = 10;                /* of 24 bytes */
+    assert_us(4000 * scoring_model(&c, &s), 40000 + 1800);
+    s.servers = 1;
+    assert_us(4000 * scoring_model(&c, &s), 5000 + 3 * 44000 + 2000 + 1800);
+    s.hosts = 1;
+    assert_us(1000 * scoring_model(&c, &s), 5000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -192,6 +229,8 @@ int main(void)
         cmocka_unit_test(test_bytes_move_beside_the_computation),
         cmocka_unit_test(test_advice_is_what_pays),
         cmocka_unit_test(test_hosts_are_compared_with_one_process),
+        cmocka_unit_test(test_advised_hosts_pay_or_are_needed),
+        cmocka_unit_test(test_scoring_waits_for_each_pull),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
