@@ -24,11 +24,6 @@ static unsigned need_of_constant(const struct expr_cell *c)
     return c->u.s[0] == '[' ? NEEDS_LIST : NEEDS_VALUE;
 }
 
-static bool reads_time(const struct expr_instr *at)
-{
-    return at->op >= OP_HOUR && at->op <= OP_SECONDS;
-}
-
 /* What an expression needs of the columns that it reads as strings. */
 static unsigned need_of_strings(const struct expr *e)
 {
@@ -38,10 +33,9 @@ static unsigned need_of_strings(const struct expr *e)
         if (at->op == OP_IN || at->op == OP_NOT_IN)
             for (size_t i = 0; i < e->lists[at->arg].n; i++)
                 need |= need_of_constant(&e->constants[e->lists[at->arg].first + i]);
-        if ((at->op >= OP_N_ITEMS && at->op <= OP_CONTAINS) || at->op == OP_SUBSTR)
-            need |= NEEDS_LIST;
-        if (reads_time(at)) need |= NEEDS_VALUE;
-        const bool is_time = at + 1 < e->code + e->n_code && reads_time(at + 1);
+        if (expr_op_looks_inside(at->op)) need |= NEEDS_LIST;
+        if (expr_op_reads_time(at->op)) need |= NEEDS_VALUE;
+        const bool is_time = at + 1 < e->code + e->n_code && expr_op_reads_time(at[1].op);
         if ((at->op == OP_CONCAT && !is_time) || at->op == OP_HASH) need |= NEEDS_TEXT;
     }
     if (need & NEEDS_LIST) return NEEDS_LIST;

@@ -99,6 +99,17 @@ static inline bool expr_op_reads_text(enum expr_op op)
     return op >= OP_N_ITEMS && op <= OP_DATE;
 }
 
+static inline bool expr_op_reads_time(enum expr_op op)
+{
+    return op >= OP_HOUR && op <= OP_SECONDS;
+}
+
+/* Whether it reads the items of a list, or a part of a text. */
+static inline bool expr_op_looks_inside(enum expr_op op)
+{
+    return (op >= OP_N_ITEMS && op <= OP_CONTAINS) || op == OP_SUBSTR;
+}
+
 static inline bool expr_op_gives_text(enum expr_op op)
 {
     return op == OP_ITEM || (op >= OP_CONCAT && op <= OP_SUBSTR);

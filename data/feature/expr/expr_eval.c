@@ -1,6 +1,7 @@
 /* The machine that runs parsed expressions on a block of rows, an instruction at a time. An instruction
  * goes through vector code (expr_vector.h) if doubles hold all its values. Texts, lists and long integers
  * are handled cell by cell, and so is a block of one row. */
+#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -202,6 +203,7 @@ static struct expr_cell rounded(enum expr_op op, const struct expr_cell *a)
     if (is_whole(a)) return *a;
     if (op == OP_FLOOR) return expr_cell_whole(floor(a->u.f));
     if (op == OP_CEIL) return expr_cell_whole(ceil(a->u.f));
+    assert(op == OP_ROUND);
     return expr_cell_whole(round(a->u.f));
 }
 
@@ -219,6 +221,7 @@ static struct expr_cell real_function(enum expr_op op, const struct expr_cell *a
     case OP_LOG2:
         return x <= 0 ? expr_cell_missing() : expr_cell_float(fmath_log2(x));
     default:
+        assert(op == OP_LOG1P);
         return x <= -1 ? expr_cell_missing() : expr_cell_float(fmath_log1p(x));
     }
 }
@@ -282,6 +285,7 @@ static struct expr_cell on_numbers(const struct expr *e, enum expr_op op, const 
     if (op == OP_POW) return expr_cell_float(fmath_pow(expr_cell_number(&a[0]), expr_cell_number(&a[1])));
     if (op == OP_MIN || op == OP_MAX) return extreme(op, a, n);
     if (op == OP_CLIP) return clip(a);
+    assert(op == OP_NOT || op == OP_NEG || op == OP_ABS);
     return op == OP_NOT ? expr_cell_int(is_zero(a)) : absolute(a, op == OP_NEG);
 }
 
@@ -292,6 +296,7 @@ static bool on_texts(const struct expr *e, enum expr_op op, struct expr_scratch 
         return expr_text_list(scratch, a, op == OP_ITEM ? &a[2] : NULL, a);
     if (op == OP_CONCAT) return expr_text_concat(scratch, a, n, a);
     if (op == OP_LOWER) return expr_text_lower(scratch, a, a);
+    assert(expr_op_looks_inside(op) || op == OP_HASH);
     if (op == OP_N_ITEMS) *a = expr_text_n_items(a);
     if (op == OP_ITEM) *a = expr_text_item(a);
     if (op == OP_CONTAINS) *a = expr_text_contains(a);

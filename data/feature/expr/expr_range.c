@@ -1,5 +1,6 @@
 /* Follows the code of an expression with ranges in place of numbers. Every range is finite, because a
  * result that is not would be missing. */
+#include <assert.h>
 #include <float.h>
 
 #include "common/math/fmath.h"
@@ -42,7 +43,8 @@ static struct expr_range of_two(enum expr_op op, struct expr_range a, struct exp
         return (struct expr_range){fmin(a.low, b.low), fmin(a.high, b.high)};
     case OP_MAX:
         return (struct expr_range){fmax(a.low, b.low), fmax(a.high, b.high)};
-    default: { /* OP_POW; the factor 2 covers its rounding */
+    default: { /* The factor 2 covers the rounding. */
+        assert(op == OP_POW);
         const double most = 2 * fmath_pow(fmax(size_of(a), 1), b.high);
         return b.low < 0 ? any : (struct expr_range){a.low < 0 ? -most : 0, most};
     }
@@ -66,6 +68,7 @@ static struct expr_range of_one(enum expr_op op, struct expr_range a)
     case OP_ROUND:
         return (struct expr_range){floor(a.low), ceil(a.high)};
     default:
+        assert(op == OP_LOG || op == OP_LOG2 || op == OP_LOG1P);
         return (struct expr_range){-largest_log, largest_log};
     }
 }
@@ -88,7 +91,7 @@ static bool is_of_numbers(const struct expr *e, const struct expr_instr *now)
 {
     if (now->op == OP_COLUMN) return expr_column_is_number(e, now->arg);
     if (now->op == OP_CONST) return e->constants[now->arg].kind != VALUE_STRING;
-    return now->op <= OP_IS_MISSING || (now->op >= OP_HOUR && now->op <= OP_SECONDS);
+    return now->op <= OP_IS_MISSING || expr_op_reads_time(now->op);
 }
 
 bool expr_uses_texts(const struct expr *e)

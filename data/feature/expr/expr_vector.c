@@ -1,6 +1,8 @@
 /* Each operation is one loop without branches, which the compiler turns into vector instructions. */
 #include "data/feature/expr/expr_vector.h"
 
+#include <assert.h>
+
 #include "common/math/fmath.h"
 
 /* ---- doubles ---- */
@@ -43,7 +45,7 @@ VECTOR_CLONES void expr_vector_unary(enum expr_op op, size_t n, double *x)
     case OP_LOG: fmath_logs(n, x); EACH_ROW(x[i]);
     case OP_LOG2: EACH_ROW(fmath_log2(x[i]));
     case OP_LOG1P: fmath_log1ps(n, x); EACH_ROW(x[i]);
-    default: EACH_ROW(isnan(x[i]) ? 1 : 0);
+    default: assert(op == OP_IS_MISSING); EACH_ROW(isnan(x[i]) ? 1 : 0);
     }
     // clang-format on
 }
@@ -72,7 +74,7 @@ VECTOR_CLONES void expr_vector_apply(enum expr_op op, size_t n, double *restrict
     case OP_CLIP:
         EACH_ROW(unless_missing(y[i], z[i], x[i] < y[i] ? y[i] : x[i] > z[i] ? z[i] : x[i]));
     case OP_IF: EACH_ROW(unless_missing(x[i], 0, x[i] != 0 ? y[i] : z[i]));
-    default: EACH_ROW(isnan(x[i]) ? y[i] : x[i]);
+    default: assert(op == OP_COALESCE); EACH_ROW(isnan(x[i]) ? y[i] : x[i]);
     }
     // clang-format on
 }

@@ -2,6 +2,7 @@
  * in doubles, NaN is missing, and every result that is not finite becomes NaN. */
 #include "serve/export/onnx/onnx_impl.h"
 
+#include <assert.h>
 #include <math.h>
 
 #include "data/feature/ranking/ranking_program.h"
@@ -131,7 +132,7 @@ static const char *unary(struct arithmetic *a, const struct ranking_step *step,
     case OP_LOG: return finite_or_missing(a, NODE("Log", x));
     case OP_LOG2: return finite_or_missing(a, log2_of(a, x));
     case OP_LOG1P: return finite_or_missing(a, log1p_of(a, x));
-    default: return cast(a, NODE("Not", is_present(a, x)), ONNX_DOUBLE);
+    default: assert(step->op == OP_IS_MISSING); return cast(a, NODE("Not", is_present(a, x)), ONNX_DOUBLE);
     }
     // clang-format on
 }
@@ -157,7 +158,7 @@ static const char *binary(struct arithmetic *a, enum expr_op op, const char *x,
     case OP_MIN: return unless_missing(a, x, y, NODE("Where", NODE("Less", y, x), y, x));
     case OP_MAX: return unless_missing(a, x, y, NODE("Where", NODE("Greater", y, x), y, x));
     case OP_POW: return unless_missing(a, x, y, finite_or_missing(a, NODE("Pow", x, y)));
-    default: return NODE("Where", is_present(a, x), x, y);
+    default: assert(op == OP_COALESCE); return NODE("Where", is_present(a, x), x, y);
     }
     // clang-format on
 }
@@ -167,6 +168,7 @@ static const char *ternary(struct arithmetic *a, enum expr_op op, const char *co
     const char *x = args[0], *y = args[1], *z = args[2];
     if (op == OP_IF)
         return unless_missing(a, x, x, NODE("Where", NODE("Equal", x, a->zero), z, y));
+    assert(op == OP_CLIP);
     const char *capped = NODE("Where", NODE("Greater", x, z), z, x);
     return unless_missing(a, y, z, NODE("Where", NODE("Less", x, y), y, capped));
 }
