@@ -45,7 +45,7 @@ bool expr_build_variable(struct expr_build *b, enum expr_type type, size_t at,
 {
     if (!ARRAY_RESERVE(b->variables, b->cap_variables, b->n_variables + 1)) return false;
     *out = (uint32_t)b->n_variables;
-    b->variables[b->n_variables++] = (struct expr_variable){*out, type, at};
+    b->variables[b->n_variables++] = (struct expr_variable){*out, type, at, DEFAULT_NONE};
     return true;
 }
 
@@ -74,14 +74,33 @@ enum expr_type expr_build_type(struct expr_build *b, uint32_t variable, size_t *
 {
     struct expr_variable *r = root(b, variable);
     if (bound_at) *bound_at = r->bound_at;
-    return r->type;
+    return r->type == TYPE_OPEN && r->as_number ? TYPE_NUMBER : r->type;
+}
+
+void expr_build_default(struct expr_build *b, uint32_t variable, enum expr_default why, size_t at)
+{
+    struct expr_variable *r = root(b, variable);
+    if (r->type != TYPE_OPEN || r->as_number >= why) return;
+    r->as_number = why;
+    r->bound_at = at;
+}
+
+void expr_build_allow_string(struct expr_build *b, uint32_t variable)
+{
+    struct expr_variable *r = root(b, variable);
+    if (r->as_number == DEFAULT_OF_ORDER) r->as_number = DEFAULT_OF_TIME;
+}
+
+static bool may_become(const struct expr_variable *open, enum expr_type type)
+{
+    return type != TYPE_STRING || open->as_number != DEFAULT_OF_ORDER;
 }
 
 bool expr_build_bind(struct expr_build *b, uint32_t variable, enum expr_type type,
                      size_t at)
 {
     struct expr_variable *r = root(b, variable);
-    if (r->type == TYPE_OPEN) {
+    if (r->type == TYPE_OPEN && may_become(r, type)) {
         r->type = type;
         r->bound_at = at;
     }
@@ -98,8 +117,10 @@ bool expr_build_join(struct expr_build *b, uint32_t x, uint32_t y, size_t at)
         p = q;
         q = swap;
     }
+    if (!may_become(q, p->type)) return false;
     q->parent = (uint32_t)(p - b->variables);
-    if (p->type == TYPE_OPEN) p->bound_at = at;
+    if (p->type == TYPE_OPEN && !p->as_number) p->bound_at = at;
+    expr_build_default(b, q->parent, q->as_number, q->bound_at);
     return true;
 }
 

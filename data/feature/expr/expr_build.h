@@ -19,10 +19,18 @@ struct expr_part {
     size_t list;   /* it is a list: 1 + the column that has its form; else 0 */
 };
 
+/* Why an open variable becomes a number, unless a later use decides. Stronger reasons come last. */
+enum expr_default {
+    DEFAULT_NONE,
+    DEFAULT_OF_TIME, /* any use as a string overrides it */
+    DEFAULT_OF_ORDER /* only a use of < or > with a string does, or "10" would be below "9" */
+};
+
 struct expr_variable {
     uint32_t parent; /* itself: a root */
     enum expr_type type;
     size_t bound_at; /* use that decided the type of a root */
+    enum expr_default as_number;
 };
 
 struct expr_build {
@@ -58,6 +66,10 @@ enum expr_type expr_build_type(struct expr_build *b, uint32_t variable, size_t *
 /* False: the variable is bound to the other type already. */
 bool expr_build_bind(struct expr_build *b, uint32_t variable, enum expr_type type,
                      size_t at);
+/* Makes an open variable a number by default. */
+void expr_build_default(struct expr_build *b, uint32_t variable, enum expr_default why, size_t at);
+/* Lets any use as a string override the variable's default. */
+void expr_build_allow_string(struct expr_build *b, uint32_t variable);
 /* Both are of one type from now on; false when they cannot be. */
 bool expr_build_join(struct expr_build *b, uint32_t x, uint32_t y, size_t at);
 

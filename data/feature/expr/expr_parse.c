@@ -326,9 +326,9 @@ static bool check_argument(struct parser *p, const struct function *f, char kind
     if (kind == 'n') return need(p, part, TYPE_NUMBER, who);
     if (kind == 'c') return need_truth(p, part, who);
     if (kind == 's') return need(p, part, TYPE_STRING, who);
-    /* A time is a number unless it is a string already. */
+    /* A time is a number unless another use makes it a string. */
     if (kind == 't') ask(p, part, ASK_TIME);
-    if (kind == 't') (void)expr_build_bind(&p->build, part->type, TYPE_NUMBER, part->at);
+    if (kind == 't') expr_build_default(&p->build, part->type, DEFAULT_OF_TIME, part->at);
     if (kind != 'v') return true; /* 'a': what stays open becomes a string */
     if (branch->at == SIZE_MAX) {
         *branch = *part;
@@ -582,9 +582,11 @@ static bool emit_comparison(struct parser *p, enum expr_op op, const struct expr
         if (!emit(p, left->list ? OP_ITEM_EQUALS : OP_EQUALS_ITEM, 2, column, -1)) return false;
         return op == OP_EQUAL || emit(p, OP_NOT, 1, 0, 0);
     }
+    if (!is_equality) expr_build_allow_string(&p->build, left->type);
+    if (!is_equality) expr_build_allow_string(&p->build, right->type);
     if (!need_same(p, left, right, "comparison")) return false;
     /* Order between columns of no known type is that of numbers. */
-    if (!is_equality) (void)expr_build_bind(&p->build, left->type, TYPE_NUMBER, left->at);
+    if (!is_equality) expr_build_default(&p->build, left->type, DEFAULT_OF_ORDER, left->at);
     return emit(p, op, 2, 0, -1);
 }
 
