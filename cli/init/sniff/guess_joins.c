@@ -114,6 +114,8 @@ static void warn_of_hidden_columns(const struct side_table *earlier,
     for (size_t i = 0; i < side->columns.n; i++) {
         const char *name = side->columns.v[i];
         if (!strcmp(name, side->key) || !strcmp(name, earlier->key)) continue;
+        if (!i && guess_is_unnamed(&side->columns, i))
+            continue; /* the index of a data frame */
         if (has_name(&earlier->columns, name) && !n++) first = name;
     }
     if (!n) return;

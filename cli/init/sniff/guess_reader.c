@@ -1,6 +1,7 @@
 #include "cli/init/sniff/guess_reader.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -22,6 +23,20 @@ size_t guess_find_in_any_case(const struct list_cfg *names, const char *name)
 
 /* ---- the header and the delimiter ---- */
 
+bool guess_is_unnamed(const struct list_cfg *columns, size_t i)
+{
+    char name[32];
+    snprintf(name, sizeof name, "col%zu", i + 1);
+    return !strcmp(columns->v[i], name);
+}
+
+static size_t count_named(const struct list_cfg *columns)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < columns->n; i++) n += !guess_is_unnamed(columns, i);
+    return n;
+}
+
 /* Whether the reader arrives at the detected header from these settings. Any other fault of the
  * file is reported when its rows are read. */
 static bool finds_header(const struct source_cfg *source, const char *delimiter,
@@ -35,11 +50,16 @@ static bool finds_header(const struct source_cfg *source, const char *delimiter,
     data.train.delimiter = delimiter;
     data.train.skip_lines = skip_lines;
     if (raw_columns_read(&data, &data.train, &known, NULL) != ST_OK) return false;
-    bool is_same = known.n >= source->columns.n;
-    for (size_t i = 0; is_same && i < source->columns.n; i++)
-        is_same = !strcasecmp(known.names[i], source->columns.v[i]);
+    size_t n_found = 0;
+    bool is_same = true;
+    for (size_t i = 0; is_same && i < source->columns.n; i++) {
+        const bool is_next =
+            n_found < known.n && !strcasecmp(known.names[n_found], source->columns.v[i]);
+        n_found += is_next;
+        is_same = is_next || guess_is_unnamed(&source->columns, i);
+    }
     raw_columns_close(&known);
-    return is_same;
+    return is_same && n_found;
 }
 
 /* `format: tsv` holds for all files. So a table becomes csv, whose delimiter the reader finds in
@@ -57,7 +77,7 @@ static enum status allow_other_delimiters(struct source_cfg *source, struct erro
         data.train.files =
             (struct list_cfg){.v = &files[row_sample_spread(i, n, n_files)], .n = 1};
         if (raw_columns_read(&data, &data.train, &known, NULL) != ST_OK) continue;
-        if (known.n < source->columns.n) source->format = SOURCE_CSV;
+        if (known.n < count_named(&source->columns)) source->format = SOURCE_CSV;
         raw_columns_close(&known);
     }
     mem_free(files);

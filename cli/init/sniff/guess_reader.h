@@ -25,4 +25,7 @@ size_t guess_find_in_any_case(const struct list_cfg *names, const char *name);
 enum status guess_respell_request(struct guess *g, struct guess_request *q,
                                   struct error *err) MUST_USE;
 
+/* Whether column i is named after its place, as col1 is. The header then has no name for it. */
+bool guess_is_unnamed(const struct list_cfg *columns, size_t i);
+
 #endif

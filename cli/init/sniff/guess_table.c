@@ -388,10 +388,42 @@ static enum status keep_type(struct guess *g, const char *name, enum guess_said 
     return ST_OK;
 }
 
+/* Whether a column without a name is empty, or numbers the rows as the index of a data frame does. An
+ * index of ids, of times or of exploded lists is data. */
+static bool says_nothing(const struct cell_grid *grid, size_t k)
+{
+    size_t n_repeats = 0;
+    if (grid->unnamed || grid->short_rows || !needs_no_name(grid, k)) return false;
+    for (size_t i = 1; i < grid->n; i++) {
+        const struct text cell = raw_text_trim(grid->cells[i * grid->fields + k]);
+        int64_t number;
+        if (!cell.n) continue;
+        if (!values_digits(cell, &number) || number >= 1000000000) return false;
+        size_t first = 1;
+        while (
+            !raw_text_equal(cell, raw_text_trim(grid->cells[first * grid->fields + k])))
+            first++;
+        n_repeats += first < i;
+    }
+    return 2 * n_repeats < grid->n;
+}
+
+static bool is_asked_for(const struct guess_request *q, const char *name)
+{
+    for (size_t i = 0; i < q->labels.n; i++)
+        if (strstr(q->labels.v[i], name)) return true;
+    for (size_t i = 0; i < q->joins.n; i++)
+        if (raw_text_ends_with(q->joins.v[i], name)) return true;
+    return guess_request_names(q, raw_text_of(name)) ||
+           is_named(q->group, raw_text_of(name));
+}
+
 /* Takes the column names from the header line. Empty, repeated and invalid names become
- * col1, col2, ..., and a type after a name is removed; *clean is then false. */
+ * col1, col2, ..., and a type after a name is removed. *clean is then false, unless the draft
+ * can do without these columns. */
 static enum status read_header(struct guess *g, const struct cell_grid *grid,
-                               struct list_cfg *names, bool *clean, struct error *err)
+                               const struct guess_request *q, struct list_cfg *names,
+                               bool *clean, struct error *err)
 {
     assert(names->n == grid->fields);
     struct text_set seen = {0};
@@ -408,9 +440,9 @@ static enum status read_header(struct guess *g, const struct cell_grid *grid,
         if (name.n && raw_text_is_utf8(name) && text_set_add(&seen, name) == SET_NONE)
             st = mem_error(err, "column names", name.n);
         bool usable = seen.n > before;
-        *clean &= usable;
         names->v[k] = usable ? guess_print(g, "%.*s", (int)name.n, name.s)
                              : guess_print(g, "col%zu", k + 1);
+        *clean &= usable || (says_nothing(grid, k) && !is_asked_for(q, names->v[k]));
         if (st == ST_OK && typed) st = keep_type(g, names->v[k], said, err);
     }
     text_set_close(&seen);
@@ -471,7 +503,7 @@ static enum status take_names(struct guess *g, struct source_cfg *source,
         for (size_t k = 0; k < names.n && !source->header; k++)
             source->header = raw_text_equal(name_cell(grid, k), raw_text_of(names.v[k]));
     } else if (source->header) {
-        TRY(read_header(g, grid, &names, clean, err));
+        TRY(read_header(g, grid, q, &names, clean, err));
     } else {
         bool criteo = is_criteo(grid, q);
         for (size_t k = 0; k < names.n; k++)

@@ -178,6 +178,27 @@ static bool header_has_order(struct raw_csv *c)
     return moved;
 }
 
+/* `columns` may rename a header, but hardly means to give one column the name of another. */
+static void warn_of_moved_name(struct raw_csv *c)
+{
+    const struct list_cfg *listed = &c->want.source->columns;
+    enum { MOST_SEARCHED = 64 };
+    for (size_t k = 0, n_searched = 0; k < listed->n; k++) {
+        const struct text name = raw_text_of(listed->v[k]);
+        if (!name.n || raw_text_equal(name, header_name(c, k))) continue;
+        /* The limit keeps a renamed header of many thousand columns from costing their square. */
+        if (n_searched++ == MOST_SEARCHED) return;
+        for (size_t i = 0; i < c->split.n; i++) {
+            if (!raw_text_equal(name, header_name(c, i))) continue;
+            read_warn((struct read_warning){.path = c->path, .subject = listed->v[k]},
+                      WARNED_PATH ": `columns` reads '%s' from column %zu, but the header has it in column %zu; "
+                      "remove `columns` to find columns by name, or write the file in the listed order",
+                      listed->v[k], k + 1, i + 1);
+            return;
+        }
+    }
+}
+
 enum status raw_csv_names(struct raw_csv *c, struct raw_names *out, struct error *err)
 {
     size_t place;
@@ -365,6 +386,7 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
         TRY(split_header(c, path, source_lines_number(lines), err));
         if (c->named.settings) TRY(respell_header(c, err));
         c->by_header |= header_has_order(c);
+        if (!c->by_header) warn_of_moved_name(c);
     }
     c->n_fields = c->by_header ? c->split.n : source->columns.n;
     TRY(find_columns(c, path, err));
