@@ -8,10 +8,10 @@ mtps_library(feature
     schema_compare.c schema_counters.c schema_links.c schema_training.c skew.c task_columns.c vector_tables.c
     expr/expr_build.c expr/expr_call.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
     expr/expr_columns.c expr/expr_list.c expr/expr_steps.c expr/expr_value.c
-    expr/expr_range.c expr/expr_stack.c expr/expr_vector.c
+    expr/expr_range.c expr/expr_stack.c expr/expr_vector.c expr/expr_watch.c
     ranking/ranking.c ranking/ranking_compute.c
     values/values.c values/values_compose.c values/values_items.c values/values_time.c
-    values/values_typed.c values/values_vector.c
+    values/digit_times.c values/values_typed.c values/values_vector.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE mtps::math_core)
 # Their loops become vector code only at -O3.

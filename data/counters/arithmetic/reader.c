@@ -11,6 +11,7 @@
 #include "common/config/late_event.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/past.h"
+#include "data/feature/expr/expr_watch.h"
 #include "data/feature/values/values.h"
 
 #define NO_TERM SIZE_MAX
@@ -378,6 +379,11 @@ void counter_reading_destroy(struct counter_reading *x)
     mem_free(x);
 }
 
+struct expr_scratch *counter_reading_scratch(struct counter_reading *x)
+{
+    return x->scratch;
+}
+
 enum status counter_reading_create(const struct counter_reader *r,
                                    struct counter_reading **out, struct error *err)
 {
@@ -516,6 +522,8 @@ static enum status evaluate_anew(struct counter_reading *x, const struct read_co
     enum status st = expr_eval(t->expr, x->inputs, x->scratch, &v, err);
     if (st == ST_OK) st = convert(c->cfg->time.values, t->type, &v, out, err);
     if (st != ST_OK) return error_wrap(err, st, "data.counters, %s", c->cfg->name);
+    if (t->type == TERM_TIME && out->is_present)
+        expr_watch_time(x->scratch, t->expr, &v, out->number);
     if (!input.n || input.n > sizeof out->input) return ST_OK;
     memcpy(out->input, input.s, input.n);
     out->n_input = input.n;

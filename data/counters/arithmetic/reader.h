@@ -55,6 +55,8 @@ enum status counter_reading_create(const struct counter_reader *r,
                                    struct counter_reading **out,
                                    struct error *err) MUST_USE;
 void counter_reading_destroy(struct counter_reading *x);
+/* The scratch of its expressions, for expr_watch.h. */
+struct expr_scratch *counter_reading_scratch(struct counter_reading *x);
 
 /* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has
  * for each event log the time of the row's event, INFINITY if the row has none, or NaN if that is

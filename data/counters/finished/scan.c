@@ -12,6 +12,7 @@
 #include "data/feature/values/values.h"
 #include "data/counters/finished/parcels.h"
 #include "data/raw/raw_reader.h"
+#include "data/raw/value_warnings.h"
 
 /* What a thread reads before its records are sent. */
 enum { TURN_BYTES = 2 << 20, LEAST_TURN_BYTES = 4096, TURN_ROWS = 1 << 16 };
@@ -447,6 +448,7 @@ static enum status open_scanner(struct scan *s, struct error *err)
     TRY(arena_status(&s->arena, "counters", err));
     TRY(open_without_bins(s->plan, &t->seen, err));
     TRY(counter_reading_create(s->reader, &t->reading, err));
+    value_warnings_watch(counter_reading_scratch(t->reading));
     if (s->where) TRY(expr_scratch_create(&t->scratch, err));
     return raw_share(s->raw, &t->ignored, &t->range_reader, err);
 }

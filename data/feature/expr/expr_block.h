@@ -33,6 +33,8 @@ static inline bool expr_numbers_set(struct expr_numbers *to, size_t row,
 struct expr_block;
 enum status expr_block_create(struct expr_block **out, struct error *err) MUST_USE;
 void expr_block_destroy(struct expr_block *b);
+/* The block's own scratch, for expr_watch.h. It is NULL if the block is. */
+struct expr_scratch *expr_block_scratch(struct expr_block *b);
 
 /* Evaluates the first n rows of columns[expr_n_columns], none of which is read as a string. *out has
  * NaN for a result that is missing or a string, and is valid until the block is used again. An error

@@ -9,6 +9,7 @@ void expr_build_close(struct expr_build *b)
     mem_free(b->code);
     mem_free(b->constants);
     mem_free(b->lists);
+    mem_free(b->sites);
     mem_free(b->columns);
     mem_free(b->column_type);
     mem_free(b->variables);
@@ -37,6 +38,13 @@ bool expr_build_list(struct expr_build *b, struct expr_list l, size_t *index)
 {
     if (!ARRAY_RESERVE(b->lists, b->cap_lists, b->n_lists + 1)) return false;
     b->lists[ *index = b->n_lists++] = l;
+    return true;
+}
+
+bool expr_build_site(struct expr_build *b, struct expr_site site, size_t *index)
+{
+    if (!ARRAY_RESERVE(b->sites, b->cap_sites, b->n_sites + 1)) return false;
+    b->sites[ *index = b->n_sites++] = site;
     return true;
 }
 
@@ -137,6 +145,9 @@ bool expr_build_finish(struct expr_build *b, struct expr *e)
     for (size_t i = 0; i < b->n_columns; i++)
         b->columns[i].is_string =
             expr_build_type(b, b->column_type[i], NULL) != TYPE_NUMBER;
+    for (size_t i = 1; i < b->n_sites; i++)
+        b->sites[i].is_untyped = expr_build_type(b, b->sites[i].type, NULL) == TYPE_OPEN;
+    e->sites = copy(e->arena, b->sites, b->n_sites, sizeof *e->sites);
     e->code = copy(e->arena, b->code, b->n_code, sizeof *e->code);
     e->n_code = b->n_code;
     e->depth = b->depth_max;
@@ -144,5 +155,5 @@ bool expr_build_finish(struct expr_build *b, struct expr *e)
     e->lists = copy(e->arena, b->lists, b->n_lists, sizeof *e->lists);
     e->columns = copy(e->arena, b->columns, b->n_columns, sizeof *e->columns);
     e->n_columns = b->n_columns;
-    return e->code && e->constants && e->lists && e->columns && expr_list_sort_all(e, b->n_lists);
+    return e->sites && e->code && e->constants && e->lists && e->columns && expr_list_sort_all(e, b->n_lists);
 }

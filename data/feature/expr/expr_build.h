@@ -40,6 +40,8 @@ struct expr_build {
     size_t n_constants, cap_constants;
     struct expr_list *lists;
     size_t n_lists, cap_lists;
+    struct expr_site *sites;
+    size_t n_sites, cap_sites;
     struct expr_column *columns;
     uint32_t *column_type; /* variable of each column */
     size_t n_columns, cap_columns, cap_column_type;
@@ -56,6 +58,7 @@ bool expr_build_code(struct expr_build *b, enum expr_op op, size_t n_args, size_
 bool expr_build_constant(struct expr_build *b, struct expr_cell c,
                          size_t *index) MUST_USE;
 bool expr_build_list(struct expr_build *b, struct expr_list l, size_t *index) MUST_USE;
+bool expr_build_site(struct expr_build *b, struct expr_site site, size_t *index) MUST_USE;
 bool expr_build_variable(struct expr_build *b, enum expr_type type, size_t at,
                          uint32_t *out) MUST_USE;
 /* The column of that name (kept, not copied), with one variable for all its uses. */
@@ -67,7 +70,8 @@ enum expr_type expr_build_type(struct expr_build *b, uint32_t variable, size_t *
 bool expr_build_bind(struct expr_build *b, uint32_t variable, enum expr_type type,
                      size_t at);
 /* Makes an open variable a number by default. */
-void expr_build_default(struct expr_build *b, uint32_t variable, enum expr_default why, size_t at);
+void expr_build_default(struct expr_build *b, uint32_t variable, enum expr_default why,
+                        size_t at);
 /* Lets any use as a string override the variable's default. */
 void expr_build_allow_string(struct expr_build *b, uint32_t variable);
 /* Both are of one type from now on; false when they cannot be. */

@@ -149,12 +149,21 @@ struct expr_list {
     uint32_t first, n;              /* constants */
     size_t items_of;                /* 1 + the column of a list that is tested; else 0 */
     const struct expr_cell *sorted; /* [n] the constants, with texts spelt as ids */
+    size_t site;
 };
 
 struct expr_column {
     const char *name;
     bool is_string;
     struct expr_list_form form;
+};
+
+/* A place that may misread values (expr_watch.h): a function of times, ==, != or `in`. */
+struct expr_site {
+    struct text operand; /* the time or the left side, as it is written */
+    struct text whole;   /* the comparison */
+    uint32_t type;       /* the operand's variable, while the expression is parsed */
+    bool is_untyped;     /* no use says whether the operand is a number or a string */
 };
 
 struct expr {
@@ -167,6 +176,7 @@ struct expr {
     struct expr_list *lists;
     struct expr_column *columns;
     size_t n_columns;
+    struct expr_site *sites; /* the first is the whole expression; `arg` numbers the others */
     bool is_column, gives_string;
 };
 
@@ -234,6 +244,24 @@ char *expr_text_take(struct expr_scratch *s, size_t n) MUST_USE;
 void expr_text_reset(struct expr_scratch *s);
 void expr_text_unread(struct expr_scratch *s, struct text t); /* for expr_unread_time() */
 struct expr_cell *expr_text_stack(struct expr_scratch *s); /* [-1 .. EXPR_STACK) */
+struct expr_watch *expr_text_watch(struct expr_scratch *s);
+
+/* ---- misread values (expr_watch.c) ---- */
+
+struct expr_watch {
+    void (*warn)(void *arg, const char *line); /* NULL: nothing is watched */
+    void *arg;
+    struct watched_site *sites;
+    size_t n, capacity;
+};
+/* These take an index into e->sites, and do nothing unless the scratch is watched. */
+void expr_watch_read_time(struct expr_scratch *s, const struct expr *e, size_t site,
+                          const struct expr_cell *time, double seconds);
+/* Whether the site's further Unix times in seconds would tell nothing. */
+bool expr_watch_knows_times(struct expr_scratch *s, const struct expr *e, size_t site);
+/* Takes a string and the others[n] that it does not equal. */
+void expr_watch_unequal(struct expr_scratch *s, const struct expr *e, size_t site, struct text a,
+                        const struct expr_cell *others, size_t n);
 
 /* ---- membership (expr_list.c); all give false when out of memory ---- */
 
@@ -269,9 +297,9 @@ struct expr_cell expr_text_hash(const struct expr_cell *arg);
  * else by its bytes. Normalized, a date that can be read in two ways is ST_DATA. */
 enum status expr_order_texts(const struct values_cfg *values, struct text a, struct text b, int *order,
                              struct error *err) MUST_USE;
-/* OP_HOUR to OP_SECONDS of a time and, n == 2, an offset in hours. Normalized, a text
+/* OP_HOUR to OP_SECONDS of a time and perhaps an offset in hours. Normalized, a text
  * that is no time is ST_DATA. */
-enum status expr_time(const struct values_cfg *values, enum expr_op op, struct expr_scratch *s,
-                      const struct expr_cell *args, size_t n, struct expr_cell *out, struct error *err) MUST_USE;
+enum status expr_time(const struct expr *e, const struct expr_instr *at, struct expr_scratch *s,
+                      const struct expr_cell *args, struct expr_cell *out, struct error *err) MUST_USE;
 
 #endif

@@ -267,7 +267,7 @@ static struct expr_cell both(const struct expr_cell *a, const struct expr_cell *
 /* Texts are the same when they are the same id: "True" and "1". */
 static bool is_same(const struct expr *e, const struct expr_cell *a, const struct expr_cell *b)
 {
-    if (a->kind != VALUE_STRING || !values_normalized(e->values)) return expr_cell_compare(a, b) == 0;
+    if (!values_normalized(e->values)) return expr_cell_compare(a, b) == 0;
     char x[VALUES_ID], y[VALUES_ID];
     return raw_text_equal(values_id_by(e->values, (struct text){a->u.s, a->n}, x),
                           values_id_by(e->values, (struct text){b->u.s, b->n}, y));
@@ -278,7 +278,6 @@ static bool is_same(const struct expr *e, const struct expr_cell *a, const struc
 static struct expr_cell on_numbers(const struct expr *e, enum expr_op op, const struct expr_cell *a, size_t n)
 {
     if (op >= OP_ADD && op <= OP_MOD) return arithmetic(op, &a[0], &a[1], values_normalized(e->values));
-    if (op == OP_EQUAL || op == OP_NOT_EQUAL) return expr_cell_int(is_same(e, &a[0], &a[1]) == (op == OP_EQUAL));
     if (op >= OP_EQUAL && op <= OP_GREATER_EQUAL) return compare(op, expr_cell_compare(&a[0], &a[1]));
     if (op >= OP_FLOOR && op <= OP_ROUND) return rounded(op, a);
     if (op >= OP_SQRT && op <= OP_LOG1P) return real_function(op, a);
@@ -305,10 +304,18 @@ static bool on_texts(const struct expr *e, enum expr_op op, struct expr_scratch 
     return true;
 }
 
-static enum status order_texts(const struct expr *e, enum expr_op op, struct expr_cell *a, struct error *err)
+static enum status compare_texts(const struct expr *e, const struct expr_instr *at, struct expr_scratch *scratch,
+                                 struct expr_cell *a, struct error *err)
 {
+    const enum expr_op op = (enum expr_op)at->op;
     int order;
     const struct text left = {a[0].u.s, a[0].n}, right = {a[1].u.s, a[1].n};
+    if (op == OP_EQUAL || op == OP_NOT_EQUAL) {
+        const bool differ = !is_same(e, &a[0], &a[1]);
+        if (differ) expr_watch_unequal(scratch, e, at->arg, left, &a[1], 1);
+        put(a, compare(op, differ));
+        return ST_OK;
+    }
     enum status st = expr_order_texts(e->values, left, right, &order, err);
     *a = compare(op, order);
     return name_column(e, st, err);
@@ -334,12 +341,12 @@ static enum status apply(const struct expr *e, const struct expr_instr *at, stru
         *a = expr_cell_int(0);
     else if (any_missing(a, at->n_args))
         *a = expr_cell_missing();
-    else if (a->kind == VALUE_STRING && op >= OP_LESS && op <= OP_GREATER_EQUAL)
-        return order_texts(e, op, a, err);
+    else if (a->kind == VALUE_STRING && op >= OP_EQUAL && op <= OP_GREATER_EQUAL)
+        return compare_texts(e, at, scratch, a, err);
     else if (op <= OP_CLIP)
         put(a, on_numbers(e, op, a, at->n_args));
     else if (op >= OP_HOUR)
-        return name_column(e, expr_time(e->values, op, scratch, a, at->n_args, a, err), err);
+        return name_column(e, expr_time(e, at, scratch, a, a, err), err);
     else if (!on_texts(e, op, scratch, a, at->n_args))
         return mem_error(err, "text of an expression", a->n);
     return ST_OK;

@@ -157,7 +157,12 @@ static bool test_in(struct search s, const struct expr_list *list, struct expr_c
     s.n = list->n;
     if (list->items_of) return find_item_or_whole(&s, list->items_of - 1, a);
     if (a->kind == VALUE_MISSING) return true;
-    *a = expr_cell_int(a->kind == VALUE_STRING ? is_wanted_id(&s, *a) : is_wanted(&s, a));
+    const bool is_string = a->kind == VALUE_STRING;
+    const bool is_listed = is_string ? is_wanted_id(&s, *a) : is_wanted(&s, a);
+    if (is_string && !is_listed)
+        expr_watch_unequal(s.scratch, s.e, list->site, (struct text){a->u.s, a->n},
+                           s.sorted, s.n);
+    *a = expr_cell_int(is_listed);
     return true;
 }
 

@@ -20,6 +20,7 @@
 
 struct parser {
     const struct text_cfg *cfg;
+    const char *kept_text; /* a copy of cfg->text that lives as long as the expression */
     const char *const *known;
     size_t n_known;
     const struct text_set *index; /* of known, or NULL */
@@ -149,6 +150,19 @@ static bool expect(struct parser *p, const char *sign)
 static bool emit(struct parser *p, enum expr_op op, size_t n_args, size_t arg, int net)
 {
     return expr_build_code(&p->build, op, n_args, arg, net) ? true : fail_memory(p);
+}
+
+/* The text from `at` up to the word that is looked at. */
+static struct text text_since(const struct parser *p, size_t at)
+{
+    return raw_text_trim((struct text){p->kept_text + at, p->now.at - at});
+}
+
+/* Adds a site that begins with its operand, and ends here. */
+static bool add_site(struct parser *p, struct text operand, uint32_t type, size_t *index)
+{
+    const struct expr_site site = {operand, text_since(p, (size_t)(operand.s - p->kept_text)), type, false};
+    return expr_build_site(&p->build, site, index) ? true : fail_memory(p);
 }
 
 /* ---- types ---- */
@@ -344,6 +358,7 @@ struct branches {
     size_t n;
     size_t to_else;
     size_t list; /* of the first argument that is a list and may become the result */
+    size_t site; /* of an argument that is a time */
 };
 
 static void land(struct parser *p, size_t instr)
@@ -381,8 +396,10 @@ static bool parse_arguments(struct parser *p, const struct function *f, size_t a
         char kind = argument_kind(f->args, *n);
         if (kind == '\0') return wrong_arguments(p, f, p->now.at);
         if (*n == EXPR_STACK - 1) return fail(p, p->now.at, "too many arguments; the limit is 255");
+        const size_t start = p->now.at;
         if (!parse_or(p, &part) || !check_argument(p, f, kind, &part, branch))
             return false;
+        if (kind == 't' && !add_site(p, text_since(p, start), part.type, &b->site)) return false;
         if (!b->list && (kind == 'v' || f->op == OP_LOWER)) b->list = part.list;
         ++*n;
         bool comma;
@@ -416,7 +433,7 @@ static bool parse_call(struct parser *p, struct text name, size_t at,
     }
     if (!typed(p, f->result, at, out)) return false;
     out->list = b.list;
-    return emit(p, f->op, n, 0, 1 - (int)n);
+    return emit(p, f->op, n, b.site, 1 - (int)n);
 }
 
 /* ---- operators ---- */
@@ -559,7 +576,7 @@ static bool parse_list_item(struct parser *p, const struct expr_part *left, uint
     return advance(p);
 }
 
-static bool parse_list(struct parser *p, struct expr_part *left, enum expr_op op)
+static bool parse_list(struct parser *p, struct expr_part *left, struct text left_text, enum expr_op op)
 {
     struct expr_list list = {.first = (uint32_t)p->build.n_constants, .items_of = left->list};
     size_t index;
@@ -567,15 +584,16 @@ static bool parse_list(struct parser *p, struct expr_part *left, enum expr_op op
     if (!expect(p, "[")) return false;
     while (comma)
         if (!parse_list_item(p, left, &list.n) || !take(p, ",", &comma)) return false;
-    if (!expect(p, "]")) return false;
+    if (!expect(p, "]") || !add_site(p, left_text, left->type, &list.site)) return false;
     if (!expr_build_list(&p->build, list, &index)) return fail_memory(p);
     return emit(p, op, 1, index, 0) && typed(p, TYPE_NUMBER, left->at, left);
 }
 
 /* A list equals each of its items, which may be written as texts or as numbers. */
 static bool emit_comparison(struct parser *p, enum expr_op op, const struct expr_part *left,
-                            const struct expr_part *right)
+                            struct text left_text, const struct expr_part *right)
 {
+    size_t site = 0;
     bool is_equality = op == OP_EQUAL || op == OP_NOT_EQUAL;
     if (is_equality && !left->list != !right->list) {
         size_t column = (left->list ? left->list : right->list) - 1;
@@ -587,7 +605,8 @@ static bool emit_comparison(struct parser *p, enum expr_op op, const struct expr
     if (!need_same(p, left, right, "comparison")) return false;
     /* Order between columns of no known type is that of numbers. */
     if (!is_equality) expr_build_default(&p->build, left->type, DEFAULT_OF_ORDER, left->at);
-    return emit(p, op, 2, 0, -1);
+    if (is_equality && !add_site(p, left_text, left->type, &site)) return false;
+    return emit(p, op, 2, site, -1);
 }
 
 static bool parse_comparison(struct parser *p, struct expr_part *out)
@@ -600,11 +619,14 @@ static bool parse_comparison(struct parser *p, struct expr_part *out)
         {NULL, OP_EQUAL}};
     const struct operator_row *row, *again;
     struct expr_part right;
-    if (!parse_sum(p, out) || !take_operator(p, rows, &row)) return false;
+    const size_t start = p->now.at;
+    if (!parse_sum(p, out)) return false;
+    const struct text left_text = text_since(p, start);
+    if (!take_operator(p, rows, &row)) return false;
     if (!row) return true;
     if (row->op == OP_NOT_IN && !expect(p, "in")) return false;
-    if (row->op == OP_IN || row->op == OP_NOT_IN) return parse_list(p, out, row->op);
-    if (!parse_sum(p, &right) || !emit_comparison(p, row->op, out, &right)) return false;
+    if (row->op == OP_IN || row->op == OP_NOT_IN) return parse_list(p, out, left_text, row->op);
+    if (!parse_sum(p, &right) || !emit_comparison(p, row->op, out, left_text, &right)) return false;
     if (!typed(p, TYPE_NUMBER, out->at, out)) return false;
     size_t at = p->now.at;
     if (!take_operator(p, rows, &again)) return false;
@@ -669,6 +691,10 @@ static bool parse_all(struct parser *p, struct expr *e)
 {
     struct text whole = {p->cfg->text, strlen(p->cfg->text)};
     struct expr_part part;
+    size_t first;
+    p->kept_text = arena_strndup(p->arena, whole.s, whole.n);
+    if (!p->kept_text || !expr_build_site(&p->build, (struct expr_site){.operand = {p->kept_text, whole.n}}, &first))
+        return fail_memory(p);
     if (is_known(p, whole)) {
         if (!parse_column(p, whole, 0, &part)) return false;
     } else {

@@ -16,6 +16,11 @@ enum status expr_block_create(struct expr_block **out, struct error *err)
     return st;
 }
 
+struct expr_scratch *expr_block_scratch(struct expr_block *b)
+{
+    return b ? b->scratch : NULL;
+}
+
 void expr_block_destroy(struct expr_block *b)
 {
     if (!b) return;
@@ -149,7 +154,9 @@ static bool run_by_vectors(struct expr_block *b, const struct expr *e,
         if (fits_lane(c)) expr_vector_fill(to, b->n, number_of(c), c->kind == VALUE_INT);
         return fits_lane(c);
     }
-    if (op == OP_SECONDS) return b->is_in_lanes[first] && keep_seconds(to, b->n);
+    if (op == OP_SECONDS)
+        return b->is_in_lanes[first] && expr_watch_knows_times(b->scratch, e, now->arg) &&
+               keep_seconds(to, b->n);
     if (op < OP_AND || op > OP_IS_MISSING) return false;
     for (size_t level = first; level < b->depth; level++)
         if (!move_to_lanes(b, level)) return false;

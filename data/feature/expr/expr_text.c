@@ -4,6 +4,7 @@
 
 #include "common/base/hash.h"
 #include "data/feature/expr/expr_code.h"
+#include "data/feature/expr/expr_watch.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
@@ -20,6 +21,7 @@ struct text_block {
 struct expr_scratch {
     struct text_block *newest;
     char unread[64]; /* a time */
+    struct expr_watch watch;
     struct expr_cell stack[1 + EXPR_STACK]; /* the first is below the lowest value */
 };
 
@@ -28,6 +30,7 @@ enum status expr_scratch_create(struct expr_scratch **out, struct error *err)
     struct expr_scratch *s = mem_alloc(sizeof *s);
     if (!s) return mem_error(err, "expression", sizeof *s);
     s->newest = NULL;
+    s->watch = (struct expr_watch){0};
     s->unread[0] = '\0';
     *out = s;
     return ST_OK;
@@ -45,6 +48,8 @@ static void free_blocks(struct text_block *b)
 void expr_scratch_destroy(struct expr_scratch *s)
 {
     if (!s) return;
+    expr_watch_flush(s);
+    mem_free(s->watch.sites);
     free_blocks(s->newest);
     mem_free(s);
 }
@@ -52,6 +57,11 @@ void expr_scratch_destroy(struct expr_scratch *s)
 struct expr_cell *expr_text_stack(struct expr_scratch *s)
 {
     return s->stack + 1;
+}
+
+struct expr_watch *expr_text_watch(struct expr_scratch *s)
+{
+    return &s->watch;
 }
 
 const char *expr_unread_time(const struct expr_scratch *s)

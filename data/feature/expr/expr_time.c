@@ -99,16 +99,18 @@ static enum status read_time(const struct values_cfg *values, struct expr_scratc
     return error_set(err, ST_DATA, "'%s': %s", shown, values_why(fit, true));
 }
 
-enum status expr_time(const struct values_cfg *values, enum expr_op op, struct expr_scratch *s,
-                      const struct expr_cell *args, size_t n, struct expr_cell *out, struct error *err)
+enum status expr_time(const struct expr *e, const struct expr_instr *at, struct expr_scratch *s,
+                      const struct expr_cell *args, struct expr_cell *out, struct error *err)
 {
-    double seconds, offset = n == 2 ? expr_cell_number(&args[1]) : 0;
+    const enum expr_op op = (enum expr_op)at->op;
+    double seconds, offset = at->n_args == 2 ? expr_cell_number(&args[1]) : 0;
     bool there;
-    TRY(read_time(values, s, &args[0], &seconds, &there, err));
+    TRY(read_time(e->values, s, &args[0], &seconds, &there, err));
     if (!there || !(offset >= -24 && offset <= 24)) {
         *out = expr_cell_missing();
         return ST_OK;
     }
+    expr_watch_read_time(s, e, at->arg, &args[0], seconds);
     int64_t t = (int64_t)floor(seconds + offset * CALENDAR_HOUR_S);
     int64_t days = t / CALENDAR_DAY_S - (t % CALENDAR_DAY_S < 0), of_day = t - days * CALENDAR_DAY_S;
     if (op == OP_SECONDS)

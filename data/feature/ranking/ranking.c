@@ -222,6 +222,7 @@ static struct expr *cut_out(struct arena *a, const struct expr *whole,
                        .n_code = n,
                        .constants = whole->constants,
                        .lists = whole->lists,
+                       .sites = whole->sites,
                        .columns = arena_take(a, n, sizeof *e->columns)};
     if (!e->code || !e->columns) return NULL;
     memcpy(e->code, whole->code + part->begin, n * sizeof *e->code);

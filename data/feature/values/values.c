@@ -423,7 +423,7 @@ const char *values_why(enum values_result result, bool time)
 {
     if (result == VALUES_TOO_SMALL)
         return "too small for a Unix time (a year, or a spreadsheet day number?). Save "
-               "dates as text; if column x does hold seconds, write x + 0";
+               "dates as text; if column x does hold seconds, write x + 0.5";
     if (result == VALUES_AMBIGUOUS)
         return time ? "ambiguous date: set data.dates to day_first or month_first"
                     : "the comma may separate thousands or decimals: set data.decimal to "

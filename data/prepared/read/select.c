@@ -3,9 +3,9 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "common/base/log.h"
 #include "data/prepared/read/selected_rows.h"
 #include "data/prepared/read/survey.h"
+#include "data/raw/value_warnings.h"
 
 /* A segment's result has a bit for each row, since its blocks depend on the files before
  * it. Such bits follow for each counted task. Only their counts are kept in memory. */
@@ -120,8 +120,8 @@ static enum status add_counts(void *arg, size_t from, struct text bytes,
 static enum status count_selected(struct dataset *d, struct buffer *message,
                                   struct error *err)
 {
-    const struct source_hash key = {1,
-                                    d->n_counted_tasks}; /* 1 is the results' version */
+    const struct source_hash key = {2,
+                                    d->n_counted_tasks}; /* 2 is the results' version */
     const struct team *team = d->spec.team;
     struct selection s = {.d = d};
     TRY(survey_run(d, &(struct survey){&key, select_segment, count_segment, &s}, err));
@@ -131,7 +131,7 @@ static enum status count_selected(struct dataset *d, struct buffer *message,
     TRY(team_tell(team, message, err));
     struct unpacker u = unpacker_of(message);
     take_warning(&s, &u);
-    if (s.warning[0] && !team_self(team)) log_line(LOG_WARN, "data", "%s", s.warning);
+    if (s.warning[0] && !team_self(team)) value_warnings_give(NULL, s.warning);
     for (size_t b = 0; b <= d->n_blocks; b++)
         d->before[b] = unpack_u64(&u) + (b ? d->before[b - 1] : 0);
     const uint16_t *positives = unpack(&u, n_positives(d), sizeof *positives);

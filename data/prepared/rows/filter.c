@@ -8,6 +8,7 @@
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/expr/expr_block.h"
+#include "data/feature/expr/expr_watch.h"
 #include "data/feature/negatives.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/erased_rows.h"
@@ -52,6 +53,25 @@ void row_expr_close(struct row_expr *e)
     *e = (struct row_expr){0};
 }
 
+static void keep_warning(void *row_expr, const char *line)
+{
+    struct row_expr *e = row_expr;
+    if (!e->warning[0]) snprintf(e->warning, sizeof e->warning, "%s", line);
+}
+
+void row_expr_watch(struct row_expr *e)
+{
+    expr_watch(e->scratch, keep_warning, e);
+    expr_watch(unix_times_scratch(e->unix_times), keep_warning, e);
+}
+
+const char *row_expr_warning(struct row_expr *e)
+{
+    expr_watch_flush(e->scratch);
+    expr_watch_flush(unix_times_scratch(e->unix_times));
+    return e->warning;
+}
+
 void row_expr_begin(struct row_expr *e, const struct page *p)
 {
     e->page = p;
@@ -82,13 +102,20 @@ static uint32_t code_of(const struct row_expr *e, size_t i, size_t row)
     return column_code(&e->page->columns[e->columns[i]], row);
 }
 
+static void evaluate_page(struct row_expr *e, const struct column *c)
+{
+    e->results = unix_times_evaluate(e->unix_times, c);
+    e->has_tried_results = true;
+    if (e->results && e->is_time)
+        expr_watch_times(e->scratch, e->expr, e->results, c->n_values);
+}
+
 /* Gives the row's value if the whole page can be evaluated at once. */
 ALWAYS_INLINE bool find_result(struct row_expr *e, size_t row, double *out)
 {
     if (!e->unix_times) return false;
     const struct column *c = &e->page->columns[e->columns[0]];
-    if (!e->has_tried_results) e->results = unix_times_evaluate(e->unix_times, c);
-    e->has_tried_results = true;
+    if (!e->has_tried_results) evaluate_page(e, c);
     if (!e->results) return false;
     *out = e->results[column_code(c, row)];
     return true;
@@ -171,6 +198,7 @@ enum status row_expr_open_time(const struct layout *l, struct row_expr *out,
     const struct text_cfg *time = seen_clock(&l->schema->settings->data);
     *out = (struct row_expr){0};
     enum status st = time ? row_expr_open(l, time, "data.time", out, err) : ST_OK;
+    out->is_time = true;
     if (st != ST_USAGE) return st;
     row_expr_close(out);
     return ST_OK;
@@ -186,7 +214,9 @@ double row_expr_time(struct row_expr *e, size_t row)
                    ? time
                    : (double)NAN;
     if (!e->expr || evaluate(e, row, &v, &ignored) != ST_OK) return NAN;
-    return counter_time(e->values, &v, &time, &ignored) == ST_OK ? time : (double)NAN;
+    if (counter_time(e->values, &v, &time, &ignored) != ST_OK) return NAN;
+    expr_watch_time(e->scratch, e->expr, &v, time);
+    return time;
 }
 
 /* ---- filters ---- */
@@ -410,6 +440,8 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
     if (filter_selects_all(f)) return ST_OK;
     if ((f->overrides.ranges || f->overrides.erased) && !f->time.page)
         TRY(row_expr_open_time(p->layout, &f->time, err));
+    row_expr_watch(&f->where);
+    row_expr_watch(&f->valid);
     row_expr_begin(&f->time, p);
     row_expr_begin(&f->where, p);
     row_expr_begin(&f->valid, p);
@@ -421,14 +453,14 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
     return ST_OK;
 }
 
-const char *filter_warning(const struct filter *f)
+const char *filter_warning(struct filter *f)
 {
-    return f->where.warning[0]   ? f->where.warning
-           : f->valid.warning[0] ? f->valid.warning
-                                 : f->by.warning;
+    const char *where = row_expr_warning(&f->where), *valid = row_expr_warning(&f->valid);
+    return *where ? where : *valid ? valid : f->by.warning;
 }
 
 void filter_clear_warning(struct filter *f)
 {
+    (void)filter_warning(f);
     f->where.warning[0] = f->valid.warning[0] = f->by.warning[0] = '\0';
 }

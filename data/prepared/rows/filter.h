@@ -10,14 +10,14 @@
 #include "data/prepared/use.h"
 #include "data/raw/io/source_hash.h"
 
-enum { ROW_EXPR_TEXT = 64, FILTER_WARNING = 256 };
+enum { ROW_EXPR_TEXT = 64, FILTER_WARNING = 512 };
 
 /* Used by one thread at a time, like a filter. */
 struct row_expr {
     const char *what; /* names it in errors */
     const struct values_cfg *values;
     struct expr *expr; /* NULL: not given */
-    bool is_column;
+    bool is_column, is_time;
     size_t n;
     size_t *columns;      /* [n] of the page */
     struct value *parsed; /* [n, 2 * PAGE_ROWS + 1] by code */
@@ -30,7 +30,7 @@ struct row_expr {
     bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
     char text[ROW_EXPR_TEXT];
-    char warning[FILTER_WARNING]; /* about a time that cannot be parsed, or "" */
+    char warning[FILTER_WARNING]; /* the first one about its values, or "" */
     struct arena arena;
 };
 
@@ -57,6 +57,10 @@ enum status row_expr_open_time(const struct layout *l, struct row_expr *out,
 /* Gives a row's value as a time in seconds. It is NaN if the expression is not given, or if its value
  * is no time. */
 double row_expr_time(struct row_expr *e, size_t row);
+/* Looks for misread values from now on (expr_watch.h). *e must then stay at its address. */
+void row_expr_watch(struct row_expr *e);
+/* A warning about the values so far, or "". */
+const char *row_expr_warning(struct row_expr *e);
 
 /* Selects the rows of one use of a source. */
 struct filter {
@@ -92,7 +96,7 @@ bool filter_uses_numbers(const struct filter *f);
 enum status filter_page(struct filter *f, const struct page *p, uint64_t first_row,
                         struct page_slice *out, struct error *err) MUST_USE;
 /* A warning about the values so far, or "". */
-const char *filter_warning(const struct filter *f);
+const char *filter_warning(struct filter *f);
 void filter_clear_warning(struct filter *f);
 
 #endif

@@ -16,6 +16,7 @@
 #include "data/prepared/rows/kept_counter.h"
 #include "data/prepared/rows/row_labels.h"
 #include "data/prepared/rows/runs.h"
+#include "data/raw/value_warnings.h"
 
 enum { WHY_BYTES = 256 };
 
@@ -652,6 +653,8 @@ static enum status set_up(struct parser *p, const char *path,
     p->scratch->absent = p->all->absent;
     TRY(open_untimed(p, err));
     TRY(open_deferred(p, err));
+    value_warnings_watch(p->scratch->expr);
+    value_warnings_watch(expr_block_scratch(p->block));
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
@@ -788,6 +791,8 @@ enum status parser_report(struct parser *p, struct buffer *out,
     struct parse_report *r = &p->report;
     const struct schema *s = r->schema;
     TRY(collect(p, err));
+    expr_watch_flush(p->scratch->expr);
+    expr_watch_flush(expr_block_scratch(p->block));
     /* Only the report of a file's first range has the bad rows of the side tables. */
     parse_report_pack(r, p->starts_file ? &p->all->side_bad : &none, out);
     *summary = r->summary;

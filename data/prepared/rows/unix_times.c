@@ -36,6 +36,11 @@ void unix_times_destroy(struct unix_times *u)
     mem_free(u);
 }
 
+struct expr_scratch *unix_times_scratch(struct unix_times *u)
+{
+    return u ? expr_block_scratch(u->block) : NULL;
+}
+
 /* Neighbouring times mostly begin with the same digits, which are then parsed once. */
 static bool parse_times(const struct column *c, double *out)
 {

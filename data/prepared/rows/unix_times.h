@@ -14,6 +14,8 @@ struct unix_times;
 enum status unix_times_create(const struct expr *e, size_t most_values,
                               struct unix_times **out, struct error *err) MUST_USE;
 void unix_times_destroy(struct unix_times *u);
+/* Its scratch, for expr_watch.h. Both may be NULL. */
+struct expr_scratch *unix_times_scratch(struct unix_times *u);
 
 /* Gives the result for each code of the text column, with NaN for a missing one. The array is valid until
  * the next call. NULL means that the caller must evaluate these values one by one. */

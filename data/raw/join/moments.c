@@ -4,6 +4,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
 #include "data/counters/arithmetic/key.h"
+#include "data/raw/value_warnings.h"
 
 /* An expression, and the indices of its inputs among the columns that are read. */
 struct moment_expr {
@@ -16,6 +17,8 @@ struct moment_way {
     const struct values_cfg *values;
     uint64_t seed;
     bool trims; /* spaces around the key's values do not count, as in side tables */
+    /* Misread values give warnings. Those of the rows that look up events come from elsewhere. */
+    bool is_watched;
     struct moment_expr time, *of;
     size_t n_of;
 };
@@ -91,7 +94,8 @@ enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
     const struct moment_way way = {
         .what = arena_printf(&m->arena, "event log %s", cfg->source.files.v[0]),
         .seed = 1,
-        .trims = true};
+        .trims = true,
+        .is_watched = time == &cfg->events.time};
     if (!way.what) return mem_error(err, "event log", 1);
     return add(m, way, time, &cfg->keys, &cfg->events.match, known, err);
 }
@@ -99,7 +103,7 @@ enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
 enum status moments_add_time(struct moments *m, const struct data_cfg *data,
                              const struct raw_columns *known, struct error *err)
 {
-    const struct moment_way way = {.what = "data.time", .seed = 1};
+    const struct moment_way way = {.what = "data.time", .seed = 1, .is_watched = true};
     const struct list_cfg none = {0};
     return add(m, way, &data->time, &none, &none, known, err);
 }
@@ -124,6 +128,7 @@ static enum status read_one(const struct moment_way *w, const struct raw_field *
     struct value v;
     TRY(evaluate(&w->time, fields, s, &v, err));
     TRY(counter_time(w->values, &v, &out->time, err));
+    if (w->is_watched) expr_watch_time(s->expr, w->time.expr, &v, out->time);
     out->key = w->seed;
     for (size_t k = 0; k < w->n_of && out->key; k++) {
         TRY(evaluate(&w->of[k], fields, s, &v, err));
@@ -146,7 +151,10 @@ bool moments_have_key_part(const struct moments *m, size_t way,
 enum status moments_read(const struct moments *m, const struct raw_field *fields,
                          struct moment_scratch *s, struct moment *out, struct error *err)
 {
-    if (!s->expr) TRY(expr_scratch_create(&s->expr, err));
+    if (!s->expr) {
+        TRY(expr_scratch_create(&s->expr, err));
+        if (m->n && m->ways[0].is_watched) value_warnings_watch(s->expr);
+    }
     if (!s->inputs) s->inputs = mem_array(m->columns.n + 1, sizeof *s->inputs);
     if (!s->inputs) return mem_error(err, "keys and times", m->columns.n);
     for (size_t i = 0; i < m->n; i++) {

@@ -16,6 +16,7 @@
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
+#include "data/raw/value_warnings.h"
 
 #define WHAT "side table"
 
@@ -141,6 +142,7 @@ static enum status add_dated_row(struct side_thread *t, const struct raw_field *
     enum status st =
         evaluate(t, r->as_of, fields + r->n_columns - expr_n_columns(r->as_of), &v, &why);
     if (st == ST_OK) st = counter_time(r->spec->cfg->source.values, &v, &row.time, &why);
+    if (st == ST_OK) expr_watch_time(t->scratch, r->as_of, &v, row.time);
     if (st == ST_OK && isnan(row.time))
         st = error_set(&why, ST_DATA, "the row has no time");
     if (st == ST_OK) return add_row(t, fields, row, err);
@@ -374,7 +376,9 @@ static enum status open_thread(struct side_reader *r, struct side_thread *t,
     t->batch.stride = r->spec->n + r->spec->cfg->keys.n;
     ARENA_ARRAY(&r->arena, t->inputs, r->n_columns);
     TRY(arena_status(&r->arena, WHAT, err));
-    return r->where || r->as_of ? expr_scratch_create(&t->scratch, err) : ST_OK;
+    if (r->where || r->as_of) TRY(expr_scratch_create(&t->scratch, err));
+    value_warnings_watch(t->scratch);
+    return ST_OK;
 }
 
 static void close_thread(struct side_thread *t)

@@ -12,6 +12,7 @@
 #include "data/raw/join/moments.h"
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
+#include "data/raw/value_warnings.h"
 
 enum { RANGE_BYTES = 4 << 20, ROWS_PER_CHECK = 4096, SLACK_S = 60 };
 
@@ -177,6 +178,7 @@ static enum status read_range_with(const struct row_scan *s, struct range_reader
     out->sets = mem_zeroed(s->n_counters + 1, sizeof *out->sets);
     if (!r->rows || !out->sets) return mem_error(err, "counters", s->n_counters);
     if (s->n_counters) TRY(counter_reading_create(s->reader, &r->reading, err));
+    if (s->n_counters) value_warnings_watch(counter_reading_scratch(r->reading));
     TRY(raw_take_range(r->raw, s->ranges.files[0], &s->ranges.v[i], err));
     return read_rows(s, r, out, err);
 }

@@ -1,0 +1,58 @@
+/* Finds columns of times in digits that are probably misread. values_time() guesses the form of each
+ * value on its own, so only the values of a column together can show that a guess is wrong. */
+#ifndef MTPS_DATA_FEATURE_VALUES_DIGIT_TIMES_H
+#define MTPS_DATA_FEATURE_VALUES_DIGIT_TIMES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/text/text.h"
+
+/* The ways in which digits are read. */
+enum digit_reading {
+    DIGITS_AS_SECONDS,
+    DIGITS_AS_MILLISECONDS,
+    DIGITS_AS_MICROSECONDS,
+    DIGITS_AS_NANOSECONDS,
+    DIGITS_AS_DATE,
+    DIGITS_AS_YYMMDDHH,
+    N_DIGIT_READINGS
+};
+
+/* What the values of one column have shown. It begins as zeros. */
+struct digit_times {
+    /* The smallest and the largest absolute value of each reading, or 0 without any. */
+    double low[N_DIGIT_READINGS], high[N_DIGIT_READINGS];
+    uint64_t n_values;
+    uint64_t hundreds;    /* a bit for each value / 100, modulo 61 */
+    unsigned unfit_forms; /* a bit for each calendar form that some value does not have */
+    bool fits_no_form, has_fractions, has_placeholders;
+};
+
+/* Whether the number can add nothing. The usual Unix times in seconds and milliseconds are far from
+ * all numbers that are read in another way. */
+static inline bool digit_times_ignore(const struct digit_times *d, double number)
+{
+    return d->fits_no_form && number >= 2e8 &&
+           (number < 1e10 || (number >= 5e11 && number < 9e12));
+}
+
+/* These add a value with the seconds that it was read as. A text that is no number does not count. */
+void digit_times_add(struct digit_times *d, double number, double seconds);
+void digit_times_add_text(struct digit_times *d, struct text t, double seconds);
+
+/* The calendar form of all values, such as "yyyymmddhh", if they were not read in it; otherwise NULL.
+ * Values up to 0 are placeholders, and need not have the form. */
+const char *digit_times_misread_form(const struct digit_times *d);
+/* Appends an expression that reads the digits of the expression `string` in that form. */
+void digit_times_spell(const char *form, const char *string, struct buffer *out);
+/* The term that keeps a count of seconds from being read as a date, since no date has a fraction. */
+const char *digit_times_fraction(bool has_fractions);
+
+/* Appends a warning about the expression `time`, or nothing. It quotes no value, so all parts of
+ * a log give the same text. */
+void digit_times_describe(const struct digit_times *d, const char *time,
+                          struct buffer *out);
+
+#endif
