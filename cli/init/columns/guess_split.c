@@ -128,11 +128,10 @@ static void wheres(struct guess *g, const char *train, const char *eval)
 
 void guess_hold_out_newest(struct guess *g, const struct guess_column *time, double share)
 {
-    /* A whole number of unknown unit may grow to eight digits, which would be read as a date. */
-    bool is_large = time->time == TIME_OTHER && time->profile->high > 1e5;
     bool is_text = time->formula && (time->time == TIME_TEXT || time->time == TIME_DATE);
     const char *value = is_text ? times_text(g, time) : times_expression(g, time);
-    const char *call = guess_print(g, "newest(%s%s, %.2g", value, is_large ? " + 0.5" : time->time == TIME_OTHER ? " + 0" : "", share);
+    if (time->time == TIME_OTHER) value = times_plain_number(g, time);
+    const char *call = guess_print(g, "newest(%s, %.2g", value, share);
     /* If each user's rows stayed together, only new users would be tested. */
     if (has_lists(g) && g->impressions->spans_times &&
         !(g->impressions->user && g->impressions->list == g->impressions->user))

@@ -106,6 +106,26 @@ bool name_tells_place(const char *name)
            !has_word(name, other_ones) && !name_tells_reaction(name);
 }
 
+bool name_tells_origin(const char *name)
+{
+    WORD_LIST(origins, "release", "released", "releasedate", "publish", "published",
+              "publication", "pubdate", "upload", "uploaded", "launch", "launched",
+              "listed", "founded", "signup", "register", "registered", "registration",
+              "reg", "join", "joined", "since", "birth", "birthday", "birthdate", "born",
+              "dob", "install", "installed", "first");
+    return has_word(name, origins);
+}
+
+bool name_tells_time_of_event(const char *name)
+{
+    WORD_LIST(happenings, "log", "view", "click", "shown");
+    struct words w;
+    words_split(name, &w);
+    return is_noun_with_ending(w.joined, &role_words[ROLE_TIME]) ||
+           has_word(name, happenings) || has_word(name, events) ||
+           has_word(name, requests) || has_word(name, sessions);
+}
+
 bool name_tells_future(const char *name)
 {
     WORD_LIST(later, "end", "last", "final", "next", "remaining", "future", "exit",

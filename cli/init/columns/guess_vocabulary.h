@@ -30,6 +30,10 @@ bool guess_has_name_of(const struct guess *g, enum column_role role);
 bool name_tells_place(const char *name);
 /* Whether the name speaks of later events, as from_end and next_page do. */
 bool name_tells_future(const char *name);
+/* Whether a date with this name may be the one on which an item or a user appeared. */
+bool name_tells_origin(const char *name);
+/* Whether a time has a bare name such as `date`, or one such as `event_time`. */
+bool name_tells_time_of_event(const char *name);
 /* Whether it is the name of a week, a month or a longer period, such as week_no. */
 bool name_tells_period(const char *name);
 /* Whether the name speaks of what the user did with a list, as read_time and next_page do. */

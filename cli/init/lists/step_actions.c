@@ -5,6 +5,7 @@
 #include "cli/init/columns/guess_words.h"
 #include "cli/init/lists/step_plan.h"
 #include "cli/init/times/times.h"
+#include "cli/init/times/times.h"
 #include "common/base/text/raw_text.h"
 
 static const char *place_of(const struct step *s)
@@ -104,7 +105,7 @@ static const char *time_of_feed(const struct data_cfg *data)
     for (size_t i = data->n_counters; i-- > 0;)
         if (data->counters[i].kind == COUNTER_LIST && data->counters[i].time.text)
             time = data->counters[i].time.text;
-    return time && !raw_text_ends_with(time, " + 0") ? time : NULL;
+    return time && !times_is_plain_number(time) ? time : NULL;
 }
 
 static bool events_have_time(const struct guess *g, const char *time)

@@ -44,14 +44,22 @@ static bool may_be_clock(struct log_reading *l, const struct event_column *c)
     return n_ids >= 2 && !(guess_hints(c->column->name) & (HINT_ID | HINT_NUMBER));
 }
 
+static bool is_fixed_by(struct log_reading *l, const struct log_role *owner,
+                        const struct event_column *c)
+{
+    return pattern_dependence(&l->table, owner->c, c) >= 0.99;
+}
+
 /* The day on which a user joined or an item appeared is not the time of a row. Visitors who get only
  * one list also have one time, which its name or the order of the files then shows. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c)
 {
-    const double always = 0.99;
+    if (l->has_labels && name_tells_origin(c->column->name) &&
+        (is_fixed_by(l, &l->item, c) || is_fixed_by(l, &l->user, c)))
+        return false;
     if (!l->user.c || !l->item.c) return true;
-    if (pattern_dependence(&l->table, l->item.c, c) >= always) return false;
-    if (pattern_dependence(&l->table, l->user.c, c) < always) return true;
+    if (is_fixed_by(l, &l->item, c)) return false;
+    if (!is_fixed_by(l, &l->user, c)) return true;
     return l->has_labels &&
            (name_says(c->column->name, ROLE_TIME) == NAME_PLAIN ||
             10 * pattern_falls(&l->table, c) * (double)c->present < (double)c->keys.n);
@@ -258,8 +266,7 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     r->is_real_time = l->time.c->is_clock;
     c->kind = GUESS_TIME;
     c->time = form_of_clock(l->time.c);
-    /* The sum makes it a plain number, which is not read as a date. */
-    r->order = guess_print(g, r->is_real_time ? "%s" : "%s + 0", times_expression(g, c));
+    r->order = r->is_real_time ? times_expression(g, c) : times_plain_number(g, c);
     r->seconds = in_seconds(g, c);
     r->file_order = r->is_real_time ? find_file_order(l, r->user_is_session) : NULL;
     r->log.is_interleaved = r->is_real_time || is_shared_by_users(l);
@@ -291,20 +298,53 @@ static double merit_for_split(const struct guess_column *c)
            1 / merit_of_time(c);
 }
 
+/* A table of requests or sessions may hold the time of the rows, and so may one with a row for each. */
+static bool is_joined_attribute(struct log_reading *l, const struct guess_column *c)
+{
+    if (c->join->keys.n != 1) return false;
+    const struct guess_column *column = guess_find(l->g, c->join->keys.v[0]);
+    const struct event_column *key = event_table_find(&l->table, column);
+    if (key && 10 * key->keys.n >= 9 * key->present) return false;
+    if (name_tells_origin(c->name)) return true;
+    return key && key != l->list.c && (key == l->item.c || key == l->user.c);
+}
+
+/* Whether the date describes the item or the user. A split by it would test only on unknown ones.
+ * Items that are offered for a single day also fix the date of their rows, which its name shows. */
+static bool is_attribute(struct log_reading *l, const struct guess_column *column)
+{
+    if (column->join) return is_joined_attribute(l, column);
+    const struct event_column *c = event_table_find(&l->table, column);
+    if (!c ||
+        (name_tells_time_of_event(column->name) && !name_tells_origin(column->name)))
+        return false;
+    return is_fixed_by(l, &l->item, c) || !is_of_event(l, c);
+}
+
+/* In a log without a time, such a date stays a feature. That of a last visit may reveal the label. */
+static void settle_other_time(struct log_reading *l, struct guess_column *c,
+                              bool has_time)
+{
+    if (!has_time && !name_tells_future(c->name) &&
+        (times_cover_rows(c) || name_tells_origin(c->name)) && is_attribute(l, c))
+        return;
+    guess_leave_out(c, times_cover_rows(c) ? "another timestamp than that of the row"
+                                           : "a timestamp that is missing in some rows");
+}
+
 void log_settle_time(struct log_reading *l)
 {
     struct guess *g = l->g;
     if (l->time.c && !is_time_of_rows(l, l->time.c)) l->time.c = NULL;
+    if (l->time.c && !l->q->time && is_attribute(l, l->time.c->column)) l->time.c = NULL;
     struct guess_column *best = l->time.c ? l->time.c->column : NULL;
     if (best && !best->time) best->time = form_of_clock(l->time.c);
     for (size_t i = 0; !l->time.c && i < g->n_columns; i++)
-        if (merit_for_split(&g->columns[i]) > merit_for_split(best))
+        if (merit_for_split(&g->columns[i]) > merit_for_split(best) &&
+            !is_attribute(l, &g->columns[i]))
             best = &g->columns[i];
     for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++)
-        if (c->kind == GUESS_TIME && c != best)
-            guess_leave_out(c, times_cover_rows(c)
-                                   ? "another timestamp than that of the row"
-                                   : "a timestamp that is missing in some rows");
+        if (c->kind == GUESS_TIME && c != best) settle_other_time(l, c, best != NULL);
     if (!best) return;
     best->kind = GUESS_TIME;
     best->unsure = false;

@@ -4,6 +4,7 @@
 
 #include "cli/init/times/times.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/digit_times.h"
 #include "data/feature/values/values.h"
 
 struct formula {
@@ -42,6 +43,22 @@ const char *times_text(struct guess *g, const struct guess_column *c)
 {
     return c->has_parts ? c->formula
                         : guess_print(g, "concat(%s)", times_expression(g, c));
+}
+
+/* A large number may grow to eight digits. */
+const char *times_plain_number(struct guess *g, const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    return guess_print(g, "%s%s", times_expression(g, c),
+                       p->high > 1e5 ? digit_times_fraction(p->whole < p->numbers)
+                                     : " + 0");
+}
+
+bool times_is_plain_number(const char *expression)
+{
+    return raw_text_ends_with(expression, " + 0") ||
+           raw_text_ends_with(expression, digit_times_fraction(false)) ||
+           raw_text_ends_with(expression, digit_times_fraction(true));
 }
 
 const char *times_setting(const struct guess_column *c)

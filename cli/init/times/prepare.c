@@ -10,6 +10,7 @@
 #include "common/base/os/control_group.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/calendar.h"
+#include "data/feature/values/digit_times.h"
 #include "data/feature/values/values.h"
 
 /* Seconds since 1970. A clock that was never set shows 1970, and 32 bits end on 2038-01-19. */
@@ -30,6 +31,7 @@ struct time_census {
     bool has_early, has_small_numbers;
     double first_late; /* INFINITY if no time is too late */
     const char *odd_text;
+    struct digit_times digits;
 };
 
 struct time_scan {
@@ -84,6 +86,8 @@ static void count_value(struct guess *g, struct time_census *k, struct text t)
 {
     double seconds = 0;
     enum values_result result = values_time(&g->data.values, t, &seconds);
+    if (result == VALUES_OK && !k->digits.fits_no_form)
+        digit_times_add_text(&k->digits, t, seconds);
     bool may_begin_with_day = t.n > 2 && (strchr("/-", t.s[1]) || strchr("/-", t.s[2]));
     if (g->data.values.dates == DATES_OPEN &&
         (may_begin_with_day || result == VALUES_AMBIGUOUS))
@@ -226,6 +230,29 @@ static enum status settle_dates(struct time_scan *s, const struct guess_request 
     return scan(s, q, err);
 }
 
+/* ---- dates in digits ---- */
+
+/* Gives a formula to each column whose digits would be misread, and returns whether there is one. */
+static bool spell_out_digits(const struct time_scan *s)
+{
+    bool has_changed = false;
+    for (const struct time_census *k = s->v; k < s->v + s->n; k++) {
+        const char *form = digit_times_misread_form(&k->digits);
+        if (!form || !guess_is_number(k->c->profile) || k->c->formula ||
+            k->c->is_time_part)
+            continue;
+        const char *name = guess_quoted(s->g, k->c->name);
+        struct buffer b = {0};
+        if (k->digits.has_placeholders) buffer_printf(&b, "if(%s < '1', missing, ", name);
+        digit_times_spell(form, name, &b);
+        if (k->digits.has_placeholders) buffer_puts(&b, ")");
+        k->c->formula = guess_take(s->g, &b);
+        buffer_close(&b);
+        has_changed = k->c->has_parts = true;
+    }
+    return has_changed;
+}
+
 /* ---- placeholders ---- */
 
 /* Dates of birth and large amounts have many unlikely values, and must stay as they are. */
@@ -265,7 +292,8 @@ enum status times_prepare(struct guess *g, struct guess_request *q, struct error
     if (!s.v || !s.names) return guess_no_memory(err);
     TRY(scan(&s, q, err));
     TRY(settle_dates(&s, q, err));
-    if (times_join_parts(g, q)) {
+    const bool has_joined = times_join_parts(g, q) != NULL;
+    if (spell_out_digits(&s) || has_joined) {
         TRY(guess_profile_again(g, q->rows, err));
         TRY(scan(&s, q, err));
     }

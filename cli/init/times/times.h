@@ -1,6 +1,7 @@
 /* Makes the times of a log usable before its columns get their roles.
  *
- * A time may be spread over several columns, or have placeholders such as 9999-12-31. One column
+ * A time may be spread over several columns, have placeholders such as 9999-12-31, or have digits
+ * such as 2026010521 that look like a Unix time. One column
  * then gets a `formula`: an expression that gives the whole time, or a missing value. Later stages
  * read the formula's values in place of that column, and write the formula in place of its name. */
 #ifndef MTPS_CLI_INIT_TIMES_TIMES_H
@@ -41,7 +42,11 @@ enum status times_sample(const struct guess *g, const struct data_cfg *data,
 const char *times_expression(struct guess *g, const struct guess_column *c);
 /* The same as a text, for functions such as seconds(), which take a bare column for a number. */
 const char *times_text(struct guess *g, const struct guess_column *c);
-/* The same for a key such as data.time, which takes a name without backticks. */
+/* The same for a number of unknown unit, as a sum that is never read as a date. */
+const char *times_plain_number(struct guess *g, const struct guess_column *c);
+/* Whether an expression is such a sum. */
+bool times_is_plain_number(const char *expression);
+/* The column's formula or its name for a key such as data.time, which takes a name without backticks. */
 const char *times_setting(const struct guess_column *c);
 
 /* Whether enough rows have a value for the column to be the time of rows with labels. */

@@ -439,6 +439,25 @@ static void write_time(struct guess *g, struct buffer *b)
         write_time_feature(g, "weekday", guess_print(g, "weekday(%s)", time), "}\n", b);
 }
 
+/* A log without a time keeps the dates of its items and users (log_settle_time()). */
+static bool is_date_feature(const struct guess *g, const struct guess_column *c)
+{
+    return c->kind == GUESS_TIME && !g->when && !g->retrieval;
+}
+
+static void write_dates(struct guess *g, struct buffer *b)
+{
+    bool first = true;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (!is_date_feature(g, c)) continue;
+        introduce(&first, "Dates of the item or the user, as periods. They are not the time of the row.", b);
+        text_entry(b, "  - {name: ", guess_feature_name(g, c), "");
+        text_entry(b, ", expr: ", guess_print(g, c->time == TIME_OTHER ? "%s + 0" : "seconds(%s)",
+                                              c->formula && c->time != TIME_OTHER ? times_text(g, c) : times_expression(g, c)),
+                   ", bucketize: 32}\n");
+    }
+}
+
 static void write_left_out(const struct guess *g, struct buffer *b)
 {
     bool first = true;
@@ -446,7 +465,7 @@ static void write_left_out(const struct guess *g, struct buffer *b)
         const struct guess_column *c = &g->columns[i];
         bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays && !g->plan.trend;
         const char *why = c->kind == GUESS_OUT ? c->why : why_unused(g, c);
-        if (!why && !time) continue;
+        if ((!why && !time) || is_date_feature(g, c)) continue;
         if (first)
             text_comment(b, 2,
                          "Columns that are not used as features, each with the reason:");
@@ -546,6 +565,7 @@ void guess_features(struct guess *g, struct buffer *b)
     guess_vectors_write_features(g, b);
     if (g->impressions) impressions_write_position(g, b);
     write_time(g, b);
+    write_dates(g, b);
     if (g->retrieval) feed_write_features(g, b);
     drafted_counters_write_features(g, b);
     write_screened(g, b);

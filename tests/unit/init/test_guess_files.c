@@ -128,6 +128,53 @@ static void test_limits_are_named(void **state)
     assert_non_null(strstr(f->err.text, "a:1: the line is longer than 1 MiB"));
 }
 
+/* `columns` would bind all later files to the places of this one. */
+static void test_index_of_a_data_frame(void **state)
+{
+    struct guess_sample *f = *state;
+    static const struct {
+        const char *prefix, *user;
+        int rows_of_value;
+        bool is_listed;
+    } cases[] = {{"", NULL, 1, false},
+                 {"", NULL, 5, true},
+                 {"v", NULL, 1, true},
+                 {"", "col1", 1, true}};
+    for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
+        guess_line(f, ",city,click");
+        for (int i = 0; i < 90; i++)
+            guess_line(f, "%s%d,c%d,%d", cases[k].prefix, i / cases[k].rows_of_value,
+                       i % 9, guess_click(i));
+        f->q.user = cases[k].user;
+        guess_good(f, "click");
+        assert_int_equal(f->g->names_listed, cases[k].is_listed);
+    }
+}
+
+static void test_dates_of_items_and_users(void **state)
+{
+    struct guess_sample *f = *state;
+    static const struct {
+        const char *name;
+        enum { OF_ITEM, OF_USER, OF_ROW } owner;
+        bool is_time;
+    } cases[] = {{"release_date", OF_ITEM, false}, {"created_at", OF_ITEM, false},
+                 {"signup_date", OF_USER, false},  {"date", OF_ITEM, true},
+                 {"created_at", OF_ROW, true},     {"signup_date", OF_ROW, true}};
+    f->q.may_retrieve = true;
+    for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
+        guess_line(f, "item_id,user_id,%s,click", cases[k].name);
+        for (int i = 0; i < 900; i++) {
+            const int owners[] = {i % 53, i % 47, i / 33};
+            guess_line(f, "i%d,u%d,2024-03-%02d,%d", owners[OF_ITEM], owners[OF_USER],
+                       1 + owners[cases[k].owner] % 28, guess_click(i));
+        }
+        guess_good(f, "click");
+        if (!f->g->when == cases[k].is_time) fail_msg("case %zu", k);
+        assert_int_equal(guess_column_of(f, cases[k].name)->kind, GUESS_TIME);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {GUESS_TEST(test_parts_without_rows),
@@ -135,6 +182,8 @@ int main(void)
                                        GUESS_TEST(test_field_of_a_later_day),
                                        GUESS_TEST(test_csv_part_that_lacks_a_column),
                                        GUESS_TEST(test_header_lacks_one_name),
+                                       GUESS_TEST(test_index_of_a_data_frame),
+                                       GUESS_TEST(test_dates_of_items_and_users),
                                        GUESS_TEST(test_limits_are_named)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
