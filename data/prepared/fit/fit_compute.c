@@ -12,6 +12,7 @@
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/fit/repeats.h"
 #include "data/prepared/fit/summary.h"
+#include "data/raw/value_warnings.h"
 
 struct fitting {
     const struct dataset *d;
@@ -318,6 +319,8 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
     fit->overview = arena_own(fit->arena, s->overview, 1, overview_bytes(schema->settings->n_tasks));
     s->overview = NULL;
     if (!fit->overview) return no_memory(err);
+    if (*fit->overview->time_warning && !team_self(g->d->spec.team))
+        value_warnings_give(NULL, fit->overview->time_warning);
     for (size_t q = 0; q < s->n_numbers; q++) {
         const struct number_summary *t = &s->numbers[q];
         fit->observed[q] = (struct fit_observed){(double)t->n, t->low, t->high};

@@ -2,6 +2,8 @@
 #include "data/prepared/fit/overview.h"
 
 #include <math.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "data/feature/fit_impl.h"
 
@@ -13,7 +15,7 @@ size_t overview_bytes(size_t n_tasks)
 struct overview *overview_create(size_t n_tasks)
 {
     struct overview *o = mem_zeroed(1, overview_bytes(n_tasks));
-    if (o) *o = (struct overview){{INFINITY, -(double)INFINITY}, n_tasks};
+    if (o) *o = (struct overview){{INFINITY, -(double)INFINITY}, .n_tasks = n_tasks};
     return o;
 }
 
@@ -38,6 +40,7 @@ void overview_count(struct overview *o, const struct page_slice *rows,
         }
     }
     if (!time->expr) return;
+    row_expr_watch(time);
     row_expr_begin(time, rows->page);
     for (size_t i = 0; i < rows->n; i++) {
         const double t = row_expr_time(time, rows->rows[i]);
@@ -45,8 +48,15 @@ void overview_count(struct overview *o, const struct page_slice *rows,
     }
 }
 
+void overview_add_warning(struct overview *o, const char *line)
+{
+    if (strcmp(line, o->time_warning) > 0)
+        snprintf(o->time_warning, sizeof o->time_warning, "%s", line);
+}
+
 void overview_merge(struct overview *to, const struct overview *more)
 {
+    overview_add_warning(to, more->time_warning);
     widen(&to->times, more->times.first, more->times.last);
     for (size_t k = 0; k < to->n_tasks; k++) {
         to->labels[k].n += more->labels[k].n;

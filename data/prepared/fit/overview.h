@@ -17,6 +17,7 @@ struct overview_labels {
 struct overview {
     struct row_times times;
     uint64_t n_tasks;
+    char time_warning[FILTER_WARNING]; /* about misread times, or "" */
     struct overview_labels labels[];
 };
 
@@ -26,6 +27,8 @@ struct overview *overview_create(size_t n_tasks);
 /* `time` is of row_expr_open_time(). */
 void overview_count(struct overview *o, const struct page_slice *rows,
                     struct row_expr *time);
+/* Of several warnings it keeps the last in alphabetical order, however the rows are divided. */
+void overview_add_warning(struct overview *o, const char *line);
 void overview_merge(struct overview *to, const struct overview *more);
 
 /* That of the training rows. NULL if the statistics were loaded from a checkpoint. */

@@ -12,7 +12,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 9, /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 10, /* raise this when the same rows give another summary */
     LEAST_LEVELS =
         1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
@@ -333,6 +333,7 @@ static enum status summarise_segment(void *total, struct cursor *c, size_t segme
     if (st == ST_OK && own.request->is_first)
         st = row_expr_open_time(&c->d->inputs.layout, &own.time, err);
     if (st == ST_OK) st = cursor_walk_segment(c, segment, count_slice, &own, err);
+    if (st == ST_OK) overview_add_warning(own.overview, row_expr_warning(&own.time));
     if (st == ST_OK) pack_summary(&own, out);
     summary_close(&own);
     return st;
