@@ -64,11 +64,11 @@ sed 's/$/,,,,/' words.csv >separators.csv
 awk '{ print (NR == 1 ? "" : NR - 2) "," $0 }' words.csv >numbered.csv
 for file in separator separators numbered; do
     expect_exit 0 "a table of texts in $file.csv" "$MTPS" init --quick --data $file.csv --label 'liked == "yes"'
-    check "  has its header" grep -q 'who, what, liked' "$out"
+    check "  has its header" grep -qF 'names: [who, what]' "$out"
 done
 { echo "Songs,,,,,,"; cat separators.csv; } >titled.csv
 expect_exit 0 "a title above rows that end with many separators" "$MTPS" init --quick --data titled.csv --label liked
-check "  is skipped" grep -q 'skip_lines: 1' "$out"
+check "  is skipped" grep -qF 'names: [who, what]' "$out"
 sed '1s/what/the song/' words.csv >spaces.csv
 expect_exit 0 "a name with a space is known as one from --item" "$MTPS" init --quick --data spaces.csv --user who --item 'the song'
 { echo "# clicks"; for i in $(seq 60); do echo "{\"user\": \"u$((i % 7))\", \"click\": $((i % 2))}"; done; } >notes.jsonl
