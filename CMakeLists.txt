@@ -16,7 +16,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON) # for clang-tidy
 option(MTPS_WERROR "Warnings are errors" OFF)
 option(MTPS_FUZZ "Build the fuzz targets as libFuzzer programs (clang)" OFF)
 set(MTPS_SANITIZE "" CACHE STRING "address,undefined or thread: build with these sanitizers")
-option(MTPS_SANITIZE_KERNELS "The sanitizers also check common/math, which then takes many minutes to compile" ON)
+option(MTPS_SANITIZE_QUICK "Check only the addresses in vector code, which saves many minutes of compiling" OFF)
 
 include(GNUInstallDirs)
 include(Dependencies) # with the options MTPS_TESTS, MTPS_MPI, MTPS_BLAS and MTPS_SERVER

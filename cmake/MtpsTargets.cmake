@@ -83,6 +83,19 @@ function(mtps_vector_file file)
   endif()
 endfunction()
 
+# mtps_hot_files(FILE...): the files in which a step spends its time. With MTPS_SANITIZE_QUICK they get
+# AddressSanitizer alone and little optimisation, so that they both compile and run fast. The variables
+# of a kernel get no red zones, because its sums would then leave the registers.
+function(mtps_hot_files)
+  if(NOT MTPS_SANITIZE OR NOT MTPS_SANITIZE_QUICK)
+    return()
+  endif()
+  set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS
+    -O1 -fno-sanitize=undefined -fno-sanitize-address-use-after-scope)
+  list(FILTER ARGN INCLUDE REGEX _kernel)
+  set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<C_COMPILER_ID:GNU>:--param=asan-stack=0>)
+endfunction()
+
 # mtps_add_test(NAME PROGRAM argument... [WORKING_DIRECTORY folder]): adds a test whose output ends with its
 # CPU time. PROGRAM may be a target.
 function(mtps_add_test name program)

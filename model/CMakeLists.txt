@@ -35,3 +35,4 @@ mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)
 mtps_vector_file(layers/mix_avx512.c -mavx512f -mfma)
 # Their loops become vector code.
 set_source_files_properties(blocks/elementwise.c layers/dropout.c layers/layers.c PROPERTIES COMPILE_OPTIONS -O3)
+mtps_hot_files(layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c layers/mix_avx512.c)

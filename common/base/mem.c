@@ -11,6 +11,7 @@
 #include "common/base/arena_cleanup.h"
 #include "common/base/containers/array.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/red_zone.h"
 
 enum { ALIGNMENT = 64, ARENA_ALIGNMENT = 16, ARENA_CHUNK = 64 * 1024 };
 
@@ -45,7 +46,9 @@ static void *allocate(size_t alignment, size_t bytes)
 {
     if (must_fail() || bytes > SIZE_MAX - alignment) return NULL;
     size_t rounded = (bytes + alignment - 1) / alignment * alignment;
-    void *p = aligned_alloc(alignment, rounded ? rounded : alignment);
+    /* The sanitizer's own red zone begins right behind a block of the exact size. */
+    void *p = HAS_RED_ZONES ? memalign(alignment, bytes)
+                            : aligned_alloc(alignment, rounded ? rounded : alignment);
     if (p) atomic_fetch_add(&live_bytes, malloc_usable_size(p));
     return p;
 }
@@ -188,7 +191,7 @@ void *arena_own(struct arena *a, void *block, size_t n, size_t size)
 void *arena_take(struct arena *a, size_t n, size_t size)
 {
     if (size && n > (SIZE_MAX - ARENA_CHUNK) / size) return arena_fail(a, n, size);
-    size_t need = (n * size + ARENA_ALIGNMENT - 1) / ARENA_ALIGNMENT * ARENA_ALIGNMENT;
+    size_t need = (n * size + RED_ZONE + ARENA_ALIGNMENT - 1) / ARENA_ALIGNMENT * ARENA_ALIGNMENT;
     struct arena_chunk *c = a->head;
     if (!c || c->size - c->used < need) {
         size_t bytes = need > ARENA_CHUNK ? need : ARENA_CHUNK;
@@ -200,6 +203,7 @@ void *arena_take(struct arena *a, size_t n, size_t size)
     void *p = c->data + c->used;
     c->used += need;
     memset(p, 0, need);
+    red_zone_mark((char *)p + n * size, need - n * size);
     return p;
 }
 

@@ -11,6 +11,7 @@
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
 #include "model/ops/op.h"
+#include "model/param_zones.h"
 
 enum { PACKED_FROM = 8 }; /* rows of a product that reads packed weights */
 
@@ -76,6 +77,7 @@ static enum status copy_params(struct infer *f, const float *params, struct erro
     ARENA_ARRAY(&f->arena, f->others, model_n_members(m));
     TRY(arena_status(&f->arena, "weights for scoring", err));
     memcpy(f->params, params, m->net.n_params * sizeof *params);
+    param_zones_mark(m, f->params);
     sort_inputs(f);
     if (m->net.x_block == NET_NONE) return ST_OK;
     f->bias = f->params + m->net.blocks[m->net.x_block].b;

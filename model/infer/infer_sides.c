@@ -3,6 +3,7 @@
 
 #include "common/base/smaller.h"
 #include "model/infer/infer_impl.h"
+#include "model/param_zones.h"
 #include "model/retrieval/sides.h"
 
 enum status infer_sides_create(struct infer *f, struct error *err)
@@ -12,6 +13,7 @@ enum status infer_sides_create(struct infer *f, struct error *err)
         ARENA_ARRAY(&f->arena, f->side_params[i], s->m.net.n_params + 1);
         TRY(arena_status(&f->arena, "weights for scoring", err));
         side_take_params(s, f->params, f->side_params[i]);
+        param_zones_mark(&s->m, f->side_params[i]);
     }
     return ST_OK;
 }

@@ -78,6 +78,8 @@ void op_partials_sums(const struct op_run *r, size_t output, struct range params
                       struct sums *s)
 {
     const struct op_rows partials = op_out(r, output);
+    /* The range may have several arrays of parameters, with red zones between them. */
+    red_zone_clear(s->grad + params.first, (params.end - params.first) * sizeof *s->grad);
     sums_columns(s, params.first, net_blocks(op_n_rows(r)), params.end - params.first,
                  (struct sums_rows){partials.grad, NULL, NET_BLOCK * partials.ld});
 }

@@ -13,6 +13,7 @@
 
 #include <assert.h>
 
+#include "common/base/red_zone.h"
 #include "model/level.h"
 #include "model/ops/op_trace.h"
 
@@ -80,10 +81,12 @@ static inline struct sums_rows op_grad_rows(struct op_rows x)
     return (struct sums_rows){x.grad, NULL, x.ld};
 }
 
-/* The floats that plan_op_scratch() asked for. All ops of a thread share them. */
+/* The floats that plan_op_scratch() asked for. All ops of a thread share them, so this clears the
+ * red zones that the last one has left. */
 static inline float *op_scratch(const struct op_run *r)
 {
     assert(r->chunk->scratch != NULL);
+    red_zone_clear(r->chunk->scratch, r->net->scratch * sizeof(float));
     return r->chunk->scratch;
 }
 

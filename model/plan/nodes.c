@@ -8,6 +8,7 @@
 #include "common/base/containers/array.h"
 #include "model/blocks/graph.h"
 #include "model/ops/own_ops.h"
+#include "model/param_zones.h"
 #include "model/plan/compile.h"
 #include "model/sequence/sequence.h"
 
@@ -343,6 +344,7 @@ size_t plan_params(struct plan *p, size_t n)
 {
     size_t at = p->m->net.n_params;
     p->m->net.n_params = net_round(at + n, NET_PAD_X);
+    if (n > 0 && param_zones_are_on()) p->m->net.n_params += RED_ZONE_FLOATS;
     return at;
 }
 

@@ -25,6 +25,7 @@
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 #include "model/ops/op.h"
+#include "model/param_zones.h"
 #include "model/retrieval/sides.h"
 #include "model/train/balance.h"
 #include "model/train/bias_tower.h"
@@ -409,6 +410,16 @@ static bool log_variance_backward(const struct member_step *s, size_t k, double 
     return vec_is_moderate(1, grad);
 }
 
+/* Other threads may read the whole vector of parameters during the step, so a copy gets the zones. */
+static void mark_red_zones(struct member_step *s)
+{
+    float *copy = s->w->zoned_params;
+    param_zones_clear(s->m, copy);
+    s->params = memcpy(copy, s->params, s->m->net.n_params * sizeof *copy);
+    param_zones_mark(s->m, copy);
+    param_zones_mark(s->m, s->grad);
+}
+
 static void begin_member(struct member_step *s)
 {
     const struct ensemble *e = s->w->m->ensemble;
@@ -417,6 +428,7 @@ static void begin_member(struct member_step *s)
     s->m = e != NULL ? e->members[s->member] : s->w->m;
     s->params += at;
     s->grad = lane->grad + at;
+    if (param_zones_are_on()) mark_red_zones(s);
     s->b = lane->batch;
     s->rows = e != NULL ? ensemble_rows(e, s->member, &lane->rows) : lane->rows;
     assert(s->b->n_rows <= s->w->max_rows);
@@ -440,6 +452,7 @@ static bool end_member(const struct member_step *s, size_t members)
         if (s->m->net.log_variance != NET_NONE) finite &= log_variance_backward(s, k, loss);
     }
     for (size_t i = 0; i < w->group.n; i++) finite &= w->thread[i].moderate;
+    param_zones_clear(s->m, s->grad);
     return finite;
 }
 

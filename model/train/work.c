@@ -7,6 +7,7 @@
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 #include "model/layer1/layer1_kernels.h"
+#include "model/param_zones.h"
 #include "model/train/list_loss.h"
 
 static const char WHAT[] = "a lane's buffers";
@@ -169,6 +170,7 @@ static enum status fill(struct lane_work *w, const struct model_caps *caps,
 {
     const struct model *m = w->m;
     choose_rows(w);
+    if (param_zones_are_on()) ARENA_ARRAY(&w->arena, w->zoned_params, m->net.n_params);
     TRY(make_chunks(w, err));
     TRY(make_results(w, err));
     TRY(row_grads_create(m->n_tables, &w->row_grads, err));

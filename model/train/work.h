@@ -43,6 +43,8 @@ struct lane_work {
     float *list_scratch;     /* of list_loss.h; NULL: no task has that loss */
     double *block_loss;      /* [blocks of a lane, K] */
     float **member_logits;   /* [members] -> [max_rows, K]; NULL without an ensemble */
+    /* A copy of the parameters that has red zones (model/param_zones.h), or NULL. */
+    float *zoned_params;
 };
 
 /* The step of one member of an ensemble, or of the only model, on one lane. */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/red_zone.h"
 
 enum {
     LINE = 64,
@@ -92,19 +93,23 @@ static struct heap_block *add_chunk(struct heap *h, size_t size)
 void *heap_alloc(struct heap *h, size_t bytes)
 {
     if (bytes > SIZE_MAX / 4) return NULL;
-    size_t size = (bytes + HEAD + LINE - 1) / LINE * LINE;
+    size_t size = (bytes + RED_ZONE + HEAD + LINE - 1) / LINE * LINE;
     struct heap_block *b = find_free(h, size);
     if (!b) b = add_chunk(h, size);
     if (!b) return NULL;
     remove_free(h, b);
     if (b->size > size) {
         struct heap_block *rest = block_at(b, (ptrdiff_t)size);
+        red_zone_clear(rest, sizeof *rest);
         rest->size_before = size;
         add_free(h, rest, b->size - size);
     }
     b->size = size | IN_USE;
     h->used += size;
-    return (char *)b + HEAD;
+    char *memory = (char *)b + HEAD;
+    red_zone_clear(memory, bytes);
+    red_zone_mark(memory + bytes, size - HEAD - bytes);
+    return memory;
 }
 
 /* Returns the free block that the memory has become part of. */
@@ -112,7 +117,10 @@ static struct heap_block *merge_free(struct heap *h, void *memory)
 {
     struct heap_block *b = block_at(memory, -HEAD), *after = block_after(b);
     struct heap_block *before = block_at(b, -(ptrdiff_t)b->size_before);
-    h->used -= b->size & ~(size_t)IN_USE;
+    const size_t size = b->size & ~(size_t)IN_USE;
+    h->used -= size;
+    red_zone_clear(b, sizeof *b);
+    red_zone_mark(b + 1, size - sizeof *b);
     if (!(after->size & IN_USE)) {
         remove_free(h, after);
         after = block_after(after);

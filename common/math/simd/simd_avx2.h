@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "common/base/compiler.h"
+#include "common/base/red_zone.h"
 
 #define SIMD_WIDTH 8
 #define SIMD_REGISTERS 16
@@ -27,12 +28,14 @@ ALWAYS_INLINE __m256i simd_first(size_t n)
 
 ALWAYS_INLINE simd simd_load_first(const float *x, size_t n)
 {
+    red_zone_check(x, n * sizeof *x);
     return LIKELY(n == SIMD_WIDTH) ? simd_load(x) : _mm256_maskload_ps(x, simd_first(n));
 }
 
 /* Masked stores are slow on AMD processors. */
 ALWAYS_INLINE void simd_store_first(float *x, size_t n, simd v)
 {
+    red_zone_check(x, n * sizeof *x);
     if (LIKELY(n == SIMD_WIDTH))
         simd_store(x, v);
     else if (n == 1)

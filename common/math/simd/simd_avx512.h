@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 #include "common/base/compiler.h"
+#include "common/base/red_zone.h"
 
 #define SIMD_WIDTH 16
 #define SIMD_REGISTERS 32
@@ -23,11 +24,13 @@ typedef __m512 simd;
 
 ALWAYS_INLINE simd simd_load_first(const float *x, size_t n)
 {
+    red_zone_check(x, n * sizeof *x);
     return _mm512_maskz_loadu_ps((__mmask16)((1u << n) - 1), x);
 }
 
 ALWAYS_INLINE void simd_store_first(float *x, size_t n, simd v)
 {
+    red_zone_check(x, n * sizeof *x);
     _mm512_mask_storeu_ps(x, (__mmask16)((1u << n) - 1), v);
 }
 

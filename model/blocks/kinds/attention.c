@@ -267,9 +267,9 @@ static void network_forward(const struct op_run *r)
 static void network_backward(const struct op_run *r)
 {
     const struct attending *a = r->op->spec;
+    float *targets = op_scratch(r) + attention_network_floats(&a->mlp);
     struct attention_network *t = begin_network(r, true);
     const struct op_rows y = op_out(r, RESULT);
-    float *targets = op_scratch(r) + attention_network_floats(&a->mlp);
     for (struct examples k = {r, 0}; k.first < op_n_rows(r); k.first += NET_BLOCK) {
         const struct attention_lists lists = lists_of(&k);
         const struct attention_grads d = {.pooled = y.grad + k.first * y.ld,

@@ -3,6 +3,9 @@ mtps_test(unit option_gradient LINK mtps::reference SOURCES test_model_toy.c toy
 mtps_test(unit model_tensors LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_routing LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_step LINK mtps::reference SOURCES test_model_toy.c)
+mtps_test(unit red_zones LINK mtps::reference mtps::ps SOURCES test_model_toy.c)
+# Naming the functions in the expected reports would take seconds.
+set_tests_properties(unit.red_zones PROPERTIES ENVIRONMENT_MODIFICATION ASAN_OPTIONS=string_append::symbolize=0)
 mtps_test(unit step_threads LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit steal LINK mtps::model)
 mtps_test(unit members LINK mtps::reference SOURCES test_model_toy.c)
