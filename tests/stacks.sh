@@ -24,9 +24,9 @@ short_e2e=(golden_digests mpirun serve_values)
 sanitized_unit=(
     base_mem base_utf8 containers encoders threads config_errors wire table_snapshot server expr values
     counter_state raw_csv raw_bad raw_slot raw_sparse raw_join raw_parquet pages learnt ckpt ckpt_damage
-    model_step serve_json serve_rows serve_kserve infer_rank infer_recommend infer_warm_up
+    heap red_zones model_step serve_json serve_rows serve_kserve infer_rank infer_recommend infer_warm_up
 )
-sanitized_e2e=(train replies)
+sanitized_e2e=(train replies sizes more_sizes)
 
 fail() { # what, hint, exit code
     printf 'error: stacks: %s\nhint: %s\n' "$1" "$2" >&2
@@ -40,8 +40,8 @@ build_and_test() {
     local flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -DMTPS_SANITIZE=)
     shift
     if [ "${mode[*]}" = --sanitize ]; then
-        units+=("${sanitized_unit[@]}") e2e+=("${sanitized_e2e[@]}") fuzz=fuzz programs+=(settings_probe)
-        flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 "-DMTPS_SANITIZE=address,undefined" -DMTPS_SANITIZE_KERNELS=OFF)
+        units+=("${sanitized_unit[@]}") e2e+=("${sanitized_e2e[@]}") fuzz=fuzz programs+=(settings_probe mtps_with_amx)
+        flags=(-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 "-DMTPS_SANITIZE=address,undefined" -DMTPS_SANITIZE_QUICK=ON)
         set_sanitizer_options
     else
         e2e+=(rank_per_core) # nine ranks under the sanitizers take over a minute of CPU time

@@ -9,7 +9,7 @@
 #   tests        the tests with the label thorough
 #   simulation   a followed job in a simulated world
 #   lint         the linters, with the whole depth of the static analyzer
-#   sanitizers   the unit tests, the fuzz corpora and a million mutated requests under sanitizers
+#   sanitizers   the unit tests, the fuzz corpora, 500 jobs of large sizes and a million mutated requests under sanitizers
 #   threads      the threads that prepare, count, train, evaluate, save and serve, under ThreadSanitizer
 #   stacks       the full set on every other stack (tests/stacks.sh)
 #   overload     the server with slow clients, and with too many (needs wrk)
@@ -46,7 +46,7 @@ stage_sanitizers() {
     launch/build.sh build/asan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=address,undefined
     set_sanitizer_options
     ctest --test-dir build/asan -j2 -L '^(unit|fuzz)$' --output-on-failure --no-tests=error </dev/null
-    ctest --test-dir build/asan -R '^unit.serve_load_full$' --output-on-failure --no-tests=error </dev/null
+    ctest --test-dir build/asan -R '^(unit.serve_load_full|e2e.sizes_long)$' --output-on-failure --no-tests=error </dev/null
 }
 
 stage_threads() {

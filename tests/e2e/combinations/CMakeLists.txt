@@ -11,3 +11,18 @@ mtps_e2e(guarantees_long combinations ARGS guarantees 10..2509 --onnx THOROUGH T
 mtps_e2e(rules combinations ARGS pairs rules COST 5 ROOMS common/config docs)
 mtps_e2e(pairs combinations ARGS pairs 0 COST 20 TIMEOUT 300 ROOMS common/config)
 mtps_e2e(pairs_long combinations ARGS pairs 1 2 3 4 5 6 7 8 9 THOROUGH TIMEOUT 1800)
+
+# mtps with emulated AMX. Only the arithmetic within the tiles goes without sanitizers.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_executable(mtps_with_amx with_amx.c ../../unit/math/bf16_tiles.c $<TARGET_OBJECTS:mtps>)
+  get_target_property(libraries mtps LINK_LIBRARIES)
+  target_link_libraries(mtps_with_amx PRIVATE ${libraries} mtps_quick_link -Wl,--wrap=bf16_pick)
+  add_dependencies(mtps_with_amx mtps)
+  set_source_files_properties(../../unit/math/bf16_tiles.c PROPERTIES COMPILE_OPTIONS "-O3;-fno-sanitize=all")
+else()
+  add_custom_target(mtps_with_amx)
+endif()
+# These seeds include wide embeddings in a short lane, lists of 2,000 and AMX; and then retrieval and experts.
+mtps_e2e(sizes combinations ARGS sizes 261..265 COST 20 TIMEOUT 600 ROOMS common/math model ps serve)
+mtps_e2e(more_sizes combinations ARGS sizes 135..140 COST 20 TIMEOUT 600 ROOMS common/math model ps serve)
+mtps_e2e(sizes_long combinations ARGS sizes 1000..1499 THOROUGH TIMEOUT 14400)

@@ -8,6 +8,7 @@
 #       --old /PATH/mtps                    let that release train, and check what it has stored
 #   combinations.sh refusals SEEDS          with a mistake in it, config check and train agree
 #   combinations.sh pairs rules|SEED...     the table of rules says which pairs of features work
+#   combinations.sh sizes SEEDS             a job of large sizes (large_jobs.py) trains, exports and serves
 #
 # SEEDS is FIRST..LAST or one seed. With --keep DIR, the files of each failing seed are left there.
 . "${TOP:?}/tests/e2e/lib.sh"
@@ -20,6 +21,10 @@ if [ "$1" = guarantees ]; then
         skip_cases "the cases of the library, which needs a sanitizer's runtime"
         set -- "$@" --no-library
     fi
+fi
+if [ "$1" = sizes ]; then
+    need_server
+    PYTHONPATH+=:$TOP/tests/e2e/replies
 fi
 if [[ " $* " == *" --onnx "* ]]; then
     MTPS_PYTHON=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"

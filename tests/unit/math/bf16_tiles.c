@@ -12,12 +12,17 @@
 
 #include "common/base/compiler.h"
 
-enum { ROWS = 16, ROW_BYTES = 64, CONFIG_BYTES = 64 };
+enum { ROWS = TILE_ROWS, ROW_BYTES = TILE_ROW_BYTES, CONFIG_BYTES = 64 };
 
-static struct {
+static _Thread_local struct {
     uint32_t row[ROWS][ROWS];
 } tiles[8];
 static bool configured;
+
+void *tiles_row(int tile, size_t row)
+{
+    return tiles[tile].row[row];
+}
 
 /* An instruction with a three-byte VEX prefix: places of registers, and a memory operand. */
 struct instruction {
@@ -108,7 +113,7 @@ static float half_of(uint32_t pair, bool upper)
 }
 
 /* TDPBF16PS: sums of the first and of the second numbers of all pairs apart, then both. */
-static void multiply(int to, int a, int b)
+void tiles_multiply(int to, int a, int b)
 {
     for (size_t m = 0; m < ROWS; m++)
         for (size_t n = 0; n < ROWS; n++) {
@@ -149,7 +154,7 @@ static void on_illegal(int signal, siginfo_t *info, void *context)
         for (size_t r = 0; r < ROWS; r++)
             memcpy(in.base + r * in.stride, tiles[in.reg].row[r], ROW_BYTES);
     else if (in.opcode == 0x5c && in.prefix == F3)
-        multiply(in.reg, in.rm, in.second);
+        tiles_multiply(in.reg, in.rm, in.second);
     else
         give_up("an unknown tile instruction\n");
     registers[REG_RIP] += (greg_t)in.length;
