@@ -48,10 +48,16 @@ struct model_tensor tensor_of_vector(size_t offset, size_t n, double value)
         .offset = offset, .rows = 1, .cols = n, .stride = n, .init = TENSOR_CONSTANT, .constant = value};
 }
 
+/* The inputs of the bias tower are numbered behind those of the model. */
+static const char *input_name(const struct model *m, size_t input)
+{
+    return input < m->n_inputs ? m->inputs[input].name : m->bias_inputs[input - m->n_inputs].name;
+}
+
 static struct model_axis axis_of(struct plan *p, const struct plan_field *f)
 {
     return (struct model_axis){.field = plan_text(p, "%s", f->name),
-                               .feature = f->input != NET_NONE ? p->m->inputs[f->input].name : NULL};
+                               .feature = f->input != NET_NONE ? input_name(p->m, f->input) : NULL};
 }
 
 struct model_tensor tensor_with_rows_of(struct plan *p, struct model_tensor t, const struct plan_field *f)
