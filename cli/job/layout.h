@@ -7,9 +7,6 @@
 
 #include "cli/job/job.h"
 
-/* Beyond these a step's shards are too small to be worth a wake-up. */
-enum { MOST_SERVER_THREADS = 8 };
-
 /* The resources of one rank, as reported to the leader. */
 struct rank_resources {
     uint32_t threads, cores; /* compute threads; cores that it may use */

@@ -18,6 +18,7 @@
 #include "common/base/smaller.h"
 #include "common/math/gemm/blas.h"
 #include "worker/session/session_shape.h"
+#include "worker/step/useful_threads.h"
 
 enum { MAX_VALUE = 1000000 };
 
@@ -172,11 +173,13 @@ static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step
     out->cost = trial.cost;
     out->cost.byte_s = p->byte_s;
     out->rows = smaller(shape.batch, dataset_expected_rows(p->session->train));
+    const size_t servers = at_most(servers_of(hosts, c), c->servers_on.n);
+    const size_t useful = useful_server_threads(p->session, shape.batch, hosts, servers);
     out->setup = (struct step_setup){
         .hosts = hosts,
         .cores = a->cores,
-        .servers = at_most(servers_of(hosts, c), c->servers_on.n),
-        .server_threads = c->server_threads ? c->server_threads : MOST_SERVER_THREADS,
+        .servers = servers,
+        .server_threads = c->server_threads ? c->server_threads : useful,
         .bytes_per_s = a->gbit * 1e9 / 8,
         .latency_s = a->latency_us / 1e6,
         .staleness = smaller(shape.staleness, shape.network_staleness),
