@@ -116,7 +116,7 @@ static enum status make_threads(struct lane_work *w, struct error *err)
     }
     /* Threads that take turns on a core would steal all the work of those that wait for it, and
      * the account of the phases would not show what each does on a core of its own. */
-    bool steals = w->group.n > 1 && threads_size(w->group.pool) <= usable_cores();
+    bool steals = w->group.n > 1 && threads_size(w->group.pool) <= allowed_cores();
     steal_init(&w->tiles, w->group.n, steals, &w->arena);
     steal_init(&w->examples, w->group.n, steals, &w->arena);
     steal_init(&w->by_id, w->group.n, steals, &w->arena);
