@@ -27,6 +27,7 @@ choose_stages "quick tests simulation lint sanitizers threads stacks overload fu
 stage_quick() { tests/run.sh; }
 
 stage_tests() {
+    provide thorough
     build_tests
     # One at a time: some of them measure speed.
     run_set thorough -L '^thorough$' -j 1
