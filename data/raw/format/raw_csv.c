@@ -142,9 +142,22 @@ static struct text header_name(struct raw_csv *c, size_t i)
     return values_normalized(c->want.source->values) ? values_trim(t) : t;
 }
 
+/* Whether `columns` names column i after its place, as a draft does for the index of a data frame. */
+static bool is_listed_by_place(const struct raw_csv *c, size_t i)
+{
+    const struct list_cfg *listed = &c->want.source->columns;
+    char name[32];
+    snprintf(name, sizeof name, "col%zu", i + 1);
+    return i < listed->n && !strcmp(listed->v[i], name);
+}
+
 static struct text name_of(struct raw_csv *c, size_t i)
 {
-    return c->by_header ? header_name(c, i) : raw_text_of(c->want.source->columns.v[i]);
+    if (c->by_header) {
+        const struct text name = header_name(c, i);
+        if (name.n || !is_listed_by_place(c, i)) return name;
+    }
+    return raw_text_of(c->want.source->columns.v[i]);
 }
 
 static enum status respell_header(struct raw_csv *c, struct error *err)
@@ -178,22 +191,24 @@ static bool header_has_order(struct raw_csv *c)
     return moved;
 }
 
-/* `columns` may rename a header, but hardly means to give one column the name of another. */
-static void warn_of_moved_name(struct raw_csv *c)
+/* `columns` may rename a header, but hardly means to give one column the name of another.
+ * The header has no cells for the first n_unnamed columns. */
+static void warn_of_moved_name(struct raw_csv *c, size_t n_unnamed)
 {
     const struct list_cfg *listed = &c->want.source->columns;
     enum { MOST_SEARCHED = 64 };
-    for (size_t k = 0, n_searched = 0; k < listed->n; k++) {
+    for (size_t k = n_unnamed, n_searched = 0; k < listed->n; k++) {
         const struct text name = raw_text_of(listed->v[k]);
-        if (!name.n || raw_text_equal(name, header_name(c, k))) continue;
+        if (!name.n || raw_text_equal(name, header_name(c, k - n_unnamed))) continue;
         /* The limit keeps a renamed header of many thousand columns from costing their square. */
         if (n_searched++ == MOST_SEARCHED) return;
         for (size_t i = 0; i < c->split.n; i++) {
             if (!raw_text_equal(name, header_name(c, i))) continue;
             read_warn((struct read_warning){.path = c->path, .subject = listed->v[k]},
                       WARNED_PATH ": `columns` reads '%s' from column %zu, but the header has it in column %zu; "
-                      "remove `columns` to find columns by name, or write the file in the listed order",
-                      listed->v[k], k + 1, i + 1);
+                      "%swrite the file in the listed order",
+                      listed->v[k], k + 1, n_unnamed + i + 1,
+                      n_unnamed ? "" : "remove `columns` to find columns by name, or ");
             return;
         }
     }
@@ -345,6 +360,33 @@ static enum status extend_header(struct raw_csv *c, struct source_lines *lines,
     return ST_OK;
 }
 
+/* A list that names an index does not fit a file whose header and first row agree on another
+ * number of cells. Such a file is read by its header. */
+static enum status check_listed_width(struct raw_csv *c, struct source_lines *lines,
+                                      struct text *record, struct error *err)
+{
+    const struct source_cfg *source = c->want.source;
+    if (!is_listed_by_place(c, 0) || source->short_rows || memchr(record->s, '\n', record->n))
+        return ST_OK;
+    const size_t n_names = count_header(c), n_bytes = record->n;
+    if (!n_names || n_names == source->columns.n) return ST_OK;
+    enum source_line kind;
+    TRY(source_lines_extend(lines, &kind, record, err));
+    const char *end = memchr(record->s, '\n', record->n);
+    if (end) {
+        const struct text row = {end + 1, (size_t)(record->s + record->n - end - 1)};
+        c->by_header = raw_split(&c->split, row) == SPLIT_DONE && c->split.n == n_names;
+    }
+    source_lines_cut_back(lines);
+    record->n = n_bytes;
+    c->header = *record;
+    /* R's write.table() writes no cell above the names of the rows. */
+    if (c->by_header || n_names + 1 != source->columns.n) return ST_OK;
+    TRY(split_header(c, c->path, source_lines_number(lines), err));
+    if (header_name(c, 0).n) warn_of_moved_name(c, 1);
+    return ST_OK;
+}
+
 enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lines *lines,
                           enum source_line *kind, struct text *record, struct error *err)
 {
@@ -382,11 +424,12 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
         if (c->header_copy.failed) return mem_error(err, "header", record->n);
     }
     c->by_header = !source->columns.n;
+    if (source->header) TRY(check_listed_width(c, lines, record, err));
     if (source->header && (c->by_header || source->columns.n == count_header(c))) {
         TRY(split_header(c, path, source_lines_number(lines), err));
         if (c->named.settings) TRY(respell_header(c, err));
         c->by_header |= header_has_order(c);
-        if (!c->by_header) warn_of_moved_name(c);
+        if (!c->by_header) warn_of_moved_name(c, 0);
     }
     c->n_fields = c->by_header ? c->split.n : source->columns.n;
     TRY(find_columns(c, path, err));

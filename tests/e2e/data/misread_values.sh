@@ -65,4 +65,22 @@ check "  has them as a feature" grep -q 'name: added, expr' frame.yaml
 expect_exit 0 "  trains" "$MTPS" train -q frame.yaml --set cluster.threads=1
 for file in frame log; do expect_exit 0 "  scores $file.csv" "$MTPS" predict runs/frame $file.csv -o $file.scores.csv; done
 check "  finds columns by name" cmp frame.scores.csv log.scores.csv
+
+# An index of times is data, so the draft lists it as col1.
+awk -F, -v OFS=, '{ print (NR > 1 ? "2026-01-" substr($4, 7, 2) " " substr($4, 9) ":00:00" : ""), $1, $2, $7 }' log.csv >timed.csv
+awk -F, -v OFS=, '{ print $1, $3, $2, $4 }' timed.csv >swapped.csv
+cut -d, -f1-3 swapped.csv >fewer.csv
+sed 's/$/,more\r/' swapped.csv >more.csv
+sed 1s/,// timed.csv >short_header.csv
+expect_exit 0 "a draft for an index of times" "$MTPS" init --data timed.csv --label click --quick -o timed.yaml
+expect_exit 0 "  trains" "$MTPS" train -q timed.yaml --set cluster.threads=1
+expect_exit 0 "  scores its log" "$MTPS" predict runs/timed timed.csv -o timed.scores.csv
+for file in swapped fewer more short_header; do
+    expect_exit 0 "  scores $file.csv" "$MTPS" predict runs/timed $file.csv -o $file.scores.csv
+    same "    without a warning" 0 "$(grep -c 'the header has' "$err")"
+    check "    as its log" cmp timed.scores.csv $file.scores.csv
+done
+sed 1s/,// swapped.csv >short_swapped.csv
+expect_exit 0 "  scores swapped columns below a short header" "$MTPS" predict runs/timed short_swapped.csv
+check "    with a warning" grep -q "'user_id' from column 2, but the header has it in column 3" "$err"
 finish
