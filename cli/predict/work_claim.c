@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "common/base/os/launcher.h"
 
 static bool is_file(const char *path, const struct stat *file)
@@ -64,6 +66,33 @@ static uint64_t add_word(uint64_t hash, const char *word)
                                  : hash;
 }
 
+static bool has_key(const char *text, const char *key)
+{
+    while ((text = strstr(text, key))) {
+        text += strlen(key);
+        if (strspn(text + strspn(text, "\"' "), ":=")) return true;
+    }
+    return false;
+}
+
+/* A source's command may choose its rows by the rank. The settings would tell, but only after every rank
+ * had loaded the bundle. */
+static bool may_give_command(const char *word)
+{
+    enum { MOST_BYTES = 1 << 20 };
+    const char *value = strchr(word, '='), *ending = strrchr(word, '.');
+    char *text;
+    size_t bytes;
+    if (has_key(word, "command")) return true;
+    if (!ending || (strcmp(ending, ".yaml") != 0 && strcmp(ending, ".yml") != 0))
+        return false;
+    if (file_read_all(value ? value + 1 : word, &text, &bytes, MOST_BYTES, NULL) != ST_OK)
+        return true;
+    const bool may = has_key(text, "command") || has_key(text, "include");
+    mem_free(text);
+    return may;
+}
+
 uint64_t work_claim_identify(int argc, char **argv)
 {
     const struct launcher_ancestors a = launcher_ancestors();
@@ -73,7 +102,7 @@ uint64_t work_claim_identify(int argc, char **argv)
     if (job) hash = hash_bytes(job, strlen(job), hash);
     if (work_claim_has_own_input()) hash = add_word(hash, "/dev/stdin");
     for (int i = 0; i < argc; i++) {
-        if (strchr(argv[i], '$')) return 0;
+        if (strchr(argv[i], '$') || may_give_command(argv[i])) return 0;
         hash = add_word(hash, argv[i]);
     }
     return hash;

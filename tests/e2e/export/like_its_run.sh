@@ -86,6 +86,13 @@ done <<'ROWS'
 402:-:"$@" <rank$rank/rows.csv
 402:4.csv:"$@" | sed "s/^/$rank,/"
 ROWS
+cat >part.sh <<'SCRIPT'
+cat "rank${OMPI_COMM_WORLD_RANK:-$PMI_RANK}/rows.csv"
+SCRIPT
+sed 's/^  time: t/&\n  eval: {command: [sh, part.sh]}/' m.yaml >part.yaml
+for word in '--set=data.eval.command=[sh, part.sh]' --config=part.yaml; do
+    same "a command gives each rank its own rows: $word" 402 "$(scripted '"$@"' "$word" </dev/null | wc -l)"
+done
 same "mpirun's own input is scored once" "$(cat 4.scores)" "$(scripted '"$@"' - <4.csv)"
 if [ "$mpi" = mpich ]; then words=(-genv A b -iface lo); else words=(timeout 9m); fi
 same "  also after ${words[*]}" "$(cat 4.scores)" \
