@@ -48,7 +48,7 @@ def _is_of_call(folder: str, setup: Setup) -> bool:
     if set(ids) & set(setup.ids()):
         return True
     # Up to release 0.8.0 there is only the hash of all keys, which no other release can compute.
-    return len(ids) == 1 and has_settings(folder, setup)
+    return len(ids) == 1 and _has_settings(folder, setup)
 
 
 def _decisions(folder: str) -> dict[str, Any]:
@@ -65,17 +65,22 @@ def _has_mixed_rates(folder: str) -> bool:
     return any("train.rate_changes" in _decisions(os.path.join(folder, part)) for part in ("", "holdout", "pretrain"))
 
 
-def has_settings(folder: str, setup: Setup) -> bool:
+def _has_settings(folder: str, setup: Setup) -> bool:
     """Whether the run's config.yaml, as this release reads it, is what the call asks for."""
-    if not (stored := stored_settings(folder)):
-        return False
+    stored = stored_settings(folder)
+    return bool(stored) and not differences(folder, stored, setup)
+
+
+def differences(folder: str, stored: dict[str, Any], setup: Setup) -> dict[str, tuple[Any, Any]]:
+    """The run's and the call's value of each key in which they differ."""
     then, now = dict(_leaves(stored)), dict(_leaves(setup.settings))
     were_set = _set_keys(folder, stored)
-    return all(
-        then.get(path) == now.get(path) or _is_decided(path, then.get(path), now.get(path), setup, were_set)
-        for path in then.keys() | now.keys()
-        if path[0] not in (*OPERATIONAL, "run_dir")
-    )
+    values = {path: (then.get(path), now.get(path)) for path in {**then, **now}}
+    return {
+        ".".join(path): (old, new)
+        for path, (old, new) in values.items()
+        if old != new and path[0] not in (*OPERATIONAL, "run_dir") and not _is_decided(path, old, new, setup, were_set)
+    }
 
 
 def _leaves(tree: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:

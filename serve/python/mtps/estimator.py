@@ -15,7 +15,7 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
-from mtps import advice, calls, drafts, former_names, hot, inputs, kept_drafts, labels, models, saving, sides, splits
+from mtps import advice, drafts, former_names, hot, inputs, kept_drafts, labels, models, saving, sides, splits
 from mtps import tables, unused
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
 from mtps.config import arguments, assign, draft, find, joined, paths, settings_of, with_files
@@ -153,12 +153,14 @@ class Estimator:
         start = _Start(config, changes, reasons, {"arguments": asked, "draft": config.text})
         if not folder or not kept_drafts.is_unrecorded(folder):
             return start
+        differing: list[str] = []
         with contextlib.suppress(Error):  # the caller's keys may fit only the older draft
-            if calls.has_settings(folder, _weighted_setup(config, changes, weighted, weight_column)[0]):
+            setup = _weighted_setup(config, changes, weighted, weight_column)[0]
+            if not (differing := kept_drafts.unexplained_keys(folder, setup, own)):
                 return start
         if not kept_drafts.may_be_of_call(folder, asked, paths(weighted), drafted, own):
             return start
-        config, own = kept_drafts.from_run(folder, weight_column, own)
+        config, own = kept_drafts.from_run(folder, weight_column, own, differing)
         changes = drafts.regression_keys(settings_of(config), numbers, self._only_regresses)
         return _Start(config, {**changes, **own}, reasons, {})
 

@@ -10,8 +10,8 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Optional
 
-from mtps import frames, hot, models, sides, tables
-from mtps.config import Config, Data, Label, find, paths, stored_settings, texts, with_changes
+from mtps import calls, frames, hot, models, sides, tables
+from mtps.config import Config, Data, Label, Setup, find, paths, stored_settings, texts, with_changes
 
 Keys = Mapping[str, Any]
 _FILE = "draft.json"  # in a run directory: the arguments of the draft, and its text
@@ -65,6 +65,18 @@ def is_unrecorded(folder: str) -> bool:
     return bool(models.checkpoint_of(folder)) and not _record(folder)
 
 
+def unexplained_keys(folder: str, setup: Setup, keys: Keys) -> list[str]:
+    """The keys in which the run may differ from the call because drafts have changed. A list counts as one key."""
+    stored = stored_settings(folder)
+    found = calls.differences(folder, stored, setup) if stored else {}
+    found.pop("train.max_steps", None)  # no draft of a log has it
+    names = [key for key in dict.fromkeys(re.sub(r"\.\d+(\..*)?$", "", key) for key in found) if key not in keys]
+    # A caller who has tried a few epochs removes that key to train the rest.
+    then, now = found.get("train.epochs", (0, 0))
+    is_extended = names == ["train.epochs"] and "auto" not in (then, now) and then < now
+    return [] if is_extended else names
+
+
 def may_be_of_call(folder: str, arguments: Keys, files: list[str], drafted: Keys, keys: Keys) -> bool:
     """Whether nothing in the run's configuration contradicts the call.
 
@@ -99,32 +111,43 @@ def _side_tables(settings: Keys) -> set[tuple[str, ...]]:
 def _has_roles(stored: Keys, arguments: Keys, drafted: Keys, keys: Keys) -> bool:
     """Whether the columns that the call names have the roles in the run that today's draft gives them."""
     for role in {"user", "item", "group", "time"} & {*arguments}:
-        column, key = re.compile(rf"(?<!\w){re.escape(str(arguments[role]))}(?!\w)"), f"data.{role}"
-        then, now = (column.search(find(settings, key) or "") for settings in (stored, drafted))
-        if now and not then and not _touches(keys, key):
+        column = re.compile(rf"(?<!\w){re.escape(str(arguments[role]))}(?!\w)")
+        places = ["data.user", "data.group"] if role == "user" else [f"data.{role}"]
+        then, now = (any(column.search(find(settings, key) or "") for key in places) for settings in (stored, drafted))
+        if now and not then and not any(_touches(keys, key) for key in places):
             return False
-    named = (name for name in arguments.get("ids", ()) if not _touches(keys, f"features.{name}"))
-    return all(_kinds(stored).get(name) == _kinds(drafted).get(name) for name in named)
+    ids = [*arguments.get("ids", ()), *(arguments[role] for role in ("user", "item") if role in arguments)]
+    if (_columns(stored, "dense", keys) - _columns(drafted, "dense", keys)) & {*map(str, ids)}:
+        return False
+    return not (_columns(drafted, "id", keys) - _columns(stored, "id", keys)) & {*arguments.get("ids", ())}
 
 
-def _kinds(settings: Keys) -> dict[str, Any]:
-    """The kind of each feature."""
-    return {name: f.get("kind", "id") for f in settings["features"] for name in f.get("names") or [f.get("name")]}
+def _columns(settings: Keys, kind: str, keys: Keys) -> set[str]:
+    """The columns of the features of this kind, apart from the features that the keys change."""
+    own = {name: f for name, f in _features(settings).items() if not _touches(keys, f"features.{name}")}
+    return {f.get("column", name) for name, f in own.items() if f.get("kind", "id") == kind}
 
 
-def from_run(folder: str, weight_column: Optional[str], keys: Keys) -> tuple[Config, dict[str, Any]]:
+def _features(settings: Keys) -> dict[str, Any]:
+    return {name: f for f in settings["features"] for name in f.get("names") or [f.get("name")]}
+
+
+def from_run(
+    folder: str, weight_column: Optional[str], keys: Keys, differing: list[str]
+) -> tuple[Config, dict[str, Any]]:
     """The run's configuration in place of its draft, and the call's keys that can be applied to it again."""
+    named = f" ({', '.join(differing)})" if differing else ""
     warnings.warn(
-        f"the run in {folder} has the same rows, but other settings than this call would get today, and an earlier "
-        "release has not stored its arguments; it goes on with its config.yaml, so pass another run_dir "
-        "if you have changed the call or want a new draft",
+        f"the run in {folder} has the same rows, but other settings than this call would get today{named}, and an "
+        "earlier release has not stored its arguments; it keeps its model and goes on with its config.yaml, "
+        "so pass another run_dir if you have changed the call or want a new draft",
         stacklevel=4,
     )
     stored, unweighted = stored_settings(folder), {}
     for name, task in stored["tasks"].items():
         if weight_column and (own := re.fullmatch(rf"(?:\((.*)\) \* )?{weight_column}", task.get("row_weight", ""))):
             unweighted[f"tasks.{name}.row_weight"] = own[1]
-    features = [f"features.{name}" for name in _kinds(stored)]
+    features = [f"features.{name}" for name in _features(stored)]
     removals = [key for key, value in keys.items() if value is None and key.startswith("features.")]
     done = [key for key in removals if not _touches(features, key)]
     config = with_changes(hot.config_of(folder, os.getcwd()), unweighted)

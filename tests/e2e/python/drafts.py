@@ -96,13 +96,30 @@ def test_an_estimator_keeps_the_draft_of_its_run():
     assert fit() == scores
     os.remove("kept/draft.json")  # release 0.11.0 wrote none
     other_calls_are_refused()
-    assert warned("goes on with its config.yaml", fit) == scores
+    assert warned("tables.default.dim", fit) == scores
     steps = mtps.Run("kept").status["step"]
     fit(keys={"train.epochs": 2})
     assert mtps.Run("kept").status["step"] == 2 * steps
+
+
+def test_an_older_run_notices_a_changed_call():
+    X = pd.DataFrame(random.integers(50, size=(800, 2)), columns=["a", "b"])
+
+    def fit(keys, **params):
+        keys = {"cluster.threads": 1, "model.members": 1, "data.valid": None, "train.early_stop": None, **keys}
+        mtps.Estimator(quick=True, set=keys, **{"user": "a", **params}).fit(X, train.click, run_dir="short")
+        os.remove("short/draft.json")
+        return mtps.Run("short").status["step"]
+
+    limits = {"train.max_steps": 3, "train.epochs": 1}
+    assert fit(limits) == 3
+    for change in {"user": "b"}, {"item": "b"}, {"ids": ["b"]}:
+        assert refuses(mtps.Error, "does not match", fit, limits, **change).code == 78, change
+    assert fit({}) > 100
 
 
 test_passed_rows_replace_the_split()
 test_which_filters_go()
 test_begun_runs_keep_their_training_rows()
 test_an_estimator_keeps_the_draft_of_its_run()
+test_an_older_run_notices_a_changed_call()
