@@ -118,7 +118,8 @@ bool name_tells_origin(const char *name)
 
 bool name_tells_time_of_event(const char *name)
 {
-    WORD_LIST(happenings, "log", "view", "click", "shown");
+    WORD_LIST(happenings, "log", "view", "click", "shown", "sent", "send", "delivered",
+              "push", "pushed");
     struct words w;
     words_split(name, &w);
     return is_noun_with_ending(w.joined, &role_words[ROLE_TIME]) ||

@@ -268,6 +268,10 @@ static enum status obey_declared(struct paddlerec *p, enum shape shape, struct g
     struct guess *declared = NULL;
     enum status st = guess_create(&declared, err);
     if (st == ST_OK) st = guess_status(declared, by_shape(p, shape, declared, err), err);
+    /* The reader has this slot even if the file does not give its width. */
+    const struct guess_column *dense = guess_find(g, "dense_feature");
+    if (st == ST_OK && shape == SHAPE_CRITEO && dense && !paddlerec_has(p, HYPER "dense_input_dim"))
+        add_column(declared, dense->name, dense->kind)->width = dense->width;
     /* A log in another format has its own names. */
     if (st == ST_OK &&
         (declared->data.train.format == SOURCE_SLOT) == (g->data.train.format == SOURCE_SLOT))

@@ -5,7 +5,6 @@
 #include "cli/init/columns/guess_words.h"
 #include "cli/init/lists/step_plan.h"
 #include "cli/init/times/times.h"
-#include "cli/init/times/times.h"
 #include "common/base/text/raw_text.h"
 
 static const char *place_of(const struct step *s)

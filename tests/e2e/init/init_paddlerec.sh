@@ -146,6 +146,9 @@ slots() { "$MTPS" data head -n 1 "$1.yaml" | awk '$1 ~ /^[0-9]$/ { printf "%s", 
 same "which is no feature" "$(slots counts)" 12
 expect_exit 0 "the draft trains" "$MTPS" train -q counts.yaml --set cluster.threads=1
 check "and learns from the counts" awk '$1 == "click" && $2 == "auc" { auc = $3 } END { exit !(auc > 0.95) }' "$out"
+sed '/dense_input_dim/d' rec/config.yaml >rec/no_width.yaml
+drafts "a file without the width of its numbers" no_width --from-paddlerec rec/no_width.yaml
+has "keeps them" no_width 'name: dense_feature, kind: dense, width: 2'
 sed -i 's/ 1:/ 7:/' counts/train/part
 drafts "a log with its own slot numbers" own_slots --from-paddlerec counts/config.yaml
 same "keeps them all" "$(slots own_slots | wc -c)" 3

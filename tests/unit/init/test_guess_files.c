@@ -160,7 +160,8 @@ static void test_dates_of_items_and_users(void **state)
         bool is_time;
     } cases[] = {{"release_date", OF_ITEM, false}, {"created_at", OF_ITEM, false},
                  {"signup_date", OF_USER, false},  {"date", OF_ITEM, true},
-                 {"created_at", OF_ROW, true},     {"signup_date", OF_ROW, true}};
+                 {"created_at", OF_ROW, true},     {"signup_date", OF_ROW, true},
+                 {"sent_at", OF_ITEM, true}};
     f->q.may_retrieve = true;
     for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
         guess_line(f, "item_id,user_id,%s,click", cases[k].name);
