@@ -349,7 +349,7 @@ class Setup:
         return self.sets(f"data.{role}.files")
 
     def has_filters(self) -> bool:
-        return "\n    where: " in self._yaml
+        return "\n    where: " in self._yaml or "\n  holdout: " in self._yaml
 
     def ids(self) -> tuple[str, str]:
         """Two hashes of the settings that affect the model. The first covers all keys, so a written default does

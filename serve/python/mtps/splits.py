@@ -15,7 +15,7 @@ from mtps.config import Setup, assign, find, stored_settings, texts, unresolved
 
 Keys = Mapping[str, Any]
 _TRAIN, _EVAL, _VALID = "data.train.where", "data.eval.where", "data.valid.where"
-_FORMAT = "data.eval.format"
+_FORMAT, _HOLDOUT = "data.eval.format", "data.holdout"
 
 
 def for_run(setup: Setup, folder: str, fresh: bool, of_estimator: Optional[Keys]) -> list[str]:
@@ -43,9 +43,12 @@ def for_comparison(setup: Setup, folder: str) -> list[str]:
 
 def for_estimator(setup: Setup, keeps_run: bool) -> dict[str, Any]:
     """The keys with which an estimator learns all rows. A run that is kept gets its metrics from a holdout."""
+    if not keeps_run and _is_drafted(setup, _HOLDOUT, "=="):  # an earlier call has kept its run
+        return {_HOLDOUT: None}
     if _EVAL in _replaced(setup) or not (_is_drafted(setup, _TRAIN, "!=") and _is_drafted(setup, _EVAL, "==")):
         return {}
-    return {_TRAIN: None, "data.eval": None, "data.holdout": find(setup.settings, _EVAL) if keeps_run else None}
+    holdout = {_HOLDOUT: find(setup.settings, _EVAL)} if keeps_run and not setup.sets(_HOLDOUT) else {}
+    return {_TRAIN: None, "data.eval": None, **holdout}
 
 
 def for_scoring(folder: str) -> list[str]:
