@@ -47,9 +47,13 @@ def test_passed_rows_replace_the_split():
     assert (learnt(run.folder), len(run.predict())) == (800, 300)
     study = mtps.compare(draft, {}, train, test, valid=valid, **options)
     assert (learnt(study.run(0).folder), study.run(0).metrics["rows"].min()) == (800, 300)
-    mtps.Estimator(draft, set={**QUICK, "data.valid": None, "train.early_stop": None}).fit(train, run_dir="fitted")
+    keys = {**QUICK, "data.valid": None, "train.early_stop": None}
+    model = mtps.Estimator(draft, set=keys).fit(train, run_dir="fitted")
     assert learnt("fitted") == 800
     assert 40 < mtps.Run("fitted").metrics["rows"].min() < 120
+    assert "hash(" not in model.partial_fit(test).config_.text
+    mtps.Estimator(draft, set={**keys, "data.holdout": None}).fit(train, run_dir="once")
+    assert (learnt("once"), os.path.exists("once/holdout")) == (800, False)
 
 
 def test_which_filters_go():
