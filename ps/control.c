@@ -49,7 +49,6 @@ static void pull_share(void *shared_pull, size_t thread)
 
 static enum status answer_tables(struct shared_pull *p, struct wire_reader *r)
 {
-    enum { THREAD_KEYS = 1024 }; /* fewer take no longer than waking a thread */
     const struct server *s = p->server;
     size_t n_keys = 0;
     for (size_t t = 0; t < s->spec.n_tables; t++) {
@@ -62,7 +61,7 @@ static enum status answer_tables(struct shared_pull *p, struct wire_reader *r)
     }
     TRY(wire_close(r, p->err));
     TRY(wire_finish(p->reply, p->err));
-    struct threads *threads = s->pull_threads ? threads_first(s->pull_threads, n_keys / THREAD_KEYS) : NULL;
+    struct threads *threads = s->pull_threads ? threads_first(s->pull_threads, n_keys / PULL_THREAD_KEYS) : NULL;
     p->n_threads = threads ? threads_size(threads) : 1;
     if (threads)
         threads_run(threads, "pull", pull_share, p);

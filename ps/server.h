@@ -22,6 +22,9 @@
 #include "common/net/wire.h"
 #include "common/store/listed_rows.h"
 
+/* A pull for scoring gets a thread for each so many keys. Fewer take no longer than waking it. */
+enum { PULL_THREAD_KEYS = 1024 };
+
 struct table_spec {
     const char *name;
     size_t dim;

@@ -59,6 +59,7 @@ static const struct cli_syntax command_line = {
         "  mtps plan my.yaml --hosts 4 --cores 16"};
 
 static const char AUTO_BATCH[] = "train.batch_size=auto";
+static const char AUTO_SERVERS[] = "cluster.servers=auto";
 
 /* What `train.batch_size: auto` would make of a configuration that has another batch. */
 struct auto_batch {
@@ -174,7 +175,8 @@ static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step
     out->cost.byte_s = p->byte_s;
     out->rows = smaller(shape.batch, dataset_expected_rows(p->session->train));
     const size_t servers = at_most(servers_of(hosts, c), c->servers_on.n);
-    const size_t useful = useful_server_threads(p->session, shape.batch, hosts, servers);
+    const size_t useful =
+        useful_server_threads(p->session, shape.batch, hosts, smaller(servers, hosts));
     out->setup = (struct step_setup){
         .hosts = hosts,
         .cores = a->cores,
@@ -204,8 +206,8 @@ static enum status find_speed(struct planner *p, struct error *err)
     const struct settings *s = p->settings;
     const struct step_advice_spec spec = {
         .hosts = p->args->hosts,
-        .sets = {[STEP_CHANGE_SERVERS] = s->cluster.servers_on.n ? "cluster.servers_on=[]"
-                                                                 : "cluster.servers=auto",
+        .sets = {[STEP_CHANGE_SERVERS] =
+                     s->cluster.servers_on.n ? "cluster.servers_on=[]" : AUTO_SERVERS,
                  [STEP_CHANGE_BATCH] = p->auto_batch.shape.batch ? AUTO_BATCH : NULL,
                  [STEP_CHANGE_WIRE] = "cluster.wire=bf16",
                  [STEP_CHANGE_STALENESS] = stale_network(&s->train)},
@@ -225,6 +227,8 @@ static enum status find_scoring_speed(struct planner *p, size_t threads,
     struct scoring_cost cost;
     TRY(scoring_trial(p->session, p->settings, threads, &cost, err));
     cost.byte_s = p->byte_s;
+    cost.server_threads =
+        (double)at_most(p->args->cores, p->settings->cluster.server_threads);
     w->scoring_row_s = scoring_model(&cost, &p->setup);
     return ST_OK;
 }
@@ -267,9 +271,13 @@ static void advise_command(const struct planner *p, size_t hosts)
     print_option("-c", a->common.config);
     for (size_t i = 0; i < a->common.n_sets; i++)
         print_option("--set", a->common.sets[i]);
+    /* `mtps launch` starts two ranks on each host, and one of them must be a worker. */
+    const bool has_too_many_servers = hosts > 1 && p->settings->cluster.servers > hosts;
+    if (has_too_many_servers) print_option("--set", AUTO_SERVERS);
     /* The changes were chosen for the hosts that were asked for. */
     for (size_t i = 1; i < speed->n; i++) {
         if (hosts == 1 && !step_advice_helps_one(speed, i)) continue;
+        if (has_too_many_servers && speed->options[i].set == AUTO_SERVERS) continue;
         print_option("--set", speed->options[i].set);
         for (size_t k = 0;
              speed->options[i].set == AUTO_BATCH && k < p->auto_batch.n_with; k++)
@@ -291,7 +299,9 @@ static void advise_lanes(const struct planner *p, size_t advised_hosts)
     size_t more = settings_lanes_for(p->settings, a->hosts);
     if (used >= cores) return;
     printf("advice            only %zu of %zu cores would be used", used, cores);
-    if (lanes < a->hosts && more > lanes && !changes_batch && shape.base % more == 0)
+    /* If twice the advised hosts had lanes and did not pay, more lanes do not help. */
+    const bool lacks_lanes = lanes < smaller(a->hosts, 2 * advised_hosts);
+    if (lacks_lanes && more > lanes && !changes_batch && shape.base % more == 0)
         printf(": plan again with --set train.lanes=%zu", more);
     else if (advised_hosts < a->hosts)
         printf(": plan again with --hosts %zu", advised_hosts);

@@ -6,6 +6,7 @@
 
 #include "common/net/wire.h"
 #include "model/metrics/metric_parts.h"
+#include "ps/server.h"
 
 /* These costs are multiples of a plain copy of a byte. They are rough, and are checked
  * against tests/bench/scaling/large_hosts.sh and tests/bench/hosts.sh. */
@@ -200,8 +201,10 @@ static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
     const double merge =
         (JOIN_KEY * c->round_rows * c->block_keys * log2(c->threads) + answered) /
         c->threads;
-    const double serve = (FIND_KEY * keys + answered) * hosts / serving(s) /
-                         fmin((double)s->server_threads, (double)s->cores);
+    /* A server answers the workers in turn, each on the threads that its keys have work for. */
+    const double threads =
+        fmax(fmin(floor(keys / serving(s) / PULL_THREAD_KEYS), c->server_threads), 1);
+    const double serve = (FIND_KEY * keys + answered) * hosts / serving(s) / threads;
     return c->byte_s * (merge + serve) +
            transfer_s(transfer_of(&copying, s, asked, hosts * asked, true), s) +
            transfer_s(transfer_of(&copying, s, answered, hosts * answered, false), s);

@@ -47,7 +47,8 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
 /* The cost of an evaluation. A worker scores a *round* of rows on all its threads, after one pull. */
 struct scoring_cost {
     double threads, round_rows;
-    double byte_s; /* as in step_cost */
+    double server_threads; /* all that a server starts, not only those of a step */
+    double byte_s;         /* as in step_cost */
     /* Of one row: */
     double compute_s;  /* on one core: reading, look-ups and the forward pass */
     double scores;     /* that get metrics */

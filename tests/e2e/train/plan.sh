@@ -133,10 +133,16 @@ check "and the time of a step" grep -q '"speed":\[{"set":"","compute_ms":' "$out
 expect_exit 0 "plan for a very slow network" "$MTPS" plan -c small.yaml --hosts 2 --cores 2 --bandwidth 0.00001
 check "says what half the bytes gain" grep -q '^+ cluster.wire=bf16' "$out"
 check "and that one host is faster" grep -q '^advice .*one host is faster' "$out"
-expect_exit 0 "plan with settings" "$MTPS" plan -c small.yaml --hosts 8 --cores 1 --bandwidth 0.00001 --set train.batch_size=512 --set "data.cache=it's; here"
+expect_exit 0 "plan with settings" "$MTPS" plan -c small.yaml --hosts 8 --cores 1 --bandwidth 0.00001 --set train.lanes=1 --set train.batch_size=512 --set "data.cache=it's; here"
 check "names the key that gives all hosts work" grep -q 'plan again with --set train.lanes=8$' "$out"
 expect_exit 0 "its command runs as printed" env "PATH=${MTPS%/*}:$PATH" bash -c "$(sed -n 's/^advice *one host is faster: //p' "$out")"
 check "with those settings" grep -q 'step-000000000008$' "$out"
+# The tables need the memory of a few hosts, and on this network more never pay.
+rows 1 300000 | awk -F, -v OFS=, 'NR > 1 { $2 = NR } 1' >users.csv
+expect_exit 0 "plan for far too many hosts" "$MTPS" plan -c small.yaml --hosts 64 --cores 1 --memory 1 --latency 1000000 \
+    --set data.train.files=users.csv --set tables.user.dim=512 --set train.lanes=16 --set cluster.servers=64
+check "asks for no lanes for hosts that do not pay" grep -q 'plan again with --hosts [2-8]$' "$out"
+check "and leaves the fewer hosts their workers" grep -q '^advice  *use [2-8] of the 64 hosts: .* --set cluster.servers=auto' "$out"
 expect_exit 0 "plan with servers on one of four hosts" "$MTPS" plan -c small.yaml --hosts 4 --bandwidth 0.00001 --set 'cluster.servers_on=[a]'
 check "says what servers on all gain" grep -qF '+ cluster.servers_on=[]' "$out"
 wide=(plan -c small.yaml --json --set tables.user.dim=64 --set data.train.files=many.csv)

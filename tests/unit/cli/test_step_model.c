@@ -220,6 +220,30 @@ static void test_scoring_waits_for_each_pull(void **state)
     assert_us(1000 * scoring_model(&c, &s), 5000);
 }
 
+static void test_a_pull_gets_threads_by_its_keys(void **state)
+{
+    (void)state;
+    /* Each server looks up 65,536 keys in a round, which takes one thread 32,768 us. */
+    static const struct {
+        size_t hosts;
+        int threads;
+    } cases[] = {{2, 32}, {16, 4}, {128, 1}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct scoring_cost c = {.threads = 64,
+                                 .round_rows = 65536,
+                                 .server_threads = 1,
+                                 .byte_s = 1e-9,
+                                 .keys = 1};
+        struct step_setup s = four;
+        s.cores = 64;
+        s.hosts = s.servers = cases[i].hosts;
+        const double on_one = scoring_model(&c, &s);
+        c.server_threads = 64;
+        assert_us((on_one - scoring_model(&c, &s)) * c.round_rows * (double)s.hosts,
+                  32768 - 32768 / cases[i].threads);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +255,7 @@ int main(void)
         cmocka_unit_test(test_hosts_are_compared_with_one_process),
         cmocka_unit_test(test_advised_hosts_pay_or_are_needed),
         cmocka_unit_test(test_scoring_waits_for_each_pull),
+        cmocka_unit_test(test_a_pull_gets_threads_by_its_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
