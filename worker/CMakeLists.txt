@@ -40,7 +40,7 @@ mtps_library(worker
     state/arrays.c state/parts.c state/train_state.c
     session/label_decisions.c session/table_matches.c
     step/batches.c step/dense_sums.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
-    step/id_dropout.c step/trainer.c step/useful_threads.c
+    step/id_dropout.c step/label_shares.c step/trainer.c step/useful_threads.c
     client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math mtps::publish)

@@ -7,9 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
-#include "common/base/read_warnings.h"
 #include "common/config/shape.h"
-#include "data/prepared/learnt/stand_in.h"
 #include "worker/loss_warning.h"
 #include "worker/report/wait_times.h"
 
@@ -52,29 +50,6 @@ static enum status add_share(void *arg, size_t worker, const struct message *m,
     return ST_OK;
 }
 
-/* A followed job divides each loss by the labelled share of its first pass, which an event log may
- * have covered only in part. */
-static void warn_of_gained_labels(const struct session *s,
-                                  const struct worker_progress *sum)
-{
-    enum { LEAST_FACTOR = 3, LEAST_LABELS = 100 };
-    const struct settings *settings = s->spec.settings;
-    if (!session_follows(s) || !stand_in_may_lack_events(&settings->data)) return;
-    for (size_t k = 0; sum->loss_rows && k < settings->n_ranking_tasks; k++) {
-        const struct task_cfg *t = &settings->tasks[k];
-        const double factor = sum->loss[k].rows / (double)sum->loss_rows;
-        const double n_labels = sum->loss[k].rows * fit_presence(s->fit, k);
-        if (factor < LEAST_FACTOR || n_labels < LEAST_LABELS || t->row_weight.text)
-            continue;
-        read_warn(
-            (struct read_warning){.subject = t->name},
-            "task %s has labels in %.0f times as many rows as in the job's first pass, "
-            "so its loss weighs that much more; if this lasts, restart the job with "
-            "hot_start.mode=all and a slightly different learning rate, which counts the labels again",
-            t->name, factor);
-    }
-}
-
 static enum status say_progress(struct train_run *r, struct worker_progress *sum,
                                 struct error *err)
 {
@@ -107,7 +82,6 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     if (r->trainer) trainer_lag(r->trainer, &p.rows_lag, &p.network_lag);
     report_progress(r->spec->report, &p);
     const struct session *s = r->spec->session;
-    warn_of_gained_labels(s, sum);
     /* Without held-out rows, only the training loss can show a useless model. */
     if (p.step == p.total_steps && !session_has_eval(s) && !s->valid)
         loss_warn_training(s, loss, sum->loss_rows);

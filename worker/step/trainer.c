@@ -19,6 +19,7 @@
 #include "worker/step/batches.h"
 #include "worker/step/dense_sums.h"
 #include "worker/step/id_dropout.h"
+#include "worker/step/label_shares.h"
 #include "worker/step/reply_queue.h"
 #include "worker/step/lanes.h"
 #include "worker/hot/plan/rates.h"
@@ -50,6 +51,7 @@ struct trainer {
     float ***row_grads;                  /* [n_local] = lane[i].row_grad */
     size_t n_slots;                      /* steps whose batches are held */
     uint64_t built;                      /* next step whose batches are to be built */
+    double *label_shares;                /* [n_tasks] */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
     double *weight;                      /* [n_tasks] this step's boosts, times the weights of dwa */
@@ -192,6 +194,7 @@ static enum status make_arrays(struct trainer *t, struct error *err)
     }
     ARENA_ARRAY(a, t->lane, t->n_local);
     ARENA_ARRAY(a, t->row_grads, t->n_local);
+    ARENA_ARRAY(a, t->label_shares, t->n_tasks);
     ARENA_ARRAY(a, t->scale, t->n_tasks);
     ARENA_ARRAY(a, t->scale_now, t->n_tasks);
     ARENA_ARRAY(a, t->weight, t->n_tasks);
@@ -216,8 +219,9 @@ static enum status fill(struct trainer *t, struct error *err)
     TRY(make_replies(t, err));
     TRY(make_arrays(t, err));
     TRY(id_dropout_create(s, &t->id_dropout, err));
+    TRY(label_shares_find(s, t->label_shares, err));
     for (size_t k = 0; k < t->n_tasks; k++)
-        t->scale[k] = 1 / ((double)settings->train.batch_size * fit_presence(s->fit, k));
+        t->scale[k] = 1 / ((double)settings->train.batch_size * t->label_shares[k]);
     TRY(session_caps_expected(s, &t->caps, err));
     for (size_t i = 0; i < t->n_local; i++) TRY(make_lane(t, i, err));
     if (t->n_local) TRY(make_dense_sums(t, err));
@@ -493,10 +497,11 @@ enum status trainer_begin(struct trainer *t, struct error *err)
 
 /* Training divides a loss by the labels that a batch is expected to have. Reports need those that it
  * has, because a label may be in only a part of the log. */
-static double labelled_rows(const struct session *s, const struct batch *b, size_t task)
+static double labelled_rows(const struct trainer *t, const struct batch *b, size_t task)
 {
+    const struct session *s = t->spec.session;
     const struct settings *settings = s->spec.settings;
-    const double presence = fit_presence(s->fit, task);
+    const double presence = t->label_shares[task];
     const bool is_even = presence == 1 && !settings->tasks[task].row_weight.text;
     const bool is_ranking = task < settings->n_ranking_tasks;
     /* The statistics know neither the later passes nor the labels that a hot start skips. */
@@ -520,7 +525,7 @@ static uint64_t note_losses(struct trainer *t)
         for (size_t k = 0; k < t->n_tasks; k++) {
             s->loss[i * t->n_tasks + k] =
                 t->lane[i].loss[k] / rates_loss(rates, k, t->step) * full;
-            s->labelled[i * t->n_tasks + k] = labelled_rows(t->spec.session, b, k);
+            s->labelled[i * t->n_tasks + k] = labelled_rows(t, b, k);
         }
         s->rows[i] = b->n_rows;
         rows += s->rows[i];

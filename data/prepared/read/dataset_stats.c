@@ -11,6 +11,7 @@ struct counting {
     struct dataset_stats *out;
     struct key_set *features, *tables; /* the keys met so far */
     float *labels;                     /* [n_tasks] of a row */
+    size_t n_features;                 /* that are counted */
 };
 
 /* ---- a row ---- */
@@ -97,7 +98,7 @@ static void count_labels(struct counting *c, const struct page *p, size_t row)
 static enum status count_slice(void *arg, const struct page_slice *s, struct error *err)
 {
     struct counting *c = arg;
-    for (size_t f = 0; f < c->schema->n_features; f++)
+    for (size_t f = 0; f < c->n_features; f++)
         if (!count_feature(c, s, f)) return mem_error(err, "statistics", 0);
     for (size_t i = 0; i < s->n; i++) count_labels(c, s->page, s->rows[i]);
     return ST_OK;
@@ -131,8 +132,8 @@ static enum status run(struct counting *c, const struct dataset *d, struct error
     return st;
 }
 
-enum status dataset_stats(const struct dataset *d, struct dataset_stats *out,
-                          struct error *err)
+static enum status count(const struct dataset *d, size_t n_features, struct dataset_stats *out,
+                         struct error *err)
 {
     const struct schema *s = dataset_schema(d);
     *out = (struct dataset_stats){.rows = dataset_rows(d),
@@ -141,6 +142,7 @@ enum status dataset_stats(const struct dataset *d, struct dataset_stats *out,
                                   .ignored_names = d->report.ignored.n};
     struct counting c = {.schema = s,
                          .out = out,
+                         .n_features = n_features,
                          .features = mem_zeroed(s->n_features, sizeof *c.features),
                          .tables = mem_zeroed(s->n_tables, sizeof *c.tables),
                          .labels = mem_array(s->settings->n_tasks, sizeof *c.labels)};
@@ -155,6 +157,18 @@ enum status dataset_stats(const struct dataset *d, struct dataset_stats *out,
     mem_free(c.labels);
     if (st != ST_OK) dataset_stats_close(out);
     return st;
+}
+
+enum status dataset_stats(const struct dataset *d, struct dataset_stats *out,
+                          struct error *err)
+{
+    return count(d, dataset_schema(d)->n_features, out, err);
+}
+
+enum status dataset_label_stats(const struct dataset *d, struct dataset_stats *out,
+                                struct error *err)
+{
+    return count(d, 0, out, err);
 }
 
 void dataset_stats_close(struct dataset_stats *s)

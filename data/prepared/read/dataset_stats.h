@@ -1,4 +1,4 @@
-/* What the selected rows of a prepared data set hold, for people to look at. */
+/* What the selected rows of a prepared data set hold. */
 #ifndef MTPS_DATA_PREPARED_READ_DATASET_STATS_H
 #define MTPS_DATA_PREPARED_READ_DATASET_STATS_H
 
@@ -33,6 +33,9 @@ struct dataset_stats {
 
 enum status dataset_stats(const struct dataset *d, struct dataset_stats *out,
                           struct error *err) MUST_USE;
+/* The same without the features, which is far cheaper. */
+enum status dataset_label_stats(const struct dataset *d, struct dataset_stats *out,
+                                struct error *err) MUST_USE;
 void dataset_stats_close(struct dataset_stats *s);
 
 #endif

@@ -20,18 +20,17 @@ expect_exit 0 "a copy resumes for some steps" "$MTPS" train -q job.yaml --run-di
 expect_exit 0 "and then to its end" "$MTPS" train -q job.yaml --run-dir paused
 same "with the same model" "$(digest run)" "$(digest paused)"
 
-# A followed job begins on a day that has lost most of its events.
+# A followed job begins on a day that has lost nearly all its events.
 mkdir views buys
-sed '/eval:/d; s/\.csv//; s/1 d/1 h/' job.yaml >followed.yaml
-follow() { # FIRST-DAY LAST-DAY options...
-    awk -F, -v from="$1" -v to="$2" 'FNR == 1 { header = $0; next }
-        { day = int($1 / 200); file = FILENAME; sub(/\.csv/, "/" day ".csv", file) }
-        FILENAME == "buys.csv" && !day && $1 > 45 { next }
-        day >= from && day <= to { if (!seen[file]++) print header >file; print >file }' views.csv buys.csv
-    expect_exit 0 "a job follows days $1 to $2" "$MTPS" train -q followed.yaml --follow --set follow.stop_when_idle=0 "${@:3}"
-}
-follow 0 4
-same "and warns once of the later labels" 1 "$(grep -c 'task buy has labels in' "$err")"
-follow 5 7 --set hot_start.mode=all --set train.optimizer.adam.lr=0.00099
-same "but not after the advised restart" 0 "$(grep -c 'has labels in' "$err")"
+sed '/eval:/d; s/\.csv//; s/1 d/20 min/; s/batch_size: 128/batch_size: 64, lanes: 2/' job.yaml >followed.yaml
+awk -F, 'FNR == 1 { header = $0; next }
+    { day = int($1 / 200); file = FILENAME; sub(/\.csv/, "/" 100 + day ".csv", file) }
+    FILENAME == "buys.csv" && !day && $1 > 12 { next }
+    day < 30 { if (!seen[file]++) print header >file; print >file }' views.csv buys.csv
+follow=(train -q followed.yaml --follow --set follow.stop_when_idle=0)
+expect_exit 0 "a job follows that log" "$MTPS" "${follow[@]}" --run-dir followed
+expect_exit 0 "its model is measured" "$MTPS" eval -q --ckpt followed --data views.csv
+check "and has learnt the clicks" awk '$1 == "click" && $2 == "auc" { auc = $3 } END { exit !(auc > 0.99) }' "$out"
+expect_exit 0 "two workers follow it" ranks 3 "$MTPS" "${follow[@]}" --run-dir shared
+same "with the same model" "$(digest followed)" "$(digest shared)"
 finish
