@@ -93,4 +93,36 @@ for options in "--rank-cache 0" "--batch-rows 64 --batch-window 100000"; do
     kill "$job"
     wait "$job" || true
 done
+
+# Only a transformer that also reads the candidate works on the user's list for each.
+seq 0 31 | awk 'BEGIN { print "item,seen,click" } { print $1 "," $1 "," $1 % 2 }' >seen.csv
+for case in '200 {}' '413 {append: item}'; do
+    cat >seen.yaml <<YAML
+version: 2
+data: {train: seen.csv}
+features: [{name: item, dim: 16}, {name: seen, split: " ", table: item, max_len: 100}]
+tasks: [click]
+model:
+  type: blocks
+  blocks:
+    - {name: history, sequence: ${case#* }, of: seen}
+    - {name: encoded, self_attention: {heads: 1}, of: history}
+    - {name: pooled, pool: {by: mean}, of: encoded}
+    - {name: tower, mlp: {out: 1}, of: [item, pooled], for: tasks}
+  output: [tower]
+cluster: {threads: 1}
+YAML
+    status=${case%% *}
+    expect_exit 0 "a transformer of the sequence ${case#* }" "$MTPS" train seen.yaml --run-dir "seen$status"
+    expect_exit 0 "  is exported" "$MTPS" export "seen$status" -o "bundle$status"
+    in_background "$MTPS" serve --bundle "m=bundle$status" --port 0 --json --threads 1 --max-work 2
+    until_true grep -q '"url"' "$out"
+    url=$(json url <"$out")
+    for want in 10:200 "200:$status"; do
+        same "  answers ${want%:*} candidates with ${want#*:}" "${want#*:}" "$(post :rank \
+            "\"user\": {\"seen\": [$(seq -s, 100)]}, \"candidates\": [$(seq -s, "${want%:*}")]" -o answer.json -w '%{http_code}')"
+    done
+    kill "$job"
+    wait "$job" || true
+done
 finish
