@@ -4,8 +4,10 @@
 
 #include "common/base/log.h"
 #include "common/math/scan/scan.h"
+#include "common/net/wire.h"
 #include "common/store/h5/h5_names.h"
 #include "data/feature/schema.h"
+#include "model/assemble/tables.h"
 #include "model/model.h"
 #include "serve/infer/bundle_layout.h"
 
@@ -52,6 +54,17 @@ static enum status check_names(const struct model_tensor *tensors, size_t n,
     return ST_OK;
 }
 
+static void warn_of_long_table_name(const struct model_tables *tables)
+{
+    size_t i = 0;
+    while (i < tables->n && strlen(tables->name[i]) < WIRE_TABLE_NAME) i++;
+    if (i < tables->n)
+        log_line(
+            LOG_WARN, "config",
+            "no hot start can load the table %.80s..., because its name has over %d bytes; shorten it",
+            tables->name[i], WIRE_TABLE_NAME - 1);
+}
+
 static void warn_of_many_tensors(const struct model_tensor *tensors, size_t n,
                                  size_t n_other_sections)
 {
@@ -72,13 +85,14 @@ static void warn_of_many_tensors(const struct model_tensor *tensors, size_t n,
 }
 
 enum status model_limits_check(const struct model *model, const struct schema *schema,
-                               size_t n_tables, struct error *err)
+                               const struct model_tables *tables, struct error *err)
 {
     size_t n;
     const struct model_tensor *tensors = model_tensors(model, &n);
     TRY(check_names(tensors, n, err));
+    warn_of_long_table_name(tables);
     warn_of_many_tensors(tensors, n,
-                         SECTIONS_OF_TABLE * n_tables +
+                         SECTIONS_OF_TABLE * tables->n +
                              SECTIONS_OF_FEATURE * schema->n_features + OTHER_SECTIONS);
     if (model_retrieval_width(model) > SCAN_MAX_DIM)
         log_line(

@@ -112,7 +112,7 @@ static enum status check_model(const struct schema *schema,
     TRY(check_items(schema, t->tables, err));
     TRY(train_check_table_memory(s, t->tables, err));
     if (!t->model) return ST_OK;
-    TRY(model_limits_check(t->model, schema, t->tables->n, err));
+    TRY(model_limits_check(t->model, schema, t->tables, err));
     TRY(check_hot_patterns(s, t, err));
     return may_publish(s) ? version_writer_try(s, columns, t->model, err) : ST_OK;
 }

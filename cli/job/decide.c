@@ -439,8 +439,8 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
     TRY(st);
     st = j->is_server ? ST_OK : start_model(j, start, err);
     if (st == ST_OK && j->leader && !start->run)
-        st = model_limits_check(j->session->model, j->session->schema,
-                                j->session->tables->n, err);
+        st = model_limits_check(j->session->model, j->session->schema, j->session->tables,
+                                err);
     if (j->leader)
         decide_record(j->session, st == ST_OK ? start->hot.plan : NULL, start->ckpt);
     if (st == ST_OK && j->leader && !start->run) job_shape_warn(j);

@@ -95,6 +95,18 @@ static struct state_origin origin_of_state(const struct hot_start *h, const stru
     return (struct state_origin){.hot = h->ckpt, .continues_job = s->continues_job};
 }
 
+/* The request to the servers must hold the whole name, or they would look for another table. */
+static enum status check_table_names(const struct hot_plan *p, struct error *err)
+{
+    for (const struct hot_target *t = p->targets; t < p->targets + p->n_tables; t++) {
+        if (t->action != HOT_LOADED || strlen(t->source) < strlen("table/") + WIRE_TABLE_NAME) continue;
+        error_set(err, ST_MISMATCH, "hot start: %.80s... cannot be loaded, because its name has over %d bytes",
+                  t->source, WIRE_TABLE_NAME - 1);
+        return error_hint(err, ST_MISMATCH, "list it in hot_start.exclude, or train from scratch with a shorter name");
+    }
+    return ST_OK;
+}
+
 enum status hot_start_plan(struct hot_start *h, struct session *s, struct error *err)
 {
     size_t n_tensors;
@@ -109,6 +121,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .repeats_rows = s->repeats_rows};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
+    TRY(check_table_names(h->plan, err));
     const struct run_parts state = {.session = s, .plan = h->plan};
     h->state = (struct state_notes){.arena = h->plan->arena};
     return h->plan->then ? state_describe(&state, origin_of_state(h, s), &h->state, err) : ST_OK;

@@ -266,8 +266,8 @@ static enum status make_model(struct following *g, struct error *err)
     if (g->f->hot->ckpt) st = resume_plan_hot(&origin, err);
     if (st == ST_OK && j->leader) st = resume_report_hot(&origin, err);
     if (st == ST_OK && j->leader)
-        st = model_limits_check(j->session->model, j->session->schema,
-                                j->session->tables->n, err);
+        st = model_limits_check(j->session->model, j->session->schema, j->session->tables,
+                                err);
     struct publisher *publisher = g->f->run.publisher;
     if (st == ST_OK && publisher) st = publisher_check(publisher, j->session, err);
     return job_agree(j, st, "planning the hot start", err);

@@ -37,6 +37,15 @@ expect_error 64 'name of the tensor cross' "a name that no checkpoint can store 
     "$MTPS" train job.yaml --set "$long_name" --run-dir named
 expect_error 64 'name of the tensor cross' "  also by the check" "$MTPS" config check job.yaml --set "$long_name"
 
+long_table=(--set "features=[{name: f0, table: $(printf 'x%.0s' {1..251})}]" --set 'model={type: wide_deep}')
+grep -v ^model job.yaml >plain.yaml
+expect_exit 0 "a wide table with a long name trains" "$MTPS" train plain.yaml "${long_table[@]}" --run-dir long
+check "  with a warning" grep -q 'no hot start can load the table wide/x' "$err"
+expect_error 78 'its name has over 255 bytes' "  and a hot start says why it fails" \
+    "$MTPS" train plain.yaml "${long_table[@]}" --run-dir longer --set 'hot_start={from: long, mode: all}'
+expect_exit 0 "  unless it leaves the table out" "$MTPS" train plain.yaml "${long_table[@]}" --run-dir longer \
+    --set 'hot_start={from: long, mode: all, exclude: [table/wide/*]}'
+
 {
     grep -v '^features\|^model' job.yaml
     printf 'model: lr\nfeatures:\n'
