@@ -9,6 +9,7 @@
 #include "common/config/auto_epochs.h"
 #include "common/config/decisions.h"
 #include "common/config/seen.h"
+#include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
@@ -70,6 +71,13 @@ static void hand_on(struct session *s, const struct settings *then, bool is_fini
         if (!old) l->plan.new_tasks |= learnt_task_bit(k);
         if (old && were_frozen & learnt_task_bit((size_t)(old - then->tasks)))
             l->frozen_in_files |= learnt_task_bit(k);
+        if (l->plan.skips && !now->hot_start.relearn && old && old - then->tasks >= 63 &&
+            old->weight == 0 && now->tasks[k].weight > 0)
+            log_line(
+                LOG_WARN, "hot",
+                "hot start: only the first 63 tasks catch up on the rows that they had with the weight 0, "
+                "so task %s does not; train from scratch once",
+                old->name);
         if (needs_files && k < 63 && follows_from_file(s->schema, k, old))
             l->tasks_of_files |= learnt_task_bit(k);
     }
@@ -396,6 +404,38 @@ static void log_choice(const struct learnt_plan *plan, const struct learnt_verdi
             v->n_corrected);
 }
 
+static size_t count_features_of_log(const struct schema *s)
+{
+    size_t n = 0;
+    for (size_t f = 0; f < s->n_features; f++)
+        n += s->plan->features[f].from != FROM_CROSS && !census_feature_origins(s, f);
+    return n;
+}
+
+/* The record cannot tell whether its limits have changed the choice. A sound job may meet them every night, so only
+ * a run that learns nothing warns. */
+static void log_limits_of_record(const struct choice *c)
+{
+    const struct learnt_slots *record = &c->session->learnt->before;
+    const struct learnt_verdict *v = &c->verdict;
+    const size_t n_files = slots_count(record, &record->files);
+    const size_t n_features = count_features_of_log(c->session->schema);
+    if ((c->plan->skips || c->plan->is_idle) && v->n_unlisted &&
+        n_features > SLOTS_FEATURES)
+        log_line(c->plan->is_idle ? LOG_WARN : LOG_INFO, "hot",
+                 "hot start: %" PRIu64
+                 " skipped rows in new or rewritten files were compared "
+                 "by only the first %d of their %zu features; "
+                 "if you have corrected a later feature, train from scratch",
+                 v->n_unlisted, SLOTS_FEATURES, n_features);
+    if (n_files >= LEARNT_MOST_FILES && v->n_skipped + v->n_again < v->n_rows)
+        log_line(
+            LOG_INFO, "hot",
+            "hot start: the checkpoint remembers only its last %zu files without times, "
+            "so any older file in data.train is learnt again; data.time avoids that",
+            n_files);
+}
+
 /* ---- choosing ---- */
 
 static bool has_old_labels(const struct choice *c)
@@ -479,6 +519,22 @@ static uint64_t tasks_tied_to(const struct settings *s, size_t task)
     return learnt_task_bit(task);
 }
 
+/* These tasks share one verdict. If there are several, one may repeat rows for the sake of another. */
+static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
+{
+    const struct settings *s = c->session->spec.settings;
+    const bool is_alone = s->n_tasks == MOST_MASKED_TASKS + 1;
+    TRY(judge(c, is_alone ? tasks_tied_to(s, MOST_MASKED_TASKS) : 0, &c->partial, err));
+    if (c->partial.n_skipped > c->verdict.n_skipped && !team_self(c->session->team))
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: only the first %d tasks skip the labels that they have learnt, "
+            "so task %s and those after it learn the changed periods again; "
+            "if they overfit, train from scratch",
+            MOST_MASKED_TASKS, s->tasks[MOST_MASKED_TASKS].name);
+    return ST_OK;
+}
+
 /* A task would overfit if it learnt a period again for the sake of another task (tests/bench/studies.md).
  * Tasks that skip the same rows share a mask. */
 static enum status mask_learnt_labels(struct choice *c, struct error *err)
@@ -501,15 +557,7 @@ static enum status mask_learnt_labels(struct choice *c, struct error *err)
         decisions_put(s, masked,
                       "only the labels of other tasks have changed in these rows");
     }
-    if (s->n_tasks > MOST_MASKED_TASKS && d->masks[0].rows &&
-        !team_self(c->session->team))
-        log_line(
-            LOG_WARN, "hot",
-            "hot start: only the first %d tasks skip the labels that they have learnt, "
-            "so task %s and those after it learn the changed periods again; "
-            "if they overfit, train from scratch",
-            MOST_MASKED_TASKS, s->tasks[MOST_MASKED_TASKS].name);
-    return ST_OK;
+    return s->n_tasks > MOST_MASKED_TASKS ? warn_of_unmasked_tasks(c, err) : ST_OK;
 }
 
 static enum status apply(struct choice *c, struct error *err)
@@ -575,6 +623,7 @@ static enum status choose(struct choice *c, struct error *err)
     record_decisions(c, may_skip);
     warn_of_trust(c);
     if (!team_self(s->team)) log_choice(c->plan, &c->verdict);
+    if (s->learnt && may_skip) log_limits_of_record(c);
     if (hot->relearn || c->plan->skips || c->plan->is_idle) return ST_OK;
     return look_for_repeats(c, may_skip, err);
 }

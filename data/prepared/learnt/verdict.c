@@ -130,7 +130,10 @@ static void count_group(const struct row_selection *j, const struct group *g,
     if (g->skipped == TALLY_BY_CHUNK) return;
     if (g->skipped) v->hash = hash_pair(v->hash, 8 * g->place + g->skipped);
     v->n_rows += n;
-    if (g->skipped == TALLY_OFFERED) v->n_skipped += n;
+    if (g->skipped == TALLY_OFFERED) {
+        v->n_skipped += n;
+        v->n_unlisted += g->n_rows[LISTED_OR_TRAINING] - g->n_rows[LISTED];
+    }
     if (g->skipped == TALLY_LISTED)
         v->n_skipped += n + g->n_rows[LISTED] - g->n_rows[LISTED_OR_TRAINING];
     if (!g->skipped && g->slot && g->slot->sums[0]) v->n_again += n;

@@ -25,6 +25,7 @@ struct learnt_verdict {
     uint64_t n_cut;       /* of those, in a first or last slot that has lost rows */
     uint64_t n_spared;    /* about so many late rows are among the skipped ones */
     uint64_t n_corrected; /* and about so many changed labels */
+    uint64_t n_unlisted;  /* skipped rows that only their sums show to be learnt */
     bool has_news;        /* some offered row or label is new, if only for validation */
     uint64_t hash;        /* of `skipped` */
 };
