@@ -70,5 +70,7 @@ INTENDED = [
     added("A resume warns if it raises a learning rate, because a forgotten --set did that in silence.",
           "rerun", "train 2: says this resume raises the learning rate in train.optimizer .*",
           lambda drawn: drawn["pauses"] and "train.optimizer" in drawn["first"] | drawn["second"]),
+    added("A hot start without new rows warns that it compares only 16 features, because corrections were skipped in silence.",
+          ".*", r".*: says hot start: .* compared by only the first 16 of their .*"),
 ]
 PRICES = []
