@@ -38,13 +38,13 @@ says 0 'only the first'
 
 if [ "${1:-}" = files ]; then
     mkdir old new
-    seq 20001 | awk '{ f = ($1 == 1 ? "old/" : "new/") $1 ".csv"; print "user,click\n" $1 "," $1 % 2 >f; close(f) }'
+    seq 20001 | awk '{ f = ($1 == 1 ? "old/" : "new/") $1 ".csv"; print "user,click\n" $1 ",0\n" $1 ",1" >f; close(f) }'
     printf 'version: 2\nfeatures: [user]\ntasks: [click]\nmodel: lr\ncluster: {threads: 1}\n' >m.yaml
     train "one file" first --set data.train=old
     train "20,000 others" second "$(from first)" --set data.train=new
     says 0 'remembers only'
     train "the first file again" next "$(from second)" --set data.train=old
-    same "  is learnt again" 1 "$(json rows <next/result.json)"
+    same "  is learnt again" 2 "$(json rows <next/result.json)"
     says 1 'remembers only its last 20000 files'
 fi
 finish
