@@ -65,6 +65,17 @@ static void warn_of_long_table_name(const struct model_tables *tables)
             tables->name[i], WIRE_TABLE_NAME - 1);
 }
 
+static void warn_of_counter_names(const struct data_cfg *data)
+{
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (!bundle_good_name(data->counters[i].name))
+            log_line(
+                LOG_WARN, "config",
+                "the counter '%.80s' cannot be exported, because a bundle cannot store its name; "
+                "give it a name of at most 255 bytes, without slashes",
+                data->counters[i].name);
+}
+
 static void warn_of_many_tensors(const struct model_tensor *tensors, size_t n,
                                  size_t n_other_sections)
 {
@@ -91,6 +102,7 @@ enum status model_limits_check(const struct model *model, const struct schema *s
     const struct model_tensor *tensors = model_tensors(model, &n);
     TRY(check_names(tensors, n, err));
     warn_of_long_table_name(tables);
+    warn_of_counter_names(&schema->settings->data);
     warn_of_many_tensors(tensors, n,
                          SECTIONS_OF_TABLE * tables->n +
                              SECTIONS_OF_FEATURE * schema->n_features + OTHER_SECTIONS);

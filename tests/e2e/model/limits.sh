@@ -46,6 +46,11 @@ expect_error 78 'its name has over 255 bytes' "  and a hot start says why it fai
 expect_exit 0 "  unless it leaves the table out" "$MTPS" train plain.yaml "${long_table[@]}" --run-dir longer \
     --set 'hot_start={from: long, mode: all, exclude: [table/wide/*]}'
 
+counter=$(printf 'c%.0s' {1..256})
+expect_exit 0 "a counter's name that no bundle can store passes the check" "$MTPS" config check job.yaml \
+    --set "data.counters=[{name: $counter, of: f0, time: f1}]" --set "features=[{name: c, column: $counter, kind: dense}]"
+check "  with a warning" grep -q 'the counter .* cannot be exported' "$err"
+
 {
     grep -v '^features\|^model' job.yaml
     printf 'model: lr\nfeatures:\n'
