@@ -419,7 +419,7 @@ components:
     User:
       type: object
       nullable: true
-      description: The values that all candidates have in common. A list counts once toward --max-values. Attention to it counts toward --max-work for each candidate.
+      description: The values that all candidates have in common. A list counts once toward --max-values, unless a transformer encodes it with each candidate. Attention to it counts toward --max-work for each candidate.
       additionalProperties: {$ref: "#/components/schemas/Value"}
     Candidates:
       description: An array of rows or bare ids, or an object of columns

@@ -43,9 +43,6 @@ void infer_split_destroy(struct infer_split *s);
 /* The floats of a partial: a multiple of 16, and possibly 0. */
 size_t infer_split_width(const struct infer_split *s, enum infer_role role);
 
-/* Whether a transformer reads this list again for each row. */
-bool infer_split_encodes_each_row(const struct infer_split *s, size_t input);
-
 /* Rows [first, first + n) of a batch. Only the inputs of the role that is computed need values. */
 struct infer_split_rows {
     const struct batch *batch;

@@ -1,9 +1,6 @@
 /* Gives each node of a net the role of the inputs that it depends on. Buffers can hold the values of
  * several roles side by side, so it follows single columns. */
-#include <string.h>
-
 #include "model/infer/infer_split_impl.h"
-#include "model/ops/op.h"
 
 /* What is known of a column: the role that computes it, if any, and who needs it. */
 enum { ROLE_BITS = (1 << N_ROLES) - 1, READ_BY_PAIR = 1 << N_ROLES };
@@ -202,18 +199,4 @@ enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles
     if (st == ST_OK) sort_all(&g, roles);
     arena_close(&scratch);
     return st == ST_OK ? arena_status(&s->arena, "the plan for ranking", err) : st;
-}
-
-bool infer_split_encodes_each_row(const struct infer_split *s, size_t input)
-{
-    const struct net *net = &s->f->m->net;
-    const struct role_plan *p = &s->roles[ROLE_PAIR];
-    for (size_t i = 0; i < p->n_steps; i++) {
-        if (p->steps[i].n_ops == 0) continue;
-        const struct net_op *op = &net->ops[p->steps[i].first_op];
-        if (strcmp(op->kind->name, "transformer") == 0 &&
-            net_depends_on(net, op->out[0].buf, input))
-            return true;
-    }
-    return false;
 }

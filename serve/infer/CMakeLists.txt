@@ -6,7 +6,7 @@ mtps_library(infer_core
     deferred_counters.c deferred_features.c sent_vectors.c totals_cache.c training_profile.c
     counter_ages.c damage.c loaded_history.c packed_states.c paged.c pieces.c row_features.c row_history.c shown.c
     rank/item_cache.c rank/item_groups.c rank/item_reader.c rank/rank.c rank/ranker.c rank/recent_items.c
-    rank/roles.c rank/shared.c rank/small_tables.c rank/warm_up.c
+    rank/encoded_lists.c rank/roles.c rank/shared.c rank/small_tables.c rank/warm_up.c
     recommend/blend.c recommend/item_counts.c recommend/item_source.c
     recommend/catalogue_rows.c recommend/counted.c recommend/item_filter.c recommend/item_vectors.c recommend/items.c recommend/loaded_catalogue.c
     recommend/recommend.c recommend/recommender.c recommend/pages.c recommend/related.c

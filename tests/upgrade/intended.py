@@ -66,7 +66,7 @@ INTENDED = [
     Intended("The warning of rows that an event log does not cover advises heartbeats, and also comes from the cache.",
              ".*", UNCOVERED, lambda drawn, old, new: has_event_log(drawn) and gains_advice(old, new)),
     added("A run warns if a task has gained labels from its event log, because the share of labels scales its loss.",
-          ".*", r".*: says task .* times as many (labels as when the run began|rows as in the job's first pass).*", has_event_log),
+          ".*", r".*: says task .* times as many labels as when the run began.*", has_event_log),
     added("A resume warns if it raises a learning rate, because a forgotten --set did that in silence.",
           "rerun", "train 2: says this resume raises the learning rate in train.optimizer .*",
           lambda drawn: drawn["pauses"] and "train.optimizer" in drawn["first"] | drawn["second"]),

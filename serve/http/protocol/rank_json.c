@@ -11,6 +11,7 @@
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/rank/encoded_lists.h"
 
 /* ---- members ---- */
 
@@ -153,6 +154,18 @@ static enum ask_status pack_candidates(struct ask *a, struct error *err)
     return ASK_OK;
 }
 
+/* If the model encodes a user's list again for each candidate, the limit counts it for each. */
+static enum ask_status count_lists(struct ask *a, struct error *err)
+{
+    if (!encoded_lists_may_read_item(a->names->model)) return ASK_OK;
+    const struct mtps_value *user = a->rank->request.user;
+    for (size_t i = 0; i < ask_width(a); i++)
+        if (user[i].kind == MTPS_LIST)
+            for (size_t row = 1; row < a->n_rows; row++)
+                ASK_TRY(ask_count(a, user[i].n, err));
+    return ASK_OK;
+}
+
 static enum ask_status read_candidates(struct ask *a, struct members *m,
                                        struct error *err)
 {
@@ -160,6 +173,7 @@ static enum ask_status read_candidates(struct ask *a, struct members *m,
     ASK_TRY(find_item(a, m, &item, err));
     ASK_TRY(members_blame(rows_json_rows(a, &m->at[CANDIDATES], item, err),
                           m->name[CANDIDATES], err));
+    ASK_TRY(count_lists(a, err));
     return pack_candidates(a, err);
 }
 

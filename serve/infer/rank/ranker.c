@@ -6,7 +6,6 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/smaller.h"
-#include "model/net.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/rank/item_cache.h"
 #include "serve/infer/rank/item_groups.h"
@@ -181,30 +180,6 @@ static enum status add_row(const struct job *j, enum infer_role role)
                           &j->s->chunk, j->err);
 }
 
-/* A transformer that also reads the candidate encodes the lists of the request again for each one. The price of an
- * item is capped, so that the default limit allows as many of them as a request to predict may have. */
-static enum status count_encoded_lists(const struct job *j)
-{
-    enum { MOST_ITEM_STEPS = 1000 };
-    struct meter *meter = &j->s->parser.meter;
-    const struct model *m = j->s->model->model;
-    size_t n_sent = 0, steps = 0;
-    for (size_t i = 0; meter->limit && i < j->s->parser.width; i++)
-        if (j->r->row[i].kind == MTPS_LIST) n_sent += j->r->row[i].n;
-    for (size_t i = 0; n_sent && i < m->net.n_parts; i++) {
-        if (!m->net.parts[i].items.max_len) continue;
-        const size_t input = m->net.parts[i].inputs[0].input;
-        if (!infer_split_encodes_each_row(j->r->roles.split, input)) continue;
-        const size_t place = m->inputs[input].place;
-        const size_t n = smaller(n_sent, j->s->chunk.ids[place].n);
-        const size_t price = smaller(meter->keys[place].in_row, MOST_ITEM_STEPS);
-        const size_t counted = meter->keys[place].per_candidate;
-        if (price > counted) steps += n * (price - counted);
-        n_sent -= n;
-    }
-    return meter_add(meter, METER_MODEL, steps * j->request->n_candidates, j->err);
-}
-
 /* Leaves in r->row only the user's values that items or pairs read. */
 static enum status compute_user(struct job *j)
 {
@@ -218,7 +193,6 @@ static enum status compute_user(struct job *j)
     if (st != ST_OK) return error_wrap(j->err, st, "user");
     TRY(meter_add_candidates(&j->s->parser.meter, &j->s->chunk, j->request->n_candidates,
                              j->err));
-    TRY(count_encoded_lists(j));
     j->time =
         j->s->model->history.n_clocks ? j->s->parser.history.times[0] : (double)INFINITY;
     for (size_t i = 0; i < r->roles.n_lists; i++)

@@ -115,7 +115,7 @@ YAML
     status=${case%% *}
     expect_exit 0 "a transformer of the sequence ${case#* }" "$MTPS" train seen.yaml --run-dir "seen$status"
     expect_exit 0 "  is exported" "$MTPS" export "seen$status" -o "bundle$status"
-    in_background "$MTPS" serve --bundle "m=bundle$status" --port 0 --json --threads 1 --max-work 2
+    in_background "$MTPS" serve --bundle "m=bundle$status" --port 0 --json --threads 1 --max-values 5000
     until_true grep -q '"url"' "$out"
     url=$(json url <"$out")
     for want in 10:200 "200:$status"; do
