@@ -78,11 +78,10 @@ static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
     const struct read_warning w = {.subject = flag || !e->n_names ? flag : e->names[0],
                                    .path = e->cfg->source.files.v[0],
                                    .count = n_rows};
-    read_warn(
-        w, WARNED_COUNT
-        " rows get no labels from the event log " WARNED_PATH
-        ", because it has no events "
-        "around their time: it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
+    read_warn(w, WARNED_COUNT
+              " rows get no labels from the event log " WARNED_PATH
+              ", because it has no events around their time: "
+              "it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
 }
 
 /* The cache needs the count of each range. Other readers get one warning at their end. */
