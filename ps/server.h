@@ -66,6 +66,7 @@ struct server_spec {
     double later_rate; /* if above 0, it multiplies the network's learning rate ... */
     uint64_t later_step; /* ... from this update on */
     double clip_norm;
+    bool averages; /* it keeps a running mean of the dense weights, with which it answers WIRE_PULL */
     uint64_t table_memory; /* bytes of all tables on all servers; 0: no limit */
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */
     bool ahead; /* workers send the next step's message before they have the answer */

@@ -55,7 +55,7 @@ enum wire_kind {
     WIRE_STEP = 1,
     WIRE_ANSWER,
     WIRE_REPLY,
-    WIRE_PULL,      /* read-only: rows of keys, and dense parameters when asked */
+    WIRE_PULL,      /* read-only: rows of keys, and when asked the dense weights that score */
     WIRE_DENSE_GET, /* parameters and optimiser slots of this server's floats */
     WIRE_DENSE_PUT, /* the same, and weight decay mask, counters */
     WIRE_LOAD,      /* rows of this server's buckets from a checkpoint: path, struct wire_load per
@@ -77,6 +77,9 @@ enum wire_kind {
     WIRE_VERSION_FILES, /* servers compare or write the listed rows (worker/publish/server_files.c) */
     WIRE_PUT_ROWS,      /* compares or sets the rows of a table of vectors (ps/put_rows.c) */
     WIRE_SIGNALS,       /* takes the requests that a server rank has got by signal: wire_flags */
+    WIRE_MEAN_GET,      /* these three are for the running mean of the dense weights (ps/mean.c) */
+    WIRE_MEAN_PUT,
+    WIRE_MEAN_LIMIT,
     WIRE_KIND_END
 };
 

@@ -74,7 +74,7 @@ void client_retire_dense(struct client *c, uint64_t step);
 /* ---- control: between steps; any worker unless said otherwise ---- */
 
 /* Read-only: rows of keys (unknown keys give their initial row and stay unknown)
- * into rows[t] ([n, dim]); dense[P] too unless NULL. */
+ * into rows[t] ([n, dim]); dense[P] too unless NULL, which is the running mean if there is one. */
 enum status client_pull(struct client *c, const struct wire_keys *keys,
                         float *const *rows, float *dense, struct error *err) MUST_USE;
 /* The same for one table of a local server. Several threads may call it at the same time. */

@@ -35,6 +35,7 @@ struct train_cfg {
     struct schedule_cfg schedule;
     uint64_t table_memory; /* bytes of all tables on all servers; 0 = no limit */
     double clip_norm;      /* global norm of the dense gradient; 0 = off */
+    bool average_weights;  /* scoring uses a running mean of the dense weights */
     enum layer1_form form;
     enum precision precision;    /* of matrix products */
     enum products products;      /* what computes them in f32 */
