@@ -6,6 +6,8 @@ import re
 from collections.abc import Collection
 from typing import Optional
 
+from mtps import notices
+
 _FLAGS = ("quick", "each_class")
 _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick")
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates")
@@ -17,6 +19,8 @@ _OF_TRAIN = (
     (r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}'),
     ("--fresh", "fresh=True"),
     ("--run-dir NEW", "another run_dir"),
+    ("run `mtps eval` on later files", "call evaluate() on later rows"),
+    ("run `mtps init` again", "call mtps.init() again"),
 )
 # An estimator has rows instead of files, and makes its hot starts itself.
 _OF_FITTING = (
@@ -32,8 +36,17 @@ _OF_FITTING = (
     ("add --fresh (to|for) ", r"pass another run_dir \1 "),
     (r"add (\S+) to hot_start\.exclude", r"pass set={'hot_start.exclude': ['\1']}"),
     (r"\bset (\w+(?:\.\w+)+): true\b", r"pass set={'\1': True}"),
+    (r"\bset (\w+(?:\.\w+)+): (continued|both|always)\b", r"pass set={'\1': '\2'}"),
+    ("or --fresh, ", "or another run_dir, "),
+    ("run `mtps eval` on later files", "call score() on later rows"),
+    ("with mtps config show", "in config_"),
+    ("mtps config show prints", "config_ shows"),
+    ("in the training files", "in the training rows"),
+    ("in these files", "in these rows"),
+    ("new to that file(.*) in both files", r"new to that table\1 in both tables"),
     *_OF_TRAIN,
 )
+_OF_EMBEDDINGS = (("name more files with --data, or list the ids with --ids", "pass more rows as data, or pass ids"),)
 
 
 def for_train(text: str) -> str:
@@ -41,7 +54,17 @@ def for_train(text: str) -> str:
 
 
 def for_fitting(text: str) -> str:
-    return _replace(text, _OF_FITTING)
+    return _without_files(_replace(text, _OF_FITTING))
+
+
+def for_embeddings(text: str) -> str:
+    return _replace(text, _OF_EMBEDDINGS)
+
+
+def _without_files(line: str) -> str:
+    """The caller of an estimator has seen none of its files. notices.py does the same for all warnings."""
+    kind, colon, text = line.partition(": ")
+    return kind + colon + notices.in_callers_terms(text) if kind == "error" else line
 
 
 def _replace(text: str, phrases: Collection[tuple[str, str]]) -> str:

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Optional, Union
 
 from mtps import advice, frames, tables
-from mtps.program import Error, Reword, absolute, call
+from mtps.program import Error, Reword, absolute, call, without_warnings
 from mtps_infer import _foreign
 
 _FOLDER = os.path.join(".cache", "mtps", "configs")
@@ -261,12 +261,12 @@ def arguments(config: ConfigLike, changes: Optional[Mapping[str, Any]], sources:
 
 def settings_of(config: ConfigLike, *options: str) -> Any:
     """The keys as a dict, for reading: a number such as 4M becomes a text, which mtps would not take back."""
-    return json.loads(call(["config", "get", *options, "-c", file_of(config)]))
+    return _get_quietly(*options, "-c", file_of(config))
 
 
 def _get_quietly(*words: str) -> Any:
     """`mtps config get` without the warnings, which training gives too."""
-    return json.loads(call(["config", "get", *words], reword=lambda line: None if line.startswith("warning: ") else line))
+    return json.loads(call(["config", "get", *words], reword=without_warnings))
 
 
 def stored_settings(run: str) -> Any:

@@ -13,11 +13,13 @@ import tempfile
 from collections.abc import Callable, Sequence
 from typing import IO, Any, Optional
 
+from mtps import notices
 from mtps.progress import Progress, open_progress
 
 _STOP_S = 60  # time for a stopped run to save its checkpoint
 _STOPPED = 75  # exit code: the last message says so, and is not marked as an error
 PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
+_ENTRY = re.compile(r"\d\d:\d\d:\d\d\.\d{3} ([A-Z]) \S+ +(\S+) +(.*)")  # of the log: level, topic and text
 
 Reword = Callable[[str], Optional[str]]  # None leaves the line out
 
@@ -68,6 +70,13 @@ def program_environment() -> dict[str, str]:
     return {**os.environ, "MTPS_PYTHON": os.environ.get("MTPS_PYTHON") or sys.executable or "python3"}
 
 
+def without_warnings(line: str) -> Optional[str]:
+    """The Reword of a query whose warnings are those of the training, or are about keys that are only tried."""
+    entry = _ENTRY.match(line)
+    return None if line.startswith("warning: ") or (entry and entry[1] == "W") else line
+
+
+@notices.once()
 def call(
     words: Sequence[str], progress: Optional[bool] = False, home: Optional[str] = None, reword: Reword = str
 ) -> str:
@@ -130,15 +139,19 @@ def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> list[str]:
         share, announced = announced, _share(line)
         if announced is not None:
             continue
-        entry = re.match(r"\d\d:\d\d:\d\d\.\d{3} ([A-Z]) \S+ +(\S+) +(.*)", line)
-        if entry:
-            shown.add(entry[1], entry[2], entry[3], share)
+        if entry := _ENTRY.match(line):
+            _show(shown, entry[1], entry[2], entry[3], share)
             continue
         messages.append(line)
         if not line.startswith(("error: ", "hint: ")):
             warns = line.startswith("warning: ")
-            shown.add("W" if warns else "I", "", line.removeprefix("warning: "), share)
+            _show(shown, "W" if warns else "I", "", line.removeprefix("warning: "), share)
     return messages
+
+
+def _show(shown: Progress, level: str, topic: str, text: str, share: Optional[float]) -> None:
+    if (own := notices.to_show(text) if level == "W" else text) is not None:
+        shown.add(level, topic, own, share)
 
 
 def _stop(child: subprocess.Popen[bytes]) -> None:

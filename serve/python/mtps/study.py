@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import splits
+from mtps import notices, splits
 from mtps.config import ConfigLike, Data, Setup, Texts, texts
 from mtps.program import call, import_pandas
 from mtps.run import Run, inline
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     import pandas
 
 
+@notices.once()
 def compare(
     config: ConfigLike,
     vary: Mapping[str, Union[str, Iterable[Any]]],
