@@ -78,7 +78,12 @@ def _frame_type() -> Any:
                 return super().__getitem__((today(key[0], self.obj.index), today(key[1], self.obj.columns)))
             return super().__getitem__(today(key, self.obj.index))
 
-    class DataFrame(plain):  # type: ignore[misc]
+    class AnyFrame(type):
+        def __instancecheck__(cls, other: object) -> bool:
+            """pandas.testing.assert_frame_equal() requires that its left frame has the type of the right one."""
+            return isinstance(other, plain)
+
+    class DataFrame(plain, metaclass=AnyFrame):  # type: ignore[misc]
         def __getitem__(self, key: Any) -> Any:
             return super().__getitem__(today(key, self.columns))
 

@@ -3,10 +3,15 @@
 That release wrote "_" for each letter of a task beyond ASCII, and called the numbered columns of a frame "0", "1"
 and so on, where a model now has "x0" and "x1". A name that the model really has always comes first."""
 
+import contextlib
+import importlib
+import math
 import re
 import sys
 from collections.abc import Collection, Iterable
 from typing import Any
+
+_MAPPING_MODULES = ("pandas.core.base", "pandas.core.algorithms")  # those with Series.map()'s look-up
 
 
 def former_task(name: str) -> str:
@@ -31,6 +36,9 @@ class Scores(dict[str, float]):
     """The scores of a row, if a task has a former name."""
 
     def __missing__(self, name: str) -> float:
+        # Series.map() makes NaN of a key that a dict lacks, but leaves that to a dict that has this method.
+        if name not in self and sys._getframe(1).f_globals.get("__name__") in _MAPPING_MODULES:
+            return math.nan
         return dict(self)[task(name, self.keys())]
 
     def __contains__(self, name: object) -> bool:
@@ -56,12 +64,18 @@ class Tasks(list[str]):
 def type_of_scores(tasks: Iterable[str]) -> type:
     if not have_former(tasks):
         return dict
-    # PyYAML's safe_dump() refuses a subclass of dict or list that it has not been told of.
-    if yaml := sys.modules.get("yaml.representer"):
-        for writer in yaml.SafeRepresenter, yaml.Representer:
-            writer.add_representer(Scores, writer.represent_dict)
-            writer.add_representer(Tasks, writer.represent_list)
+    # PyYAML refuses or tags a subclass of dict or list that it has not been told of. The caller may import it later.
+    with contextlib.suppress(ImportError):
+        _introduce_to(importlib.import_module("yaml.representer").SafeRepresenter)
     return Scores
+
+
+def _introduce_to(writer: Any) -> None:
+    """A dumper of PyYAML has a table of its own once anybody has added a type to it."""
+    if table := vars(writer).get("yaml_representers"):
+        table.update({own: table[plain] for own, plain in ((Scores, dict), (Tasks, list)) if plain in table})
+    for kind in writer.__subclasses__():
+        _introduce_to(kind)
 
 
 def have_former(tasks: Iterable[Any]) -> bool:

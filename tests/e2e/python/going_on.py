@@ -226,6 +226,8 @@ def test_a_task_has_the_names_of_both_releases():
         assert run.evaluate(X.assign(**{name: rows.click}, done=rows.finish)).loc[name, "auc"] > 0.7
         assert run.history[f"loss.{name}"].min() > 0
     refuses(KeyError, "gr_e", row.__getitem__, "gr_e")
+    np.testing.assert_array_equal(pd.Series(["größe", "gr__e", "gr_e"]).map(row), [scores[0], scores[0], np.nan])
+    pd.testing.assert_frame_equal(pd.DataFrame(frame), frame)
     added = model.add_task(X, {"late": 1 - rows.finish}, set={"tasks.gr__e.weight": 2})
     assert mtps.config.settings_of(added.config_, "tasks")["größe"]["weight"] == 2
     os.remove("named/config.yaml")
