@@ -12,7 +12,8 @@ mtps_library(worker
     counters/counted_files.c counters/fates.c counters/file_changes.c counters/inherit.c counters/old_files.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c
     erase/erasure.c erase/old_rows.c
-    eval/block_rows.c eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
+    eval/block_rows.c eval/column_groups.c
+    eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
     eval/item_content.c eval/item_rate.c eval/new_items_ranked.c eval/new_items_recall.c eval/shown_rows.c
     eval/recall_warnings.c eval/row_cache.c eval/scorer.c eval/slices.c eval/top_items.c eval/unseen_ids.c
     follow/contest.c follow/early_tables.c follow/expiry.c follow/follow.c follow/held_vectors.c

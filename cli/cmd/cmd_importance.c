@@ -1,4 +1,4 @@
-/* mtps importance: what each feature is worth to a checkpoint. */
+/* mtps importance: what each feature and each column is worth to a checkpoint. */
 #include <jansson.h>
 #include <math.h>
 #include <stdio.h>
@@ -6,14 +6,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "build_id.h"
 #include "cli/job/scoring.h"
+#include "cli/report/run_importance.h"
 #include "common/base/log.h"
 #include "common/base/log_share.h"
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/text_table.h"
+#include "worker/eval/column_groups.h"
 #include "worker/eval/importance.h"
+#include "worker/learnt/held_out.h"
 
 enum { MAX_GROUPS = 4096, REPEATS = 3, MAX_REPEATS = 10000 };
 
@@ -21,14 +25,24 @@ struct args {
     struct scoring_args scoring;
     const char *groups[MAX_GROUPS]; /* "a" or "a,b" */
     size_t n_groups;
+    bool only_columns;
     size_t repeats;
+    const char *given; /* the user's path; scoring.ckpt may become that of a first training */
 };
+
+static enum status check_options(struct cli_parser *p)
+{
+    const struct args *a = p->args;
+    if (!a->only_columns || !a->n_groups) return ST_OK;
+    return cli_refuse(p, "--columns does not go with --feature: name one column as --feature column:NAME");
+}
 
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
     {"feature", 'f', "NAME[,NAME...]", AS_LIST(groups, n_groups, "uses of --feature"),
-     .help = "feature to shuffle, or a list of features to shuffle together; may be repeated (default: each "
-             "feature in turn)"},
+     .help = "feature to shuffle, a list of features to shuffle together, or column:NAME; may be repeated "
+             "(default: each feature and each column in turn)"},
+    {"columns", AS_FLAG(only_columns), .help = "measure only whole columns, which is faster for a draft"},
     {"repeats", 'r', "N", AS_WHOLE(repeats, 1, MAX_REPEATS),
      .help = "number of shuffles for each feature (default: 3)"},
     {0}};
@@ -37,11 +51,14 @@ static const struct cli_syntax command_line = {
     .options = options,
     .words = WORDS(SCORING_WORDS),
     .common = WITH_CONFIG,
+    .check = check_options,
     .usage = "PATH",
     .about = "Measure permutation feature importance: shuffle the values of one feature across the rows of "
              "data.eval, and print how much each task's AUC drops (XAUC for regression tasks).\v"
              "A feature looks unimportant if another feature carries the same information; list both in one "
-             "--feature to shuffle them together. The configuration is read from the checkpoint; -c and "
+             "--feature to shuffle them together. A column that several features read gets such a line by "
+             "itself, named column:NAME. Without --feature, the result also goes into the run's report.html. "
+             "The configuration is read from the checkpoint; -c and "
              "--set override it.\n\n"
              "Example:\n"
              "  mtps importance runs/my"};
@@ -52,6 +69,9 @@ struct groups {
     struct importance_group *v;
     size_t *features; /* of all groups, one after another */
     size_t n;
+    struct column_groups by_column;
+    size_t *of_column; /* [by_column.columns.n] indices into v; unused with --feature */
+    struct arena arena;
 };
 
 static bool is_training_only(const struct settings *s, const char *name)
@@ -97,6 +117,11 @@ static enum status named_groups(const struct args *a, const struct schema *s,
     size_t used = 0;
     for (size_t i = 0; i < a->n_groups; i++) {
         const char *at = a->groups[i];
+        const struct importance_group *column = column_groups_named(&g->by_column, at);
+        if (column) {
+            g->v[i] = *column;
+            continue;
+        }
         g->v[i] = (struct importance_group){a->groups[i], g->features + used, 0};
         for (size_t end; g->v[i].n < count_names(a->groups[i]); at += end + 1) {
             end = strcspn(at, ",");
@@ -107,22 +132,41 @@ static enum status named_groups(const struct args *a, const struct schema *s,
     return ST_OK;
 }
 
+/* A column with one feature shares that feature's group, so that it is measured once. */
+static void default_groups(const struct args *a, const struct schema *s, size_t n_features, struct groups *g)
+{
+    const struct column_groups *c = &g->by_column;
+    for (size_t f = 0; f < n_features; f++) {
+        bool is_wanted = !a->only_columns;
+        for (size_t i = 0; i < c->columns.n; i++) {
+            if (c->v[i].n > 1 || c->v[i].features[0] != f) continue;
+            g->of_column[i] = g->n;
+            is_wanted = true;
+        }
+        g->features[f] = f;
+        if (is_wanted) g->v[g->n++] = (struct importance_group){s->features[f].name, &g->features[f], 1};
+    }
+    for (size_t i = 0; i < c->columns.n; i++) {
+        if (c->v[i].n == 1) continue;
+        g->of_column[i] = g->n;
+        g->v[g->n++] = c->v[i];
+    }
+}
+
 static enum status make_groups(const struct args *a, const struct schema *s,
                                struct groups *g, struct error *err)
 {
-    size_t names = s->n_features;
-    g->n = a->n_groups ? a->n_groups : s->n_features;
+    size_t names = s->n_features, n_features = s->n_features;
+    while (s->features[n_features - 1].cfg->is_item_bias) n_features--;
+    TRY(column_groups_find(s, n_features, &g->by_column, err));
     for (size_t i = 0; i < a->n_groups; i++) names += count_names(a->groups[i]);
-    g->v = mem_zeroed(g->n, sizeof *g->v);
-    g->features = mem_array(names, sizeof *g->features);
-    if (!g->v || !g->features)
-        return mem_error(err, "features", names * sizeof *g->features);
+    ARENA_ARRAY(&g->arena, g->v, names + g->by_column.columns.n);
+    ARENA_ARRAY(&g->arena, g->features, names);
+    ARENA_ARRAY(&g->arena, g->of_column, g->by_column.columns.n + 1);
+    TRY(arena_status(&g->arena, "features", err));
+    g->n = a->n_groups;
     if (a->n_groups) return named_groups(a, s, g, err);
-    while (s->features[g->n - 1].cfg->is_item_bias) g->n--;
-    for (size_t i = 0; i < g->n; i++) {
-        g->features[i] = i;
-        g->v[i] = (struct importance_group){s->features[i].name, &g->features[i], 1};
-    }
+    default_groups(a, s, n_features, g);
     return ST_OK;
 }
 
@@ -133,6 +177,7 @@ struct importance_row {
     const char *name;
     double worth;
     const struct importance *drops; /* [n_scores] */
+    size_t group, n_features;
 };
 
 static int by_worth(const void *a, const void *b)
@@ -142,6 +187,13 @@ static int by_worth(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
+static int single_features_first(const void *a, const void *b)
+{
+    const struct importance_row *x = a, *y = b;
+    const int order = (x->n_features > 1) - (y->n_features > 1);
+    return order ? order : by_worth(a, b);
+}
+
 static void sort_rows(const struct groups *g, const struct importance *drops,
                       size_t n_scores, struct importance_row *rows)
 {
@@ -149,7 +201,7 @@ static void sort_rows(const struct groups *g, const struct importance *drops,
         double sum = 0;
         for (size_t k = 0; k < n_scores; k++)
             if (isfinite(drops[i * n_scores + k].drop)) sum += drops[i * n_scores + k].drop;
-        rows[i] = (struct importance_row){g->v[i].name, sum / (double)n_scores, drops + i * n_scores};
+        rows[i] = (struct importance_row){g->v[i].name, sum / (double)n_scores, drops + i * n_scores, i, g->v[i].n};
     }
     qsort(rows, g->n, sizeof *rows, by_worth);
 }
@@ -220,7 +272,7 @@ static void set_number(json_t *object, const char *name, double v)
     if (isfinite(v)) json_object_set_new(object, name, json_real(v));
 }
 
-static json_t *row_json(const struct settings *s, const struct importance_row *row)
+static json_t *drops_json(const struct settings *s, const struct importance_row *row)
 {
     json_t *tasks = json_object();
     for (size_t k = 0; k < s->n_scores; k++) {
@@ -229,12 +281,28 @@ static json_t *row_json(const struct settings *s, const struct importance_row *r
         set_number(o, "deviation", row->drops[k].deviation);
         json_object_set_new(tasks, s->scores[k].name, o);
     }
-    return json_pack("{s:s, s:o}", "feature", row->name, "tasks", tasks);
+    return tasks;
 }
 
-static void print_json(const struct settings *s, uint64_t n_rows, size_t repeats,
-                       const struct metric_result *whole, const struct importance_row *rows,
-                       size_t n)
+static json_t *columns_json(const struct schema *s, const struct groups *g, const struct importance_row *rows)
+{
+    const struct column_groups *c = &g->by_column;
+    json_t *list = json_array();
+    for (const struct importance_row *row = rows; row < rows + g->n; row++)
+        for (size_t i = 0; i < c->columns.n; i++) {
+            if (g->of_column[i] != row->group) continue;
+            json_t *features = json_array();
+            for (size_t k = 0; k < c->v[i].n; k++)
+                json_array_append_new(features, json_string(s->features[c->v[i].features[k]].name));
+            json_array_append_new(list, json_pack("{s:s, s:o, s:o}", "column", c->columns.names[i], "features",
+                                                  features, "tasks", drops_json(s->settings, row)));
+        }
+    return list;
+}
+
+static json_t *result_json(const struct settings *s, uint64_t n_rows, size_t repeats,
+                           const struct metric_result *whole, const struct importance_row *rows,
+                           size_t n)
 {
     json_t *tasks = json_object(), *list = json_array();
     for (size_t k = 0; k < s->n_scores; k++) {
@@ -242,10 +310,39 @@ static void print_json(const struct settings *s, uint64_t n_rows, size_t repeats
         set_number(o, isnan(whole[k].auc) ? "xauc" : "auc", importance_figure(&whole[k]));
         json_object_set_new(tasks, s->scores[k].name, o);
     }
-    for (size_t i = 0; i < n; i++) json_array_append_new(list, row_json(s, &rows[i]));
-    json_t *doc = json_pack("{s:I, s:I, s:o, s:o}", "rows", (json_int_t)n_rows, "repeats",
-                            (json_int_t)repeats, "eval", tasks, "importance", list);
-    cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
+    for (size_t i = 0; i < n; i++)
+        json_array_append_new(list, json_pack("{s:s, s:o}", "feature", rows[i].name, "tasks", drops_json(s, &rows[i])));
+    return json_pack("{s:I, s:I, s:o, s:o}", "rows", (json_int_t)n_rows, "repeats",
+                     (json_int_t)repeats, "eval", tasks, "importance", list);
+}
+
+/* The report says which model was measured, and on which rows. */
+static void store(const struct args *a, const struct job *j, json_t *doc)
+{
+    const struct common_args *c = &a->scoring.common;
+    json_object_set_new(doc, "step", json_integer((json_int_t)j->step));
+    json_object_set_new(doc, "has_other_settings", json_boolean(c->config || c->n_sets));
+    held_out_add_json(j->session, doc);
+    run_importance_store(a->given, doc, "mtps " MTPS_VERSION);
+}
+
+static void tell(const struct args *a, const struct job *j, const struct groups *g,
+                 const struct metric_result *whole, struct importance_row *rows)
+{
+    const bool is_watched = !a->scoring.common.json && terminal_is_watched(STDOUT_FILENO);
+    json_t *columns = a->n_groups ? NULL : columns_json(j->session->schema, g, rows);
+    /* Scripts take the first lines for the best features. */
+    if (!is_watched && !a->n_groups && !a->only_columns) qsort(rows, g->n, sizeof *rows, single_features_first);
+    json_t *doc = result_json(j->settings, dataset_rows(j->session->eval), a->repeats, whole, rows, g->n);
+    if (columns) json_object_set_new(doc, "columns", columns);
+    if (a->scoring.common.json)
+        cli_print_json(json_incref(doc), JSON_REAL_PRECISION(12), NULL);
+    else if (is_watched)
+        print_table(j->settings, whole, rows, g->n);
+    else
+        print_text(j->settings, whole, rows, g->n);
+    if (doc && !a->n_groups) store(a, j, doc);
+    json_decref(doc);
 }
 
 static void on_progress(void *arg, size_t done, size_t total)
@@ -282,13 +379,7 @@ static enum status measure(const struct args *a, struct job *j, const struct gro
     if (st == ST_OK) st = importance_measure(&spec, whole, drops, err);
     if (st == ST_OK && j->leader) {
         sort_rows(g, drops, n_scores, rows);
-        if (a->scoring.common.json)
-            print_json(j->settings, dataset_rows(j->session->eval), a->repeats, whole,
-                       rows, g->n);
-        else if (terminal_is_watched(STDOUT_FILENO))
-            print_table(j->settings, whole, rows, g->n);
-        else
-            print_text(j->settings, whole, rows, g->n);
+        tell(a, j, g, whole, rows);
     }
     mem_free(rows);
     mem_free(drops);
@@ -309,8 +400,8 @@ static enum status run(const struct args *a, struct job *j, const char *path,
         st = make_groups(a, j->session->schema, &groups, err);
         if (st == ST_OK) st = measure(a, j, &groups, err);
     }
-    mem_free(groups.v);
-    mem_free(groups.features);
+    column_groups_close(&groups.by_column);
+    arena_close(&groups.arena);
     return st;
 }
 
@@ -329,6 +420,7 @@ int cmd_importance(int argc, char **argv)
     struct job job;
     char *path = NULL;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
+    a.given = a.scoring.ckpt;
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) st = check_tasks(settings, &err);
     if (st == ST_OK) st = scoring_use_first_training(&a.scoring, &path, &settings, &err);

@@ -7,6 +7,6 @@ add_custom_command(OUTPUT ${run_page_c}
   COMMENT "Putting run_page.html into the program" VERBATIM)
 mtps_library(report
   SOURCES
-    ${run_page_c} run_page.c run_slices.c run_summary.c
+    ${run_page_c} run_importance.c run_page.c run_slices.c run_summary.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::worker mtps::store)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/report/run_importance.h"
 #include "common/base/mem.h"
 #include "common/config/print/flat.h"
 #include "common/base/os/file.h"
@@ -287,6 +288,9 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
                             read_object(run_dir, DECISIONS_FILE, warnings));
     if (*out)
         json_object_set_new(*out, "data", read_object(run_dir, DATA_FILE, warnings));
+    if (*out)
+        json_object_set_new(*out, "importance",
+                            read_object(run_dir, IMPORTANCE_FILE, warnings));
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
     if (st != ST_OK) json_decref(*out);
     return st;

@@ -9,7 +9,7 @@
 enum { RUN_SUMMARY_MAX_LINES = 2000, RUN_SUMMARY_MAX_WARNINGS = 200 };
 
 /* {"name": the folder as given,
- *  "status", "result", "environment", "model", "hot_start": these files, or null,
+ *  "status", "result", "environment", "model", "hot_start", "importance": these files, or null,
  *  "data": what the run has read (worker/report/data_file.h), or null,
  *  "lines": the lines of metrics.jsonl (worker/report/curves.h), see run_summary_thin(),
  *  "passes": the lines of a followed log's passes, thinned likewise,

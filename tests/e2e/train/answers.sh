@@ -80,7 +80,7 @@ same "  aligns them" 1 "$(tail -n 3 "$out" | widths | sort -u | wc -l)"
 watched "eval on the training rows" 6 "$MTPS" eval alone --on train
 same "  does not claim to train" 0 "$(grep -c '^training ' "$out")"
 watched "export" 2 "$MTPS" export alone -o bundle
-columns=60 watched "importance" 18 "$MTPS" importance alone
+columns=60 watched "importance" 21 "$MTPS" importance alone
 watched "calibrate" 7 "$MTPS" calibrate alone new.csv -o calibrated
 check "  shows before and after" grep -qE '^like( +[0-9.]+ -> [0-9.]+){3}$' "$out"
 

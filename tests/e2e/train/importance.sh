@@ -68,7 +68,34 @@ check "the deviation is that of two different permutations" awk -v one="$(repeat
     split(one, a, " "); split(two, b, " "); d = sqrt(2) * (a[1] - b[1]); d = d < 0 ? -d : d
     exit !(b[2] > 0 && d - b[2] < 1e-9 && b[2] - d < 1e-9) }'
 expect_exit 0 "without --feature" "$MTPS" importance --ckpt runs/small --repeats 1
-same "there is a line per feature" 7 "$(wc -l <"$out")"
+same "there is a line per feature, and one for the column that two of them read" "a b column:a noise number tags" \
+    "$(awk 'NR > 2 { print $1 }' "$out" | sort | xargs)"
+same "which comes last in a pipe" column:a "$(awk 'END { print $1 }' "$out")"
+check "the report has the result" grep -q '"columns":\[{"column":' runs/small/report.html
+
+# ---- columns
+expect_exit 0 "a model that reads one column in four ways" "$MTPS" train -c small.yaml --run-dir runs/ways \
+    --set 'features=[{names: [a, b, noise]}, {name: copy, column: a}, {name: odd, expr: "a % 2"}, {name: both, cross: [a, copy]}]' --json
+auc=$(json auc <"$out")
+awk -F, -v OFS=, 'NR > 1 { $1 = int(23 * rand()) } 1' eval.csv >shuffled.csv
+worth=$("$MTPS" eval runs/ways shuffled.csv --json 2>/dev/null | json auc | awk -v whole="$auc" '{ print whole - $1 }')
+expect_exit 0 "its importance" "$MTPS" importance runs/ways --json
+drop=$(drop_of column:a click) columns=$(grep -o '"columns".*' "$out")
+check "the column is worth what shuffling it in the file costs" within -0.04 "$(awk "BEGIN { print $drop - $worth }")" 0.04
+check "which its own feature does not show" within -0.01 "$(drop_of a click)" 0.1
+same "every column is listed with its features" "a a copy odd both b b noise noise" \
+    "$(grep -o '"column":[^]]*' "$out" | sed -E 's/"(column|features)":\[?//g; s/,/ /g' | xargs)"
+expect_exit 0 "columns alone, on two workers" ranks 3 "$MTPS" importance runs/ways --columns --json
+same "have the same numbers" "$columns" "$(grep -o '"columns".*' "$out")"
+check "without their single features" test -z "$(drop_of copy click)"
+expect_exit 0 "one column" "$MTPS" importance runs/ways --feature column:a --json
+same "has the same number, too" "$drop" "$(drop_of column:a click)"
+check "and leaves the stored result alone" grep -q noise runs/ways/importance.json
+expect_exit 0 "a report with slices" "$MTPS" report runs/ways --by b
+expect_exit 0 "and then importance" "$MTPS" importance runs/ways --columns --repeats 1
+check "keeps the slices" grep -q '"by":{"b"' runs/ways/report.html
+
+expect_error 64 "does not go with" "columns and features" "$MTPS" importance runs/small --columns --feature a
 expect_error 64 "no feature 'nois'" "a feature that is not there" "$MTPS" importance --ckpt runs/small --feature nois
 expect_error 64 "repeats" "no repeats" "$MTPS" importance --ckpt runs/small --repeats 0
 finish

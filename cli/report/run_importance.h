@@ -1,0 +1,13 @@
+/* Keeps the result of `mtps importance` in a run directory, for the run's report. */
+#ifndef MTPS_CLI_REPORT_RUN_IMPORTANCE_H
+#define MTPS_CLI_REPORT_RUN_IMPORTANCE_H
+
+#include <jansson.h>
+
+#define IMPORTANCE_FILE "importance.json"
+
+/* Writes that file, and renews report.html. It does nothing unless run_dir is a run directory that the
+ * user may write to. A failure is a warning, since the command has printed its result. */
+void run_importance_store(const char *run_dir, const json_t *result, const char *program);
+
+#endif

@@ -1,0 +1,27 @@
+/* For each column, the features that are computed from it (data/feature/column_sources.h). Shuffling
+ * them together shows what the column is worth, since each alone may only repeat the others. */
+#ifndef MTPS_WORKER_EVAL_COLUMN_GROUPS_H
+#define MTPS_WORKER_EVAL_COLUMN_GROUPS_H
+
+#include "data/feature/column_sources.h"
+#include "worker/eval/importance.h"
+
+/* A group's name is this prefix and the name of its column. */
+#define COLUMN_GROUP_PREFIX "column:"
+
+struct column_groups {
+    struct column_sources columns;
+    struct importance_group *v; /* [columns.n] */
+    struct arena arena;
+};
+
+/* Covers the schema's first n_features. Close the result also after a failure. */
+enum status column_groups_find(const struct schema *s, size_t n_features,
+                               struct column_groups *out, struct error *err) MUST_USE;
+void column_groups_close(struct column_groups *g);
+
+/* The group with this name, or NULL. */
+const struct importance_group *column_groups_named(const struct column_groups *g,
+                                                   const char *name);
+
+#endif
