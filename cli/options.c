@@ -510,6 +510,8 @@ static error_t on_argument(int key, char *value, struct argp_state *state)
         p->status = read_option(p, i, value);
     else if (key != ARGP_KEY_ARG)
         return ARGP_ERR_UNKNOWN;
+    else if (p->open_list && p->open_list->type == CLI_NAMES)
+        p->status = cli_store(&p->shared, p->open_list, value);
     else if (p->open_list)
         p->status = append(&p->shared, p->open_list, value);
     else

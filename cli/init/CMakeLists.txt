@@ -6,7 +6,7 @@ mtps_library(init
     columns/guess_label_values.c columns/guess_leak.c columns/guess_names.c columns/guess_profile.c
     columns/guess_split.c columns/guess_tally.c columns/guess_task.c columns/guess_vocabulary.c
     columns/guess_commas.c columns/guess_vectors.c columns/guess_words.c columns/vector_survey.c
-    columns/guess_currency.c columns/joined_numbers.c columns/wrapped_columns.c
+    columns/dropped_columns.c columns/guess_currency.c columns/joined_numbers.c columns/wrapped_columns.c
     impressions/counters.c impressions/list_weights.c impressions/survey.c
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_entries.c import/easyrec_inputs.c import/easyrec_networks.c import/easyrec_sequences.c
@@ -24,7 +24,7 @@ mtps_library(init
     sniff/guess_locale.c sniff/guess_reader.c sniff/guess_sparse.c sniff/guess_table.c
     sniff/guess_title_lines.c
     times/formula.c times/parts.c times/prepare.c times/tell.c
-    tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
+    tune/constant_loss.c tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
     write/guess_features.c write/guess_text.c write/guess_yaml.c
   PUBLIC mtps::base mtps::config mtps::raw
   PRIVATE mtps::math mtps::store PkgConfig::JANSSON)

@@ -34,7 +34,7 @@ struct argument_list {
 
 struct args {
     struct common_args common;
-    struct argument_list files, eval, labels, joins, columns, ids;
+    struct argument_list files, eval, labels, joins, columns, ids, drop;
     const char *output, *paddlerec, *easyrec;
     struct guess_request q; /* without its lists and dates */
     int dates; /* enum date_order */
@@ -64,6 +64,9 @@ static enum status check_step_options(struct cli_parser *p)
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
+    if (a->drop.n && (a->feed || a->paddlerec || a->easyrec))
+        return cli_refuse(p, "--drop cannot be used with an imported model or --from-feed; "
+                             "remove the features from that file instead");
     if (a->feed || a->actions.n) return check_step_options(p);
     if (!a->files.n && a->q.command) a->files.v[a->files.n++] = SOURCE_STREAM;
     if (!a->files.n && !a->paddlerec && !a->easyrec)
@@ -117,6 +120,8 @@ static const struct cli_option options[] = {
      .help = "column names, for files without a header line"},
     {"ids", 0, "NAME,...", AS_NAMES(ids.v, ids.n, VALUES),
      .help = "treat these columns as categorical ids, even if their values look like numbers or timestamps"},
+    {"drop", 0, "COL...", AS_NAMES(drop.v, drop.n, VALUES), .several = true,
+     .help = "leave these columns out of the draft, for example because they leak a label"},
     {"rows", 0, "N", AS_WHOLE(q.rows, 1, UINT64_MAX), .help = "number of rows to inspect (default: 100000)"},
     {"quick", AS_FLAG(quick),
      .help = "skip the trial training runs and choose layer sizes and training length by rule"},
@@ -260,7 +265,7 @@ static void tell_of_log(const struct guess_retrieval *r)
 static void tell(const struct args *a, struct guess *g)
 {
     const char *labels = NULL, *outcomes = NULL;
-    size_t n_left_out = 0, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
+    size_t n_left_out = g->hidden.n, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
     if (g->retrieval) tell_of_log(g->retrieval);
     if (g->impressions) impressions_tell_roles(g);
     if (!a->paddlerec && !a->easyrec) times_tell(g);
@@ -288,7 +293,7 @@ static void tell(const struct args *a, struct guess *g)
     char done[128] = "imported";
     if (g->rows_seen || !(a->paddlerec || a->easyrec))
         snprintf(done, sizeof done, "inspected %llu rows: %zu columns (%zu dropped),",
-                 rows_read(g), g->n_columns, n_left_out);
+                 rows_read(g), g->n_columns + g->hidden.n, n_left_out);
     log_line(LOG_INFO, "init", "%s %zu task%s%s%s", done, n_tasks,
              n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
@@ -319,6 +324,7 @@ static enum status run(const struct args *a, struct error *err)
     q.joins = list(&a->joins);
     q.columns = list(&a->columns);
     q.ids = list(&a->ids);
+    q.drop = list(&a->drop);
     q.dates = (enum date_order)a->dates;
     q.may_retrieve = !a->paddlerec && !a->easyrec;
     struct guess *g = NULL;

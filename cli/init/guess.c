@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/columns/joined_numbers.h"
 #include "cli/init/columns/wrapped_columns.h"
@@ -128,6 +129,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
         TRY(guess_keep_names(g, &before, err));
         TRY(guess_compare_headers(&g->data.train, err));
     }
+    TRY(dropped_columns_take(g, q, err));
     TRY(shown_lists_find(g, q, err));
     TRY(guess_vectors_find(g, q, err));
     TRY(guess_profile(g, q->rows, err));
@@ -139,6 +141,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     if (!g->retrieval) {
         TRY(guess_tasks(g, q, err));
         shown_lists_drop_unused(g);
+        dropped_columns_leave_out(g);
         mark_role(g, q->user);
         mark_role(g, q->item);
         TRY(guess_kinds(g, err));

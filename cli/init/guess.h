@@ -23,6 +23,7 @@ struct guess_request {
     struct list_cfg joins;  /* side tables, each FILE:KEY; may be empty */
     struct list_cfg columns; /* names, for files without a header line; may be empty */
     struct list_cfg ids;     /* columns that are ids, whatever they look like; may be empty */
+    struct list_cfg drop;    /* columns that the draft must not use; may be empty */
     const char *command;     /* prints the rows (data.command, as one text); NULL: none */
     /* Columns of a log of events, and a value of `event`. NULL: not named. Each asks for
      * retrieval, unless there are `labels` or a `group`. */
@@ -196,6 +197,8 @@ struct guess {
     const char **names; /* [n_columns] of the columns, once data have been read */
     struct text_set index; /* of these names */
     size_t n_columns;
+    /* The names of --drop, and those of them that are not among `columns`, since no label reads them. */
+    struct list_cfg dropped, hidden;
     struct guess_vector *vectors; /* of the side tables; they are not among `columns` */
     const struct guess_shape *shapes; /* [n_columns]; NULL: no trees were fitted */
     struct guess_task *tasks;

@@ -3,6 +3,7 @@
  * guess_read() runs these stages in order:
  *
  *   guess_layout         sniff/guess_layout.c     file format, column names, side tables
+ *   dropped_columns_take columns/dropped_columns.c   the columns of --drop
  *   shown_lists_find     impressions/shown_lists.c   lists that become rows
  *   guess_profile        columns/guess_profile.c  statistics of every column
  *   times_prepare        times/prepare.c          times in parts, or with placeholders
@@ -174,6 +175,8 @@ enum status guess_profile_sample(struct guess *g, struct row_sample *sample, str
 enum status guess_profile_again(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 /* Makes two labels of "a,b", unless a column has that name. */
 enum status guess_split_labels(struct guess *g, struct guess_request *q, struct error *err) MUST_USE;
+/* Whether a named label is this column, or is computed from it. */
+bool guess_labels_read(const struct guess *g, const struct guess_request *q, const char *column);
 /* Lets some training files lack the columns of some named labels, as they may in training. */
 enum status guess_allow_absent_labels(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 /* Warns if later files have other columns that the first one lacks, which the draft cannot use. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_currency.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
@@ -467,6 +468,7 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     own.n_joins = 0;
     TRY(raw_columns_read(&own, &own.train, &known, err));
     take_as_list(g, &known);
+    dropped_columns_hide(g, &known);
     for (g->n_own = 0; g->n_own < known.n && known.owner[g->n_own] == -1;) g->n_own++;
     g->found = guess_copy(g, known.found);
     g->cause = guess_copy(g, known.cause);
@@ -474,7 +476,9 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
     take_as_list(g, &known);
     guess_vectors_leave_out(g, &known);
-    enum status st = guess_reserve_columns(g, known.n, err);
+    enum status st = dropped_columns_check(g, &known, err);
+    dropped_columns_hide(g, &known);
+    if (st == ST_OK) st = guess_reserve_columns(g, known.n, err);
     for (size_t i = 0; st == ST_OK && i < known.n; i++) st = guess_add_column(g, known.names[i], known.owner[i], err);
     raw_columns_close(&known);
     TRY(st);

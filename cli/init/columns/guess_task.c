@@ -35,6 +35,21 @@ static size_t given_name(const char *text)
     return text[n] == '=' && text[n + 1] != '=' ? n : 0;
 }
 
+bool guess_labels_read(const struct guess *g, const struct guess_request *q, const char *column)
+{
+    bool reads = guess_contains(q->labels.v, q->labels.n, column);
+    for (size_t k = 0; k < q->labels.n && !reads; k++) {
+        const size_t n = given_name(q->labels.v[k]);
+        const struct text_cfg label = {q->labels.v[k] + (n ? n + 1 : 0), {"--label", 1, 1}, &g->data.values};
+        struct expr *e;
+        reads = !strcmp(label.text, column);
+        if (expr_parse(&label, NULL, 0, &e, NULL) != ST_OK) continue;
+        for (size_t i = 0; i < expr_n_columns(e); i++) reads |= !strcmp(expr_column(e, i), column);
+        expr_destroy(e);
+    }
+    return reads;
+}
+
 /* "rating >= 4" -> rating_ge_4. */
 static const char *name_of_expression(struct guess *g, const char *text)
 {

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/vector_survey.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/retrieval/guess_retrieval.h"
@@ -332,6 +333,7 @@ enum status guess_vectors_find(struct guess *g, const struct guess_request *q,
     /* An imported model has no tables of vectors. */
     if (!g->data.n_joins || !q->may_retrieve) return ST_OK;
     TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
+    dropped_columns_hide(g, &known);
     for (size_t join = g->data.n_joins; st == ST_OK && join-- > 0;)
         st = inspect(g, q, &known, join, err);
     raw_columns_close(&known);

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
@@ -93,7 +94,7 @@ static bool has_name(const struct counter_draft *d, const char *name)
 {
     for (size_t i = 0; i < d->n; i++)
         if (!strcmp(d->v[i].name, name)) return true;
-    return guess_find(d->g, name) != NULL;
+    return guess_find(d->g, name) || guess_is_dropped(d->g, name);
 }
 
 /* The feature is the counter's name between `before` and `after`. */

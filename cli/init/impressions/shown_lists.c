@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vocabulary.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/write/guess_text.h"
@@ -225,7 +226,7 @@ static bool has_column(const struct list_sample *s, const char *name)
 {
     SAMPLE_COLUMNS (c, s)
         if (!strcmp(c->name, name)) return true;
-    return false;
+    return guess_is_dropped(s->g, name);
 }
 
 /* A side table whose key the rows lack describes the items. */
@@ -280,6 +281,7 @@ enum status shown_lists_find(struct guess *g, struct guess_request *q, struct er
     struct data_cfg own = g->data;
     own.n_joins = 0;
     TRY(raw_columns_read(&own, &own.train, &known, err));
+    dropped_columns_hide(g, &known);
     enum status st =
         known.n && known.n <= MOST_COLUMNS ? read_sample(&s, &own, &known, err) : ST_OK;
     if (st == ST_OK && s.n_cells) st = find_shown(&s, &list, err);

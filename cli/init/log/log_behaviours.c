@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_words.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
@@ -267,7 +268,7 @@ static bool is_name_taken(struct guess *g, const struct guess_retrieval *r,
     for (size_t i = 0; i < r->n_behaviours; i++)
         if (!strcmp(r->behaviours[i].name, name)) return true;
     return word_is_one_of(name, reserved) || guess_find(g, name) ||
-           guess_quoted(g, name) != name;
+           guess_is_dropped(g, name) || guess_quoted(g, name) != name;
 }
 
 /* "Add to cart" gives add_to_cart, and 4 gives event_4. */

@@ -1,4 +1,5 @@
 /* Runs the search for the roles of the columns, which all drafts share. */
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
 
@@ -80,7 +81,8 @@ enum column_rank { RANK_NAMED, RANK_ID, RANK_FLAG, RANK_NUMBER, RANK_NEVER };
 
 static enum column_rank rank_of(const struct guess *g, const struct guess_column *c)
 {
-    if (c->kind == GUESS_LIST || c->width > 1 || c->said >= SAID_BAG || !*c->name)
+    if (c->kind == GUESS_LIST || c->width > 1 || c->said >= SAID_BAG || !*c->name ||
+        guess_is_dropped(g, c->name))
         return RANK_NEVER;
     if (g->n_own <= EVENT_COLUMNS || c->read || c->doubt || c->time ||
         name_tells_role(c->name) || name_tells_reaction(c->name))

@@ -160,12 +160,15 @@ enum status guess_respell_request(struct guess *g, struct guess_request *q,
     struct raw_columns known;
     TRY(guess_copy_list(g, q->labels.v, q->labels.n, &q->labels, err));
     TRY(guess_copy_list(g, q->ids.v, q->ids.n, &q->ids, err));
+    TRY(guess_copy_list(g, q->drop.v, q->drop.n, &q->drop, err));
     /* The next stage reports a file that cannot be read. */
     if (raw_columns_read(&g->data, &g->data.train, &known, NULL) != ST_OK) return ST_OK;
     const struct list_cfg columns = {.v = (const char **)known.names, .n = known.n};
     for (size_t i = 0; i < q->labels.n; i++)
         q->labels.v[i] = respelt_label(g, &columns, q->labels.v[i]);
     for (size_t i = 0; i < q->ids.n; i++) q->ids.v[i] = respelt(g, &columns, q->ids.v[i]);
+    for (size_t i = 0; i < q->drop.n; i++)
+        q->drop.v[i] = respelt(g, &columns, q->drop.v[i]);
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++)
         *roles[i] = respelt(g, &columns, *roles[i]);
     raw_columns_close(&known);

@@ -4,6 +4,7 @@
 #include "cli/init/impressions/list_weights.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/survey.h"
+#include "cli/init/tune/constant_loss.h"
 #include "cli/init/tune/guess_search.h"
 
 #include <math.h>
@@ -187,6 +188,7 @@ struct search {
     bool is_by_user;      /* ids recur in the sample as they do in the log */
     const char *gains;    /* of the trials so far, for the draft's comment */
     double budget, spent;
+    double least_loss; /* of the trials that ran to their end */
     struct recipe best;
     struct trial_result result;               /* of best; NaN until a trial succeeds */
     struct trial_result stages[TRIAL_STAGES]; /* of best, if trials have stages */
@@ -322,6 +324,7 @@ static enum status attempt(struct search *t, const struct recipe *r, const char 
     t->improved =
         t->n_tried++ ? o.share == 1 && o.gain > o.needed : !isnan(o.result.loss);
     tell(t, what, &o);
+    if (o.share == 1) t->least_loss = fmin(t->least_loss, o.result.loss);
     if (t->improved) {
         t->best = *r;
         t->result = o.result;
@@ -578,6 +581,42 @@ static enum status prepare_trials(struct search *t, struct error *err)
     return ST_OK;
 }
 
+/* A list loss gives up some log loss for the order, and of the losses for numbers only mse aims at the RMSE. */
+static bool trains_for_its_loss(const struct search *t)
+{
+    for (size_t k = 0; k < t->g->n_tasks; k++)
+        if (t->g->tasks[k].loss != LOSS_BCE && t->g->tasks[k].loss != LOSS_MSE)
+            return false;
+    return t->best.list_weight == 0;
+}
+
+/* Warns if no trial has a lower loss than a constant prediction has on the same rows. */
+static enum status compare_with_constant(struct search *t, struct error *err)
+{
+    struct guess *g = t->g;
+    double constant = 1, chance = 0;
+    const bool orders_rows = t->result.auc > 0.5 + 3 * sqrt(t->result.variance);
+    if (orders_rows && !trains_for_its_loss(t)) return ST_OK;
+    if (g->valid_where || t->n_folds > 1) {
+        const char *rows = g->data.train.where.text;
+        if (g->valid_where) rows = both(g, rows, g->valid_where);
+        TRY(constant_loss_where(g, rows, &constant, err));
+    } else if (orders_rows) { /* only the trials know which random rows they had */
+        chance = 2 * constant_loss_error(g, t->sampled - t->rows);
+    }
+    if (t->least_loss <= constant + chance) return ST_OK;
+    log_line(
+        LOG_WARN, "init",
+        "every trial is worse than a constant prediction "
+        "(relative loss %.4f at best, against %.4f), so the tuned settings may be poor; %s",
+        t->least_loss, constant,
+        orders_rows ? "the model may overfit, or the labels may drift: "
+                      "compare the draft with one of --quick, and with fewer train.epochs"
+                    : "the columns tell little about the labels: "
+                      "check the labels, or add features or rows");
+    return ST_OK;
+}
+
 /* The steps are ordered by their usual gain, because the budget may end before the last. */
 static enum status run_trials(struct search *t, struct error *err)
 {
@@ -607,7 +646,8 @@ static enum status run_trials(struct search *t, struct error *err)
     if (!t->best.counters) TRY(try_features(t, err));
     TRY(try_regularisation(t, err));
     if (t->best.counters) TRY(try_features(t, err));
-    return try_ensemble(t, err);
+    TRY(try_ensemble(t, err));
+    return compare_with_constant(t, err);
 }
 
 /* Replaces *recipe by the best one and sets g->trial_note, if some trial succeeds. */
@@ -617,6 +657,7 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
     struct guess trial = *g;
     const struct findings f = findings_of(g, g->shapes);
     struct search t = {.g = &trial,
+                       .least_loss = HUGE_VAL,
                        .best = *recipe,
                        .result = {.auc = (double)NAN, .loss = (double)NAN}};
     t.best.screened = f.weak && f.strong;

@@ -1,5 +1,6 @@
 /* Trials run as children, so that one that fails cannot harm init. */
 #include "cli/init/impressions/roles.h"
+#include "cli/init/tune/constant_loss.h"
 #include "cli/init/tune/guess_trial_runner.h"
 
 #include <errno.h>
@@ -19,7 +20,6 @@
 #include "common/base/os/file.h"
 #include "common/base/os/scratch.h"
 #include "common/base/text/csv_quote.h"
-#include "common/math/fmath.h"
 #include "common/store/run_log.h"
 #include "data/raw/convert/raw_convert.h"
 
@@ -95,14 +95,6 @@ static double metric(const json_t *metrics, const char *name, double otherwise)
     return json_is_number(value) ? json_number_value(value) : otherwise;
 }
 
-/* The loss of always predicting the mean label. */
-static double plain_loss(const struct guess_task *t)
-{
-    double mean = t->sum / (double)t->labelled;
-    if (t->loss != LOSS_BCE) return sqrt(t->squares / (double)t->labelled - mean * mean);
-    return -mean * fmath_log(mean) - (1 - mean) * fmath_log(1 - mean);
-}
-
 /* Reads one line of metrics.jsonl. The last of the wanted validations counts. */
 static void read_line(void *arg, const struct run_log_line *line)
 {
@@ -119,7 +111,7 @@ static void read_line(void *arg, const struct run_log_line *line)
             s->result.users = metric(metrics, "users", 0);
             continue;
         }
-        double plain = plain_loss(t), n = (double)s->g->n_tasks;
+        double plain = constant_loss(t), n = (double)s->g->n_tasks;
         double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
         double auc = metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5);
         if (has_lists(s->g))
@@ -318,6 +310,25 @@ static enum status copy_row(void *arg, const struct raw_row *row, struct error *
     return w->text.failed ? guess_no_memory(err) : ST_OK;
 }
 
+/* The copy is one file, so it must hold what the names of folders or only later files gave.
+ * A hidden column may be the key of a join. */
+static enum status list_columns(struct guess *g, struct list_cfg *out, struct error *err)
+{
+    struct raw_columns known;
+    if (!ARENA_ARRAY(g->arena, out->v, g->n_columns + g->hidden.n))
+        return guess_no_memory(err);
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (i < g->n_own || g->columns[i].of_path) out->v[out->n++] = g->names[i];
+    if (!g->hidden.n || !g->data.n_joins) return ST_OK;
+    TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
+    for (size_t i = 0; i < known.n; i++)
+        if (known.owner[i] < 0 &&
+            guess_contains(g->hidden.v, g->hidden.n, known.names[i]))
+            out->v[out->n++] = guess_copy(g, known.names[i]);
+    raw_columns_close(&known);
+    return ST_OK;
+}
+
 enum status trial_runner_sample(struct trial_runner *r, const char *hash, double share,
                                 struct error *err)
 {
@@ -327,11 +338,7 @@ enum status trial_runner_sample(struct trial_runner *r, const char *hash, double
     const char *path = guess_print(g, "%s/sample", r->dir);
     const char *part = hash ? guess_print(g, "%s %% %d", hash, SAMPLE_PARTS) : "missing";
     struct sample_writer w = {.g = g, .share = share};
-    /* The copy is one file, so it must hold what the names of folders or only later files gave. */
-    if (!ARENA_ARRAY(g->arena, w.columns.v, g->n_columns)) return guess_no_memory(err);
-    for (size_t i = 0; i < g->n_columns; i++)
-        if (i < g->n_own || g->columns[i].of_path)
-            w.columns.v[w.columns.n++] = g->names[i];
+    TRY(list_columns(g, &w.columns, err));
     struct row_sample rows = {ROW_SAMPLE_ALL, w.columns.v, w.columns.n, copy_row,
                               .arg = &w};
     enum status st = times_sample(

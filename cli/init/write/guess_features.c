@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vectors.h"
 #include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
@@ -80,7 +81,8 @@ static void write_names(struct guess *g, const struct guess_column *const *v, si
 
 const char *guess_free_name(struct guess *g, const char *name)
 {
-    while (*name && (guess_find(g, name) || guess_is_vector(g, name))) name = guess_print(g, "%s_", name);
+    while (*name && (guess_find(g, name) || guess_is_vector(g, name) || guess_is_dropped(g, name)))
+        name = guess_print(g, "%s_", name);
     return name;
 }
 
@@ -413,7 +415,7 @@ static void write_vectors(struct guess *g, struct buffer *b)
 static void write_time_feature(struct guess *g, const char *name, const char *expr,
                                const char *end, struct buffer *b)
 {
-    if (guess_find(g, name)) name = guess_print(g, "%s_of_row", name);
+    if (guess_find(g, name) || guess_is_dropped(g, name)) name = guess_print(g, "%s_of_row", name);
     buffer_printf(b, "  - {name: %s", guess_free_name(g, name));
     text_entry(b, ", expr: ", expr, end);
 }
@@ -458,6 +460,17 @@ static void write_dates(struct guess *g, struct buffer *b)
     }
 }
 
+static void write_unused(const char *name, const char *why, bool *first, struct buffer *b)
+{
+    if (*first) text_comment(b, 2, "Columns that are not used as features, each with the reason:");
+    *first = false;
+    buffer_puts(b, "  #   ");
+    text_clean(b, name);
+    buffer_printf(b, "%*s  ", (int)(strlen(name) < 24 ? 24 - strlen(name) : 0), "");
+    text_clean(b, why);
+    buffer_puts(b, "\n");
+}
+
 static void write_left_out(const struct guess *g, struct buffer *b)
 {
     bool first = true;
@@ -466,17 +479,9 @@ static void write_left_out(const struct guess *g, struct buffer *b)
         bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays && !g->plan.trend;
         const char *why = c->kind == GUESS_OUT ? c->why : why_unused(g, c);
         if ((!why && !time) || is_date_feature(g, c)) continue;
-        if (first)
-            text_comment(b, 2,
-                         "Columns that are not used as features, each with the reason:");
-        first = false;
-        buffer_puts(b, "  #   ");
-        text_clean(b, c->name);
-        buffer_printf(b, "%*s  ", (int)(strlen(c->name) < 24 ? 24 - strlen(c->name) : 0),
-                      "");
-        text_clean(b, time ? "a timestamp" : why);
-        buffer_puts(b, "\n");
+        write_unused(c->name, time ? "a timestamp" : why, &first, b);
     }
+    for (size_t i = 0; i < g->hidden.n; i++) write_unused(g->hidden.v[i], DROPPED_REASON, &first, b);
 }
 
 /* All in one comment: wide data have hundreds. */

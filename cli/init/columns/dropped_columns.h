@@ -1,0 +1,25 @@
+/* The columns of --drop. They are hidden before any stage looks at the rows, so they become no
+ * feature, counter, role or detected label. A named label or a join may still read one. */
+#ifndef MTPS_CLI_INIT_COLUMNS_DROPPED_COLUMNS_H
+#define MTPS_CLI_INIT_COLUMNS_DROPPED_COLUMNS_H
+
+#include "cli/init/guess.h"
+
+#define DROPPED_REASON "left out with --drop"
+
+struct raw_columns;
+
+/* Sets g->dropped and g->hidden. ST_USAGE if another option gives such a column a use. */
+enum status dropped_columns_take(struct guess *g, const struct guess_request *q,
+                                 struct error *err) MUST_USE;
+/* ST_USAGE unless all of them are among the known columns. */
+enum status dropped_columns_check(const struct guess *g, const struct raw_columns *known,
+                                  struct error *err) MUST_USE;
+/* Removes g->hidden from the known columns. */
+void dropped_columns_hide(const struct guess *g, struct raw_columns *known);
+/* After guess_tasks(), keeps those that a label reads from becoming features. */
+void dropped_columns_leave_out(struct guess *g);
+
+bool guess_is_dropped(const struct guess *g, const char *name);
+
+#endif
