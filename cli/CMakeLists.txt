@@ -10,6 +10,7 @@ mtps_library(cli
     cli.c options.c
     cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
     config/queries.c
+    hints/shell_command.c hints/valid_rows.c
     plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
@@ -57,7 +58,7 @@ add_executable(mtps
   retrain/cmd_retrain.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
-  weights/feed.c weights/stored_scores.c)
+  weights/feed.c weights/needed_keys.c weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE
   mtps::retrain mtps::eval mtps::compare mtps::job mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
 add_dependencies(mtps mtps_build_id)

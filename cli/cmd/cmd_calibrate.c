@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include "build_id.h"
+#include "cli/hints/valid_rows.h"
+#include "cli/job/holdout.h"
 #include "cli/job/scoring.h"
 #include "cli/report/run_page.h"
 #include "common/store/ckpt/ckpt_merge.h"
@@ -21,6 +23,7 @@ enum { MAX_FILES = 4096, MAX_NAME = 255 };
 
 struct args {
     struct scoring_args scoring;
+    struct typed_command typed;
     const char *output;
     const char *files[MAX_FILES]; /* in place of data.valid */
     size_t n_files;
@@ -49,22 +52,38 @@ static const struct cli_syntax command_line = {
              "Example:\n"
              "  mtps calibrate runs/my new.csv -o runs/calibrated"};
 
+/* A model to calibrate: the run's own, or that of its first training (data.holdout). */
+struct model_copy {
+    struct settings *settings;
+    char *from, *to; /* its checkpoints; only the leader gets `to` */
+    const char *run_dir;
+    unsigned uses;
+    const struct model_copy *stands_for; /* NULL for the run's own */
+};
+
+static void model_copy_close(struct model_copy *m)
+{
+    settings_destroy(m->settings);
+    mem_free(m->from);
+    mem_free(m->to);
+}
+
 /* ---- settings ---- */
 
 /* A configuration without `calibration` gets the defaults. */
-static enum status load_settings(struct args *a, char **path, struct settings **out,
-                                 struct error *err)
+static enum status load_settings(const struct scoring_args *a, char **path,
+                                 struct settings **out, struct error *err)
 {
-    struct scoring_args with = a->scoring;
+    struct scoring_args with = *a;
     size_t n = with.common.n_sets++;
-    TRY(scoring_settings(&a->scoring, path, out, err));
+    TRY(scoring_settings(a, path, out, err));
     if ((*out)->calibration.given) return ST_OK;
     settings_destroy(*out);
     *out = NULL;
     with.ckpt = *path;
     with.common.sets = mem_array(n + 1, sizeof *with.common.sets);
     if (!with.common.sets) return mem_error(err, "--set", n * sizeof *with.common.sets);
-    for (size_t i = 0; i < n; i++) with.common.sets[i] = a->scoring.common.sets[i];
+    for (size_t i = 0; i < n; i++) with.common.sets[i] = a->common.sets[i];
     with.common.sets[n] = "calibration={}";
     char *again = NULL;
     enum status st = scoring_settings(&with, &again, out, err);
@@ -73,22 +92,26 @@ static enum status load_settings(struct args *a, char **path, struct settings **
     return st;
 }
 
-/* Chooses the data sets to open. The columns are named by data.eval if there is one. */
-static enum status choose_data(struct args *a, struct settings *s, unsigned *uses,
-                               struct error *err)
+/* Chooses the data sets to open. The columns are named by data.eval if there is one. A first
+ * training reads only what its run does, so given files need no training files. */
+static enum status choose_data(struct args *a, struct model_copy *m, struct error *err)
 {
+    struct settings *s = m->settings;
     const struct source_cfg files = scoring_files(s, a->files, a->n_files, "FILE");
-    *uses = SESSION_VALID | (s->data.eval.files.n ? SESSION_EVAL : SESSION_TRAIN);
-    if (a->n_files && s->data.eval.files.n) {
+    const bool has_eval = s->data.eval.files.n && !m->stands_for;
+    m->uses = SESSION_VALID | (has_eval ? SESSION_EVAL : SESSION_TRAIN);
+    if (a->n_files && has_eval) {
         s->data.valid = (struct valid_cfg){.given = true, .source = files};
     } else if (a->n_files) {
         s->data.eval = files;
-        *uses = SESSION_EVAL;
+        m->uses = SESSION_EVAL;
     } else if (!s->data.valid.given) {
+        const struct model_command command = {a->typed, &a->scoring.common,
+                                              a->scoring.ckpt};
         error_set(err, ST_USAGE, "the configuration has no data.valid to calibrate on");
-        return error_hint(
-            err, ST_USAGE,
-            "name files of labelled rows that the model was not trained on");
+        error_hint(err, ST_USAGE,
+                   "name files of labelled rows that the model was not trained on");
+        return valid_rows_hint_training(&command, m->from, s, err);
     }
     return ST_OK;
 }
@@ -182,34 +205,50 @@ static bool add_eval(json_t *result, const struct settings *s,
     return !(json_object_set_new(result, "eval", tasks) | failed);
 }
 
-/* on_eval[n_scores] are the calibrated model's metrics on data.eval, or NULL. */
-static enum status write_run(const struct args *a, const struct job *j, const char *from,
-                             json_t *comparison, const struct metric_result *on_eval,
-                             struct error *err)
+static enum status add_counterpart(json_t *result, const char *checkpoint,
+                                   struct error *err)
 {
-    char *path = NULL;
-    TRY(write_checkpoint(j, from, a->output, &path, err));
+    struct ckpt *ckpt;
+    TRY(ckpt_open(checkpoint, false, &ckpt, err));
+    int failed =
+        json_object_set_new(result, HOLDOUT_STANDS_FOR, json_string(ckpt_sha256(ckpt)));
+    ckpt_close(ckpt);
+    return failed ? mem_error(err, "result", sizeof *result) : ST_OK;
+}
+
+static enum status print_result(json_t *result, const char *checkpoint, bool as_json,
+                                struct error *err)
+{
+    if (as_json) return cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), err);
+    calibrator_print(json_object_get(result, "calibrated"), stdout);
+    printf("checkpoint    %s\n", checkpoint);
+    return ST_OK;
+}
+
+/* on_eval[n_scores] are the calibrated model's metrics on data.eval, or NULL. */
+static enum status write_run(const struct args *a, const struct job *j,
+                             struct model_copy *m, json_t *comparison,
+                             const struct metric_result *on_eval, struct error *err)
+{
+    TRY(write_checkpoint(j, m->from, m->run_dir, &m->to, err));
     json_t *result = json_pack("{s:I, s:s*, s:O}", "steps", (json_int_t)j->step,
-                               "checkpoint", path, "calibrated", comparison);
+                               "checkpoint", m->to, "calibrated", comparison);
     held_out_add_json(j->session, result);
     bool whole = result && (!on_eval || add_eval(result, j->settings, on_eval));
-    enum status st = whole ? write_report(j, a->output, result, err)
-                           : mem_error(err, "result", sizeof *result);
-    if (st == ST_OK && a->scoring.common.json) {
-        st = cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), err);
-    } else if (st == ST_OK) {
-        calibrator_print(comparison, stdout);
-        printf("checkpoint    %s\n", path);
-    }
+    enum status st = whole ? ST_OK : mem_error(err, "result", sizeof *result);
+    if (st == ST_OK && m->stands_for)
+        st = add_counterpart(result, m->stands_for->to, err);
+    if (st == ST_OK) st = write_report(j, m->run_dir, result, err);
+    if (st == ST_OK && !m->stands_for)
+        st = print_result(result, m->to, a->scoring.common.json, err);
     json_decref(result);
-    mem_free(path);
     return st;
 }
 
 /* ---- the command ---- */
 
-static enum status calibrate(const struct args *a, struct job *j, const char *path,
-                             struct error *err)
+static enum status fit_and_write(const struct args *a, struct job *j,
+                                 struct model_copy *m, struct error *err)
 {
     struct session *s = j->session;
     struct scorer_spec scorer = {.session = s,
@@ -235,37 +274,83 @@ static enum status calibrate(const struct args *a, struct job *j, const char *pa
     if (st == ST_OK) st = calibrator_evaluate(&scorer, what, results, &comparison, err);
     if (st == ST_OK && j->leader) {
         warn_class_weights(j->settings, results, what);
-        st = write_run(a, j, path, comparison, has_eval ? results : NULL, err);
+        st = write_run(a, j, m, comparison, has_eval ? results : NULL, err);
     }
     json_decref(comparison);
     mem_free(results);
     return team_agree(s->team, st, err);
 }
 
+static enum status calibrate(const struct args *a, struct job *j, struct model_copy *m,
+                             struct error *err)
+{
+    const struct session_spec data = {
+        .settings = m->settings, .net = j->net, .uses = m->uses, .calibrates = true};
+    j->settings = m->settings;
+    TRY(job_data(j, &data, err));
+    TRY(scoring_check_rows(j, m->from, a->n_files ? "the given files" : NULL, err));
+    TRY(scoring_load(j, m->from, m->from, NULL, err));
+    return j->is_server ? ST_OK : fit_and_write(a, j, m, err);
+}
+
+static enum status calibrate_counterpart(struct args *a, struct job *j,
+                                         const char *checkpoint, struct model_copy *m,
+                                         struct error *err)
+{
+    struct scoring_args args = a->scoring;
+    args.ckpt = checkpoint;
+    args.stands_in = true;
+    enum status st = load_settings(&args, &m->from, &m->settings, err);
+    if (st == ST_OK) st = choose_data(a, m, err);
+    TRY(job_agree(j, st, "opening the first training", err));
+    return calibrate(a, j, m, err);
+}
+
+/* Only the first training can score the rows of data.holdout, so the new run needs it too. The
+ * run's own model is complete by now, so trouble is a warning. */
+static enum status add_first_training(struct args *a, struct job *j, struct model_copy *m,
+                                      struct error *err)
+{
+    const struct model_copy *own = m->stands_for;
+    TRY(job_reset(j, ST_OK, err));
+    char *checkpoint = j->leader ? holdout_counterpart(own->from) : NULL;
+    enum status st = job_tell(j, &checkpoint, err);
+    job_log_level(j, LOG_ERROR); /* it would repeat the warnings of the run's own model */
+    if (st == ST_OK && checkpoint) st = calibrate_counterpart(a, j, checkpoint, m, err);
+    job_log_level(j, LOG_WARN);
+    mem_free(checkpoint);
+    if (st == ST_OK || job_aborts(j, st)) return st;
+    if (j->leader)
+        log_line(
+            LOG_WARN, "calibration",
+            "the first training of data.holdout was not calibrated, so %s has no held-out metrics: %s",
+            own->run_dir, err->text);
+    return ST_OK;
+}
+
 int cmd_calibrate(int argc, char **argv)
 {
     static struct args a = {
         .scoring = {.servers = SIZE_MAX, .hash_first = true, .calibrates = true}};
-    struct settings *settings = NULL;
     struct error err = {0};
     struct job job;
-    char *path = NULL, dir[PATH_MAX];
-    unsigned uses = 0;
+    char dir[PATH_MAX];
+    a.typed = (struct typed_command){argc, argv, NULL};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
+    struct model_copy own = {.run_dir = a.output}, first = {.stands_for = &own};
     if (st == ST_OK) st = checkpoints_dir(a.output, dir, &err);
-    if (st == ST_OK) st = load_settings(&a, &path, &settings, &err);
-    if (st == ST_OK) st = choose_data(&a, settings, &uses, &err);
-    st = job_open(&job, settings, a.scoring.servers, st, &err);
-    const struct session_spec data = {
-        .settings = settings, .net = job.net, .uses = uses, .calibrates = true};
-    const char *eval_name = a.n_files ? "the given files" : NULL;
-    if (st == ST_OK) st = job_data(&job, &data, &err);
-    if (st == ST_OK) st = scoring_check_rows(&job, path, eval_name, &err);
-    if (st == ST_OK) st = scoring_load(&job, path, path, NULL, &err);
-    if (st == ST_OK && !job.is_server) st = calibrate(&a, &job, path, &err);
+    if (st == ST_OK) st = load_settings(&a.scoring, &own.from, &own.settings, &err);
+    if (st == ST_OK) st = choose_data(&a, &own, &err);
+    st = job_open(&job, own.settings, a.scoring.servers, st, &err);
+    if (st == ST_OK) st = calibrate(&a, &job, &own, &err);
+    if (st == ST_OK && own.settings && own.settings->holdout) {
+        snprintf(dir, sizeof dir, "%s/" SETTINGS_HOLDOUT_DIR, a.output);
+        first.run_dir = dir;
+        st = add_first_training(&a, &job, &first, &err);
+    }
     int code = job_close(&job, st, &err);
-    settings_destroy(settings);
-    mem_free(path);
+    model_copy_close(&first);
+    model_copy_close(&own);
     free(a.scoring.common.sets);
     return code;
 }

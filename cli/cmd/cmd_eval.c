@@ -6,6 +6,7 @@
 
 #include "cli/eval/against.h"
 #include "cli/eval/measure.h"
+#include "cli/hints/valid_rows.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/one_rank.h"
@@ -29,6 +30,7 @@ static const struct rows all_rows[] = {
 
 struct args {
     struct scoring_args scoring;
+    struct typed_command typed;
     const char *by;      /* expression, or NULL */
     const char *against; /* the served versions, or NULL */
     bool uncalibrated;
@@ -135,16 +137,17 @@ static bool lacks_column(const struct data_cfg *data, const char *name)
     return lacks;
 }
 
-static enum status check_rows(const struct args *a, const struct settings *s,
-                              struct error *err)
+static enum status check_rows(const struct args *a, const char *path,
+                              const struct settings *s, struct error *err)
 {
-    if (a->on->use == SESSION_VALID && !s->data.valid.given)
-        return error_set(err, ST_USAGE,
-                         "--on valid: data.valid is not given in the configuration");
     if (a->by && a->on->use != SESSION_EVAL)
         return error_set(err, ST_USAGE, "--by works on data.eval only, not with --on %s",
                          a->on->name);
-    return ST_OK;
+    if (a->on->use != SESSION_VALID || s->data.valid.given) return ST_OK;
+    const struct model_command command = {a->typed, &a->scoring.common, a->scoring.ckpt};
+    error_set(err, ST_USAGE, "--on valid: data.valid is not given in the configuration");
+    error_hint(err, ST_USAGE, "leave out --on for the test rows");
+    return valid_rows_hint_training(&command, path, s, err);
 }
 
 /* The recall of a retrieval task also needs the embedding rows of its whole catalogue. */
@@ -165,7 +168,7 @@ static enum status run(const struct args *a, struct job *j, const char *path,
                                 .keep_option = "--by"};
     struct text_cfg text = {
         .text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
-    enum status st = check_rows(a, j->settings, err);
+    enum status st = check_rows(a, path, j->settings, err);
     struct error syntax;
     /* Text that is no expression may still be a column's name, such as "is new". */
     bool as_column = a->by && expr_parse(&text, NULL, 0, &by, &syntax) != ST_OK;
@@ -256,6 +259,7 @@ int cmd_eval(int argc, char **argv)
     struct error err = {0};
     struct job job;
     char *path = NULL;
+    a.typed = (struct typed_command){argc, argv, NULL};
     const struct copies_of_command copies = one_rank_find_copies(argc, argv);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && !a.is_bundle)

@@ -10,6 +10,7 @@
 #include "cli/compare/compare_write.h"
 #include "cli/config/all_errors.h"
 #include "cli/config/from_rows.h"
+#include "cli/hints/shell_command.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
@@ -215,7 +216,11 @@ int cmd_compare(int argc, char **argv)
         .compare = {.vary = a.vary, .files = a.files, .n_files = 1, .seeds = 1, .on = {ON_EVAL}, .n_on = 1}};
     struct error err = {0};
     struct compare c = {0};
-    enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
+    struct buffer typed = {0}; /* parsing cuts some words apart */
+    shell_put_typed(&typed, &(struct typed_command){argc, argv, NULL}, NULL, NULL);
+    a.compare.typed = typed.text;
+    enum status st = typed.failed ? mem_error(&err, "command line", typed.n)
+                                  : cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = check_args(&a, &err);
     if (st == ST_OK) {
         cli_setup_log(&a.common);
@@ -232,6 +237,7 @@ int cmd_compare(int argc, char **argv)
     all_errors_tell(&a.common, true, st, &err);
     int code = cli_finish(st, &err);
     compare_close(&c);
+    buffer_close(&typed);
     mem_free(a.common.sets);
     return code;
 }

@@ -30,6 +30,7 @@ enum { COMPARE_MAX_SEEDS = 1000 };
 
 struct compare_args {
     enum log_level log_level;
+    const char *typed;       /* the command line, for hints */
     const char *const *sets; /* KEY=VALUE for every cell */
     size_t n_sets;
     const char **files; /* configurations; more than one is a key of its own, "config" */

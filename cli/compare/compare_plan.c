@@ -7,6 +7,7 @@
 #include "cli/compare/compare_planner.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
+#include "cli/hints/valid_rows.h"
 #include "cli/job/decide.h"
 #include "cli/job/inherit.h"
 #include "common/base/log.h"
@@ -282,8 +283,7 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
         error_set(p->err, ST_USAGE,
                   "--halving needs validation rows to rank the variants, but data.valid is not "
                   "given");
-        return error_hint(p->err, ST_USAGE,
-                          "for example --set 'data.valid={fraction: 0.1}'");
+        return valid_rows_hint_comparison(p->c->args->typed, s, p->err);
     }
     for (size_t i = 0; i < p->c->n_on; i++) {
         enum compare_on on = p->c->on[i];
@@ -293,6 +293,7 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
         error_set(p->err, ST_USAGE,
                   "data.%s is not given, so the variants cannot be evaluated on it",
                   compare_on_names[on]);
+        if (on == ON_VALID) return valid_rows_hint_comparison(p->c->args->typed, s, p->err);
         return error_hint(p->err, ST_USAGE,
                           "add it to the configuration, or choose other data with --on");
     }

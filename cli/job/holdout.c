@@ -406,6 +406,17 @@ enum status holdout_drop_checkpoints(const char *run_dir, struct error *err)
     return discard(path, err);
 }
 
+static bool stands_for(const json_t *first, const char *checkpoint)
+{
+    const char *sha256 = json_string_value(json_object_get(first, HOLDOUT_STANDS_FOR));
+    struct ckpt *ckpt;
+    struct error why;
+    if (!sha256 || ckpt_open(checkpoint, false, &ckpt, &why) != ST_OK) return false;
+    const bool is_same = !strcmp(sha256, ckpt_sha256(ckpt));
+    ckpt_close(ckpt);
+    return is_same;
+}
+
 static char *find_counterpart(const char *checkpoint, const char *run_dir,
                               struct arena *arena)
 {
@@ -419,6 +430,7 @@ static char *find_counterpart(const char *checkpoint, const char *run_dir,
     bool belong_together =
         json_object_get(run, "holdout") &&
         json_equal(json_object_get(run, "eval"), json_object_get(first, "eval"));
+    belong_together |= stands_for(first, checkpoint);
     json_decref(run);
     json_decref(first);
     if (!belong_together || !model || !path || !file_is_same(model, checkpoint))

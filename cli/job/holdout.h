@@ -61,5 +61,8 @@ enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUS
 /* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
  * (mem_free). It gives NULL otherwise. Whoever reads that checkpoint finds any damage. */
 char *holdout_counterpart(const char *checkpoint);
+/* `mtps calibrate` copies both models of such a run. This member of the result of the first training's copy has the
+ * SHA-256 of the checkpoint whose counterpart it is. */
+#define HOLDOUT_STANDS_FOR "stands_for"
 
 #endif

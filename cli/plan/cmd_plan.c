@@ -1,12 +1,12 @@
 /* mtps plan: estimates the resources of a training run and recommends how to start
  * it. */
-#include <ctype.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/cli.h"
 #include "cli/config/from_rows.h"
+#include "cli/hints/shell_command.h"
 #include "cli/job/decide.h"
 #include "cli/job/layout.h"
 #include "cli/plan/estimate.h"
@@ -238,16 +238,10 @@ static enum status find_scoring_speed(struct planner *p, size_t threads,
 /* Prints an option and its value, quoted for a shell where necessary. */
 static void print_option(const char *option, const char *value)
 {
-    bool plain = true;
-    for (const char *c = value; *c; c++)
-        plain = plain && (isalnum((unsigned char)*c) || strchr("_-./=,:", *c));
-    printf(" %s %s", option, plain ? "" : "'");
-    for (; *value; value++)
-        if (*value == '\'')
-            fputs("'\\''", stdout);
-        else
-            putchar(*value);
-    if (!plain) putchar('\'');
+    struct buffer word = {0};
+    shell_put_word(&word, value);
+    if (!word.failed) printf(" %s%s", option, word.text);
+    buffer_close(&word);
 }
 
 /* Says why the command is not for the hosts that were asked for. */

@@ -8,6 +8,7 @@
 
 #include "cli/job/scoring.h"
 #include "cli/weights/feed.h"
+#include "cli/weights/needed_keys.h"
 #include "cli/weights/picture.h"
 #include "cli/weights/result.h"
 #include "common/base/log.h"
@@ -266,6 +267,10 @@ int cmd_weights(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK) st = scoring_settings(&a.scoring, &w.ckpt, &w.settings, &err);
     bool is_feed = st == ST_OK && weights_are_of_feed(&a.goal, w.settings);
+    const struct model_command command = {
+        {argc, argv, NULL}, &a.scoring.common, a.scoring.ckpt};
+    if (st == ST_OK && !is_feed)
+        st = needed_keys_check(command, w.ckpt, &a.goal, w.settings, &err);
     if (st == ST_OK && !is_feed)
         st = scoring_use_first_training(&a.scoring, &w.ckpt, &w.settings, &err);
     int code = is_feed ? weights_fit_feed(&a.scoring, &a.goal, w.settings, w.ckpt)

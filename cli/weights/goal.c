@@ -258,14 +258,36 @@ static enum status require_key(bool given, const char *key, const char *example,
     return error_hint(err, ST_USAGE, "%s", example);
 }
 
+static enum status require_score(const struct settings *s, struct error *err)
+{
+    return require_key(
+        s->ranking.scores.n, "ranking.scores",
+        "name a score, as in --set 'ranking={scores: {feed: \"click * (1 + a "
+        "* like)\"}, params: {a: 1}}'",
+        err);
+}
+
+enum status goal_check_keys(const struct goal_args *args, const struct settings *s,
+                            struct error *err)
+{
+    if (!args->goal)
+        return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
+    TRY(require_score(s, err));
+    TRY(require_key(s->data.group.text, "data.group",
+                    "name the column of users or requests, as in --set data.group=user",
+                    err));
+    TRY(require_key(s->data.valid.given, "data.valid",
+                    "name rows that the model was not trained on, as in --set "
+                    "'data.valid={files: [valid.csv]}'",
+                    err));
+    return ST_OK;
+}
+
 enum status goal_find_score(const struct settings *s, const char *name, size_t *out,
                             struct error *err)
 {
     const struct pairs_cfg *scores = &s->ranking.scores;
-    TRY(require_key(s->ranking.scores.n, "ranking.scores",
-                    "name a score, as in --set 'ranking={scores: {feed: \"click * (1 + a "
-                    "* like)\"}, params: {a: 1}}'",
-                    err));
+    TRY(require_score(s, err));
     if (!name && scores->n > 1) {
         error_set(err, ST_USAGE, "--score is missing: ranking.scores has %zu scores",
                   scores->n);
@@ -280,16 +302,7 @@ enum status goal_open(const struct goal_args *args, const struct settings *s,
                       struct goal *out, struct error *err)
 {
     *out = (struct goal){.settings = s, .margin = args->margin, .trials = args->trials};
-    if (!args->goal)
-        return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
     TRY(goal_find_score(s, args->score, &out->score, err));
-    TRY(require_key(s->data.group.text, "data.group",
-                    "name the column of users or requests, as in --set data.group=user",
-                    err));
-    TRY(require_key(s->data.valid.given, "data.valid",
-                    "name rows that the model was not trained on, as in --set "
-                    "'data.valid={files: [valid.csv]}'",
-                    err));
     TRY(ranking_create(s, NULL, 0, &out->ranking, err));
     TRY(find_baseline(out, args->baseline, err));
     TRY(make_measures(out, args, err));

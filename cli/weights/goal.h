@@ -56,6 +56,10 @@ struct goal {
     struct arena arena;
 };
 
+/* ST_USAGE without a goal, a named score, groups or validation rows, which goal_open() needs. */
+enum status goal_check_keys(const struct goal_args *args, const struct settings *s,
+                            struct error *err) MUST_USE;
+
 /* ST_USAGE names the option that is wrong. Close the goal also after a failure. */
 enum status goal_open(const struct goal_args *args, const struct settings *s,
                       struct goal *out, struct error *err) MUST_USE;

@@ -1,0 +1,28 @@
+/* Hints for a command that needs validation rows, when the configuration has none, as in
+ * many drafts. Each function adds a command to the error in *err, and gives ST_USAGE. */
+#ifndef MTPS_CLI_HINTS_VALID_ROWS_H
+#define MTPS_CLI_HINTS_VALID_ROWS_H
+
+#include "cli/hints/shell_command.h"
+#include "cli/options.h"
+#include "common/config/settings.h"
+
+/* For a comparison, which trains its own models. `typed` is from shell_put_typed(). */
+enum status valid_rows_hint_comparison(const char *typed, const struct settings *s,
+                                       struct error *err);
+
+/* A command that reads a trained model. */
+struct model_command {
+    struct typed_command typed;
+    const struct common_args *common;
+    const char *model; /* the path on the command line */
+};
+
+/* The model at `checkpoint` has learnt all training rows, so the command first trains a copy
+ * of its run. The hint that *err has must say how to name other rows. It stays alone if the
+ * run cannot be repeated. */
+enum status valid_rows_hint_training(const struct model_command *c,
+                                     const char *checkpoint, const struct settings *s,
+                                     struct error *err);
+
+#endif
