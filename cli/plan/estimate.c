@@ -291,7 +291,7 @@ static enum status fill_steps(const struct session *s, const struct table_ids *i
     TRY(worker_bytes(s, ids, (struct range){0, lanes}, threads, &e->alone, err));
     const struct step_rows own = rows_of_lanes(s, ids, deal.lanes.end - deal.lanes.first);
     e->step = senders * (own.keys * WIRE_KEY_BYTES + 2 * width * own.floats) +
-              (deal.all_parts + workers) * width * e->n_params;
+              (deal.all_parts + workers) * width * model_n_params(s->model);
     /* A server collects the rows of its answers as floats. One process packs no messages. */
     e->messages = senders * own.floats * sizeof(float) + (workers > 1 ? e->step : 0);
     if (workers > 1) e->worker += e->step / workers;
@@ -336,7 +336,8 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
                           struct estimate *out, struct error *err)
 {
     size_t n = s->schema->n_tables;
-    *out = (struct estimate){.n = s->tables->n, .n_params = model_n_params(s->model)};
+    *out = (struct estimate){.n = s->tables->n};
+    TRY(session_count_params(s, s->spec.settings, &out->n_params, err));
     if (s->spec.settings->data.one_pass)
         log_line(LOG_WARN, "plan",
                  "with data.one_pass, ids are counted in a sample of %llu rows, so the "
@@ -349,7 +350,7 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
     if (st == ST_OK && ids) {
         fill_tables(s, ids, out);
         size_t slots = optim_layout(s->spec.settings->train.optimizer.kind, 1).n_slots;
-        uint64_t dense = out->n_params * (1 + slots) * sizeof(float);
+        uint64_t dense = model_n_params(s->model) * (1 + slots) * sizeof(float);
         out->memory += dense;
         out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;
         out->file += dense + out->counters + remembered_bytes(s);
@@ -407,7 +408,7 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
                (unsigned long long)e->tables[t].rows,
                estimate_size_text(e->tables[t].memory, a),
                estimate_size_text(e->tables[t].file, b));
-    printf("dense parameters  %llu\n", (unsigned long long)e->n_params);
+    printf("dense parameters  %zu\n", e->n_params);
     printf("steps             %llu of %zu rows, %zu lane%s\n",
            (unsigned long long)session_total_steps(s), s->spec.settings->train.batch_size,
            lanes, lanes == 1 ? "" : "s");

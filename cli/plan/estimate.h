@@ -18,7 +18,7 @@ struct estimate_table {
 struct estimate {
     struct estimate_table *tables; /* [n] */
     size_t n;
-    uint64_t n_params;
+    size_t n_params;       /* dense ones, without the padding between tensors */
     uint64_t memory, file; /* bytes of all tables and dense parameters, while saving */
     uint64_t counters;     /* the bytes of their states, which `file` includes */
     uint64_t step;         /* upper bound of one step's traffic, in bytes */

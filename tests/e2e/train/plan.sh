@@ -8,6 +8,9 @@ expect_exit 0 "plan" "$MTPS" plan -c small.yaml --hosts 2 --cores 4
 check "counts the rows of each table" grep -qE "^user +8 +$users " "$out"
 check "names checkpoint, step and memory" grep -q '^a checkpoint .*measured in' "$out"
 check "finds work for all cores in a batch of 128" test "$(grep -c 'cores would be used' "$out")" = 0
+planned=$(sed -n 's/^dense parameters  *//p' "$out")
+expect_exit 0 "a step of that job" "$MTPS" train -c small.yaml --set train.max_steps=1 --run-dir runs/counted
+same "has the planned number of dense parameters" "$planned" "$(sed -n 's/.*, dense parameters //p' "$err")"
 expect_exit 0 "plan for more cores" "$MTPS" plan -c small.yaml --hosts 2 --cores 8 --latency 1000000
 check "finds the batch too small, and the run too short for a larger one" \
     grep -q 'advice .*8 of 16 cores would be used: plan again with --hosts 1$' "$out"
