@@ -59,6 +59,7 @@ static void apply_block(struct server *s, struct shard *h, size_t f, size_t n)
     rates_before(s, f, n, &before);
     apply_floats(s, f, n, g);
     rates_after(s, f, n, &before);
+    if (s->mean) mean_update(s, f, n);
 }
 
 ALWAYS_INLINE void prefetch_bytes(const void *start, size_t bytes)

@@ -81,7 +81,7 @@ static enum status handle_pull(struct server *s, struct wire_reader *r,
                          (unsigned long long)n_tables, s->spec.n_tables);
     wire_begin_reply(reply, ST_OK, NULL);
     wire_put(reply, dense ? s->n_dense : 0);
-    wire_put_bytes(reply, s->params, dense ? s->n_dense * sizeof *s->params : 0);
+    wire_put_bytes(reply, s->mean ? s->mean : s->params, dense ? s->n_dense * sizeof *s->params : 0);
     struct table_pull *tables = mem_array(n_tables, sizeof *tables);
     if (!tables) return mem_error(err, "a pull", n_tables * sizeof *tables);
     enum status st = answer_tables(&(struct shared_pull){.server = s, .tables = tables, .reply = reply, .err = err}, r);
@@ -283,6 +283,7 @@ enum status server_control(struct server *s, const struct message *request,
         [WIRE_LIST_CHANGES] = changed_rows_list, [WIRE_CHANGED_ROWS] = changed_rows_read,
         [WIRE_MOVE_OUT] = bucket_move_out, [WIRE_EXPIRE] = handle_expire,
         [WIRE_VERSION_FILES] = changed_rows_files, [WIRE_PUT_ROWS] = put_rows_answer,
+        [WIRE_MEAN_GET] = mean_get, [WIRE_MEAN_PUT] = mean_put, [WIRE_MEAN_LIMIT] = mean_set_limit,
     };
     struct wire_reader r;
     TRY(wire_open(request, &r, err));

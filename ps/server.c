@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/math/running_mean.h"
 #include "common/store/ckpt/ckpt.h"
 
 /* ---- create ---- */
@@ -51,6 +52,11 @@ static void make_dense(struct server *s)
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
     if (part->floats.end > part->floats.first && n > s->n_slots) s->n_slots = n;
     for (size_t i = 0; i < s->n_slots; i++) ARENA_WITH(mem_huge, a, s->slots[i], s->n_dense);
+    if (s->spec.averages) {
+        ARENA_WITH(mem_huge, a, s->mean, s->n_dense);
+        ARENA_WITH(mem_huge, a, s->mean_counts, s->n_dense);
+        s->mean_limit = RUNNING_MEAN_MOST;
+    }
     if (s->spec.clip_norm > 0) {
         if (s->spec.n_lanes > 1) ARENA_WITH(mem_huge, a, s->joined, s->n_dense);
         ARENA_ARRAY(a, s->squares, s->n_blocks);
@@ -90,7 +96,12 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     struct shard *h = &s->shards[i];
     h->buckets = server_shard_buckets(s, i);
     h->dense = shard_dense(s, i);
-    memset(s->params + h->dense.first, 0, (h->dense.end - h->dense.first) * sizeof *s->params);
+    const size_t bytes = (h->dense.end - h->dense.first) * sizeof(float);
+    memset(s->params + h->dense.first, 0, bytes);
+    if (s->mean) {
+        memset(s->mean + h->dense.first, 0, bytes);
+        memset(s->mean_counts + h->dense.first, 0, bytes);
+    }
     fresh_slots(s, h->dense);
     struct arena *a = &h->arena;
     ARENA_ARRAY(a, h->tables, STORES_PER_TABLE * spec->n_tables);
@@ -428,6 +439,7 @@ uint64_t server_bytes(const struct server *s)
     uint64_t n = s->n_dense * (sizeof *s->params + (s->spec.bf16 ? 2 * sizeof *s->sent.last : 0));
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
+    if (s->mean) n += s->n_dense * (sizeof *s->mean + sizeof *s->mean_counts);
     for (size_t i = 0; i < s->spec.n_shards; i++)
         for (size_t t = 0; t < STORES_PER_TABLE * s->spec.n_tables; t++)
             if (s->shards[i].tables[t]) n += table_bytes(s->shards[i].tables[t]);

@@ -90,6 +90,8 @@ struct server {
     struct dense_delta_encoder sent;    /* params as they travel, with spec.bf16 */
     float *slots[OPTIM_MAX_SLOTS]; /* [n_dense] or NULL; both optimisers' */
     size_t n_slots;
+    float *mean, *mean_counts;     /* [n_dense] with spec.averages (mean.c), else NULL */
+    float mean_limit;
     float *decay;                  /* [n_dense] of 0 and 1, or NULL */
     struct wire_rate *rates;       /* [n_rates], or NULL: all learn plainly */
     struct rate_now *rates_now;    /* [n_rates] */
@@ -165,12 +167,16 @@ void rates_after(struct server *s, size_t first, size_t n, const struct rates_bl
 struct rate_now rates_of_table(const struct server *s, size_t table);
 enum status rates_set(struct server *s, const struct wire_rates *r, struct error *err) MUST_USE;
 
+/* Adds these dense floats to their running mean, after their update (mean.c). */
+void mean_update(struct server *s, size_t first, size_t n);
+
 /* Reads a request and makes its reply; a failure becomes the reply (control.c). */
 typedef enum status request_handler(struct server *s, struct wire_reader *r,
                                     struct buffer *reply, struct error *err);
 request_handler bucket_move_loads, bucket_move_boundaries, bucket_move_out, bucket_move_in;
 request_handler changed_rows_list, changed_rows_read, changed_rows_files;
 request_handler put_rows_answer;
+request_handler mean_get, mean_put, mean_set_limit;
 void changed_rows_close(struct server *s);
 /* These keys are pulled in a step. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);

@@ -42,6 +42,6 @@ mtps_library(worker
     session/label_decisions.c session/table_matches.c
     step/batches.c step/dense_sums.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
     step/id_dropout.c step/label_shares.c step/trainer.c step/useful_threads.c
-    client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
+    client/client_mean.c client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math mtps::publish)

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "worker/ckpt/spares.h"
+#include "worker/client/client_mean.h"
 #include "worker/lane_moves.h"
 #include "worker/progress.h"
 #include "worker/report/wait_times.h"
@@ -182,11 +183,24 @@ static enum status begin_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
+/* Averaged weights lag by a tenth of this many updates. The limit follows the size of the data, so that
+ * the lag stays about one night however long a chain of hot starts gets. The epoch of a followed job
+ * is a pass, which may be too short to average over. */
+static uint64_t mean_limit(const struct session *s)
+{
+    enum { EPOCHS = 12, LEAST_WHEN_FOLLOWING = 100 };
+    const uint64_t limit = EPOCHS * session_epoch_steps(s);
+    const uint64_t least = session_follows(s) ? LEAST_WHEN_FOLLOWING : 1;
+    return limit > least ? limit : least;
+}
+
 enum status loop_train(struct train_run *r, const struct loop_feed *feed,
                        struct error *err)
 {
     assert(r->trainer);
     if (r->state.step == r->spec->start.step) TRY(begin_run(r, err));
+    if (leads(r) && r->settings->train.average_weights)
+        TRY(client_mean_limit(r->spec->client, mean_limit(r->spec->session), err));
     TRY(trainer_begin(r->trainer, err));
     while (r->state.step < trainer_end_step(r->trainer) && !r->state.stopped_early) {
         uint32_t flags;

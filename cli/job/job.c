@@ -447,6 +447,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .later_step = (uint64_t)json_integer_value(json_object_get(plan, "later_step")),
         .table_memory = s->train.table_memory,
         .clip_norm = s->train.clip_norm,
+        .averages = s->train.average_weights,
         .increments = s->checkpoint.increments > 0,
         .staleness = (size_t)s->train.staleness,
         .threads = j->threads,

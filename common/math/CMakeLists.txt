@@ -3,7 +3,7 @@ mtps_library(fmath SOURCES fmath.c PUBLIC mtps::base PRIVATE m)
 # All but BLAS: what scoring needs.
 mtps_library(math_core
   SOURCES
-    activation.c exact_sum.c busy_users.c funnel.c half.c optim.c optim_convert.c row_init.c target.c tiny.c vec.c
+    activation.c exact_sum.c busy_users.c funnel.c half.c optim.c optim_convert.c row_init.c running_mean.c target.c tiny.c vec.c
     bf16/bf16.c bf16/bf16_kernels_amx.c bf16/bf16_kernels_avx2.c bf16/bf16_kernels_avx512.c
     bf16/bf16_kernels_avx512_bf16.c bf16/bf16_kernels_neon.c bf16/bf16_kernels_plain.c bf16/bf16_pack.c
     gemm/gemm.c gemm/gemm_kernels_avx2.c gemm/gemm_kernels_avx512.c gemm/gemm_kernels_neon.c

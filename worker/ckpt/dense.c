@@ -4,12 +4,19 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
+#include "common/math/running_mean.h"
 #include "data/feature/schema_index.h"
+#include "worker/client/client_mean.h"
 #include "worker/hot/plan/hot_names.h"
+
+static const char RAW_SLOT[] = "raw", COUNT_SLOT[] = "mean_updates";
 
 void dense_close(struct dense *d)
 {
     mem_free(d->params);
+    mem_free(d->mean);
+    mem_free(d->mean_counts);
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++) mem_free(d->slots[i]);
 }
 
@@ -37,8 +44,14 @@ enum status dense_make(const struct session *s, struct dense *d, struct error *e
     bool ok = d->params;
     for (size_t i = 0; i < d->n_slots; i++)
         ok = (d->slots[i] = mem_zeroed(d->n, sizeof **d->slots)) && ok;
+    if (settings->train.average_weights) {
+        d->mean = mem_zeroed(d->n, sizeof *d->mean);
+        d->mean_counts = mem_zeroed(d->n, sizeof *d->mean_counts);
+        ok = ok && d->mean && d->mean_counts;
+    }
     if (ok) return ST_OK;
     dense_close(d);
+    *d = (struct dense){.n = d->n};
     return mem_error(err, "dense parameters", d->n * sizeof(float));
 }
 
@@ -78,6 +91,7 @@ void dense_init(const struct session *s, struct dense *d)
             if (is_always_zero(s->fit, f->place + j))
                 memset(d->params + t->offset + j * t->stride, 0, t->cols * sizeof *d->params);
     }
+    if (d->mean) memcpy(d->mean, d->params, d->n * sizeof *d->mean);
 }
 
 void dense_fresh(const struct settings *s, struct dense *d)
@@ -124,11 +138,54 @@ static size_t slots_of(const struct model *m, const struct dense *d, bool wide,
     return layout->n_slots;
 }
 
+/* The weights of a tensor are frozen together, so the count of the first stands for all. */
+static size_t slots_of_mean(const struct model *m, const struct dense *d, struct named_array *views,
+                            struct ckpt_slot *out)
+{
+    size_t n;
+    model_tensors(m, &n);
+    dense_views(m, d->params, views);
+    dense_views(m, d->mean_counts, views + n);
+    for (struct named_array *a = views + n; a < views + 2 * n; a++) a->rows = a->cols = a->stride = 1;
+    out[0] = (struct ckpt_slot){RAW_SLOT, views, n};
+    out[1] = (struct ckpt_slot){COUNT_SLOT, views + n, n};
+    return 2;
+}
+
 size_t dense_slots(const struct model *m, const struct dense *d, struct named_array *views,
                    struct ckpt_slot *out)
 {
     size_t n = slots_of(m, d, false, &views, out);
-    return has_wide(d) ? n + slots_of(m, d, true, &views, out + n) : n;
+    if (has_wide(d)) n += slots_of(m, d, true, &views, out + n);
+    return d->mean ? n + slots_of_mean(m, d, views, out + n) : n;
+}
+
+const struct named_array *dense_stored_raw(struct ckpt *c, const char *tensor)
+{
+    const struct named_array *raw = ckpt_find_slot(c, RAW_SLOT, tensor);
+    return raw ? raw : ckpt_find_tensor(c, tensor);
+}
+
+uint64_t dense_stored_count(struct ckpt *c, const char *tensor, uint64_t otherwise)
+{
+    const struct named_array *a = ckpt_find_slot(c, COUNT_SLOT, tensor);
+    if (!a || a->type != DTYPE_F32 || !a->rows) return otherwise;
+    const float count = *(const float *)a->data;
+    return count >= 0 && count <= RUNNING_MEAN_MOST ? (uint64_t)count : otherwise;
+}
+
+void dense_set_count(struct dense *d, const struct model_tensor *t, uint64_t count)
+{
+    for (size_t r = 0; r < t->rows; r++)
+        for (size_t j = 0; j < t->cols; j++)
+            d->mean_counts[t->offset + r * t->stride + j] = (float)smaller(count, RUNNING_MEAN_MOST);
+}
+
+enum status dense_get(struct client *client, struct dense *d, struct error *err)
+{
+    uint64_t step, updates;
+    TRY(client_dense_get(client, d->params, d->slots, &step, &updates, err));
+    return d->mean ? client_mean_get(client, d->mean, d->mean_counts, err) : ST_OK;
 }
 
 static enum status decay_mask(const struct session *s, uint8_t **out, struct error *err)
@@ -153,6 +210,7 @@ enum status dense_put(const struct session *s, struct client *client, const stru
                              .decay = decay};
     for (size_t i = 0; i < n_slots; i++) put.slots[i] = d->slots[i];
     enum status st = client_dense_put(client, &put, err);
+    if (st == ST_OK && d->mean) st = client_mean_put(client, d->mean, d->mean_counts, err);
     mem_free(decay);
     return st;
 }

@@ -12,6 +12,7 @@
 struct dense {
     size_t n, n_slots;
     float *params;
+    float *mean, *mean_counts; /* with train.average_weights (common/math/running_mean.h), else NULL */
     float *slots[OPTIM_MAX_SLOTS];
     struct optim_layout layout, wide_layout;
     struct model_direct wide; /* floats of the wide part */
@@ -30,11 +31,20 @@ void dense_fresh(const struct settings *s, struct dense *d);
 
 /* The model's tensors as views into a flat vector, in order. */
 void dense_views(const struct model *m, float *flat, struct named_array *out);
-/* Slots with views of their tensors: out[2 OPTIM_MAX_SLOTS] at most, views[OPTIM_MAX_SLOTS
+/* Slots with views of their tensors: out[DENSE_MAX_SLOTS] at most, views[DENSE_MAX_SLOTS
  * times the model's tensors]. Gives the number of slots. */
+enum { DENSE_MAX_SLOTS = 2 * OPTIM_MAX_SLOTS + 2 };
 size_t dense_slots(const struct model *m, const struct dense *d, struct named_array *views,
                    struct ckpt_slot *out);
 
+/* The tensors of a checkpoint are the weights that score. If those are a mean, two more slots hold the
+ * raw weights and each tensor's count of updates. These functions need ckpt_read_dense(). */
+const struct named_array *dense_stored_raw(struct ckpt *c, const char *tensor);
+uint64_t dense_stored_count(struct ckpt *c, const char *tensor, uint64_t otherwise);
+void dense_set_count(struct dense *d, const struct model_tensor *t, uint64_t count);
+
+/* From the servers. */
+enum status dense_get(struct client *client, struct dense *d, struct error *err) MUST_USE;
 /* To the servers, with counters. n_slots 0: optimiser state starts fresh. */
 enum status dense_put(const struct session *s, struct client *client, const struct dense *d,
                       size_t n_slots, const struct train_state *at, struct error *err) MUST_USE;

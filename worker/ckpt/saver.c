@@ -115,10 +115,10 @@ static enum status write_dense(struct saving *g, struct ckpt_file_info *info, st
     const struct model *model = g->spec.session->model;
     size_t n;
     model_tensors(model, &n);
-    struct named_array *views = mem_array(n * (1 + OPTIM_MAX_SLOTS), sizeof *views);
+    struct named_array *views = mem_array(n * (1 + DENSE_MAX_SLOTS), sizeof *views);
     if (!views) return mem_error(err, "tensor list", n * sizeof *views);
-    struct ckpt_slot slots[2 * OPTIM_MAX_SLOTS];
-    dense_views(model, g->dense.params, views);
+    struct ckpt_slot slots[DENSE_MAX_SLOTS];
+    dense_views(model, g->dense.mean ? g->dense.mean : g->dense.params, views);
     size_t n_slots = dense_slots(model, &g->dense, views + n, slots);
     enum status st = ckpt_dense_write(ckpt_save_path(g->save), views, n, slots, n_slots, info, err);
     mem_free(views);
@@ -231,7 +231,8 @@ static enum status expect_bytes(struct saving *g, const char *dir, uint64_t *out
     /* A power of two divides evenly among the usual numbers of threads. */
     g->how.files = 1;
     while (g->how.files * FILE_BYTES <= rows / client_n_servers(s->client)) g->how.files *= 2;
-    *out = rows + 3 * (sizeof(float) * model_n_params(s->session->model) + TENSOR_BYTES * n);
+    const size_t copies = s->session->spec.settings->train.average_weights ? 4 : 3;
+    *out = rows + copies * (sizeof(float) * model_n_params(s->session->model) + TENSOR_BYTES * n);
     return ST_OK;
 }
 
@@ -300,11 +301,10 @@ static void saving_free(struct saving *g)
 /* The checkpoint's contents are those of this moment. */
 static enum status take_snapshot(struct saving *g, struct error *err)
 {
-    uint64_t step, updates;
     g->spec.parts.progress = &g->state;
     TRY(state_store(&g->spec.parts, &g->arrays, err));
     TRY(dense_make(g->spec.session, &g->dense, err));
-    TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));
+    TRY(dense_get(g->spec.client, &g->dense, err));
     return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);
 }
 
@@ -458,6 +458,16 @@ static enum status place_tensor(const struct model_tensor *t, const struct named
     return ST_OK;
 }
 
+/* Scoring may have another train.average_weights than the checkpoint, and gets its tensors either way. */
+static enum status place_weights(const struct model_tensor *t, struct ckpt *ckpt, struct dense *d,
+                                 struct error *err)
+{
+    TRY(place_tensor(t, ckpt_find_tensor(ckpt, t->name), "", d->mean ? d->mean : d->params, err));
+    if (!d->mean) return ST_OK;
+    dense_set_count(d, t, dense_stored_count(ckpt, t->name, 0));
+    return place_tensor(t, dense_stored_raw(ckpt, t->name), "raw weights of ", d->params, err);
+}
+
 static enum status place_all(const struct session *s, struct ckpt *ckpt, struct dense *d,
                              struct error *err)
 {
@@ -466,7 +476,7 @@ static enum status place_all(const struct session *s, struct ckpt *ckpt, struct 
     const struct model_tensor *tensors = model_tensors(s->model, &n);
     TRY(ckpt_read_dense(ckpt, &stored, &n_stored, err));
     for (size_t i = 0; i < n; i++) {
-        TRY(place_tensor(&tensors[i], ckpt_find_tensor(ckpt, tensors[i].name), "", d->params, err));
+        TRY(place_weights(&tensors[i], ckpt, d, err));
         const struct optim_layout *layout = dense_layout(d, &tensors[i]);
         for (size_t k = 0; k < layout->n_slots; k++)
             TRY(place_tensor(&tensors[i], ckpt_find_slot(ckpt, layout->name[k], tensors[i].name),

@@ -9,6 +9,7 @@
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "worker/client/client_mean.h"
 #include "worker/eval/block_rows.h"
 #include "worker/eval/known_users.h"
 #include "worker/calibrate/applied/session_calibration.h"
@@ -103,7 +104,9 @@ static enum status make_infer(struct scorer *s, struct error *err)
     float *params = mem_alloc(bytes);
     if (!params) return mem_error(err, "parameters", bytes);
     uint64_t step, updates;
-    enum status st = client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
+    enum status st = s->spec->session->spec.settings->train.average_weights
+                         ? client_mean_get(s->spec->client, params, NULL, err)
+                         : client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
     if (st == ST_OK) st = infer_create(model, params, &s->infer, err);
     mem_free(params);
     return st;

@@ -265,19 +265,45 @@ static enum status missing(const char *name, struct error *err)
                      name);
 }
 
-static enum status load_tensor(const struct hot_start *h, const struct hot_target *t,
-                               const struct model_tensor *m, uint64_t seed, struct dense *d,
-                               struct error *err)
+/* What holds for all tensors of a hot start. */
+struct loading {
+    struct ckpt *ckpt;
+    uint64_t seed;
+    bool trains_from_mean;
+    uint64_t updates; /* that count for a tensor whose source has no mean */
+};
+
+/* A run without a mean scores with the weights that it trains. If it adds a task or freezes a tensor,
+ * they must be those that the source has scored with. */
+static bool must_keep_scores(const struct hot_plan *p, const struct session *s)
+{
+    for (size_t k = 0; k < p->settings->n_tasks; k++)
+        if (p->new_task[k]) return true;
+    for (size_t i = 0; s->rates && i < s->rates->n_dense; i++) {
+        const struct wire_rate *rate = &s->rates->v[s->rates->dense[i]];
+        if (rate->from > p->first_step || rate->scale == 0) return true;
+    }
+    return s->is_idle || p->settings->train.optimizer.lr == 0;
+}
+
+static enum status load_tensor(const struct loading *how, const struct hot_target *t,
+                               const struct model_tensor *m, struct dense *d, struct error *err)
 {
     if (t->zero) zero_tensor(m, d->params);
+    if (t->zero && d->mean) zero_tensor(m, d->mean);
     if (t->action != HOT_LOADED) return ST_OK;
-    const struct named_array *a = ckpt_find_tensor(h->ckpt, t->source);
+    const struct named_array *a = ckpt_find_tensor(how->ckpt, t->source);
     if (!a) return missing(t->source, err);
     struct origin_of o = origin_of(t, a);
-    load_values(&o, m, seed, d->params);
+    if (d->mean) {
+        load_values(&o, m, how->seed, d->mean);
+        dense_set_count(d, m, dense_stored_count(how->ckpt, t->source, how->updates));
+    }
+    if (!how->trains_from_mean) o = origin_of(t, dense_stored_raw(how->ckpt, t->source));
+    load_values(&o, m, how->seed, d->params);
     const struct optim_layout *layout = dense_layout(d, m);
     for (size_t i = 0; i < layout->n_slots && t->keep_state; i++) {
-        a = ckpt_find_slot(h->ckpt, layout->name[i], t->source);
+        a = ckpt_find_slot(how->ckpt, layout->name[i], t->source);
         if (!a) return missing(t->source, err);
         o = origin_of(t, a);
         load_state(&o, m, i, d);
@@ -296,9 +322,14 @@ static enum status fill_dense(const struct hot_start *h, const struct session *s
     dense_init(s, d);
     dense_fresh(settings, d);
     TRY(ckpt_read_dense(h->ckpt, &stored, &n_stored, err));
+    struct train_state old;
+    TRY(train_state_read(h->ckpt, &old, err));
+    const struct loading how = {.ckpt = h->ckpt,
+                                .seed = settings->seed,
+                                .trains_from_mean = !d->mean && must_keep_scores(h->plan, s),
+                                .updates = old.past.dense_updates + old.updates};
     for (size_t i = 0; i < n; i++)
-        TRY(load_tensor(h, &h->plan->targets[h->plan->n_tables + i], &tensors[i], settings->seed,
-                        d, err));
+        TRY(load_tensor(&how, &h->plan->targets[h->plan->n_tables + i], &tensors[i], d, err));
     return ST_OK;
 }
 

@@ -134,6 +134,10 @@ static const struct option train_rows[] = {
      .help = "Learning rate schedule, for both dense parameters and embedding tables."},
     {"clip_norm", OPTION_REAL, .def = "0", .min = 0, .max = 1e9, AT(train_cfg, clip_norm),
      .help = "Clips the gradient of the dense parameters to this global norm. 0: no clipping."},
+    {"average_weights", OPTION_BOOL, .def_text = "false", AT(train_cfg, average_weights),
+     .unhashed = UNHASHED_ALWAYS, .since = "0.12.0",
+     .help = "Scores come from a running mean of the dense weights, while training goes on from the raw ones. "
+             "They vary less between nights and seeds, but follow a change later (docs/spec/training-step.md)."},
     {"table_memory", OPTION_BYTES, .def = "0", UP_TO_ANY, .unit = "bytes", AT(train_cfg, table_memory),
      .flags = OPTION_RESUMABLE, .unhashed = "0",
      .help = "Memory limit for all embedding tables together, divided evenly among the servers. "

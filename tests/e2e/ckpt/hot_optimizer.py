@@ -97,7 +97,7 @@ CHANGES = [
 
 HARMLESS = {
     "no state depends on them": "*.optimizer.*.eps *.weight_decay *dropout train.schedule.* seed calibration.* "
-    "train.rescale_beta2",
+    "train.rescale_beta2 train.average_weights",
     "they decide when training stops": "train.*epochs train.max_steps train.eval_every train.early_stop.*",
     "they change only rounding, or the age of the weights that a step sees": "train.lanes train.*staleness "
     "train.fresh_steps train.form train.precision train.products cluster.wire",

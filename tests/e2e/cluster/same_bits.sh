@@ -86,6 +86,13 @@ if [ "${1:-}" = late ]; then
         same "and after an interruption" "$want" "$(digest "$work/late-$n-parts")"
     done
     check "they are different models" test "$(for i in 1 2 3 4; do digest "$work/late-$i"; done | sort -u | wc -l)" = 4
+    sets+=(--set train.average_weights=true --set train.epochs=20)
+    train mean "${sets[@]}" --set train.max_steps=115
+    start=(ranks 4)
+    train mean-parts "${sets[@]}" --servers 2 --set train.max_steps=105
+    train mean-parts "${sets[@]}" --servers 3 --set train.max_steps=115
+    start=()
+    same "averaged weights are the same on 2 and then 3 servers" "$(digest "$work/mean")" "$(digest "$work/mean-parts")"
     sets=(--set train.lanes=1 --set cluster.wire=bf16 --set train.max_steps=3)
     train lane "${sets[@]}"
     start=(ranks 2)

@@ -69,6 +69,7 @@ NOT_TRAINED = {
     "data.slot*": "it is for a sparse format",
     "data.train.items*": "it would replace the rows of the log; pretrain.data.items is the same code",
     "data.eval.items*": "as data.train.items",
+    "train.average_weights*": "it needs over 100 steps, so with_average() adds it",
     "run_dir": "trial.py names the folders",
     "follow.publish": "trial.py names the folders",
     "follow.complete=done_file": "the log has no such files; e2e.follow_files has",
@@ -718,6 +719,17 @@ def draw(seed, to_train):
         if dice.random() >= UNREPAIRED:
             rule(config, dice)
     repair_sources(config, None)
+    return config
+
+
+def with_average(seed, config):
+    """Gives two seeds of seven averaged weights, and enough steps for a mean that differs from the raw weights."""
+    if seed % 7 not in (2, 3) or "init" in config:
+        return config
+    train = config.setdefault("train", {})
+    drop(train, "max_steps", "eval_every", "base_batch_size")
+    drop(config.get("checkpoint", {}), "every")
+    train |= {"average_weights": True, "batch_size": 4}
     return config
 
 

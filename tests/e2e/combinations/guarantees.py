@@ -39,6 +39,7 @@ ONE_KEY = {
     "log.every": ("100 steps", ()),
     "checkpoint.every": ("1000 steps", ()),
     "train.clip_norm": (5, ("hot_start.reset.optimiser", "hot_start.converted.optimiser")),
+    "train.average_weights": (True, ()),
     "train.precision": ("bf16", ()),
     "cluster.threads": (2, ()),
     "publish.keep": (3, ()),
@@ -58,9 +59,10 @@ def compare_decisions(route, got, want):
 def pausing(t):
     """A run that is paused, and goes on with other threads or on several ranks, ends with the same bits."""
     # A draft has many steps, and checkpoints are slow on a busy machine.
-    keys = OBSERVING | ({"checkpoint.every": "50 steps"} if everyday.kind_of(t.seed) == "draft" else {})
+    averages = t.config.get("train", {}).get("average_weights")
+    keys = OBSERVING | ({"checkpoint.every": "50 steps"} if averages or everyday.kind_of(t.seed) == "draft" else {})
     observing = sets({key: value for key, value in keys.items() if t.dice.random() < 0.3})
-    t.pause("parts", t.dice.randint(1, 5), *observing)
+    t.pause("parts", t.dice.randint(1, 5) + (100 if averages else 0), *observing)
     # With `auto`, a followed job takes its lanes from its workers at every start, and lanes shape the bits.
     keeps_lanes = "follow" not in t.config or t.config["train"].get("lanes", "auto") != "auto"
     ranks = 3 if keeps_lanes and t.dice.random() < 0.12 else 1
@@ -298,6 +300,10 @@ def check_pairs(trained, n_seeds):
     return seeds.verdict(not rest, f"{len(met)} of {len(pairs)} pairs of traits were trained together {rest}")
 
 
+def draw_with_average(seed):
+    return draw.with_average(seed, everyday.draw(seed) or draw.draw(seed, True))
+
+
 def main():
     parser = seeds.parser()
     parser.add_argument("--onnx", action="store_true")
@@ -308,7 +314,7 @@ def main():
     args = parser.parse_args()
     passed = collections.Counter()
     well, trained = seeds.run(args, "guarantees", lambda *drawn: try_seed(Trial(*drawn, args), passed), to_train=True,
-                              other_draw=everyday.draw)
+                              other_draw=everyday.draw if args.old else draw_with_average)
     needed = ["stored"] if args.old else args.only or [check.__name__ for check in CHANCES]
     well &= seeds.verdict(len(args.seeds) < 40 or all(passed[name] for name in needed),
                           "checks that passed: " + ", ".join(f"{name} {passed[name]}" for name in needed))

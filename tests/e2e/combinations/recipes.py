@@ -190,6 +190,7 @@ RECIPES = {
     "bf16_rows": Recipe({"tables.default.dtype": "bf16"}),
     "bf16_products": Recipe({"train.precision": "bf16"}),
     "staleness": Recipe({"train.staleness": 1, "train.fresh_steps": 0}),
+    "averaged_weights": Recipe({"train.average_weights": True}),
     "rescaled_batch": Recipe({"train.base_batch_size": 12}),
     "auto_batch": Recipe({"train.batch_size": "auto", "train.base_batch_size": 96}),
     "lanes": Recipe({"train.lanes": 2}),

@@ -240,6 +240,7 @@ key train.schedule.warmup_steps 4
 key train.schedule.decay.cosine '{}'
 key train.schedule.decay.step '{every: 3}'
 key train.clip_norm 0.01
+elsewhere train.average_weights # after 100 steps: e2e.averaged
 key train.table_memory '220 KiB'
 key train.precision bf16
 elsewhere train.products # only the last bits differ: e2e.instructions

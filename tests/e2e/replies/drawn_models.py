@@ -54,7 +54,7 @@ def short_file(m):
     log = everyday.Log(m.seed)
     log.write(m.folder)
     rows = log.day(2)[-40:] + log.day(3)[-40:] + log.day(4)[:40]
-    config = everyday.draw_short_file(m.dice, log)
+    config = draw.with_average(m.seed, everyday.draw_short_file(m.dice, log))
     add_item_counters(config, m.dice)
     return config, rows, read_rows(m.folder / "items/1.csv")
 

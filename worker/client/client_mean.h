@@ -1,0 +1,16 @@
+/* Requests about the running mean of the dense weights, between steps (ps/mean.c). */
+#ifndef MTPS_WORKER_CLIENT_CLIENT_MEAN_H
+#define MTPS_WORKER_CLIENT_CLIENT_MEAN_H
+
+#include "worker/client/client.h"
+
+/* mean[P], and counts[P] of the updates that each weight has had. Get takes NULL for the counts. */
+enum status client_mean_put(struct client *c, const float *mean, const float *counts,
+                            struct error *err) MUST_USE;
+enum status client_mean_get(struct client *c, float *mean, float *counts,
+                            struct error *err) MUST_USE;
+/* Sets the limit of running_mean_add() for the following steps. */
+enum status client_mean_limit(struct client *c, uint64_t limit,
+                              struct error *err) MUST_USE;
+
+#endif
