@@ -352,6 +352,10 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
         size_t slots = optim_layout(s->spec.settings->train.optimizer.kind, 1).n_slots;
         uint64_t dense = model_n_params(s->model) * (1 + slots) * sizeof(float);
         out->memory += dense;
+        if (s->spec.settings->train.average_weights) {
+            out->memory += 2 * out->n_params * sizeof(float); /* a mean and a count */
+            out->file += out->n_params * sizeof(float);
+        }
         out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;
         out->file += dense + out->counters + remembered_bytes(s);
         st = fill_steps(s, ids, workers, threads, out, err);
