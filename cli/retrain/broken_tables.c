@@ -67,16 +67,29 @@ static bool has_fallen(const struct shares *s)
 }
 
 /* Refused nights are among the earlier tests, so not all of those must agree. */
+static bool is_steady(const struct shares *s)
+{
+    size_t n_alike = 0;
+    for (size_t i = 0; i < s->earlier.n; i++)
+        n_alike += fabsf(s->earlier.points[i].value - s->last) <= ALIKE * s->last;
+    return n_alike >= LEAST_STEADY_TESTS && 4 * n_alike >= 3 * s->earlier.n;
+}
+
 static bool is_sparse(const struct shares *s)
 {
-    const size_t n = s->earlier.n;
-    size_t n_complete = 0, n_alike = 0;
-    for (const struct point *p = s->earlier.points; p < s->earlier.points + n; p++) {
-        n_complete += p->value >= NEARLY_ALL;
-        n_alike += fabsf(p->value - s->last) <= ALIKE * s->last;
-    }
-    const bool is_steady = n_alike >= LEAST_STEADY_TESTS && 4 * n_alike >= 3 * n;
-    return 2 * n_complete < n && !(s->last > MOST && is_steady);
+    size_t n_complete = 0;
+    for (size_t i = 0; i < s->earlier.n; i++)
+        n_complete += s->earlier.points[i].value >= NEARLY_ALL;
+    return 2 * n_complete < s->earlier.n && !(s->last > MOST && is_steady(s));
+}
+
+/* A table of members is sparse too, since guests have no row. But its share is steady, or mostly above a half. */
+static bool may_shrink(const struct shares *matched)
+{
+    size_t n_most = 0;
+    for (size_t i = 0; i < matched->earlier.n; i++)
+        n_most += matched->earlier.points[i].value > MOST;
+    return is_sparse(matched) && !is_steady(matched) && 2 * n_most <= matched->earlier.n;
 }
 
 static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests,
@@ -86,7 +99,7 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
     const struct shares matched = shares_of(tests, "matched", table->key);
     struct error doubt = {0};
     double kept;
-    if (!has_fallen(&matched) || (is_sparse(&matched) && matched.last <= MOST) ||
+    if (!has_fallen(&matched) || (may_shrink(&matched) && matched.last <= MOST) ||
         !served_tables_has_shrunk(versions, data, join, &kept))
         return false;
     error_set(
@@ -95,7 +108,7 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
         "%.3g%% of the test rows, so it may be cut off",
         table->files.v[0], 100 * (double)matched.tonight.value);
     /* Without earlier shares, the lost keys are taken to be as frequent as the others. */
-    if (matched.earlier.n ? is_sparse(&matched)
+    if (matched.earlier.n ? may_shrink(&matched)
                           : matched.tonight.value <= MOST * (float)kept) {
         log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides",
                  doubt.text);

@@ -4,7 +4,8 @@
  * So a lasting change costs one night, and is then left to the comparison.
  *
  * A *sparse* table, such as today's offers, lists only some keys, and may shrink or be empty on any day. So a fall is
- * a fault only if the earlier tests have shown that the table or the column is complete, or steady. */
+ * a fault only if the earlier tests have shown that the table's share is steady or mostly above a half, or that the
+ * column is complete or a steady majority. */
 #ifndef MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 #define MTPS_CLI_RETRAIN_BROKEN_TABLES_H
 

@@ -143,14 +143,19 @@ expect_exit 0 "  unless it stays so for another day" "${night[@]}" --set guard.t
 restore && videos 0 19 >videos.csv
 expect_exit 0 "  but without the videos that nobody watches" "${night[@]}" --set guard.tolerance=0.5
 
-rm -r runs served log/*
 sed -i 's/request, //; /name: [abc],/d' job.yaml
-d=0
-for offers in 14 8 5 0; do
-    day $((++d)) >log/$d.csv && day $((d + 1)) >test.csv && videos 1 $offers >videos.csv
-    expect_exit 0 "a table with $offers of the 20 videos is published" "${night[@]}" --set guard.tolerance=0.5
-    same "  with a warning only after it has matched most rows" $((offers == 8)) "$(grep -c 'may be cut off' "$err")"
-done
+tables() { # VIDEOS...: a chain of nights whose table has so many of the 20 videos; prints their exit codes and messages
+    local d=0 n
+    rm -rf runs served log/*
+    for n; do
+        day $((++d)) >log/$d.csv && day $((d + 1)) >test.csv && videos 1 "$n" >videos.csv
+        "${night[@]}" --set guard.tolerance=0.5 >"$out" 2>"$err"
+        echo "$?:$(grep -c 'may be cut off' "$err")"
+    done | xargs
+}
+same "a table that has matched a steady minority loses one night" "0:0 0:0 65:1 0:0" "$(tables 9 9 4 4)"
+same "  as does one that has mostly matched over half" "0:0 0:0 65:1" "$(tables 13 16 7)"
+same "a list of offers is published, with a warning only after it has matched most rows" "0:0 0:0 0:1 0:0" "$(tables 6 14 8 0)"
 
 # All views stay, but the event log of likes loses its first day. Another seed is a changed model.
 sed -i 's/{files: videos.csv, key: video}/{files: likes, key: request, events: {wait: 10 min, flag: liked}}/; s/, topic]/]/' job.yaml
