@@ -29,11 +29,12 @@ enum { MOST_BLOCKS = 256, PERIODS = 20, MOST_PARTS = 32 };
 struct sample {
     const struct session *session;
     size_t n, n_tasks;
-    size_t
-        n_unread; /* so many of the first rows stand for files that the run has not read */
+    /* So many of the first rows stand for files that the run has not read. */
+    size_t n_unread;
     double stride, negative_weight; /* a row stands for so many */
     double *times, *weights;        /* [n] */
     float *labels;                  /* [n, n_tasks]; NaN if there is none */
+    float *row_weights;             /* NULL, or likewise for the rows that are read */
     double *sorted;                 /* [n_timed] */
     size_t n_timed;
     struct row_expr time;
@@ -54,6 +55,7 @@ static enum status add_rows(void *sample, const struct page_slice *s,
 {
     struct sample *to = sample;
     const struct column *columns = s->page->columns + s->page->layout->labels;
+    const struct column *weights = s->page->columns + s->page->layout->weights;
     row_expr_begin(&to->time, s->page);
     for (const uint32_t *row = s->rows; row < s->rows + s->n; row++) {
         float *labels = to->labels + to->n * to->n_tasks;
@@ -61,6 +63,9 @@ static enum status add_rows(void *sample, const struct page_slice *s,
             labels[k] = column_number(&columns[k], *row);
             if (fit_is_extreme(fit_limits(to->session->fit, k), labels[k], 0))
                 labels[k] = NAN;
+            if (to->row_weights)
+                to->row_weights[to->n * to->n_tasks + k] =
+                    column_number(&weights[k], *row);
         }
         finish_row(to, row_expr_time(&to->time, *row));
     }
@@ -88,6 +93,8 @@ static enum status take_sample(const struct session *s, const struct dataset *d,
     ARENA_ARRAY(arena, out->weights, most);
     ARENA_ARRAY(arena, out->sorted, most);
     ARENA_ARRAY(arena, out->labels, most * out->n_tasks);
+    if (dataset_schema(d)->plan->row_weights)
+        ARENA_ARRAY(arena, out->row_weights, most * out->n_tasks);
     TRY(arena_status(arena, WHAT, err));
     for (out->n_unread = unread.n / stride; out->n < out->n_unread;)
         finish_row(
@@ -146,6 +153,23 @@ static double mean_label(const struct sample *s, size_t task, struct range rows,
 {
     const struct label_sums sums = sum_labels(s, task, rows, period);
     return sums.n >= EVIDENCE_LEAST_ROWS ? sums.labels / sums.weight : (double)NAN;
+}
+
+/* As in struct label_arrival. */
+static double boost_of(const struct sample *s, size_t task, struct range rows)
+{
+    double labels = 0, weighted_labels = 0, n_zeros = 0, weighted_zeros = 0;
+    for (size_t i = rows.first; s->row_weights && i < rows.end; i++) {
+        const double label = (double)s->labels[i * s->n_tasks + task];
+        if (i < s->n_unread || isnan(label)) continue;
+        const double weight = (double)s->row_weights[i * s->n_tasks + task];
+        labels += label;
+        weighted_labels += weight * label;
+        n_zeros += label == 0;
+        weighted_zeros += label == 0 ? weight : 0;
+    }
+    if (!(labels > 0 && weighted_zeros > 0)) return NAN;
+    return (weighted_labels / labels) / (weighted_zeros / n_zeros);
 }
 
 /* ---- the end of the log ---- */
@@ -256,7 +280,7 @@ static enum status write_tests(const struct survey *v, const struct run_series *
 
 static double share_arrived(const struct survey *v, size_t task, double from)
 {
-    double parts[MOST_PARTS], earlier[ARRIVAL_TESTS];
+    double parts[MOST_PARTS], boosts[MOST_PARTS], earlier[ARRIVAL_TESTS];
     const double tests_in_log =
         (double)v->log.n * v->log.stride / fmax((double)v->test.n * v->test.stride, 1);
     struct label_arrival a = {
@@ -265,10 +289,14 @@ static double share_arrived(const struct survey *v, size_t task, double from)
         .parts = parts,
         .n_parts = (size_t)fmin(fmax(round(tests_in_log), 1), MOST_PARTS),
         .earlier = earlier,
-        .n_earlier = json_array_size(v->tests)};
-    for (size_t i = 0; i < a.n_parts; i++)
-        parts[i] =
-            mean_label(&v->log, task, partition_part(v->log.n, i, a.n_parts), ALL_TIMES);
+        .n_earlier = json_array_size(v->tests),
+        .boost = boost_of(&v->test, task, (struct range){0, v->test.n}),
+        .boosts = boosts};
+    for (size_t i = 0; i < a.n_parts; i++) {
+        const struct range rows = partition_part(v->log.n, i, a.n_parts);
+        parts[i] = mean_label(&v->log, task, rows, ALL_TIMES);
+        boosts[i] = boost_of(&v->log, task, rows);
+    }
     for (size_t i = 0; i < a.n_earlier; i++)
         earlier[i] = number_of(json_object_get(json_array_get(v->tests, i), "arrived"),
                                v->settings->tasks[task].name);

@@ -20,6 +20,15 @@ static size_t sort_known(double *v, size_t n, double most)
     return n_known;
 }
 
+/* The factor by which the test's weights make up for missing labels. A class weight does not, because it boosts the
+ * complete days of the log as much. */
+static double compensation(struct label_arrival *a)
+{
+    const size_t n = a->boosts ? sort_known(a->boosts, a->n_parts, INFINITY) : 0;
+    const double factor = n ? a->boost / a->boosts[(n - 1) / 2] : 1;
+    return factor * MOST_SHARE > 1 ? factor : 1;
+}
+
 /* A doubled day looks like one whose labels have filled in, so each median leans away from it, and one test with one
  * part proves nothing. */
 double arrival_share(struct label_arrival *a)
@@ -29,6 +38,6 @@ double arrival_share(struct label_arrival *a)
     if (!n_parts || !n_earlier || n_parts + n_earlier < 3 || !(a->tonight > 0)) return 1;
     const double usual = a->earlier[n_earlier / 2];
     const double tonight = a->tonight / a->parts[(n_parts - 1) / 2];
-    if (usual < LEAST_SHARE || fmax(usual, tonight) > MOST_SHARE) return 1;
-    return fmax(usual, tonight);
+    const double share = fmax(usual, tonight) * compensation(a);
+    return usual < LEAST_SHARE || share > MOST_SHARE ? 1 : share;
 }

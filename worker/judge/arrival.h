@@ -15,12 +15,16 @@ struct label_arrival {
     double tonight; /* the test's mean label */
     double *parts;  /* the mean labels of the log, in parts as large as the test */
     size_t n_parts;
-    double
-        *earlier; /* an earlier test's mean label then, over that of the same rows now */
+    /* An earlier test's mean label then, over that of the same rows now. */
+    double *earlier;
     size_t n_earlier;
+    /* The *boost* is the mean row_weight of the labels, over that of the rows whose label is 0. These are the
+     * test's, and NULL or those of the [n_parts] parts. */
+    double boost, *boosts;
 };
 
-/* The share of the test's labels that has arrived; 1 unless the log shows otherwise. It reorders the arrays. */
+/* The share of the test's labels that has arrived, or that its weights make up for.
+ * It is 1 unless the log shows otherwise. It reorders the arrays. */
 double arrival_share(struct label_arrival *a);
 
 #endif

@@ -196,7 +196,7 @@ static enum judge_verdict verdict_in_log(double tonight, double last_day, double
                                          double last_test)
 {
     struct label_arrival a = {tonight, (double[]){1, 1, last_day}, 3,
-                              (double[]){earlier, last_test}, 2};
+                              (double[]){earlier, last_test}, .n_earlier = 2};
     struct judging j = {.task = &click, .has_served = true, .arrived = arrival_share(&a)};
     judge_rows(&j, rows, ROWS);
     return judge_verdict(&j.evidence, true, TOLERANCE);
@@ -215,6 +215,31 @@ static void test_only_the_log_tells_late_labels_from_doubled_ones(void **state)
     draw_clicks(half, truth, 0.5);
     /* The last day has lost its labels. */
     assert_int_equal(verdict_in_log(0.5, 0.1, 0.5, 5), JUDGE_WORSE);
+}
+
+/* A quarter of the test's labels has arrived. */
+static void test_weights_make_up_for_missing_labels_only_once(UNUSED void **state)
+{
+    struct {
+        const char *weights;
+        double of_test, of_days[3], share;
+    } cases[] = {{"none", NAN, {NAN, NAN, NAN}, 0.25},
+                 {"of a class", 4, {4, 4, 4}, 0.25},
+                 {"that vary by chance", 1.05, {0.9, 1, 1.1}, 0.25},
+                 {"for missing labels", 4, {1, 1, 2}, 1},
+                 {"for those of the log alone", 1, {1, 1.25, 2}, 0.25},
+                 {"for too few", 2, {1, 1, 2}, 0.5},
+                 {"of both kinds", 20, {5, 5, 10}, 1}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct label_arrival a = {0.25,
+                                  (double[]){1, 1, 0.5},
+                                  3,
+                                  (double[]){0.25},
+                                  1,
+                                  .boost = cases[i].of_test,
+                                  .boosts = cases[i].of_days};
+        if (arrival_share(&a) != cases[i].share) fail_msg("weights %s", cases[i].weights);
+    }
 }
 
 static void test_the_bits_do_not_depend_on_how_rows_are_divided(void **state)
@@ -304,6 +329,7 @@ int main(void)
         cmocka_unit_test(test_placeholders_are_left_out_however_many),
         cmocka_unit_test(test_a_new_task_is_held_to_a_constant),
         cmocka_unit_test(test_missing_positives_are_told_from_a_bad_model),
+        cmocka_unit_test(test_weights_make_up_for_missing_labels_only_once),
         cmocka_unit_test(test_only_the_log_tells_late_labels_from_doubled_ones),
         cmocka_unit_test(test_the_bits_do_not_depend_on_how_rows_are_divided),
         cmocka_unit_test(test_a_sample_has_the_losses_and_the_power_of_its_test),
