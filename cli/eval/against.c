@@ -417,6 +417,16 @@ static enum status find_served(const struct against_spec *spec, struct buffer *p
     return ST_OK;
 }
 
+/* A retraining also reports the metrics of its run, whose counters take in the test rows one by one. */
+static void warn_of_stale_counter(const struct side *s)
+{
+    const char *warning = counter_ages_merged_warning(&s->outcomes.stale);
+    if (warning)
+        log_line(LOG_WARN, "retrain",
+                 "%s: the test's metrics assume fresh counters, but %s", s->spec.what,
+                 warning);
+}
+
 static enum status compare_with(struct comparison *c, const struct against_spec *spec,
                                 struct error *err)
 {
@@ -425,6 +435,7 @@ static enum status compare_with(struct comparison *c, const struct against_spec 
     TRY(agree(c, arena_status(&c->arena, "the comparison", err), err));
     TRY(plan_sample(c, err));
     TRY(score_side(c, &c->candidate, "new", err));
+    if (spec->facts && !team_self(c->team)) warn_of_stale_counter(&c->candidate);
     enum status st =
         agree(c, team_self(c->team) ? ST_OK : find_served(spec, &path, err), err);
     if (st == ST_OK) st = team_tell(c->team, &path, err);

@@ -237,6 +237,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad,
 struct tally {
     struct test_counts rows;
     struct label_census census;
+    struct stale_counter stale;
     struct bad_rows bad;
     uint64_t line; /* at which the current range begins */
     bool needs_whole_files, has_too_many_bad;
@@ -254,6 +255,7 @@ static void add_slices(void *testing, void *tally)
         t->rows.covered += o->rows.covered;
         t->rows.early += o->rows.early;
         sample_merge(&t->census, &o->census);
+        counter_ages_merge(&t->stale, &o->end.stale);
         t->needs_whole_files |= o->end.range.cut && !s->slices->are_whole_files;
         if (!slice->range.begin) t->line = 1;
         bad_rows_place(&o->end.bad, t->line);
@@ -276,6 +278,7 @@ enum status outcomes_of_rows(const struct from_bundle_spec *spec,
     TRY(team_fold(slices->team, &t, sizeof t, add_slices, &s, err));
     out->rows = t.rows;
     out->census = t.census;
+    out->stale = t.stale;
     out->needs_whole_files = t.needs_whole_files;
     return t.needs_whole_files ? ST_OK : bad_rows_check(&t.bad, true, err);
 }

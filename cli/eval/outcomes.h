@@ -40,8 +40,9 @@ struct row_outcomes {
     size_t n_slices, n_tasks;
     struct test_counts rows;    /* of all members */
     struct label_census census; /* likewise, after ROWS_NONE */
-    bool
-        needs_whole_files; /* the files cannot be read in ranges, so there is no result */
+    struct stale_counter stale; /* of all members */
+    /* The files cannot be read in ranges, so there is no result. */
+    bool needs_whole_files;
 };
 
 enum scored_rows {

@@ -193,10 +193,10 @@ void counter_ages_add(struct counter_ages *a, const struct counter_ages *other)
 
 /* ---- verdicts ---- */
 
-static bool is_stale(const struct age_tally *t)
+static bool is_stale(uint64_t n_stale, uint64_t n_rows)
 {
-    if (t->n_stale < 2) return t->n_stale == 1 && t->n_rows == 1;
-    return t->n_stale * STALE_ONE_IN >= t->n_rows;
+    if (n_stale < 2) return n_stale == 1 && n_rows == 1;
+    return n_stale * STALE_ONE_IN >= n_rows;
 }
 
 /* The stale counter with the shortest life, or SIZE_MAX. */
@@ -204,7 +204,7 @@ static size_t find_stalest(const struct counter_ages *a)
 {
     size_t found = SIZE_MAX;
     for (size_t i = 0; i < a->model->history.n_counters; i++) {
-        if (!is_stale(&a->tallies[i])) continue;
+        if (!is_stale(a->tallies[i].n_stale, a->tallies[i].n_rows)) continue;
         if (found == SIZE_MAX || a->tallies[i].max_age < a->tallies[found].max_age)
             found = i;
     }
@@ -221,14 +221,13 @@ static double median_age(const struct age_tally *t)
     return ages[(n - 1) / 2];
 }
 
-const char *counter_ages_warning(struct counter_ages *a)
+static void write_warning(const struct counter_ages *a, size_t i,
+                          char out[COUNTER_WARNING_SIZE])
 {
-    size_t i = find_stalest(a);
-    if (i == SIZE_MAX) return NULL;
     const struct counter_cfg *cfg = a->model->history.counters[i].cfg;
     const struct age_tally *t = &a->tallies[i];
     char age[DURATION_SIZE], period[DURATION_SIZE], limit[DURATION_SIZE];
-    snprintf(a->warning, sizeof a->warning,
+    snprintf(out, COUNTER_WARNING_SIZE,
              "the bundle's counter %.150s is stale: it is %s old %s, but its %s is %s, "
              "so the scores may be much worse than in training; "
              "keep the counters less than %s old, with `mtps train --follow --publish` "
@@ -239,7 +238,39 @@ const char *counter_ages_warning(struct counter_ages *a)
              cfg->window > 0 ? "window" : "half-life",
              duration_text_long(fmax(cfg->window, cfg->half_life), period),
              duration_text_long(t->max_age, limit));
+}
+
+const char *counter_ages_warning(struct counter_ages *a)
+{
+    const size_t i = find_stalest(a);
+    if (i == SIZE_MAX) return NULL;
+    write_warning(a, i, a->warning);
     return a->warning;
+}
+
+void counter_ages_summarise(const struct counter_ages *a, struct stale_counter *out)
+{
+    const struct age_tally *found = NULL;
+    for (size_t i = 0; i < a->model->history.n_counters; i++)
+        if (a->tallies[i].n_rows && (!found || a->tallies[i].max_age < found->max_age))
+            found = &a->tallies[i];
+    *out = (struct stale_counter){0};
+    if (!found) return;
+    out->n_rows = found->n_rows;
+    out->n_stale = found->n_stale;
+    if (found->n_stale) write_warning(a, (size_t)(found - a->tallies), out->warning);
+}
+
+void counter_ages_merge(struct stale_counter *to, const struct stale_counter *later)
+{
+    to->n_rows += later->n_rows;
+    to->n_stale += later->n_stale;
+    if (later->n_stale) memcpy(to->warning, later->warning, sizeof to->warning);
+}
+
+const char *counter_ages_merged_warning(const struct stale_counter *s)
+{
+    return is_stale(s->n_stale, s->n_rows) ? s->warning : NULL;
 }
 
 void counter_ages_vote(const struct counter_ages *a, struct age_votes *votes)

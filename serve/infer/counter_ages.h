@@ -9,13 +9,15 @@
 #include "common/base/mem.h"
 #include "serve/infer/loaded_history.h"
 
+enum { COUNTER_WARNING_SIZE = 640 };
+
 /* The ages that one scorer has met since counter_ages_clear(). */
 struct counter_ages {
     const struct mtps_model *model;
     struct age_tally *tallies; /* [history.n_counters] */
-    bool
-        gets_events; /* the caller keeps the user's counters fresh, and need not each time */
-    char warning[640];
+    /* The caller keeps the user's counters fresh, and need not send events each time. */
+    bool gets_events;
+    char warning[COUNTER_WARNING_SIZE];
 };
 
 /* The caller checks the arena's status. */
@@ -37,6 +39,17 @@ void counter_ages_add(struct counter_ages *a, const struct counter_ages *other);
 /* NULL, or a line about the counter with the shortest life among those that were stale for more
  * than a few rows. It is valid until the next call. */
 const char *counter_ages_warning(struct counter_ages *a);
+
+/* The same finding as plain data, for rows that several threads and hosts share. A zeroed struct is ready. */
+struct stale_counter {
+    uint64_t n_rows, n_stale;
+    char warning[COUNTER_WARNING_SIZE];
+};
+/* Describes the counter with the shortest life among those that rows have read. */
+void counter_ages_summarise(const struct counter_ages *a, struct stale_counter *out);
+void counter_ages_merge(struct stale_counter *to, const struct stale_counter *later);
+/* NULL unless the counter was stale for more than a few rows. */
+const char *counter_ages_merged_warning(const struct stale_counter *s);
 
 /* Which of a server's latest requests have met stale counters. A zeroed struct is ready. */
 struct age_votes {
