@@ -103,8 +103,9 @@ static enum status set_lowered(struct job *j, struct run_shape shape,
     if (small.obstacle)
         log_line(
             LOG_INFO, "train",
-            "train.batch_size: auto gives this small log batches of %zu rows instead of %zu, because %s",
-            small.shape.batch, small.wanted, small.obstacle);
+            "train.batch_size: auto gives this small log batches of %zu rows instead of %zu, because %s; "
+            "to use the smaller batch all the same, set train.batch_size: %zu",
+            small.shape.batch, small.wanted, small.obstacle, small.wanted);
     return shape_set(j->settings, small.shape, err);
 }
 
