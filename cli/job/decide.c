@@ -378,7 +378,9 @@ static void warn_of_masked_tasks(const struct session *session)
 
 static void warn_of_added_features(const struct session *session)
 {
-    if (!session->changes || !session->learnt || !session->learnt->adds_features) return;
+    if (!session->changes || !session->learnt ||
+        session->learnt->change != CHANGE_ADDS_FEATURES)
+        return;
     const char *first = NULL;
     size_t n = 0;
     for (size_t i = 0; i < session->schema->n_features; i++)

@@ -178,12 +178,13 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     return survey_labels(s, rows.n_inserted > 2 * n_missing, f, err);
 }
 
-/* Added features learn the old rows only from scratch, so those rows count as repeated even if they are skipped. */
+/* A changed model fits the old rows best from scratch, so those rows count as repeated even if they are skipped. */
 static enum status find_repeats(const struct session *s, struct scratch_facts *f,
                                 struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");
-    const bool needs_all = s->learnt->adds_features;
+    const bool needs_all = s->learnt->change == CHANGE_ADDS_FEATURES ||
+                           s->learnt->change == CHANGE_KEEPS_WEIGHTS;
     const uint64_t n_skipped = decided && !needs_all ? decided->count : 0;
     struct found_rows rows = {0};
     if (f->is_refused || dataset_rows(s->train) > n_skipped)

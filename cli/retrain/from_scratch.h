@@ -22,8 +22,8 @@ struct scratch_facts {
     struct file_decision files;
     bool repeats_most; /* it trains on more learnt rows than it skips */
     bool repeats_some; /* it trains on more than a few */
-    bool
-        holds_rows; /* data.train has the learnt rows and labels, and all parts would learn */
+    /* data.train has the learnt rows and labels, and all parts would learn. */
+    bool holds_rows;
 };
 
 enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE };

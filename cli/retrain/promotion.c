@@ -117,12 +117,10 @@ static void detach_test(const struct work *w)
 }
 
 /* A late label may come as a row of its own, which repeats the view that it belongs to. */
-static bool has_learnt_few(const json_t *test)
+static bool has_learnt_few(struct learnt_share test)
 {
     enum { FEW_ONE_IN = 10 };
-    const json_t *found = json_object_get(json_object_get(test, "learnt"), "eval");
-    const json_int_t n = json_integer_value(json_object_get(found, "learnt"));
-    return n && FEW_ONE_IN * n <= json_integer_value(json_object_get(found, "rows"));
+    return test.learnt && FEW_ONE_IN * test.learnt <= test.rows;
 }
 
 /* Leader. */
@@ -143,7 +141,8 @@ static enum status store_test(struct work *w, struct error *err)
     free(text);
     TRY(write_file(w, "test.json", &line, err));
     w->facts.rows = dataset_rows(w->session->eval);
-    w->facts.has_learnt_rows = has_learnt_few(w->p->test);
+    w->facts.has_learnt_rows =
+        has_learnt_few(held_out_share(w->session, w->session->eval));
     if (w->p->options->force || w->facts.has_learnt_rows ||
         !held_out_note(w->session, w->session->eval))
         return survey(w, err);

@@ -30,9 +30,9 @@ struct promotion {
 
     /* The results, at the leader. The caller releases the JSON, which may be NULL. */
     enum promotion_outcome outcome;
-    bool
-        retries_from_scratch; /* the model is worse, and that may help (from_scratch.h) */
-    uint64_t version;         /* that is served in the end */
+    /* The model is worse, and training from scratch may help (from_scratch.h). */
+    bool retries_from_scratch;
+    uint64_t version; /* that is served in the end */
     json_t *test, *comparison;
 };
 

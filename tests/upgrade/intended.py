@@ -54,11 +54,37 @@ def gains_advice(old, new):
     return all(any(name.startswith(warning) for name in new) for warning in matching(old, UNCOVERED))
 
 
+def skips_after_removal(drawn, old, new):
+    """Whether the release has trained a changed model on all rows, where a column is retired and rows are now skipped."""
+    return ("retired-column" in drawn.get("story", "") and is_changed_model(old)
+            and new.get("retrain: decisions.rows.skipped", 0) > 0)
+
+
+def is_changed_model(facts):
+    return facts.get("retrain: decisions.rows.skipped") == 0 and "retrain: decisions.rows.new" not in facts
+
+
+def refuses_short_list(drawn, old, new):
+    return ("short list" in drawn.get("habits", ()) and new.get("retrain: exit code") == 65
+            and matching(new, r"retrain: says .*promoted\.csv: this side table has far fewer keys .* cut off"))
+
+
+REPEATS = r".*: says hot start: (about \d+ of the \d+ training rows are learnt a second time|a feature by which learnt rows).*"
+STEADY_LIST = "A table whose share of matches was steady is refused once if it shrinks, because cut tables of members were served."
 UNCOVERED = r".*: says .*rows get no labels from the event log.*"
 CACHED_WARNINGS = (r".*: says .*(its values are missing in all files without it|a line repeats the header"
                    r"|is stale for the (first|last) rows|rows as repeats, because).*")
 
 INTENDED = [
+    Intended("A night that removes a feature learns only the new rows, because repeating the others overfitted.",
+             r"night \d", "(retrain|predict|recommend): .*", skips_after_removal),
+    Intended("A night that changes the model warns of all rows that it repeats, because its samples may miss them.",
+             r"night \d", REPEATS, lambda drawn, old, new: is_changed_model(old) and matching(new, REPEATS)),
+    Intended(STEADY_LIST, r"night \d", "(retrain|predict|recommend): .*", refuses_short_list),
+    added("A night warns of stale counters, because its test's metrics hid them.",
+          ".*night.*", r"retrain: says .*the test's metrics assume fresh counters, but .*"),
+    added("A training warns of files that seem to be copies, because their rows were learnt twice in silence.",
+          ".*", r".*: says .*data\.train: .* seem to be copies of each other.*"),
     added("A training's result says what it has read, because misread logs went unnoticed.",
           ".*", r"(re)?train( \d)?: result\.(test\.)?data\..*"),
     added("A run from the cache gives the warnings of the run that filled it, because a second run looked sound.",
@@ -76,4 +102,6 @@ INTENDED = [
     added("A hot start without new rows warns that it compares only 16 features, because corrections were skipped in silence.",
           ".*", r".*: says hot start: .* compared by only the first 16 of their .*"),
 ]
-PRICES = []
+PRICES = [
+    Price(STEADY_LIST, r"night \d", "a sound night is now refused", refuses_short_list),
+]

@@ -155,6 +155,10 @@ void held_out_warn(const struct session *s)
     if (!s->held_out) return;
     new_rows_warn(s->spec.settings, s->held_out->repeats);
     s->held_out->repeats = (struct repeated_rows){0};
+    if (s->learnt) {
+        if (!s->spec.settings->split_by) twin_files_warn(s->learnt->twins);
+        s->learnt->twins.n = 0;
+    }
     tell(s, &s->held_out->valid);
     tell(s, &s->held_out->eval);
 }
@@ -235,6 +239,13 @@ const char *held_out_note(const struct session *s, const struct dataset *d)
 bool held_out_is_spoilt(const struct session *s, const struct dataset *d)
 {
     return is_spoilt(&finding_of(s, d)->overlap);
+}
+
+struct learnt_share held_out_share(const struct session *s, const struct dataset *d)
+{
+    const struct finding *f = finding_of(s, d);
+    if (!*f->note) return (struct learnt_share){0};
+    return (struct learnt_share){f->overlap.learnt, f->overlap.rows};
 }
 
 static json_t *finding_json(const struct finding *f)

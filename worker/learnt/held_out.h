@@ -25,13 +25,18 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
 
 /* ---- at the leader ---- */
 
-/* Warns of the learnt rows that the start of a new run has found. It is a step of its own, because a retraining may
+/* Warns of the learnt rows and copied files that the start of a new run has found. It is a step of its own, because a retraining may
  * call off its hot start once the rows are chosen. */
 void held_out_warn(const struct session *s);
 /* The sentence that belongs to the metrics on s->valid or s->eval, or NULL if none is needed. */
 const char *held_out_note(const struct session *s, const struct dataset *d);
 /* Whether the metrics on those rows are, or may be, about learnt ones. */
 bool held_out_is_spoilt(const struct session *s, const struct dataset *d);
+/* How many of those rows the model has learnt, and how many there were. Both are 0 without a note. */
+struct learnt_share {
+    uint64_t learnt, rows;
+};
+struct learnt_share held_out_share(const struct session *s, const struct dataset *d);
 /* Adds the member "learnt" to a result, if there is a note. */
 void held_out_add_json(const struct session *s, json_t *result);
 /* Prints the notes of a result. */

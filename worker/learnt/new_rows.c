@@ -13,6 +13,7 @@
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
+#include "data/prepared/learnt/stale_sums.h"
 #include "data/prepared/learnt/verdict.h"
 #include "worker/counters/counted_files.h"
 #include "worker/counters/old_files.h"
@@ -56,16 +57,16 @@ static bool has_finished(const struct learnt *l, const struct settings *then,
 }
 
 static void hand_on(struct session *s, const struct settings *then, bool is_finished,
-                    bool keeps_model, uint64_t were_frozen)
+                    bool keeps_periods, uint64_t were_frozen)
 {
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
-    const bool needs_files = is_finished && keeps_model && !l->after.tasks.n;
+    const bool needs_files = is_finished && keeps_periods && !l->after.tasks.n;
     label_counts_raise(&l->label_counts, &l->before, then, true);
     if (is_finished) label_counts_raise(&l->label_counts, &l->after, then, true);
-    learnt_hand_on_periods(l, is_finished, keeps_model);
-    l->was_cut_short = !is_finished && !l->plan.is_idle;
-    l->plan = (struct learnt_plan){.skips = keeps_model && !now->follow.enabled};
+    learnt_hand_on_periods(l, is_finished, keeps_periods);
+    l->plan = (struct learnt_plan){.skips = keeps_periods && l->change != CHANGE_OTHER &&
+                                            !now->follow.enabled};
     for (size_t k = 0; k < now->n_tasks; k++) {
         const struct task_cfg *old = find_task(then, &now->tasks[k]);
         if (!old) l->plan.new_tasks |= learnt_task_bit(k);
@@ -88,15 +89,18 @@ static enum status forget_periods(struct session *s, struct error *err)
     struct learnt *l = s->learnt;
     learnt_hand_on_periods(l, false, false);
     l->tasks_of_files = 0;
-    l->adds_features = false;
+    l->change = CHANGE_NONE;
     return slots_set_tasks(&l->before, s->spec.settings, err);
 }
 
-/* An added feature starts without effect, so what was learnt stays learnt. A run without steps would leave the choice
- * of rows to its resume, which does not know that features were added. */
-static bool may_add_features(const struct settings *s)
+/* A run of a chain keeps the periods through a change of the model, since its result may be the model that it has
+ * loaded. It must take the sums anew for that. One pass does so only if it may skip rows, and a run without steps
+ * would leave it to its resume, which does not know of the change. */
+static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
-    return s->hot_start.has_relearn && !s->hot_start.relearn && !s->follow.enabled &&
+    if (change == CHANGE_NONE) return true;
+    if (change == CHANGE_OTHER && s->data.one_pass) return false;
+    return s->hot_start.has_relearn && !s->follow.enabled &&
            !(s->train.has_max_steps && !s->train.max_steps);
 }
 
@@ -121,7 +125,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     const struct settings *now = s->spec.settings;
     struct train_state progress;
     struct settings *then;
-    bool keeps_model;
+    enum model_change change;
     s->learnt->frozen_tasks = frozen_tasks(now, from, 0);
     if (!from || !now->hot_start.from || !old_files_stay_learnt(&now->hot_start)) {
         s->learnt->was_cut_short = from && ends_in_first_epoch(from);
@@ -130,14 +134,16 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     }
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
-    enum status st = hot_keeps_model(s->schema, then, from, false, &keeps_model, err);
-    if (st == ST_OK && !keeps_model && may_add_features(now)) {
-        st = hot_keeps_model(s->schema, then, from, true, &keeps_model, err);
-        s->learnt->adds_features = keeps_model;
-    }
-    if (st == ST_OK)
-        hand_on(s, then, has_finished(s->learnt, then, &progress), keeps_model,
+    enum status st = hot_model_change(s->schema, then, from, &change, err);
+    if (st == ST_OK) {
+        if (change != CHANGE_NONE && now->hot_start.relearn) change = CHANGE_OTHER;
+        const bool keeps_periods = keeps_periods_through(now, change);
+        const bool is_finished = has_finished(s->learnt, then, &progress);
+        s->learnt->change = keeps_periods ? change : CHANGE_NONE;
+        s->learnt->was_cut_short = progress.step && !is_finished;
+        hand_on(s, then, is_finished, keeps_periods,
                 frozen_tasks(then, from, progress.step * then->train.batch_size));
+    }
     settings_destroy(then);
     if (st == ST_OK) st = packed_status(&s->learnt->label_counts, "learnt labels", err);
     return st == ST_OK ? slots_set_tasks(&s->learnt->before, now, err) : st;
@@ -152,8 +158,11 @@ struct choice {
     struct repeated_rows *repeats;
     struct learnt_slots before;
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
-    bool lacks_learnt_files, adds_features;
-    struct learnt *files; /* the checkpoint's own record, for those tasks */
+    enum model_change change;
+    bool lacks_learnt_files;
+    bool replaces_sums;    /* the change may have made them stale */
+    bool has_lost_feature; /* that they cover */
+    struct learnt *files;  /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
     bool may_mask, starts_over;
@@ -171,7 +180,7 @@ static enum status share_record(struct choice *c, struct error *err)
         const struct file_decision files =
             counted_files_decision(&s->spec.settings->data, s->spec.carried);
         pack_u64(&c->message, files.reading == READ_NEW_FILES);
-        pack_u64(&c->message, s->learnt->adds_features);
+        pack_u64(&c->message, s->learnt->change);
         slots_pack(&s->learnt->before, &c->message);
     }
     TRY(team_tell(s->team, &c->message, err));
@@ -180,7 +189,7 @@ static enum status share_record(struct choice *c, struct error *err)
     c->frozen_in_files = unpack_u64(&u);
     c->tasks_of_files = unpack_u64(&u);
     c->lacks_learnt_files = unpack_u64(&u) != 0;
-    c->adds_features = unpack_u64(&u) != 0;
+    c->change = (enum model_change)unpack_u64(&u);
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n)
         st = slots_set_tasks(&c->before, s->spec.settings, err);
@@ -212,7 +221,27 @@ static enum status compare_listed(struct choice *c, struct tally spec, struct er
     for (size_t k = 0; k < s->n_tasks && k < 63; k++)
         if (s->tasks[k].weight == 0) c->tally.ignored_tasks |= learnt_task_bit(k);
     TRY(tally_take(c->session->train, &c->tally, err));
+    if (c->replaces_sums)
+        TRY(team_agree(c->session->team, stale_sums_replace(&c->tally, &c->before, err),
+                       err));
     return judge(c, UINT64_MAX, &c->verdict, err);
+}
+
+/* After a change of the model, the sums cover today's features. Chunks begin at hashes of the former ones. */
+static void review_features(struct choice *c)
+{
+    const struct schema *s = c->session->schema;
+    struct learnt_slots today = {0};
+    if (c->change != CHANGE_KEEPS_WEIGHTS && c->change != CHANGE_OTHER) return;
+    c->has_lost_feature = tally_lacks_feature(s, &c->before);
+    c->replaces_sums = c->has_lost_feature || c->change == CHANGE_OTHER ||
+                       s->settings->hot_start.rename.n;
+    tally_choose_features(s, &today);
+    if (!c->replaces_sums ||
+        !memcmp(today.features, c->before.features, sizeof today.features))
+        return;
+    memcpy(c->before.features, today.features, sizeof today.features);
+    buffer_close(&c->before.chunks);
 }
 
 static enum status list_files(struct choice *c, const struct learnt *files,
@@ -278,7 +307,7 @@ void new_rows_warn(const struct settings *s, struct repeated_rows repeats)
                  "to train on newer rows, list their files in data.train.files%s%s",
                  n_rows, where ? " and change data.train.where, which is: " : "",
                  where ? where : "");
-    else if (2 * n_learnt > n_rows)
+    else if (2 * n_learnt > n_rows || repeats.is_for_change)
         log_line(
             LOG_WARN, "hot",
             "hot start: about %" PRIu64 " of the %" PRIu64 " training rows are learnt "
@@ -286,6 +315,12 @@ void new_rows_warn(const struct settings *s, struct repeated_rows repeats)
             "or set hot_start.relearn: true if that is intended",
             n_learnt, n_rows,
             seen_clock(&s->data) ? "" : "set data.time if the files are rewritten, ");
+    else if (repeats.is_unknown)
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: a feature by which learnt rows were recognised is gone, "
+            "so this run learns any rewritten file a second time, which may overfit; "
+            "list only the new rows in data.train for this run");
 }
 
 /* Collective. The samples also know rows that the periods do not, but may only warn of them. */
@@ -301,14 +336,32 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
     if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
-        *c->repeats = (struct repeated_rows){o.learnt + o.doubtful, n,
-                                             may_skip ? s->repeats_rows : o.learnt == n};
+        *c->repeats =
+            (struct repeated_rows){o.learnt + o.doubtful, n,
+                                   .is_all = may_skip ? s->repeats_rows : o.learnt == n};
     } else if (o.is_uncertain && may_skip && !s->spec.settings->hot_start.has_relearn) {
         log_line(
             LOG_WARN, "hot",
             "hot start: data.one_pass trains again on files that the checkpoint has read, "
             "which may overfit; hot_start.relearn: false skips their learnt rows");
     }
+    return ST_OK;
+}
+
+/* Leader. The samples cover features too, so after a change of the model the periods may know more. */
+static enum status add_repeats_of_change(const struct choice *c, struct error *err)
+{
+    const struct settings *s = c->session->spec.settings;
+    const struct learnt_verdict *v = &c->verdict;
+    struct repeated_rows *r = c->repeats;
+    uint64_t n = v->n_skipped;
+    if (!v->skipped) return ST_OK;
+    if (c->change != CHANGE_OTHER) TRY(stale_sums_count(&c->tally, &n, err));
+    r->n_rows = v->n_rows - (c->plan->skips ? v->n_skipped : 0);
+    if (n > r->n_learnt) r->n_learnt = n < r->n_rows ? n : r->n_rows;
+    r->is_for_change = n && c->change == CHANGE_OTHER;
+    r->is_unknown =
+        c->has_lost_feature && !seen_clock(&s->data) && r->n_rows > v->n_skipped;
     return ST_OK;
 }
 
@@ -416,7 +469,7 @@ static size_t count_features_of_log(const struct schema *s)
  * a run that learns nothing warns. */
 static void log_limits_of_record(const struct choice *c)
 {
-    const struct learnt_slots *record = &c->session->learnt->before;
+    const struct learnt_slots *record = &c->before;
     const struct learnt_verdict *v = &c->verdict;
     const size_t n_files = slots_count(record, &record->files);
     const size_t n_features = count_features_of_log(c->session->schema);
@@ -587,9 +640,9 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
-/* A model with added features continues only if it gets both new and learnt rows. Otherwise it is trained on all rows,
- * like any changed model. */
-static enum status review_added_features(struct choice *c, struct error *err)
+/* A model that keeps its weights through a change continues only if it gets both new and learnt rows. Otherwise it
+ * is trained on all rows, like any changed model. */
+static enum status review_change(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
     TRY(judge(c, 0, &c->partial, err));
@@ -597,7 +650,22 @@ static enum status review_added_features(struct choice *c, struct error *err)
     *c->plan = (struct learnt_plan){.new_tasks = c->plan->new_tasks};
     c->starts_over = true;
     s->repeats_rows = false;
+    if (s->learnt) s->learnt->change = CHANGE_OTHER;
+    if (keeps_periods_through(s->spec.settings, CHANGE_OTHER)) return ST_OK;
     return team_agree(s->team, s->learnt ? forget_periods(s, err) : ST_OK, err);
+}
+
+/* Collective. */
+static enum status tell_choice(const struct choice *c, bool may_skip, struct error *err)
+{
+    const struct session *s = c->session;
+    record_decisions(c, may_skip);
+    warn_of_trust(c);
+    if (!team_self(s->team)) log_choice(c->plan, &c->verdict);
+    if (s->learnt && may_skip) log_limits_of_record(c);
+    if (s->spec.settings->hot_start.relearn || c->plan->is_idle) return ST_OK;
+    if (!c->plan->skips) TRY(look_for_repeats(c, may_skip, err));
+    return team_agree(s->team, s->learnt ? add_repeats_of_change(c, err) : ST_OK, err);
 }
 
 /* One pass reads its files a second time only if it is told to skip rows. */
@@ -609,23 +677,19 @@ static enum status choose(struct choice *c, struct error *err)
     const bool reads = !s->spec.settings->data.one_pass || (may_skip && hot->has_relearn);
     c->plan->skips = may_skip && reads;
     if (reads) {
+        review_features(c);
         if (c->tasks_of_files) TRY(recover_sums(c, err));
         TRY(compare(c, err));
         TRY(decide(c, err));
-        if (c->adds_features) TRY(review_added_features(c, err));
+        if (may_skip && c->change != CHANGE_NONE) TRY(review_change(c, err));
         if (c->starts_over) return ST_OK;
         TRY(record_frozen(c, err));
         TRY(apply(c, err));
     }
+    if (hot->from) TRY(tell_choice(c, may_skip, err));
     if (s->learnt) swap_periods(&s->learnt->before, &c->before);
     if (s->learnt) swap_periods(&s->learnt->after, &c->verdict.after);
-    if (!hot->from) return ST_OK;
-    record_decisions(c, may_skip);
-    warn_of_trust(c);
-    if (!team_self(s->team)) log_choice(c->plan, &c->verdict);
-    if (s->learnt && may_skip) log_limits_of_record(c);
-    if (hot->relearn || c->plan->skips || c->plan->is_idle) return ST_OK;
-    return look_for_repeats(c, may_skip, err);
+    return ST_OK;
 }
 
 static enum status select_rows(struct choice c, bool resumes, bool *starts_over,

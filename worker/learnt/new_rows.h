@@ -11,6 +11,8 @@
 struct repeated_rows {
     uint64_t n_learnt, n_rows;
     bool is_all;
+    bool is_for_change; /* an unchanged model would have skipped them */
+    bool is_unknown; /* the change of the model has made rewritten files unrecognisable */
 };
 
 /* Leader. Reduces the periods of the checkpoint's record to those that hold for the session's model,
@@ -21,7 +23,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from,
  * what the rows allow. A resume selects the same rows again. Only the leader gets `repeats`. */
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
                             struct repeated_rows *repeats, struct error *err) MUST_USE;
-/* Warns if they are most of the rows. */
+/* Warns if they are most of the rows, or are repeated because the model has changed. */
 void new_rows_warn(const struct settings *s, struct repeated_rows repeats);
 /* Whether the checkpoint's run continues a model, so that train.continued_epochs applies. */
 bool new_rows_continue(struct ckpt *ckpt);

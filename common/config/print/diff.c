@@ -7,6 +7,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/config/config.h"
 #include "common/config/print/flat.h"
+#include "common/config/same_meaning.h"
 
 enum { MAX_SHOWN = 80 };
 
@@ -206,6 +207,12 @@ static size_t compare_order(const struct diff_side *old, const struct diff_side 
     return 1;
 }
 
+static void sort_lines(struct diff_side *side)
+{
+    memcpy(side->sorted.lines, side->lines.lines, side->lines.n * sizeof *side->sorted.lines);
+    qsort(side->sorted.lines, side->sorted.n, sizeof *side->sorted.lines, by_key);
+}
+
 static enum status make_side(struct arena *a, const struct settings *s, struct diff_side *out,
                              struct error *err)
 {
@@ -214,8 +221,7 @@ static enum status make_side(struct arena *a, const struct settings *s, struct d
     out->sorted = out->lines;
     out->sorted.lines = arena_take(a, out->lines.n, sizeof *out->sorted.lines);
     if (!out->sorted.lines) return config_no_memory(err);
-    memcpy(out->sorted.lines, out->lines.lines, out->lines.n * sizeof *out->sorted.lines);
-    qsort(out->sorted.lines, out->sorted.n, sizeof *out->sorted.lines, by_key);
+    sort_lines(out);
     return ST_OK;
 }
 
@@ -330,38 +336,116 @@ static bool only_gains_features(const struct diff_side *old, const struct diff_s
     }
 }
 
-/* Ignores their own keys, those of their tables, and their names in the lists of inputs. */
-static void ignore_added_features(struct diff_side *old, struct diff_side *new)
+static bool may_list_inputs(const struct flat_line *line)
 {
-    for (struct flat_line *l = new->lines.lines; l < new->lines.lines + new->lines.n; l++) {
+    return is_under(line->key, "model") || strstr(line->key, ".retrieve.");
+}
+
+/* Ignores the features that only `more` has: their own keys, those of their tables, and their names in the lists of
+ * inputs. `old` is one of the two sides. */
+static void ignore_extra_features(struct diff_side *fewer, struct diff_side *more, struct diff_side *old)
+{
+    for (struct flat_line *l = more->lines.lines; l < more->lines.lines + more->lines.n; l++) {
         if (!is_under(l->key, "features") && !is_under(l->key, "tables")) continue;
         const char *name = strchr(l->key, '.') + 1;
         for (size_t n = 1; n <= strlen(name); n++)
-            if ((!name[n] || name[n] == '.') && is_added_feature(old, new, name, n)) l->effect.shapes = 0;
+            if ((!name[n] || name[n] == '.') && is_added_feature(fewer, more, name, n)) l->effect.shapes = 0;
     }
     for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n; l++) {
-        const char *now = look_up(&new->sorted, l->key);
-        const bool may_list_inputs = is_under(l->key, "model") || strstr(l->key, ".retrieve.");
-        if (may_list_inputs && now && *l->value && only_gains_features(old, new, l->value, now)) l->effect.shapes = 0;
+        const char *shorter = look_up(&fewer->sorted, l->key), *longer = look_up(&more->sorted, l->key);
+        if (may_list_inputs(l) && shorter && longer && *shorter && only_gains_features(fewer, more, shorter, longer))
+            l->effect.shapes = 0;
     }
 }
 
-enum status settings_keep_model(const struct settings *checkpoint, const struct settings *now,
-                                bool may_add_features, bool *out, struct error *err)
+/* A checkpoint's key or value, with the names of this kind that hot_start.rename gives them today. NULL without memory. */
+static const char *with_new_names(struct arena *a, const struct hot_start_cfg *then, const struct hot_start_cfg *now,
+                                  const char *kind, const char *text)
 {
-    struct arena a = {0};
-    struct buffer text = {0};
-    struct diff_side old = {0}, new = {0};
-    enum status st = make_side(&a, checkpoint, &old, err);
-    if (st == ST_OK) st = make_side(&a, now, &new, err);
+    const struct pairs_cfg *r = &now->rename;
+    const size_t skip = strlen(kind);
+    for (size_t at = 0, n; text && text[at]; at += n ? n : 1) {
+        n = strcspn(text + at, "., []");
+        for (size_t i = 0; i < r->n; i++) {
+            if (strncmp(r->key[i], kind, skip) != 0) continue;
+            const char *name = r->key[i] + skip, *old = rename_old_name(now, then, kind, name);
+            if (!old || strlen(old) != n || strncmp(old, text + at, n) != 0) continue;
+            text = arena_printf(a, "%.*s%s%s", (int)at, text, name, text + at + n);
+            n = strlen(name);
+            break;
+        }
+    }
+    return text;
+}
+
+static enum status apply_renames(struct arena *a, const struct hot_start_cfg *then, const struct hot_start_cfg *now,
+                                 struct diff_side *old, struct error *err)
+{
+    for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n; l++) {
+        const bool is_of_feature = is_under(l->key, "features");
+        if (is_of_feature || may_list_inputs(l))
+            l->value = with_new_names(a, then, now, strcmp(l->option->key, "table") ? "feature/" : "table/", l->value);
+        if (is_of_feature || is_under(l->key, "tables"))
+            l->key = with_new_names(a, then, now, is_of_feature ? "feature/" : "table/", l->key);
+        if (!l->key || !l->value) return config_no_memory(err);
+    }
+    sort_lines(old);
+    return ST_OK;
+}
+
+/* Whether a hot start loads the same weights with any value of this key. */
+static bool keeps_weights(const struct flat_line *l, const struct hot_start_cfg *then, const struct hot_start_cfg *now)
+{
+    static const char *const keys[] = {"seed", "init", "normal", "uniform", "constant", "dtype", "huber_delta", "list_weight"};
+    const char *key = l->option->key;
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (!strcmp(key, keys[i])) return true;
+    if (!is_under(l->key, "features") || (strcmp(key, "column") != 0 && strcmp(key, "expr") != 0)) return false;
+    char feature[512];
+    const char *name = strchr(l->key, '.') + 1;
+    snprintf(feature, sizeof feature, "%.*s", (int)(strrchr(name, '.') - name), name);
+    return rename_old_name(now, then, "feature/", feature) != NULL;
+}
+
+static void ignore_kept_weights(struct flat *f, const struct hot_start_cfg *then, const struct hot_start_cfg *now)
+{
+    for (struct flat_line *l = f->lines; l < f->lines + f->n; l++)
+        if (keeps_weights(l, then, now)) l->effect.shapes = 0;
+}
+
+static enum status differs_only_by(struct arena *a, const struct settings *checkpoint, const struct settings *now,
+                                   enum model_change change, bool *out, struct error *err)
+{
+    struct diff_side old, new;
+    TRY(make_side(a, checkpoint, &old, err));
+    TRY(make_side(a, now, &new, err));
     ignore_harmless(&old.lines, checkpoint, now);
     ignore_harmless(&new.lines, checkpoint, now);
-    if (st == ST_OK && may_add_features) ignore_added_features(&old, &new);
+    if (change == CHANGE_ADDS_FEATURES) ignore_extra_features(&old, &new, &old);
+    if (change == CHANGE_KEEPS_WEIGHTS) {
+        TRY(apply_renames(a, &checkpoint->hot_start, &now->hot_start, &old, err));
+        ignore_extra_features(&new, &old, &old);
+        ignore_kept_weights(&old.lines, &checkpoint->hot_start, &now->hot_start);
+        ignore_kept_weights(&new.lines, &checkpoint->hot_start, &now->hot_start);
+    }
+    struct buffer text = {0};
     bool unused = false;
-    *out = st == ST_OK && !compare(&old, &new, false, compared_for_model, &unused, &text) &&
+    *out = !compare(&old, &new, false, compared_for_model, &unused, &text) &&
            !compare(&new, &old, true, compared_for_model, &unused, &text) &&
            !compare_order(&old, &new, compared_for_model, &text);
-    arena_close(&a);
     buffer_close(&text);
-    return st;
+    return ST_OK;
+}
+
+enum status settings_model_change(const struct settings *checkpoint, const struct settings *now,
+                                  enum model_change *out, struct error *err)
+{
+    for (*out = CHANGE_NONE; *out < CHANGE_OTHER; ++*out) {
+        struct arena a = {0};
+        bool is_all = false;
+        const enum status st = differs_only_by(&a, checkpoint, now, *out, &is_all, err);
+        arena_close(&a);
+        if (st != ST_OK || is_all) return st;
+    }
+    return ST_OK;
 }

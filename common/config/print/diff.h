@@ -4,11 +4,17 @@
 
 #include "common/config/settings.h"
 
-/* Whether both define the same model, apart from data.one_pass and the tasks that only one of them has. With
- * may_add_features, the features that only `now` has do not count either. */
-enum status settings_keep_model(const struct settings *checkpoint,
-                                const struct settings *now, bool may_add_features,
-                                bool *out, struct error *err) MUST_USE;
+enum model_change {
+    CHANGE_NONE,
+    CHANGE_ADDS_FEATURES,
+    /* No weight starts anew, as with a removed feature, a declared rename or another seed. */
+    CHANGE_KEEPS_WEIGHTS,
+    CHANGE_OTHER
+};
+/* How the model differs from the checkpoint's, apart from data.one_pass and the tasks that only one of them has. */
+enum status settings_model_change(const struct settings *checkpoint,
+                                  const struct settings *now, enum model_change *out,
+                                  struct error *err) MUST_USE;
 
 enum diff_part {
     /* These two make up settings_diff_resume(). A resume accepts other lists of files if they give

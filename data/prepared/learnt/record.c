@@ -273,13 +273,13 @@ enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct e
 
 /* ---- growing ---- */
 
-void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model)
+void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods)
 {
     for (size_t i = 0; i < l->n_files; i++) {
         struct learnt_file *f = &l->files[i];
         const bool holds =
             i < l->n_earlier ? l->before.tasks.n && !f->is_void : is_finished;
-        f->is_void = !holds || !keeps_model;
+        f->is_void = !holds || !keeps_periods;
     }
     if (is_finished && l->after.tasks.n) {
         slots_close(&l->before);
@@ -287,7 +287,7 @@ void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model
         l->after = (struct learnt_slots){0};
     }
     slots_close(&l->after);
-    if (!keeps_model) slots_close(&l->before);
+    if (!keeps_periods) slots_close(&l->before);
     l->before.rules = SLOT_RULES_0_10;
 }
 
@@ -450,9 +450,10 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
     TRY(learnt_place_files(train, &places, err));
     struct sampling s = {train, in->files, l->files + l->n_files, n};
     enum status st = parallel_for(train->spec.threads, n, sample_file, &s, err);
+    for (size_t i = 0; i < n; i++) s.files[i].end_row = places[i].n_rows;
+    if (st == ST_OK) st = twin_files_find(in->files, s.files, n, &l->twins, err);
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         struct learnt_file f = s.files[i];
-        f.end_row = places[i].n_rows;
         f.number = l->splits[split].valid_fraction > 0 ? places[i].split_number : 0;
         f.split = split;
         f.is_whole = true;

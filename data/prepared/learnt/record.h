@@ -10,10 +10,12 @@
 #ifndef MTPS_DATA_PREPARED_LEARNT_RECORD_H
 #define MTPS_DATA_PREPARED_LEARNT_RECORD_H
 
+#include "common/config/print/diff.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/records.h"
 #include "data/prepared/learnt/slots.h"
 #include "data/prepared/learnt/sample.h"
+#include "data/prepared/learnt/twin_files.h"
 
 struct source_guard;
 
@@ -42,7 +44,7 @@ struct learnt_split {
 struct learnt_file {
     /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t is_void; /* its run was cut short, or the model has changed since */
+    uint64_t is_void; /* its run was cut short, or the periods were forgotten since */
     uint64_t stamp; /* learnt_stamp() while its run read it; 0 if unknown or not needed */
     uint64_t unused;
     uint64_t first_row, end_row; /* among the file's accepted rows */
@@ -97,8 +99,10 @@ struct learnt {
     /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
      * run before, and the tasks that were frozen in it. */
     uint64_t tasks_of_files, frozen_in_files;
-    bool was_cut_short; /* that run did not finish an epoch */
-    bool adds_features; /* the periods hold although the model has gained features */
+    bool was_cut_short; /* that run has taken steps, but did not finish an epoch */
+    /* The change of the model through which the periods are kept. */
+    enum model_change change;
+    struct twin_files twins; /* from learnt_add_files() */
     /* learnt_read_own_files() sets this. Releases up to 0.7.0 have no stamps. */
     bool needs_stamps;
     struct arena texts;
@@ -126,7 +130,7 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out);
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u,
                                   struct error *err) MUST_USE;
 /* Leaves in `before` what a hot start can rely on. This must precede learnt_hand_on_files(). */
-void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_model);
+void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods);
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
 bool learnt_times(const struct learnt *l, double out[2]);

@@ -37,6 +37,21 @@ static uint64_t name_of_feature(const struct schema *s, size_t feature)
     return hash_bytes(name, strlen(name), 0) | 1;
 }
 
+/* Returns s->n_features if there is none. */
+static size_t find_feature(const struct schema *s, uint64_t name)
+{
+    size_t f = 0;
+    while (f < s->n_features && name_of_feature(s, f) != name) f++;
+    return f;
+}
+
+bool tally_lacks_feature(const struct schema *s, const struct learnt_slots *record)
+{
+    for (size_t i = 0; i < SLOTS_FEATURES && record->features[i]; i++)
+        if (find_feature(s, record->features[i]) == s->n_features) return true;
+    return false;
+}
+
 void tally_choose_features(const struct schema *s, struct learnt_slots *record)
 {
     struct census_taker chosen = {0};
@@ -238,8 +253,7 @@ static enum status reader_open(struct reader *r, const struct dataset *d,
         .data = d, .file = d->inputs.ranges[range].file, .table = table_like(t, 0)};
     const struct schema *s = d->spec.schema;
     for (size_t i = 0; i < SLOTS_FEATURES && t->record->features[i]; i++) {
-        size_t f = 0;
-        while (f < s->n_features && name_of_feature(s, f) != t->record->features[i]) f++;
+        const size_t f = find_feature(s, t->record->features[i]);
         if (f < s->n_features) r->features[r->n_features++] = f;
     }
     TRY(filter_open(&d->inputs.layout, d->spec.source, USE_TRAIN, &r->filter, err));

@@ -54,6 +54,8 @@ void tally_release(struct tally *t);
 /* Gives a record that has none the features that identify a row. Later runs keep them, because the choice depends on
  * the columns of the first file, which may be deleted or stay unread. */
 void tally_choose_features(const struct schema *s, struct learnt_slots *record);
+/* Whether the record's sums cover a feature that the schema does not have. */
+bool tally_lacks_feature(const struct schema *s, const struct learnt_slots *record);
 
 /* The level at which the data set's rows are cut into chunks, or 0 if they are not. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record);

@@ -3,6 +3,7 @@
  * stories for each:
  *
  *  10. A task skips the rows that it has learnt with their present labels, in any file and, with times, in any order.
+ *      That also holds after a feature is removed or renamed (stale_sums.h).
  *  11. Rows of a new time are never skipped.
  *  12. Changed labels are never learnt alone. Their task repeats the whole period, or skips them if they are few and
  *      the run has new rows.
@@ -17,9 +18,9 @@
 
 struct learnt_verdict {
     uint8_t *skipped; /* by place, for tally_skip() */
-    struct learnt_slots
-        after;       /* the record once the other rows are learnt; only for all tasks */
-    uint64_t n_rows; /* training rows */
+    /* The record once the other rows are learnt. Only a verdict for all tasks has it. */
+    struct learnt_slots after;
+    uint64_t n_rows;      /* training rows */
     uint64_t n_skipped;   /* of those */
     uint64_t n_again;     /* further ones, in slots that the record has */
     uint64_t n_cut;       /* of those, in a first or last slot that has lost rows */

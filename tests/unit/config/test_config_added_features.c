@@ -1,4 +1,4 @@
-/* common/config/print/diff.h: which changes only add features to a model. */
+/* common/config/print/diff.h: which changes only add features to a model, and which keep all its weights. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,6 +16,7 @@ static struct settings *parse(const char *const *sets, size_t n)
 {
     static const char BASE[] =
         "version: 2\ndata: {train: log}\nfeatures: [{names: [a, b, c]}]\n"
+        "hot_start: {from: old}\n"
         "tasks: {click: {label: click}}\nmodel: " MODEL("[a, b]");
     struct settings *s = NULL;
     struct error err = {0};
@@ -24,30 +25,48 @@ static struct settings *parse(const char *const *sets, size_t n)
     return s;
 }
 
-static void only_additions_keep_the_model(UNUSED void **state)
+static void each_change_has_its_kind(UNUSED void **state)
 {
     static const struct {
-        const char *sets[2];
-        bool expected;
+        const char *sets[3];
+        enum model_change expected;
     } changes[] = {
-        {{"features=[{names: [x, a, b, c]}]"}, true},
+        {{"features=[{names: [x, a, b, c]}]"}, CHANGE_ADDS_FEATURES},
         {{"features=[{names: [a, b, c]}, {name: x, dim: 2}, {name: y, kind: dense}]"},
-         true},
-        {{"features=[{names: [a, b, c]}, {name: x, cross: [a, b]}]"}, true},
-        {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, x, b]")}, true},
-        {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, x]")}, false},
-        {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, b, c]")}, false},
-        {{"features=[{names: [a, b, c, x]}]", "seed=77"}, false},
-        {{"features=[{names: [a, b, x]}]"}, false},
-        {{"features=[{names: [a, b]}, {name: c, dim: 2}, {name: x}]"}, false},
-        {{"features=[{names: [a, b]}, {name: c, column: d}, {name: x}]"}, false}};
+         CHANGE_ADDS_FEATURES},
+        {{"features=[{names: [a, b, c]}, {name: x, cross: [a, b]}]"},
+         CHANGE_ADDS_FEATURES},
+        {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, x, b]")},
+         CHANGE_ADDS_FEATURES},
+        {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, x]")}, CHANGE_OTHER},
+        {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, b, c]")}, CHANGE_OTHER},
+        {{"features=[{names: [a, b, c, x]}]", "seed=77"}, CHANGE_OTHER},
+        {{"features=[{names: [a, b, x]}]"}, CHANGE_OTHER},
+        {{"features=[{names: [a, b]}, {name: c, dim: 2}, {name: x}]"}, CHANGE_OTHER},
+        {{"features=[{names: [a, b]}, {name: c, column: d}, {name: x}]"}, CHANGE_OTHER},
+        {{"train.epochs=3"}, CHANGE_NONE},
+        {{"seed=77", "tables.default.init={uniform: 0.3}"}, CHANGE_KEEPS_WEIGHTS},
+        {{"features=[{names: [a, b]}]"}, CHANGE_KEEPS_WEIGHTS},
+        {{"features=[{names: [a, c]}]", "model=" MODEL("[a]")}, CHANGE_KEEPS_WEIGHTS},
+        {{"features=[{names: [a, c]}]", "model=" MODEL("[a, c]")}, CHANGE_OTHER},
+        {{"features=[{names: [a, b]}]", "tables.default.dim=3"}, CHANGE_OTHER},
+        {{"features=[{names: [a, b]}, {name: c, column: d}]"}, CHANGE_OTHER},
+        {{"features=[{names: [a, b]}, {name: c, column: d}]",
+          "hot_start.rename={feature/c: feature/c}"},
+         CHANGE_KEEPS_WEIGHTS},
+        {{"features=[{names: [a, x, c]}]", "model=" MODEL("[a, x]"),
+          "hot_start.rename={feature/x: feature/b, table/x: table/b}"},
+         CHANGE_KEEPS_WEIGHTS},
+        {{"features=[{names: [a, x, c]}]", "model=" MODEL("[a, x]"),
+          "hot_start.rename={feature/x: feature/b}"},
+         CHANGE_OTHER}};
     struct settings *then = parse(NULL, 0);
     for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
-        struct settings *now = parse(changes[i].sets, changes[i].sets[1] ? 2 : 1);
-        bool is_same, only_adds;
-        assert_int_equal(settings_keep_model(then, now, false, &is_same, NULL), ST_OK);
-        assert_int_equal(settings_keep_model(then, now, true, &only_adds, NULL), ST_OK);
-        if (is_same || only_adds != changes[i].expected) fail_msg("change %zu", i);
+        const char *const *sets = changes[i].sets;
+        struct settings *now = parse(sets, sets[2] ? 3 : sets[1] ? 2 : 1);
+        enum model_change change;
+        assert_int_equal(settings_model_change(then, now, &change, NULL), ST_OK);
+        if (change != changes[i].expected) fail_msg("change %zu", i);
         settings_destroy(now);
     }
     settings_destroy(then);
@@ -55,6 +74,6 @@ static void only_additions_keep_the_model(UNUSED void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_additions_keep_the_model)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(each_change_has_its_kind)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

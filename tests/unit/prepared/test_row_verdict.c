@@ -1,5 +1,6 @@
 /* data/prepared/learnt/verdict.h: which rows each task learns. The numbers in the stories are those of its invariants. */
 #include "data/prepared/learnt/record.h"
+#include "data/prepared/learnt/stale_sums.h"
 #include "data/prepared/learnt/verdict.h"
 #include "tests/unit/prepared/data_sample.h"
 
@@ -13,8 +14,8 @@ struct log {
     int n_flipped; /* likes, one in each slot */
     int n_late;    /* rows at the end of the file, one for each slot */
     bool are_late_liked;
-    bool
-        is_appended; /* the list of files proves that the file begins with the learnt rows */
+    /* The list of files proves that the file begins with the learnt rows. */
+    bool is_appended;
 };
 
 static const struct story {
@@ -76,13 +77,15 @@ static void add_row(struct buffer *text, int second, int click, const char *like
     buffer_printf(text, "%d,r%d,%d,%s\n", 1700006400 + second, second, click, like);
 }
 
-static void open_log(struct data_sample *s, const struct log *log, bool is_untimed)
+static void open_log(struct data_sample *s, const struct log *log, bool is_untimed,
+                     bool lacks_feature)
 {
     static const char CONFIG[] =
         "data: {train: '${dir}/log.csv'}\n"
-        "features: [{name: request}]\n"
+        "features: [{name: request}, {name: second, column: time}]\n"
         "tasks: {click: {label: click, loss: bce}, like: {label: like, loss: bce}}\n";
-    const char *sets[] = {is_untimed ? NULL : "data.time=time", NULL};
+    const char *sets[] = {is_untimed ? "data.time=null" : "data.time=time",
+                          lacks_feature ? "features=[{name: request}]" : NULL, NULL};
     const int end = (2 + log->new_days) * DAY;
     struct buffer text = {0};
     buffer_puts(&text, "time,request,click,like\n");
@@ -110,10 +113,13 @@ static void run(const struct data_sample *s, struct learnt_slots *record,
     struct learnt_verdict v;
     memset(listed, 0xff, 2 * DAY / 8);
     assert_int_equal(slots_set_tasks(record, s->settings, NULL), ST_OK);
+    const bool is_stale = tally_lacks_feature(s->schema, record);
+    if (is_stale) memset(record->features, 0, sizeof record->features);
     tally_choose_features(s->schema, record);
     struct tally t = {record, is_appended ? listed : NULL,
                       .chunk_level = tally_chunk_level(s->data, record)};
     assert_int_equal(tally_take(s->data, &t, NULL), ST_OK);
+    if (is_stale) assert_int_equal(stale_sums_replace(&t, record, NULL), ST_OK);
     for (size_t k = CLICK; k <= LIKE; k++) {
         assert_int_equal(
             learnt_verdict_make(s->data, &t, false, learnt_task_bit(k), &v, NULL), ST_OK);
@@ -129,15 +135,16 @@ static void run(const struct data_sample *s, struct learnt_slots *record,
     tally_release(&t);
 }
 
-static void each_task_learns_what_the_story_says(void **state)
+static void tell_stories(void **state, bool removes_feature)
 {
     for (const struct story *c = stories; c < stories + sizeof stories / sizeof *c; c++) {
         struct learnt_slots record = {0};
         int learnt[2];
-        open_log(*state, &(struct log){0}, c->is_untimed);
+        if (removes_feature && c->is_untimed && !c->log.is_appended) continue;
+        open_log(*state, &(struct log){0}, c->is_untimed, false);
         run(*state, &record, false, learnt);
         record.rules = c->rules;
-        open_log(*state, &c->log, c->is_untimed);
+        open_log(*state, &c->log, c->is_untimed, removes_feature);
         run(*state, &record, c->log.is_appended, learnt);
         if (learnt[CLICK] != c->learnt[CLICK] || learnt[LIKE] != c->learnt[LIKE])
             fail_msg("%s: %d and %d rows", c->text, learnt[CLICK], learnt[LIKE]);
@@ -147,9 +154,23 @@ static void each_task_learns_what_the_story_says(void **state)
     }
 }
 
+static void each_task_learns_what_the_story_says(void **state)
+{
+    tell_stories(state, false);
+}
+
+/* Without times, this needs the list of files. */
+static void a_removed_feature_changes_no_story(void **state)
+{
+    tell_stories(state, true);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(
-        each_task_learns_what_the_story_says, data_sample_setup, data_sample_teardown)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(each_task_learns_what_the_story_says,
+                                        data_sample_setup, data_sample_teardown),
+        cmocka_unit_test_setup_teardown(a_removed_feature_changes_no_story,
+                                        data_sample_setup, data_sample_teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -380,7 +380,7 @@ static bool reads_directly(const struct block_cfg *b, const char *name)
     return settings_names_fit(&b->of, name) && !settings_names_fit(&b->except, name);
 }
 
-/* Whether an added feature gets to a written block that then restarts, or changes what it gives for the old features.
+/* Whether an added or removed feature gets to a written block that then restarts, or changes what it gives for the other features.
  * `carries` has room for each block, and says whose value has the feature as a field. */
 static bool disturbs_block(const struct model_cfg *m, const char *feature, bool *carries)
 {
@@ -402,28 +402,34 @@ static bool disturbs_block(const struct model_cfg *m, const char *feature, bool 
     return false;
 }
 
-/* One day's rows cannot make up for what a disturbed block has lost. */
-static enum status keeps_blocks(const struct schema *now, const struct settings *then,
-                                bool *out, struct error *err)
+static bool has_feature(const struct settings *s, const char *name)
 {
-    const struct model_cfg *m = &now->settings->model;
+    for (size_t i = 0; i < s->n_features; i++)
+        if (settings_names_fit(&s->features[i].names, name)) return true;
+    return false;
+}
+
+/* One day's rows cannot make up for what a disturbed block has lost. Each entry of `then` has one name. */
+static enum status review_blocks(const struct schema *now, const struct settings *then,
+                                 enum model_change *change, struct error *err)
+{
+    const bool adds = *change == CHANGE_ADDS_FEATURES;
+    const struct model_cfg *m = adds ? &now->settings->model : &then->model;
     bool *carries = mem_array(m->n_blocks + 1, sizeof *carries);
     if (!carries) return mem_error(err, "blocks", m->n_blocks);
-    *out = true;
-    for (size_t i = 0; *out && m->n_blocks && i < now->n_features; i++) {
-        const char *name = now->features[i].name;
-        bool is_old = false;
-        for (size_t j = 0; !is_old && j < then->n_features; j++)
-            is_old = settings_names_fit(&then->features[j].names, name);
-        *out = is_old || !disturbs_block(m, name, carries);
+    for (size_t i = 0; m->n_blocks && i < (adds ? now->n_features : then->n_features);
+         i++) {
+        const char *name = adds ? now->features[i].name : then->features[i].names.v[0];
+        if (!has_feature(adds ? then : now->settings, name) &&
+            disturbs_block(m, name, carries))
+            *change = CHANGE_OTHER;
     }
     mem_free(carries);
     return ST_OK;
 }
 
-enum status hot_keeps_model(const struct schema *now, const struct settings *then,
-                            struct ckpt *ckpt, bool may_add_features, bool *out,
-                            struct error *err)
+enum status hot_model_change(const struct schema *now, const struct settings *then,
+                             struct ckpt *ckpt, enum model_change *out, struct error *err)
 {
     size_t n = 0;
     for (size_t i = 0; i < then->n_features; i++) n += then->features[i].names.n;
@@ -434,10 +440,10 @@ enum status hot_keeps_model(const struct schema *now, const struct settings *the
         for (size_t k = 0; k < then->features[i].names.n; k++)
             view.features[view.n_features++] =
                 aligned_entry(then->features[i], k, now, ckpt);
-    enum status st =
-        settings_keep_model(&view, now->settings, may_add_features, out, err);
+    enum status st = settings_model_change(&view, now->settings, out, err);
+    if (st == ST_OK && (*out == CHANGE_ADDS_FEATURES || *out == CHANGE_KEEPS_WEIGHTS))
+        st = review_blocks(now, &view, out, err);
     mem_free(view.features);
-    if (st == ST_OK && *out && may_add_features) st = keeps_blocks(now, then, out, err);
     return st;
 }
 

@@ -11,6 +11,7 @@
 
 #include "common/base/containers/sets.h"
 #include "common/base/mem.h"
+#include "common/config/print/diff.h"
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/fit_carry.h"
 #include "model/model.h"
@@ -65,11 +66,11 @@ void hot_changes_destroy(struct hot_changes *c);
 /* Whether the checkpoint, whose state is read, has only imported tables and no model. */
 bool hot_is_imported(struct ckpt *ckpt);
 
-/* settings_keep_model(), for which a default that no learnt row has needed is no change. The checkpoint's
- * state is read. */
-enum status hot_keeps_model(const struct schema *now, const struct settings *then,
-                            struct ckpt *ckpt, bool may_add_features, bool *out,
-                            struct error *err) MUST_USE;
+/* settings_model_change(), for which a default that no learnt row has needed is no change. An added or removed
+ * feature that disturbs a block gives CHANGE_OTHER. The checkpoint's state is read. */
+enum status hot_model_change(const struct schema *now, const struct settings *then,
+                             struct ckpt *ckpt, enum model_change *out,
+                             struct error *err) MUST_USE;
 
 /* The feature of the new run with this name, or NULL. */
 const struct hot_feature *hot_changes_feature(const struct hot_changes *c,

@@ -1,0 +1,96 @@
+#include "data/prepared/learnt/twin_files.h"
+
+#include <stdio.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/identity/log_file.h"
+#include "data/prepared/learnt/record.h"
+
+#define WHAT "the comparison of the training files"
+
+struct search {
+    const struct input_file *inputs;
+    const struct learnt_file *files;
+    struct key_set keys;
+    size_t *first; /* by key: the first file that has it */
+};
+
+static enum status find_first(struct search *s, uint64_t key, size_t file, size_t *out,
+                              struct error *err)
+{
+    const size_t n = s->keys.n;
+    const uint32_t i = key_set_add(&s->keys, key);
+    if (i == SET_NONE) return mem_error(err, WHAT, n * sizeof key);
+    if (i == n) s->first[i] = file;
+    *out = s->first[i];
+    return ST_OK;
+}
+
+/* A large object has no hash, and is not fetched for this. The training reports a file that cannot be read. */
+static bool unpacks_to(const struct search *s, size_t packed, size_t plain)
+{
+    const struct learnt_file *e = &s->files[plain];
+    const struct log_file f = {.path = s->inputs[packed].path,
+                               .bytes = s->files[packed].bytes};
+    const struct log_file known = {.bytes = e->bytes,
+                                   .hash = e->hash,
+                                   .text_bytes = e->text_bytes,
+                                   .text_hash = e->text_hash};
+    struct error unused;
+    bool is_same;
+    return f.bytes < known.bytes && known.hash &&
+           log_file_continues(&f, &known, &is_same, &unused) == ST_OK && is_same;
+}
+
+/* Gives the file itself if it repeats no earlier one. */
+static enum status find_original(struct search *s, size_t file, size_t *out,
+                                 struct error *err)
+{
+    const struct learnt_file *f = &s->files[file];
+    const uint64_t of_text = hash_pair(f->head, f->end_row);
+    size_t alike = file;
+    TRY(find_first(s, hash_pair(of_text, hash_pair(f->bytes, f->hash)), file, out, err));
+    TRY(find_first(s, of_text, file, &alike, err));
+    if (*out == file && (unpacks_to(s, file, alike) || unpacks_to(s, alike, file)))
+        *out = alike;
+    return ST_OK;
+}
+
+enum status twin_files_find(const struct input_file *inputs,
+                            const struct learnt_file *files, size_t n,
+                            struct twin_files *out, struct error *err)
+{
+    struct search s = {inputs, files, .first = mem_array(2 * n + 1, sizeof *s.first)};
+    if (!s.first) return mem_error(err, WHAT, 2 * n * sizeof *s.first);
+    enum status st = ST_OK;
+    *out = (struct twin_files){0};
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        /* One pass does not count rows, so its small files may have only a header. */
+        const bool has_rows = files[i].end_row == LEARNT_UNCOUNTED
+                                  ? files[i].bytes > LEARNT_HEAD_BYTES
+                                  : files[i].bytes && files[i].end_row;
+        size_t original = i;
+        if (has_rows) st = find_original(&s, i, &original, err);
+        if (original != i && !out->n++)
+            *out = (struct twin_files){1, inputs[i].path, inputs[original].path};
+    }
+    key_set_close(&s.keys);
+    mem_free(s.first);
+    return st;
+}
+
+void twin_files_warn(struct twin_files twins)
+{
+    char count[64] = "";
+    if (!twins.n) return;
+    if (twins.n > 1)
+        snprintf(count, sizeof count, " (the first of %zu such pairs)", twins.n);
+    log_line(
+        LOG_WARN, "data",
+        "data.train: %s and %s seem to be copies of each other%s; "
+        "their rows count twice, which may overfit, so remove one unless that is intended",
+        twins.original, twins.copy, count);
+}
