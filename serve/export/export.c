@@ -570,10 +570,16 @@ static bool is_serving_key(const char *set)
     return false;
 }
 
+/* Whether KEY=VALUE takes the validation rows away, so that the bundle's counters can be tested on them. */
+static bool removes_validation(const char *set)
+{
+    return !strcmp(set, "data.valid=null") || !strcmp(set, "train.early_stop=null");
+}
+
 static enum status check_sets(const struct export_spec *s, struct error *err)
 {
     for (size_t i = 0; i < s->n_sets; i++) {
-        if (is_serving_key(s->sets[i])) continue;
+        if (is_serving_key(s->sets[i]) || removes_validation(s->sets[i])) continue;
         error_set(err, ST_USAGE,
                   "--set: '%.100s' is not a key under `ranking`, nor a task's retrieve.candidates, "
                   "retrieve.draw_new or retrieve.keep_seen, and an export can change no other",
