@@ -6,8 +6,6 @@ import re
 from collections.abc import Collection
 from typing import Optional
 
-from mtps import notices
-
 _FLAGS = ("quick", "each_class")
 _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick")
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates")
@@ -33,6 +31,7 @@ _OF_FITTING = (
     ("or use --follow", "or call partial_fit() more often"),
     (r" \(`mtps data head` shows the data's\)| with `mtps data head`", ""),
     ("`mtps weights RUN` fits the feed's weights again, and (.*) what else helps", r"\1 what helps"),
+    (r" and move the old run aside \(.*?\)|; for a hot start from its embeddings, add --fresh .*", ""),
     ("add --fresh (to|for) ", r"pass another run_dir \1 "),
     (r"add (\S+) to hot_start\.exclude", r"pass set={'hot_start.exclude': ['\1']}"),
     (r"\bset (\w+(?:\.\w+)+): true\b", r"pass set={'\1': True}"),
@@ -54,17 +53,11 @@ def for_train(text: str) -> str:
 
 
 def for_fitting(text: str) -> str:
-    return _without_files(_replace(text, _OF_FITTING))
+    return _replace(text, _OF_FITTING)
 
 
 def for_embeddings(text: str) -> str:
     return _replace(text, _OF_EMBEDDINGS)
-
-
-def _without_files(line: str) -> str:
-    """The caller of an estimator has seen none of its files. notices.py does the same for all warnings."""
-    kind, colon, text = line.partition(": ")
-    return kind + colon + notices.in_callers_terms(text) if kind == "error" else line
 
 
 def _replace(text: str, phrases: Collection[tuple[str, str]]) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import copy
 import inspect
 import json
 import operator
@@ -16,11 +15,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
 from mtps import advice, drafts, former_names, hot, inputs, kept_drafts, labels, models, saving, sides, splits
-from mtps import tables, unused
+from mtps import notices, tables, unused, validation, vectors
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
-from mtps.config import arguments, assign, draft, find, joined, paths, settings_of, with_files
+from mtps.config import arguments, assign, draft, find, joined, paths, settings_of, with_changes, with_files
 from mtps.labels import Classes
-from mtps.program import Error, call, import_pandas
+from mtps.program import Error, call, import_pandas, without_warnings
+from mtps.routing import Routing
 from mtps.run import scores_of, train_in
 from mtps.tables import Table
 from mtps_infer import _files, _foreign, _names
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 Folder = Union[str, "os.PathLike[str]"]
 Keys = Mapping[str, Any]
 _DRAFTING = ("user", "item", "group", "time", "ids", "join", "quick")  # the parameters that go to init()
+_SHORTHANDS = {"model": "model.type", "epochs": "train.epochs"}  # the parameters that stand for a key
 _ANY_TASK = "any-task"
 # A run writes its own choices of these into its configuration, and those of one process do not suit a cluster.
 _OF_ONE_PROCESS = ("train.lanes", "train.staleness", "train.network_staleness", "log.every")
@@ -50,18 +51,20 @@ class _Start(NamedTuple):
     record: Keys  # for the run directory
 
 
-class Estimator:
+class Estimator(Routing):
     """A model of one or several labels. Once fitted, it holds all that it needs, and can be pickled.
 
     config: as for train(); by default fit() drafts one with init()
     label: without y, the labels in X, as for init(); with y, the names of its columns
     user, item, group, time, ids, join, quick: as for init(), so they do not go with config
-    set: overrides of configuration keys, such as {"train.epochs": 3}
+    model, epochs: the keys model.type and train.epochs, such as "ple" and 3; by default those of the configuration
+    set: overrides of other keys, such as {"train.batch_size": 256}
     random_state: the `seed` of fit(), or a generator of numpy that draws it; by default that of the configuration
     progress: False shows only warnings
 
     fit() sets tasks_ (the names of the predicted columns), classes_, feature_names_in_, n_features_in_,
-    config_ (a Config with all keys) and model_ (an mtps_infer.Model)."""
+    config_ (a Config with all keys) and model_ (an mtps_infer.Model). Validation rows give evals_result_,
+    best_score_ and best_iteration_, and an eval_set also gives feature_importances_."""
 
     _only_regresses = False
 
@@ -77,6 +80,8 @@ class Estimator:
         ids: Texts = (),
         join: Joins = (),
         quick: bool = False,
+        model: Optional[str] = None,
+        epochs: Optional[float] = None,
         set: Optional[Keys] = None,
         random_state: Any = None,
         progress: Optional[bool] = False,
@@ -84,22 +89,28 @@ class Estimator:
         self.config, self.label, self.set, self.progress = config, label, set, progress
         self.user, self.item, self.group, self.time = user, item, group, time
         self.ids, self.join, self.quick, self.random_state = ids, join, quick, random_state
+        self.model, self.epochs = model, epochs
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        # A pickle of release 0.9.0 lacks these attributes.
-        self.random_state = None
+        # A pickle of an earlier release lacks some of these attributes.
+        self.random_state = self.model = self.epochs = None
         if "model_" in state:
             vars(self).update(_trained_set=dict(state["set"] or {}), _trained_sides=None, _tables={}, _row_weights={})
+            vars(self).update(_findings=validation.Findings({}, {}), _learnt_files=[])
         vars(self).update(state)
 
     # ---- training ----
 
-    def fit(self, X: Data, y: Any = None, sample_weight: Any = None, *, run_dir: Optional[Folder] = None) -> Estimator:
+    @notices.once()
+    def fit(
+        self, X: Data, y: Any = None, sample_weight: Any = None, *, eval_set: Any = None, run_dir: Optional[Folder] = None
+    ) -> Estimator:
         """Trains from scratch on the rows of X, and returns this estimator.
 
         y: a column, a table, a dict of columns or an array. A missing label trains only the other tasks.
             Without y, X has the labels, and may also be a path.
         sample_weight: how many times each row counts, in all tasks
+        eval_set: [(X2, y2)], validation rows for early stopping, evals_result_ and feature_importances_
         run_dir: keeps the run there, with its report and its draft; by default it is temporary"""
         rows = given = inputs.training_rows(X, y)
         has_numbered_run, run_tasks = former_names.in_run(run_dir)
@@ -111,8 +122,10 @@ class Estimator:
         if y is not None:
             named = {**dict.fromkeys(run_tasks), **(self.set or {})}
             labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, named)
-        weighted, weight_column = _with_weights(labelled, weights)
-        folder, own = os.fspath(run_dir) if run_dir else None, {**self._seed(), **(self.set or {})}
+        if valid := validation.chosen(eval_set, X):
+            valid = validation.labelled(valid, rows, y, tasks, classes)
+        weighted, weight_column = inputs.with_weights(labelled, weights)
+        folder, own = os.fspath(run_dir) if run_dir else None, {**self._seed(), **self._keys()}
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
             start = self._drafted(labelled, weighted, weight_column, tasks, classes, own, folder)
@@ -122,8 +135,9 @@ class Estimator:
                 key = f"tasks.{name}.label" if name in configured else f"tasks.{name}"
                 changes[key] = label if name in configured else self._new_task(label, label)
             start = _Start(self.config, {**changes, **own}, {}, {"arguments": None})
+        plan = validation.plan(valid, start.config, start.changes, weighted, weight_column) if valid else None
         with kept_drafts.storing(folder, start.record):
-            self._train(start.config, weighted, weight_column, start.changes, classes, run_dir)
+            self._train(start.config, weighted, weight_column, (plan or start).changes, classes, run_dir, plan=plan)
         self._remember_columns(rows)
         if rows is not given:
             self.feature_names_in_[:] = given.columns
@@ -147,6 +161,9 @@ class Estimator:
         kept = kept_drafts.read(folder, asked) if folder else None
         config = kept or draft(labelled, label, advice.for_estimator, self.progress, **params)
         drafted, reasons = settings_of(config), drafts.dropped_columns(config)
+        notices.reword_errors()
+        if self.model is not None and not validation.ranking_tasks(drafted):
+            raise Error("Estimator: model is for ranking tasks, but this draft only retrieves", "remove it, or pass y")
         numbers = {name: tasks[name] for name in classes if classes[name] is None}
         changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
         changes.update({**drafts.without_test_rows(drafted), **own})
@@ -164,6 +181,7 @@ class Estimator:
         changes = drafts.regression_keys(settings_of(config), numbers, self._only_regresses)
         return _Start(config, {**changes, **own}, reasons, {})
 
+    @notices.once()
     def partial_fit(
         self,
         X: Data,
@@ -201,6 +219,7 @@ class Estimator:
         vars(self).update(vars(later))
         return self
 
+    @notices.once()
     def add_task(
         self,
         X: Data,
@@ -248,18 +267,22 @@ class Estimator:
     ) -> Estimator:
         """A new estimator that has learnt the labelled rows, and has these further tasks unless they are None."""
         later, keys = type(self)(**self.get_params()), self._todays_keys(join, follows_set=tasks is None)
-        labelled, weight_column = _with_weights(labelled, weights)
+        labelled, weight_column = inputs.with_weights(labelled, weights)
+        order = [*self.tasks_, *(tasks or ())]
+        own = former_names.in_keys(set, order)
+        notices.reword_errors()
         with _files.scratch() as start, self._naming_absent_inputs(rows):
             _files.write(start, self._checkpoint)
             if tasks is None:
                 changes = hot.with_new_rows(self.config_, start, labelled, keys)
             else:
-                changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys)
+                losses = {f"tasks.{x}.loss": drafts.SQUARED_ERROR["loss"] for x in tasks if self._only_regresses}
+                changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys, {**losses, **own})
                 changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
-            order = [*self.tasks_, *(tasks or ())]
-            changes.update(former_names.in_keys(set, order))
+            changes.update(own)
             later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
         later._remember_columns(rows, self)
+        later._learnt_files = list(dict.fromkeys([*self._files_with_ids(), *later._learnt_files]))
         if tasks is not None:
             later._trained_set = self._trained_set
         return later
@@ -273,18 +296,23 @@ class Estimator:
         classes: Classes,
         run_dir: Optional[Folder],
         order: Sequence[str] = (),
+        plan: Optional[validation.Plan] = None,
     ) -> None:
         """rows: None if the changes name them"""
+        notices.name(["data.train"], "X")
         setup, own_weights = _weighted_setup(config, changes, rows, weight_column)
         split = splits.for_estimator(setup, keeps_run=bool(run_dir))
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
             run = train_in(folder, setup, self.progress, advice.for_fitting, split=split)
-            model, whole = run.model(), hot.config_of(run.folder, os.getcwd())
+            model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
+            whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole
+            settings = settings_of(whole)
+            self._findings = validation.findings(run, plan, settings, self.progress)
             self._checkpoint = saving.read_folder(models.checkpoint_of(run.folder))
         self.model_, self.config_ = model, whole
         self._row_weights = own_weights  # the tasks' row_weight without sample_weight, if the training had that
-        settings = settings_of(whole)
+        self._learnt_files: list[str] = vectors.training_files(settings)
         self._labels = {name: task.get("label") for name, task in settings["tasks"].items()}
         self.tasks_: list[str] = list(order or classes or model.tasks)
         if _names.have_former(self.tasks_):
@@ -299,11 +327,21 @@ class Estimator:
     def _remember_params(self, settings: Optional[Keys] = None) -> None:
         """Later calls find out from this what set_params() has changed since."""
         used = sides.of_settings(settings or settings_of(self.config_))
-        self._trained_set: Keys = with_files(self.set or {})
+        self._trained_set: Keys = with_files(self._keys())
         declared = self._declared_sides() if used else []
         self._trained_sides: Optional[list[sides.Side]] = declared
         # A pickle needs the side tables that no parameter holds, because it may be loaded in another folder.
         self._tables = sides.read_tables([side for side in used if side not in declared])
+
+    def _keys(self) -> dict[str, Any]:
+        """The overrides that the parameters make."""
+        keys = dict(self.set or {})
+        for name, key in _SHORTHANDS.items():
+            if (value := getattr(self, name)) is not None and keys.setdefault(key, value) != value:
+                raise Error(f"Estimator: {name} is {value!r}, but set has {key}: {keys[key]!r}", "remove one of them")
+        if self.config is None and self.model is not None and "model.interactions" not in keys:
+            notices.expect("model.interactions has no effect")  # the draft has written it, not the caller
+        return keys
 
     def _todays_keys(self, join: Joins = (), follows_set: bool = True) -> dict[str, Any]:
         """The keys that config_ needs for other rows: the side tables and the entries of `set` that have changed,
@@ -316,7 +354,7 @@ class Estimator:
         known = sides.of_settings(settings) if self._trained_sides is None else self._trained_sides
         keys = {f"tasks.{name}.row_weight": own for name, own in self._row_weights.items()}
         keys.update(sides.replace(settings, self._declared_sides() if known or self.join else [], known))
-        for key, value in (self.set or {}).items():
+        for key, value in self._keys().items():
             if follows_set and assign(key, value) != assign(key, self._trained_set.get(key)):
                 keys[key] = value
         return {**keys, **sides.replace(settings, sides.of_join(join))}
@@ -331,10 +369,12 @@ class Estimator:
             return {}
         # The program reads no configuration without data and a task.
         complete = {"data.train.files": ["rows.csv"], f"tasks.{_ANY_TASK}": {"label": "1", "loss": "bce"}}
+        # The parameter `model` and an eval_set may supply what the configuration lacks.
+        model = {"model.type": self.model} if self.model else {}
+        keys: Keys = {**complete, **model, **changes, "train.early_stop": None}
         try:
-            return dict(
-                json.loads(call(["config", "get", "--written", *arguments(self.config, {**complete, **changes}, {})]))
-            )
+            words = ["config", "get", "--written", *arguments(self.config, keys, {})]
+            return dict(json.loads(call(words, reword=without_warnings)))
         except Error:  # it may need the tasks of y, and training reports any other fault
             return {}
 
@@ -359,7 +399,7 @@ class Estimator:
             return {}
         if "seed" in (self.set or {}):
             # scikit-learn's ensembles set random_state themselves.
-            warnings.warn("random_state is not used, because set has a seed; remove one of them", stacklevel=3)
+            warnings.warn("random_state is not used, because set has a seed; remove one of them", stacklevel=4)
             return {}
         draw = getattr(state, "integers", None) or getattr(state, "randint", None)
         return {"seed": operator.index(draw(0, 2**31 - 1) if draw else state)}
@@ -404,6 +444,54 @@ class Estimator:
         used = [*self.model_.inputs, *self.model_.optional_inputs, *self.tasks_, *roles, *keys]
         unused.warn(unused.among([*columns, *reasons], used, settings_of(self.config_)), reasons, remedy)
 
+    # ---- looking into the model ----
+
+    @property
+    def evals_result_(self) -> dict[str, dict[str, list[float]]]:
+        """The curves of the last training, as {"valid_0": {"epoch": [...], "auc": [...], ...}}.
+        With several labels, the metrics are named TASK.METRIC. It is empty if there were no validation rows."""
+        return self._found().curves
+
+    @property
+    def best_score_(self) -> dict[str, dict[str, float]]:
+        """The metrics of the kept model, with their standard errors (such as auc_error) and counts."""
+        return self._found().best
+
+    @property
+    def best_iteration_(self) -> int:
+        """The kept model's place in the curves, from 1."""
+        return self._found().best_iteration
+
+    @property
+    def feature_importances_(self) -> numpy.ndarray:
+        """For each column of X, how much the tasks' mean AUC (XAUC for numbers) on eval_set drops when it is shuffled."""
+        import numpy as np
+
+        if (drops := self._found().drops) is None:
+            raise AttributeError("feature_importances_ needs a ranking model straight from fit(X, y, eval_set=[(X2, y2)])")
+        return np.array(validation.importances(drops, self._columns), dtype=float)
+
+    def _found(self) -> validation.Findings:
+        if not self.__sklearn_is_fitted__():  # hasattr() expects this kind of error
+            raise AttributeError("the estimator has not been fitted; call fit() first")
+        return self._findings
+
+    @notices.once()
+    def embeddings(self, column: Any, ids: Any = None, *, data: Optional[Data] = None) -> pandas.DataFrame:
+        """The vectors of a column's ids, as Run.embeddings() gives them. `column` may also name a feature or a table.
+
+        The model has only hashes of the ids. Without `ids` or `data`, they are found in the cached training rows."""
+        self._require_fit()
+        name = dict(zip(self.feature_names_in_, self._columns)).get(str(column), str(column))  # noqa: B905 (Python 3.9)
+        if data is not None:
+            data = inputs.training_rows(data, None, self._columns)
+        elif ids is None:
+            data = vectors.remaining(self._files_with_ids())
+        return vectors.read(self._checkpoint, settings_of(self.config_), name, ids, data, self._scoring_options())
+
+    def _files_with_ids(self) -> list[str]:
+        return self._learnt_files or vectors.training_files(settings_of(self.config_))  # an older pickle has none
+
     # ---- leaving Python ----
 
     def export(self, folder: Folder) -> str:
@@ -413,6 +501,7 @@ class Estimator:
         self._require_fit()
         return saving.write_bundle(self.model_, os.fspath(folder))
 
+    @notices.once()
     def save_checkpoint(self, folder: Folder, train: Data, *, join: Joins = (), set: Optional[Keys] = None) -> str:
         """Writes the checkpoint and a configuration that hot-starts from it, and returns the configuration's path.
         `mtps train` takes it, also under mpirun. Side tables that are data frames are copied into the folder.
@@ -515,13 +604,17 @@ class Estimator:
         scores = [[row[name] for name in self.tasks_] for row in self.model_.score(rows)]
         return np.array(scores, dtype=float).reshape(-1, len(self.tasks_))
 
+    def _scoring_options(self) -> list[str]:
+        # Other keys of `set` are for training, and the checkpoint would not be of their model.
+        keys = {key: x for key, x in self._todays_keys().items() if re.match(r"data\.joins\.|.*\.row_weight$", key)}
+        options = [word for key, value in keys.items() for word in assign(key, value)]
+        return [*options, *validation.WITHOUT_ROWS * self._findings.has_eval_set]
+
+    @notices.once()
     def _scores_of_log(self, table: Table, given: Mapping[str, Sequence[Any]]) -> numpy.ndarray:
         """The scores of Run.predict(), with counters that go on from the checkpoint's."""
         self._warn_of_rounded_ids(self._inputs(table))
-        # Other keys of `set` are for training, and the checkpoint would not be of their model.
-        keys = {key: x for key, x in self._todays_keys().items() if re.match(r"data\.joins\.|.*\.row_weight$", key)}
-        keys["data.eval_counters"] = "continued"
-        options = [word for key, value in keys.items() for word in assign(key, value)]
+        options = [*self._scoring_options(), *assign("data.eval_counters", "continued")]
         with _files.scratch() as checkpoint, self._naming_absent_inputs(table):
             _files.write(checkpoint, self._checkpoint)
             scores = scores_of(checkpoint, self._with_labels(table, given), *options, progress=bool(self.progress))
@@ -595,32 +688,6 @@ class Estimator:
         vars(self).update(params)
         return self
 
-    def get_metadata_routing(self) -> Any:
-        """With enable_metadata_routing, scikit-learn passes on only the arguments that an estimator asks for."""
-        from sklearn.utils.metadata_routing import MetadataRequest
-
-        if "_metadata_request" in vars(self):
-            return copy.deepcopy(self._metadata_request)
-        request = MetadataRequest(owner=type(self).__name__)
-        for method in request.fit, request.partial_fit, request.score:
-            method.add_request(param="sample_weight", alias=None)
-        return request
-
-    def _request_weights(self, method: str, alias: bool | str | None) -> Estimator:
-        request = self.get_metadata_routing()
-        getattr(request, method).add_request(param="sample_weight", alias=alias)
-        self._metadata_request: Any = request  # sklearn.clone() copies this name
-        return self
-
-    def set_fit_request(self, *, sample_weight: bool | str | None) -> Estimator:
-        return self._request_weights("fit", sample_weight)
-
-    def set_partial_fit_request(self, *, sample_weight: bool | str | None) -> Estimator:
-        return self._request_weights("partial_fit", sample_weight)
-
-    def set_score_request(self, *, sample_weight: bool | str | None) -> Estimator:
-        return self._request_weights("score", sample_weight)
-
     def __repr__(self) -> str:
         changed = {
             name: getattr(self, name) for name, usual in self._defaults().items() if getattr(self, name) is not usual
@@ -678,16 +745,6 @@ class Regressor(Estimator):
         if name in ("predict_proba", "classes_"):  # scikit-learn looks for these with hasattr()
             raise AttributeError(f"a Regressor has no {name}")
         return super().__getattribute__(name)
-
-
-def _with_weights(rows: Data, weights: Any) -> tuple[Data, Optional[str]]:
-    """The rows with a column of the weights, if there are any, and its name."""
-    if weights is None:
-        return rows, None
-    column = "sample_weight"
-    while column in rows.columns:
-        column += "_"
-    return rows.with_columns({column: import_pandas().Series(weights)}), column
 
 
 def _weighted_setup(

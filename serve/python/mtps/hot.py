@@ -8,13 +8,14 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional
 
-from mtps import frames
+from mtps import frames, notices
 from mtps.config import Config, Data, Label, arguments, find, paths, settings_of, source_keys, texts, unresolved
 from mtps.config import with_changes
-from mtps.program import Error, call, is_address
+from mtps.program import Error, call, is_address, without_warnings
 
 NAME = r"[\w\x80-\U0010ffff-]+"  # of a task; \w lacks the vowel signs of scripts such as Hindi
 _WHOLE_RUN = 10**12  # steps
+_OF_AMOUNTS = ("mae", "rmse", "xauc", "gxauc")  # the metrics that no binary task has
 # These say where and how the old job ran. With its mirror, the new run would overwrite the old one's copy.
 _OF_THE_JOB = ("run_dir", "hot_start", "follow.enabled", "checkpoint.mirror", "cluster.servers", "cluster.servers_on")
 
@@ -72,8 +73,9 @@ def start_keys(
 
 def _allow_absent(caller: str, config: Config, settings: Mapping[str, Any], changes: dict[str, Any]) -> list[str]:
     """The columns of old labels that the new rows lack. `changes` gets the key that lets them be absent."""
-    strict = arguments(config, {**changes, "data.optional_columns": None}, {})  # or those would count as absent
-    absent = read_by(settings["tasks"], json.loads(call(["config", "absent", *strict])))
+    # Optional columns would count as absent, and early stopping may not suit a new task yet.
+    strict = arguments(config, {**changes, "data.optional_columns": None, "train.early_stop": None}, {})
+    absent = read_by(settings["tasks"], json.loads(call(["config", "absent", *strict], reword=without_warnings)))
     if absent and "calibration" in settings:
         raise Error(
             f"{caller}: the rows have no column '{absent[0]}', so the old tasks would lose their calibration",
@@ -82,14 +84,23 @@ def _allow_absent(caller: str, config: Config, settings: Mapping[str, Any], chan
         )
     if absent:
         changes["data.optional_columns"] = sorted({*absent, *settings["data"].get("optional_columns", ())})
+    # The program would warn of each column, and of each task in each part of the rows. The callers say it in one line.
+    notices.expect(*(f"has no column '{name}'" for name in absent))
+    for name in _unlabelled(settings, absent):
+        notices.expect(f"task {name}: no training row has a label", f"task {name}: no row has a label")
     return absent
+
+
+def _unlabelled(settings: Mapping[str, Any], absent: list[str]) -> list[str]:
+    return [name for name, task in settings["tasks"].items() if read_by({name: task}, absent)]
 
 
 def with_new_rows(config: Config, start: str, train: Data, keys: Mapping[str, Any]) -> dict[str, Any]:
     """The keys with which the model in `start` learns further rows. They include `keys`."""
     settings = settings_of(config)
     changes = {**start_keys(settings, start, train), **keys}
-    _allow_absent("partial_fit", config, settings, changes)
+    if unlabelled := _unlabelled(settings, _allow_absent("partial_fit", config, settings, changes)):
+        notices.say(f"partial_fit: the rows have no labels of {', '.join(unlabelled)}, so only other tasks learn them")
     return changes
 
 
@@ -99,9 +110,12 @@ def with_new_tasks(
     tasks: Mapping[str, str],
     train: Optional[Data],
     keys: Mapping[str, Any],
+    own: Mapping[str, Any],
     **others: Optional[Data],
 ) -> dict[str, Any]:
-    """The keys with which the model in `start` gets further tasks. They include `keys`."""
+    """The keys with which the model in `start` gets further tasks. They include `keys`.
+
+    own: the overrides that the caller applies after these"""
     settings = settings_of(config)
     if not tasks:
         hint = f"its tasks are {', '.join(settings['tasks'])}; an estimator learns further rows with partial_fit()"
@@ -115,19 +129,38 @@ def with_new_tasks(
     # and a new one has its weights in the old tables.
     if absent and find(settings, "model.type") != "lr":
         changes["hot_start.new_task.only_new"] = _WHOLE_RUN
+    _explain_added(settings, absent, {**changes, **own}.get("hot_start.new_task.only_new") == _WHOLE_RUN)
+    written = {name: own[key] for name in tasks if (key := f"tasks.{name}.loss") in own}
+    notices.expect(*(f"a new task {name} gets the loss" for name in written))
     # The short form makes mtps choose each loss. Early stopping may not suit that loss, so it is settled afterwards.
     probe: dict[str, Any] = {f"tasks.{name}": label for name, label in tasks.items()}
     probe = {**changes, **probe, "train.early_stop": None}
     chosen = json.loads(call(["config", "get", "tasks", *arguments(config, probe, {})]))
     for name in tasks:
         changes[f"tasks.{name}"].update({key: chosen[name][key] for key in ("loss", "standardize")})
-    has_amount = any(chosen[name]["loss"] != "bce" for name in tasks)
-    stopped_by = find(settings, "train.early_stop.task")
-    if find(settings, "train.early_stop") and (absent or (has_amount and stopped_by == "mean")):
-        first = next(iter(tasks))
-        changes["train.early_stop.task"] = first
-        changes["train.early_stop.metric"] = "logloss" if chosen[first]["loss"] == "bce" else "rmse"
-    return changes
+    losses = {name: written.get(name, chosen[name]["loss"]) for name in tasks}
+    return {**changes, **_early_stop_keys(find(settings, "train.early_stop"), losses, bool(absent))}
+
+
+def _early_stop_keys(old: Any, losses: Mapping[str, str], lacks_labels: bool) -> dict[str, str]:
+    """The keys with which early stopping follows the first new task, if it cannot stay as it is."""
+    if not old:
+        return {}
+    has_amount = any(loss != "bce" for loss in losses.values()) or old["metric"] in _OF_AMOUNTS
+    if not lacks_labels and not (has_amount and old["task"] == "mean"):
+        return {}
+    first, loss = next(iter(losses.items()))
+    return {"train.early_stop.task": first, "train.early_stop.metric": "logloss" if loss == "bce" else "rmse"}
+
+
+def _explain_added(settings: Mapping[str, Any], absent: list[str], is_frozen: bool) -> None:
+    """Passing only the new labels is a way to freeze the old weights. Passing some old labels may do so by mistake."""
+    unlabelled = _unlabelled(settings, absent)
+    if is_frozen:
+        notices.expect("training rows is new to the checkpoint")  # they are new to all weights that learn
+    if unlabelled and len(unlabelled) < len(settings["tasks"]):
+        effect = "all old weights are frozen" if is_frozen else "only the other tasks learn them"
+        notices.say(f"add_task: the rows have no labels of {', '.join(unlabelled)}, so {effect}")
 
 
 def read_by(tasks: Mapping[str, Any], columns: Iterable[str]) -> list[str]:

@@ -7,7 +7,7 @@ import os
 import uuid
 import warnings
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Optional
 
 from mtps import tables
 from mtps.config import Data, paths
@@ -90,6 +90,20 @@ def weights(sample_weight: Any, rows: Data) -> Any:
     if not values.any():
         raise ValueError("sample_weight: all weights are zero")
     return values
+
+
+def with_column(rows: Table, name: str, values: Any) -> Table:
+    return rows.with_columns({name: import_pandas().Series(values)})
+
+
+def with_weights(rows: Data, weights: Any) -> tuple[Data, Optional[str]]:
+    """The rows with a column of the weights, if there are any, and its name."""
+    if weights is None:
+        return rows, None
+    column = "sample_weight"
+    while column in rows.columns:
+        column += "_"
+    return with_column(rows, column, weights), column
 
 
 def holds(column: str, name: str) -> bool:

@@ -141,7 +141,7 @@ def from_run(
         f"the run in {folder} has the same rows, but other settings than this call would get today{named}, and an "
         "earlier release has not stored its arguments; it keeps its model and goes on with its config.yaml, "
         "so pass another run_dir if you have changed the call or want a new draft",
-        stacklevel=4,
+        stacklevel=5,
     )
     stored, unweighted = stored_settings(folder), {}
     for name, task in stored["tasks"].items():

@@ -21,6 +21,7 @@ class _Call:
     given: set[str] = field(default_factory=set)
     expected: list[str] = field(default_factory=list)
     names: dict[str, str] = field(default_factory=dict)
+    rewords_errors: bool = False
 
 
 _current: contextvars.ContextVar[Optional[_Call]] = contextvars.ContextVar("call", default=None)
@@ -50,11 +51,20 @@ def name(subjects: Iterable[str], argument: str) -> None:
     _call().names.update(dict.fromkeys(subjects, argument))
 
 
-def in_callers_terms(text: str) -> str:
+def reword_errors() -> None:
+    """For a call whose configuration the caller has not seen. Otherwise an error points to the line of a key."""
+    _call().rewords_errors = True
+
+
+def of_error(text: str) -> str:
+    return _in_callers_terms(text) if _call().rewords_errors else text
+
+
+def _in_callers_terms(text: str) -> str:
     """A message without the files that the package has written."""
     names = _call().names
     text = _TABLE.sub(lambda found: "the side table" if found[1] else names.get(found[2], "the table"), text)
-    return re.sub(r"^data\.\w+(?=[: ])|(?<=rows of )data\.\w+(?![\w.])", lambda found: names.get(found[0], found[0]), _OWN_PLACE.sub("", text))
+    return re.sub(r"^data\.\w+(?=[: ])|(?<=rows (?:of|in) )data\.\w+(?![\w.])", lambda found: names.get(found[0], found[0]), _OWN_PLACE.sub("", text))
 
 
 def to_show(warning: str) -> Optional[str]:
@@ -63,7 +73,7 @@ def to_show(warning: str) -> Optional[str]:
     if text in call.given or any(phrase in text for phrase in call.expected):
         return None
     call.given.add(text)
-    return in_callers_terms(warning)
+    return _in_callers_terms(warning)
 
 
 def say(warning: str) -> None:

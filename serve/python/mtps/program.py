@@ -169,6 +169,7 @@ def _error(messages: list[str], code: int) -> Error:
     for line in messages:
         key, colon, text = line.partition(": ")
         if colon and key in ("error", "hint"):
+            text = notices.of_error(text)
             found[key] = f"{found[key]}; {text}" if key in found else text
     if code == _STOPPED:
         messages = [line for line in messages if not line.startswith("hint: ")][-1:]

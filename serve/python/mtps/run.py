@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, former_names, hot, models, splits, tables
+from mtps import advice, calls, former_names, hot, models, notices, splits, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
 from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
 from mtps_infer import _files
@@ -29,6 +29,7 @@ _EXISTS = 73  # exit code: a file or folder is there already
 _OTHER_MODEL = 78  # exit code: the folder holds a checkpoint of another configuration
 
 
+@notices.once()
 def train(
     config: ConfigLike,
     train: Optional[Data] = None,
@@ -265,31 +266,21 @@ class Run:
             A path names a CSV file of ids. By default, the training data has the ids.
         data: other rows in which to find the ids
         Ids that come from files or data are texts."""
-        pandas = import_pandas()
-        words = ["ckpt", "dump", self._path, f"--table={table}", "--with-ids"]
-        words += [] if data is None else [f"--data={absolute(path)}" for path in paths(data, [])]
-        with tempfile.TemporaryDirectory() as folder:
-            wanted = None
-            if ids is not None and not isinstance(ids, (str, os.PathLike)):
-                wanted, ids = list(ids), os.path.join(folder, "ids.csv")
-                with open(ids, "w", encoding="utf-8", newline="") as file:
-                    csv.writer(file, quoting=csv.QUOTE_ALL).writerows([_id_text(value)] for value in ["id", *wanted])
-            path = os.path.join(folder, "vectors.csv")
-            call([*words, *([] if ids is None else [f"--ids={absolute(ids)}"]), "-o", path], home=self._home)
-            vectors = _read_scores(path, 1).set_index("id").drop(columns=["count", "last_step"]).astype("float32")
-        if wanted is not None:
-            vectors = vectors.reindex([_id_text(value) for value in wanted])
-            vectors.index = pandas.Index(wanted, name="id")
-        return vectors
+        return vectors_of(self._path, table, ids, data, home=self._home)
 
+    @notices.once()
     def model(self) -> mtps_infer.Model:
         """The model as a value, which scores in this process, can be pickled, and needs no folder.
 
         It includes the side tables, and the states of counters, which are the users' histories."""
-        options = ["--with-joins", *["--with-counters"] * bool(settings_of(self._config, "data.counters"))]
+        return self._model()
+
+    def _model(self, *more: str) -> mtps_infer.Model:
+        options = ["--with-joins", *["--with-counters"] * bool(settings_of(self._config, "data.counters")), *more]
         with _files.scratch() as folder:
             return mtps_infer.Model(self._export(os.path.join(folder, "bundle"), options))
 
+    @notices.once()
     def add_task(
         self, label: Label, data: Optional[Data] = None, eval: Optional[Data] = None, *, valid: Optional[Data] = None,
         set: Optional[Mapping[str, Any]] = None, run_dir: Union[str, os.PathLike[str], None] = None,
@@ -302,13 +293,14 @@ class Run:
         The other arguments are those of train()."""
         config = hot.config_of(self._path, self._home)
         data, eval, valid = map(self._rows, (data, eval, valid))
-        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, {}, eval=eval, valid=valid)
         set = former_names.in_keys(set, [*self._keys_under("tasks:"), *hot.tasks_of(label)])
+        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, {}, set, eval=eval, valid=valid)
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings_of(config, "name"))
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
         return train(config, set={**changes, **set}, run_dir=run_dir, progress=progress)
 
+    @notices.once()
     def export(
         self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: Optional[bool] = None
     ) -> str:
@@ -446,6 +438,29 @@ def scores_of(
                 error = Error(error.text, "these columns could not be converted and were left out: " + "; ".join(left_out), error.code)
             raise error from None
         return _read_scores(path, len(texts(keep)))
+
+
+def vectors_of(
+    checkpoint: str, table: str, ids: Any, data: Optional[Data], *options: str, home: Optional[str] = None
+) -> pandas.DataFrame:
+    """The output of `mtps ckpt dump` with these further options; see Run.embeddings()."""
+    pandas = import_pandas()
+    words = ["ckpt", "dump", checkpoint, f"--table={table}", "--with-ids", *options]
+    words += [] if data is None else [f"--data={absolute(path)}" for path in paths(data, [])]
+    with tempfile.TemporaryDirectory() as folder:
+        wanted = None
+        if ids is not None and not isinstance(ids, (str, os.PathLike)):
+            wanted, ids = list(ids), os.path.join(folder, "ids.csv")
+            with open(ids, "w", encoding="utf-8", newline="") as file:
+                csv.writer(file, quoting=csv.QUOTE_ALL).writerows([_id_text(value)] for value in ["id", *wanted])
+        path = os.path.join(folder, "vectors.csv")
+        words += [] if ids is None else [f"--ids={absolute(ids)}"]
+        call([*words, "-o", path], home=home, reword=advice.for_embeddings)
+        vectors = _read_scores(path, 1).set_index("id").drop(columns=["count", "last_step"]).astype("float32")
+    if wanted is not None:
+        vectors = vectors.reindex([_id_text(value) for value in wanted])
+        vectors.index = pandas.Index(wanted, name="id")
+    return vectors
 
 
 def _after_calibration(result: Mapping[str, Any]) -> dict[str, dict[str, Any]]:

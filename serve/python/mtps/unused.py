@@ -50,4 +50,4 @@ def among(columns: Iterable[str], used: Sequence[str], settings: Mapping[str, An
 def warn(columns: Sequence[str], reasons: Mapping[str, str], remedy: str) -> None:
     if columns:
         named = ", ".join(f"'{name}'" + (f" ({reasons[name]})" if name in reasons else "") for name in columns)
-        warnings.warn(f"the model does not use the column{'s' * (len(columns) > 1)} {named}; {remedy}", stacklevel=4)
+        warnings.warn(f"the model does not use the column{'s' * (len(columns) > 1)} {named}; {remedy}", stacklevel=5)

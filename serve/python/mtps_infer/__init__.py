@@ -49,6 +49,7 @@ import math
 import numbers
 import operator
 import os
+import re
 import threading
 import time
 import warnings
@@ -875,7 +876,8 @@ class Model:
         text = ctypes.create_string_buffer(1024)
         if self._lib.mtps_side_tables_warning(scorer.pointer, values, n_rows, text, len(text)):
             self._tables_quiet_until = time.monotonic() + 3600
-            warnings.warn(text.value.decode("utf-8", "replace"), stacklevel=3)
+            # The key identifies a data frame, whose file the caller has never seen.
+            warnings.warn(re.sub(r" \.cache/mtps/frames/\w+\.frame", "", text.value.decode("utf-8", "replace")), stacklevel=3)
 
     def _scorer(self, wide, events):
         """This thread's scorer, which has nothing left of its last call."""
