@@ -79,6 +79,10 @@ ALWAYS_INLINE void prefetch_block(const struct server *s, size_t f, size_t n)
         else if (s->plan.n_parts == 1)
             prefetch_bytes(p->dense + f, n * sizeof *p->dense);
     }
+    if (s->mean) {
+        PREFETCH_FAR(s->mean_counts + f);
+        PREFETCH_FAR(s->mean_spans + f);
+    }
     if (!s->spec.bf16) return;
     prefetch_bytes(s->sent.last + f, n * sizeof *s->sent.last);
     prefetch_bytes(s->sent.differences + f, n);

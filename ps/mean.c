@@ -1,5 +1,9 @@
 /* The running mean of a server's dense weights (common/math/running_mean.h). Steps never read it.
  *
+ * Each weight has its own count of updates. A *span* is a stretch within a block whose weights share
+ * their count, their rate and their optimiser. A step counts only at the first weight of each span,
+ * which halves its cost.
+ *
  *   WIRE_MEAN_GET    {} -> {mean, counts}
  *   WIRE_MEAN_PUT    {mean, counts} -> {}
  *   WIRE_MEAN_LIMIT  {limit} -> {} */
@@ -18,28 +22,49 @@ static bool is_frozen(struct rate_now rate, const struct optimizer_cfg *o)
            o->lr == 0;
 }
 
-/* Lowers *end to the first float after f that has another rate. */
-static struct rate_now rate_from(const struct server *s, size_t f, size_t *end)
+static const struct optimizer_cfg *optimizer_from(const struct server *s, size_t f,
+                                                  size_t *end)
 {
-    const uint8_t *place = s->rate_of;
-    if (memcmp(place + f, place + f + 1, *end - f - 1) != 0)
-        for (*end = f + 1; place[*end] == place[f];) ++*end;
-    return s->rates_now[place[f]];
+    return server_is_part(s, f, end) ? &s->spec.dense_part.optimizer
+                                     : &s->spec.dense_optimizer;
+}
+
+static void find_spans(struct server *s)
+{
+    for (size_t f = 0, end; f < s->n_dense; f = end) {
+        size_t most;
+        optimizer_from(s, f, &most);
+        most = smaller(smaller(most, s->n_dense), (f / DENSE_BLOCK + 1) * DENSE_BLOCK);
+        for (end = f + 1; end < most && s->mean_counts[end] == s->mean_counts[f]; end++)
+            if (s->n_rates && s->rate_of[end] != s->rate_of[f]) break;
+        s->mean_spans[f] = (uint16_t)(end - f - 1);
+    }
+}
+
+static void spread_counts(struct server *s)
+{
+    for (size_t f = 0; f < s->n_dense; f += 1U + s->mean_spans[f])
+        for (size_t i = 1; i <= s->mean_spans[f]; i++)
+            s->mean_counts[f + i] = s->mean_counts[f];
+}
+
+void mean_follow_rates(struct server *s)
+{
+    spread_counts(s);
+    find_spans(s);
 }
 
 void mean_update(struct server *s, size_t first, size_t n)
 {
-    for (size_t f = first, end; f < first + n; f = end) {
-        const struct optimizer_cfg *o = server_is_part(s, f, &end)
-                                            ? &s->spec.dense_part.optimizer
-                                            : &s->spec.dense_optimizer;
-        end = smaller(end, first + n);
+    for (size_t f = first, length, unused; f < first + n; f += length) {
+        length = 1U + s->mean_spans[f];
         const struct rate_now rate =
-            s->n_rates ? rate_from(s, f, &end) : (struct rate_now){RATE_PLAIN, 0};
-        if (is_frozen(rate, o)) continue;
+            s->n_rates ? s->rates_now[s->rate_of[f]] : (struct rate_now){RATE_PLAIN, 0};
+        if (is_frozen(rate, optimizer_from(s, f, &unused))) continue;
+        if (s->mean_counts[f] < RUNNING_MEAN_MOST) s->mean_counts[f]++;
         /* A gate's bias that a schedule opens is copied: a mean with its closed value would stay closed. */
-        running_mean_add(end - f, rate.kind == RATE_SET ? 1 : s->mean_limit,
-                         s->params + f, s->mean + f, s->mean_counts + f);
+        const float limit = rate.kind == RATE_SET ? 1 : s->mean_limit;
+        running_mean_add(length, s->mean_counts[f], limit, s->params + f, s->mean + f);
     }
 }
 
@@ -59,6 +84,7 @@ enum status mean_get(struct server *s, struct wire_reader *r, struct buffer *rep
                      struct error *err)
 {
     TRY(begin_reply(s, r, reply, err));
+    spread_counts(s);
     wire_put_bytes(reply, s->mean, s->n_dense * sizeof *s->mean);
     wire_put_bytes(reply, s->mean_counts, s->n_dense * sizeof *s->mean_counts);
     return ST_OK;
@@ -72,6 +98,7 @@ enum status mean_put(struct server *s, struct wire_reader *r, struct buffer *rep
     TRY(begin_reply(s, r, reply, err));
     tiny_flush_values(s->n_dense, mean, s->mean);
     memcpy(s->mean_counts, counts, s->n_dense * sizeof *counts);
+    find_spans(s);
     return ST_OK;
 }
 

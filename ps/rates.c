@@ -25,6 +25,7 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
     memcpy(s->rate_of, r->dense, r->n_dense);
     for (size_t t = 0; t < r->n_tables; t++) s->tables[t].rate = r->tables[t];
     s->n_rates = r->n;
+    if (s->mean) mean_follow_rates(s);
     return ST_OK;
 }
 

@@ -54,7 +54,8 @@ static void make_dense(struct server *s)
     for (size_t i = 0; i < s->n_slots; i++) ARENA_WITH(mem_huge, a, s->slots[i], s->n_dense);
     if (s->spec.averages) {
         ARENA_WITH(mem_huge, a, s->mean, s->n_dense);
-        ARENA_WITH(mem_huge, a, s->mean_counts, s->n_dense);
+        ARENA_ARRAY(a, s->mean_counts, s->n_dense);
+        ARENA_ARRAY(a, s->mean_spans, s->n_dense);
         s->mean_limit = RUNNING_MEAN_MOST;
     }
     if (s->spec.clip_norm > 0) {
@@ -98,10 +99,7 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     h->dense = shard_dense(s, i);
     const size_t bytes = (h->dense.end - h->dense.first) * sizeof(float);
     memset(s->params + h->dense.first, 0, bytes);
-    if (s->mean) {
-        memset(s->mean + h->dense.first, 0, bytes);
-        memset(s->mean_counts + h->dense.first, 0, bytes);
-    }
+    if (s->mean) memset(s->mean + h->dense.first, 0, bytes);
     fresh_slots(s, h->dense);
     struct arena *a = &h->arena;
     ARENA_ARRAY(a, h->tables, STORES_PER_TABLE * spec->n_tables);
@@ -439,7 +437,7 @@ uint64_t server_bytes(const struct server *s)
     uint64_t n = s->n_dense * (sizeof *s->params + (s->spec.bf16 ? 2 * sizeof *s->sent.last : 0));
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
-    if (s->mean) n += s->n_dense * (sizeof *s->mean + sizeof *s->mean_counts);
+    if (s->mean) n += s->n_dense * (sizeof *s->mean + sizeof *s->mean_counts + sizeof *s->mean_spans);
     for (size_t i = 0; i < s->spec.n_shards; i++)
         for (size_t t = 0; t < STORES_PER_TABLE * s->spec.n_tables; t++)
             if (s->shards[i].tables[t]) n += table_bytes(s->shards[i].tables[t]);

@@ -91,6 +91,7 @@ struct server {
     float *slots[OPTIM_MAX_SLOTS]; /* [n_dense] or NULL; both optimisers' */
     size_t n_slots;
     float *mean, *mean_counts;     /* [n_dense] with spec.averages (mean.c), else NULL */
+    uint16_t *mean_spans;          /* [n_dense] at the first weight of a span: how many follow */
     float mean_limit;
     float *decay;                  /* [n_dense] of 0 and 1, or NULL */
     struct wire_rate *rates;       /* [n_rates], or NULL: all learn plainly */
@@ -167,8 +168,9 @@ void rates_after(struct server *s, size_t first, size_t n, const struct rates_bl
 struct rate_now rates_of_table(const struct server *s, size_t table);
 enum status rates_set(struct server *s, const struct wire_rates *r, struct error *err) MUST_USE;
 
-/* Adds these dense floats to their running mean, after their update (mean.c). */
+/* Adds a block of dense floats to their running mean, after its update (mean.c). */
 void mean_update(struct server *s, size_t first, size_t n);
+void mean_follow_rates(struct server *s); /* after rate_of has changed */
 
 /* Reads a request and makes its reply; a failure becomes the reply (control.c). */
 typedef enum status request_handler(struct server *s, struct wire_reader *r,

@@ -353,7 +353,7 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
         uint64_t dense = model_n_params(s->model) * (1 + slots) * sizeof(float);
         out->memory += dense;
         if (s->spec.settings->train.average_weights) {
-            out->memory += 2 * out->n_params * sizeof(float); /* a mean and a count */
+            out->memory += out->n_params * (2 * sizeof(float) + sizeof(uint16_t));
             out->file += out->n_params * sizeof(float);
         }
         out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;

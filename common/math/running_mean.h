@@ -1,5 +1,5 @@
 /* The running mean of weights that train.average_weights scores with (docs/spec/training-step.md).
- * Each weight counts its own updates, in a float. The arithmetic is elementwise, so no layout matters. */
+ * The arithmetic is elementwise, so no layout matters. */
 #ifndef MTPS_MATH_RUNNING_MEAN_H
 #define MTPS_MATH_RUNNING_MEAN_H
 
@@ -12,9 +12,9 @@ enum {
     RUNNING_MEAN_MOST = 10000
 };
 
-/* Counts one more update of weights[n], and gives them the share 10 / (t + 9) of mean[n].
- * t is the count, but at most `limit`, which is at least 1. */
-void running_mean_add(size_t n, float limit, const float *weights, float *mean,
-                      float *counts);
+/* Gives weights[n] the share 10 / (t + 9) of mean[n]. t is their count of updates, including
+ * this one, but at most `limit`, which is at least 1. */
+void running_mean_add(size_t n, float count, float limit, const float *weights,
+                      float *mean);
 
 #endif
