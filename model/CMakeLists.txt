@@ -15,7 +15,7 @@ mtps_library(model
     layers/attention_network.c layers/dropout.c layers/gather.c layers/layers.c
     layers/matrix.c layers/mix.c layers/mix_avx512.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
-    metrics/list_hits.c metrics/metric_result.c metrics/metric_top.c metrics/progressive.c metrics/watch.c
+    metrics/list_hits.c metrics/metric_error.c metrics/metric_result.c metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op.c ops/own_ops.c
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
     plan/own_term.c plan/tensors.c plan/values.c

@@ -218,11 +218,6 @@ static void warn(struct warning *w, size_t task, const char *metric, double loss
     snprintf(w->cause, sizeof w->cause, "see above");
 }
 
-static double entropy(double p)
-{
-    return p > 0 && p < 1 ? -p * log(p) - (1 - p) * log1p(-p) : 0;
-}
-
 /* NaN is absurd, too. */
 static bool is_absurd_logloss(double loss, double constant)
 {
@@ -233,7 +228,7 @@ static bool is_absurd_logloss(double loss, double constant)
 static double gain_of_hindsight(const struct metric_result *r)
 {
     const double p = r->label_mean, predicted = r->pcoc * p;
-    return -p * log(predicted) - (1 - p) * log1p(-predicted) - entropy(p);
+    return -p * log(predicted) - (1 - p) * log1p(-predicted) - metric_constant_logloss(p);
 }
 
 /* Whether the rows are enough to tell this model from one whose loss is 2 % below the constant's.
@@ -284,7 +279,8 @@ static void judge_task(struct warning *w, size_t k, const struct metric_result *
     const struct task_cfg *t = &w->settings->tasks[k];
     bool binary = loss_is_binary(t->loss);
     /* This is the loss of always predicting the mean label. */
-    double constant = binary ? entropy(r->label_mean) : sqrt(r->label_variance);
+    double constant =
+        binary ? metric_constant_logloss(r->label_mean) : sqrt(r->label_variance);
     bool can_judge = r->rows >= MIN_ROWS && constant > 0;
     if (!can_judge || !is_poor(t->loss, r, constant, steps >= MIN_STEPS)) return;
     if (!binary)
@@ -344,8 +340,9 @@ void loss_warn_calibrated(const struct session *s, const struct metric_result *b
     struct warning w = {.settings = s->spec.settings, .session = s, .data = s->valid};
     for (size_t k = 0; k < w.settings->n_tasks; k++) {
         const enum loss_kind loss = w.settings->tasks[k].loss;
-        bool is_useless = loss_is_binary(loss) && !orders_rows(&after[k]) &&
-                          rules_out_gain(loss, &after[k], entropy(after[k].label_mean));
+        bool is_useless =
+            loss_is_binary(loss) && !orders_rows(&after[k]) &&
+            rules_out_gain(loss, &after[k], metric_constant_logloss(after[k].label_mean));
         w.what = is_useless ? "data.valid, before calibration" : "data.valid";
         judge_task(&w, k, is_useless ? &before[k] : &after[k], steps);
     }
@@ -372,7 +369,7 @@ void loss_warn_training(const struct session *s, const double *loss, uint64_t ro
                         .what = settings_train_key(settings)};
     if (rows < MIN_ROWS) return;
     for (size_t k = 0; k < settings->n_tasks; k++) {
-        double constant = entropy(fit_base(s->fit, k));
+        double constant = metric_constant_logloss(fit_base(s->fit, k));
         if (target_is_share(settings->tasks[k].loss) &&
             is_absurd_logloss(loss[k], constant))
             warn(&w, k, "log loss", loss[k], constant);

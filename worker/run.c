@@ -15,6 +15,7 @@
 #include "worker/eval/evaluator.h"
 #include "worker/report/data_file.h"
 #include "worker/report/old_tasks.h"
+#include "worker/report/statistics.h"
 #include "worker/learnt/held_out.h"
 #include "worker/loop.h"
 #include "worker/pause.h"
@@ -291,6 +292,7 @@ static json_t *result_json(const struct train_run *r, uint64_t scored)
     if (doc) held_out_add_json(r->spec->session, doc);
     if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
     if (doc && r->spec->session->eval && !r->spec->skips_eval) {
+        statistics_add_json(r->settings, r->results, doc);
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
         json_object_set_new(doc, "eval", report_scores_json(r->settings, r->results)); /* last, where scripts look for it */
     }
@@ -307,6 +309,7 @@ static void add_held_out(const struct train_run *r, uint64_t step, json_t *doc)
     if (learnt && !json_object_get(doc, "learnt")) json_object_set_new(doc, "learnt", json_object());
     if (learnt) json_object_set(json_object_get(doc, "learnt"), "eval", learnt);
     json_object_set_new(doc, "holdout", json_pack("{s:s, s:s}", "where", where, "run_dir", r->settings->holdout->run_dir));
+    json_object_set(doc, "statistics", json_object_get(first, "statistics"));
     json_object_set(doc, "calibration", json_object_get(first, "calibration"));
     json_object_set(doc, "eval", eval);
     report_line(r->spec->report, "holdout", step,

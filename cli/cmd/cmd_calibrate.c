@@ -16,6 +16,7 @@
 #include "worker/learnt/fitted_files.h"
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
+#include "worker/report/statistics.h"
 #include "worker/calibrate/applied/session_calibration.h"
 #include "worker/session/data_warnings.h"
 
@@ -197,6 +198,7 @@ static bool add_eval(json_t *result, const struct settings *s,
                      const struct metric_result *on_eval)
 {
     json_t *tasks = json_object();
+    statistics_add_json(s, on_eval, result);
     int failed =
         json_object_set_new(result, "calibration", report_calibration_json(s, on_eval));
     for (size_t k = 0; k < s->n_scores; k++)

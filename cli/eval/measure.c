@@ -19,6 +19,7 @@
 #include "worker/report/report.h"
 #include "worker/report/report_repeats.h"
 #include "worker/report/result_table.h"
+#include "worker/report/statistics.h"
 #include "worker/session/data_warnings.h"
 
 struct findings {
@@ -83,6 +84,7 @@ static json_t *findings_json(const struct session *session,
     json_t *health = json_object();
     report_health_json(s, &f->health, health);
     json_object_set_new(doc, "health", health);
+    statistics_add_json(s, f->results, doc);
     held_out_add_json(session, doc);
     return doc;
 }

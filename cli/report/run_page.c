@@ -37,24 +37,32 @@ static json_t *metric_entries_json(void)
     return all;
 }
 
+/* Writes the template from an offset up to the mark, and gives the offset behind the mark. */
+static size_t put_until(FILE *f, size_t from, const char *mark)
+{
+    const unsigned char *at =
+        memmem(run_page_html + from, run_page_html_bytes - from, mark, strlen(mark));
+    assert(at);
+    const size_t end = (size_t)(at - run_page_html);
+    fwrite(run_page_html + from, 1, end - from, f);
+    return end + strlen(mark);
+}
+
 enum status run_page_put(json_t *doc, const char *path, struct error *err)
 {
-    static const char mark[] = "@DATA@";
     struct output *page;
     if (json_object_set_new(doc, "metric_entries", metric_entries_json()) != 0)
         return mem_error(err, "report", 1);
     char *json = json_dumps(doc, JSON_COMPACT | JSON_REAL_PRECISION(7));
     if (!json) return mem_error(err, "report", 1);
-    const char *html = (const char *)run_page_html;
-    const char *at = memmem(html, run_page_html_bytes, mark, strlen(mark));
-    assert(at);
     enum status st = output_open(path, &page, err);
     if (st == ST_OK) {
         FILE *f = output_stream(page);
-        size_t head = (size_t)(at - html), tail = head + strlen(mark);
-        fwrite(html, 1, head, f);
+        size_t at = put_until(f, 0, "@DATA@");
         put_data(f, json);
-        fwrite(html + tail, 1, run_page_html_bytes - tail, f);
+        at = put_until(f, at, "@QUALITY@");
+        fwrite(run_quality_js, 1, run_quality_js_bytes, f);
+        fwrite(run_page_html + at, 1, run_page_html_bytes - at, f);
         st = output_close(page, output_status(page, err), err);
     }
     free(json);

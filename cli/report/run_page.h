@@ -20,8 +20,8 @@ enum status run_page_write(const char *const *run_dirs, size_t n, const json_t *
  * {"runs": [], "compare": see cli/compare/compare_write.h}. */
 enum status run_page_put(json_t *data, const char *path, struct error *err) MUST_USE;
 
-/* run_page.html, embedded by the build. The data replace @DATA@ in it. */
-extern const unsigned char run_page_html[];
-extern const size_t run_page_html_bytes;
+/* Files that the build embeds. In run_page.html, the data replace @DATA@, and run_quality.js @QUALITY@. */
+extern const unsigned char run_page_html[], run_quality_js[];
+extern const size_t run_page_html_bytes, run_quality_js_bytes;
 
 #endif

@@ -224,6 +224,22 @@ static enum status read_curves(const char *run_dir, json_t *lines, struct error 
     return st;
 }
 
+/* Only the first training of data.holdout has measured the held-out rows. */
+static enum status read_held_out(const char *run_dir, json_t *summary, struct error *err)
+{
+    char dir[MAX_PATH];
+    json_t *lines, *line;
+    size_t i;
+    if (!json_object_get(json_object_get(summary, "result"), "holdout")) return ST_OK;
+    snprintf(dir, sizeof dir, "%s/" SETTINGS_HOLDOUT_DIR, run_dir);
+    TRY(curves_read(dir, &lines, err));
+    json_array_foreach (lines, i, line)
+        if (!strcmp(json_string_value(json_object_get(line, "kind")), "eval"))
+            json_object_set(summary, "held_out", line);
+    json_decref(lines);
+    return ST_OK;
+}
+
 static bool has_finding(const json_t *pass)
 {
     return json_object_get(pass, "why") || json_object_get(pass, "model_why");
@@ -292,6 +308,7 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
         json_object_set_new(*out, "importance",
                             read_object(run_dir, IMPORTANCE_FILE, warnings));
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
+    if (st == ST_OK) st = read_held_out(run_dir, *out, err);
     if (st != ST_OK) json_decref(*out);
     return st;
 }

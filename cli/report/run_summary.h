@@ -12,6 +12,7 @@ enum { RUN_SUMMARY_MAX_LINES = 2000, RUN_SUMMARY_MAX_WARNINGS = 200 };
  *  "status", "result", "environment", "model", "hot_start", "importance": these files, or null,
  *  "data": what the run has read (worker/report/data_file.h), or null,
  *  "lines": the lines of metrics.jsonl (worker/report/curves.h), see run_summary_thin(),
+ *  "held_out": with data.holdout, the first training's line of the kind "eval",
  *  "passes": the lines of a followed log's passes, thinned likewise,
  *  "findings": the newest of those with a finding of the guard,
  *  "checkpoints": [{"step": 12, "tables": [{"name": "user", "dim": 8, "rows": 60}]}],

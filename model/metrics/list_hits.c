@@ -79,6 +79,9 @@ void list_means_merge(struct list_means *m, const struct list_means *other)
 
 struct metric_top list_means_value(const struct list_means *m, size_t k)
 {
-    return (struct metric_top){
-        .k = k, .ndcg = user_mean_value(m->ndcg), .recall = user_mean_value(m->recall)};
+    return (struct metric_top){.k = k,
+                               .ndcg = user_mean_value(m->ndcg),
+                               .recall = user_mean_value(m->recall),
+                               .ndcg_error = user_mean_error(m->ndcg),
+                               .recall_error = user_mean_error(m->recall)};
 }

@@ -10,17 +10,25 @@
 #include "common/base/partition.h"
 #include "common/base/smaller.h"
 #include "common/kinds/metric_numbers.h"
+#include "model/metrics/metric_error.h"
 #include "model/metrics/metric_rank.h"
 
 /* Values that some row has, and that rule out some metrics. */
 enum { SEEN_NAN_SCORE = 1, SEEN_FRACTION = 2, SEEN_NEGATIVE = 4, SEEN_ABOVE_ONE = 8 };
 
+/* The weighted sum of a metric's values, and for its error the sums of squared weights times the value,
+ * its square, and its product with the label. */
+struct entry_sums {
+    double sum, value, square, product;
+};
+
 /* Sums of one block and task. */
 struct sums {
-    double entries[N_METRICS]; /* of the metrics with `of_example` */
+    struct entry_sums entries[N_METRICS]; /* of the metrics with `of_example` */
     double labels, squared_labels, weight;
     double positives; /* unweighted */
-    uint64_t rows, ungrouped, seen;
+    struct metric_moments label_moments;
+    uint64_t rows, zeros, ungrouped, seen;
 };
 
 struct metric_block {
@@ -38,7 +46,7 @@ struct metric {
     size_t n_tasks, n_blocks, cap;
     struct metric_block *blocks;
     struct sizes_cfg top_k;
-    size_t n_named, n_named_tasks, n_grouped_tasks, more_threads;
+    size_t n_named, n_named_tasks, n_grouped_tasks, n_error_tasks, more_threads;
     bool has_missing_group;
     uint64_t missing_group;
 };
@@ -67,6 +75,11 @@ void metric_set_missing_group(struct metric *m, uint64_t key)
 void metric_set_grouped_tasks(struct metric *m, size_t n)
 {
     m->n_grouped_tasks = n;
+}
+
+void metric_set_error_tasks(struct metric *m, size_t n)
+{
+    m->n_error_tasks = n;
 }
 
 void metric_set_threads(struct metric *m, size_t n)
@@ -109,27 +122,68 @@ static enum status block_new(struct metric *m, uint64_t index, size_t n, bool we
     return ST_OK;
 }
 
-static void sums_add(struct sums *s, double score, double y, double weight)
+enum { CHUNK_ROWS = 256 };
+
+/* An example that counts for a task. */
+struct counted {
+    double score, logit, label, weight;
+};
+
+static void sums_add(struct sums *s, const struct counted *c)
 {
+    const double y = c->label, weight = c->weight;
+    metric_moments_add(&s->label_moments, weight * weight, y);
+    s->weight += weight;
+    s->rows++;
+    if (isnan(c->score)) s->seen |= SEEN_NAN_SCORE;
+    if (y == 0) {
+        s->zeros++;
+        return;
+    }
     s->labels += weight * y;
     s->squared_labels += weight * (y * y);
-    s->weight += weight;
     s->positives += y;
-    s->rows++;
-    s->seen |= (isnan(score) ? SEEN_NAN_SCORE : 0u) | (y > 0 && y < 1 ? SEEN_FRACTION : 0u) |
-               (y < 0 ? SEEN_NEGATIVE : 0u) | (y > 1 ? SEEN_ABOVE_ONE : 0u);
+    s->seen |= y < 0 ? SEEN_NEGATIVE : y < 1 ? SEEN_FRACTION : y > 1 ? SEEN_ABOVE_ONE : 0u;
 }
 
-static double sum_of_examples(const struct metric_entry *e, const struct metric_block *b,
-                              const float *logits, size_t task, size_t n_tasks)
+/* The calls have a loop of their own, so that the sums stay in registers. */
+static struct entry_sums add_examples(struct entry_sums s, const struct metric_entry *e,
+                                      const struct counted *c, size_t n)
 {
-    double sum = 0;
-    for (size_t i = task; i < b->n * n_tasks; i += n_tasks) {
-        double weight = b->weights != NULL ? (double)b->weights[i] : 1;
-        if (isnan(b->labels[i]) || weight == 0) continue;
-        sum += weight * e->of_example((double)b->scores[i], (double)logits[i], (double)b->labels[i]);
+    double values[CHUNK_ROWS];
+    for (size_t i = 0; i < n; i++) values[i] = e->of_example(c[i].score, c[i].logit, c[i].label);
+    for (size_t i = 0; i < n; i++) {
+        const double weighted = c[i].weight * values[i], twice_weighted = c[i].weight * weighted;
+        s.sum += weighted;
+        s.value += twice_weighted;
+        s.square += weighted * weighted;
+        s.product += twice_weighted * c[i].label;
     }
-    return sum;
+    return s;
+}
+
+static struct sums sum_task(const struct metric *m, const struct metric_block *b, const float *logits, size_t task)
+{
+    const uint64_t *group = m->has_missing_group ? b->group : NULL;
+    struct sums s = {0};
+    for (size_t row = 0, at = task; row < b->n;) {
+        struct counted chunk[CHUNK_ROWS];
+        size_t n = 0;
+        for (const size_t end = smaller(b->n, row + CHUNK_ROWS); row < end; row++, at += m->n_tasks) {
+            const double weight = b->weights != NULL ? (double)b->weights[at] : 1;
+            if (isnan(b->labels[at]) || weight == 0) continue;
+            chunk[n] = (struct counted){(double)b->scores[at], logits ? (double)logits[at] : 0,
+                                        (double)b->labels[at], weight};
+            sums_add(&s, &chunk[n++]);
+            s.ungrouped += group != NULL && group[row] == m->missing_group;
+        }
+        for (size_t i = 0; i < N_METRICS; i++) {
+            if (!metric_entries[i]->of_example) continue;
+            if (logits) s.entries[i] = add_examples(s.entries[i], metric_entries[i], chunk, n);
+            else s.entries[i].sum = (double)NAN;
+        }
+    }
+    return s;
 }
 
 static bool has_label(const float *labels, size_t n)
@@ -151,19 +205,7 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
     memcpy(b->labels, labels, n * K * sizeof *labels);
     if (weights != NULL) memcpy(b->weights, weights, n * K * sizeof *weights);
     if (group != NULL) memcpy(b->group, group, n * sizeof *group);
-    for (size_t row = 0, i = 0; row < n; row++) {
-        bool ungrouped = group != NULL && m->has_missing_group && group[row] == m->missing_group;
-        for (size_t k = 0; k < K; k++, i++) {
-            double weight = weights != NULL ? (double)weights[i] : 1;
-            if (isnan(labels[i]) || weight == 0) continue;
-            sums_add(&b->sums[k], (double)scores[i], (double)labels[i], weight);
-            b->sums[k].ungrouped += ungrouped;
-        }
-    }
-    for (size_t i = 0; i < N_METRICS; i++)
-        for (size_t k = 0; metric_entries[i]->of_example && k < K; k++)
-            b->sums[k].entries[i] =
-                logits ? sum_of_examples(metric_entries[i], b, logits, k, K) : (double)NAN;
+    for (size_t k = 0; k < K; k++) b->sums[k] = sum_task(m, b, logits, k);
     return ST_OK;
 }
 
@@ -263,7 +305,14 @@ static int compare_blocks(const void *left, const void *right)
 
 static void sums_join(struct sums *s, const struct sums *more)
 {
-    for (size_t i = 0; i < N_METRICS; i++) s->entries[i] += more->entries[i];
+    for (size_t i = 0; i < N_METRICS; i++) {
+        s->entries[i].sum += more->entries[i].sum;
+        s->entries[i].value += more->entries[i].value;
+        s->entries[i].square += more->entries[i].square;
+        s->entries[i].product += more->entries[i].product;
+    }
+    metric_moments_join(&s->label_moments, more->label_moments);
+    s->zeros += more->zeros;
     s->labels += more->labels;
     s->squared_labels += more->squared_labels;
     s->weight += more->weight;
@@ -301,9 +350,12 @@ static void set_means(const struct metric *m, const struct sums *s, struct metri
     out->n_top = m->top_k.n;
     for (size_t i = 0; i < out->n_top; i++) out->top[i].k = m->top_k.v[i];
     for (size_t i = 0; i < N_METRICS; i++) {
-        const struct metric_totals totals = {s->entries[i], s->labels, s->weight};
-        if (metric_entries[i]->of_example)
-            metric_put(out, (struct metric_at){i, 0}, metric_finish(i, totals));
+        if (!metric_entries[i]->of_example) continue;
+        const struct entry_sums *e = &s->entries[i];
+        const struct metric_totals totals = {e->sum, s->labels, s->weight};
+        const struct metric_moments values = {s->label_moments.weight, e->value, e->square};
+        metric_put(out, (struct metric_at){i, 0}, metric_finish(i, totals));
+        out->errors[i][0] = metric_example_error(i, totals, values, s->label_moments, e->product);
     }
 }
 
@@ -364,7 +416,12 @@ static enum status rank_named(struct finalizing *f, size_t k, const struct metri
         TRY(metric_rank_groups(&f->share, &by_named, &under, err));
         named->gauc = under.gauc;
         named->gxauc = which->gxauc ? under.gxauc : under.gauc;
-        for (size_t i = 0; i < out->n_top; i++) named->ndcg[i] = under.top[i].ndcg;
+        named->gauc_error = under.errors[METRIC_gauc][0];
+        named->gxauc_error = under.errors[which->gxauc ? METRIC_gxauc : METRIC_gauc][0];
+        for (size_t i = 0; i < out->n_top; i++) {
+            named->ndcg[i] = under.top[i].ndcg;
+            named->ndcg_error[i] = under.top[i].ndcg_error;
+        }
     }
     return ST_OK;
 }
@@ -385,13 +442,18 @@ static enum status rank_task(struct finalizing *f, size_t k, struct metric_resul
     collect(f, k, OWN_SCORE);
     f->share.first = f->rows_before[k];
     f->share.total = s->rows;
-    if (has_auc) TRY(metric_rank_auc(&f->share, out, err));
+    if (has_auc) TRY(metric_rank_auc(&f->share, k < m->n_error_tasks, out, err));
     if (!two_classes) TRY(metric_rank_xauc(&f->share, out, err));
+    if (!two_classes && k < m->n_error_tasks)
+        TRY(metric_xauc_error(&f->share, s->zeros, &out->errors[METRIC_xauc][0], err));
     if (f->totals->grouped && k < m->n_grouped_tasks) TRY(metric_rank_groups(&f->share, &which, out, err));
     if (f->totals->grouped && k < m->n_named_tasks) TRY(rank_named(f, k, &which, out, err));
     if (two_classes) {
         out->xauc = out->auc;
         out->gxauc = out->gauc;
+        out->gxauc_groups = out->groups;
+        out->errors[METRIC_xauc][0] = out->errors[METRIC_auc][0];
+        out->errors[METRIC_gxauc][0] = out->errors[METRIC_gauc][0];
     }
     return ST_OK;
 }

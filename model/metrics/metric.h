@@ -45,6 +45,7 @@ enum { METRIC_TENTHS = 10 };
 struct metric_named {
     const char *name; /* for the caller to set */
     double gauc, gxauc, ndcg[MOST_TOP_K];
+    double gauc_error, gxauc_error, ndcg_error[MOST_TOP_K];
 };
 
 struct metric_lists {
@@ -83,6 +84,7 @@ struct metric_result {
     double positives; /* sum of labels, unweighted */
     uint64_t rows;    /* with a label */
     uint64_t groups;  /* that count in gauc */
+    uint64_t gxauc_groups;
     uint64_t ungrouped; /* rows with a label whose group is missing */
     struct metric_top top[MOST_TOP_K]; /* [n_top], as metric_set_top_k asked */
     size_t n_top;
@@ -91,6 +93,7 @@ struct metric_result {
     struct metric_item_rate {
         struct metric_lists lists;
         double ndcg[MOST_TOP_K];
+        double mrr_error, ndcg_error[MOST_TOP_K];
     } item_rate;
     struct metric_new_items new_items;
     /* Of a retrieval task, whose `top` is over the whole catalogue (worker/eval/recall.h). Any
@@ -114,6 +117,7 @@ struct metric_result {
         double prediction, label;
     } tenths[METRIC_TENTHS]; /* of labels in [0, 1]; both 0 with fewer than ten rows */
     double others[MOST_METRICS][MOST_TOP_K]; /* of metrics without a field: see metric_get() */
+    double errors[MOST_METRICS][MOST_TOP_K]; /* see metric_get_error() */
 };
 
 /* One value of a result: a line of metrics.def, and the index of its K in `top`, or 0. */
@@ -123,6 +127,10 @@ struct metric_at {
 size_t metric_n_values(const struct metric_result *r, size_t metric); /* n_top or 1 */
 double metric_get(const struct metric_result *r, struct metric_at at);
 void metric_put(struct metric_result *r, struct metric_at at, double value);
+/* The standard error of that value (metric_error.h), or NaN. */
+double metric_get_error(const struct metric_result *r, struct metric_at at);
+/* The log loss of always predicting the mean label. */
+double metric_constant_logloss(double label_mean);
 /* A result in which every metric is NaN. */
 struct metric_result metric_unmeasured(uint64_t rows);
 /* Sets the metrics that a task with this loss does not report to NaN. */
@@ -139,6 +147,9 @@ void metric_set_top_k(struct metric *m, struct sizes_cfg top_k);
 void metric_set_missing_group(struct metric *m, uint64_t key);
 /* Spares the tasks after the first n the metrics of groups, which then are NaN. */
 void metric_set_grouped_tasks(struct metric *m, size_t n);
+/* Asks for the standard errors of auc and xauc in the first n tasks. The other errors cost next to nothing,
+ * and are always there. */
+void metric_set_error_tasks(struct metric *m, size_t n);
 /* Lets metric_finalize use so many threads instead of one. The results have the same bits. */
 void metric_set_threads(struct metric *m, size_t n);
 /* Asks for the metrics of the first n_tasks tasks under n named scores, which

@@ -7,6 +7,7 @@
 
 #include "common/base/partition.h"
 #include "common/kinds/metric_numbers.h"
+#include "model/metrics/metric_error.h"
 #include "model/metrics/metric_pairs.h"
 
 static double ratio(double sum, double weight)
@@ -27,11 +28,14 @@ struct tenth_sums {
 
 struct auc_summary {
     struct metric_stretch pairs;
+    struct metric_placed_part placed;
     struct tenth_sums tenths[METRIC_TENTHS];
 };
 
 struct auc_total {
     uint64_t n_rows;
+    bool with_error;
+    struct metric_placements placements;
     struct metric_pairs pairs;
     struct tenth_sums tenths[METRIC_TENTHS];
 };
@@ -48,6 +52,7 @@ static void summarize_auc(const void *arg, struct metric_part *p, void *summary)
     struct auc_summary *s = summary;
     metric_sort(p, WORD_SCORE);
     s->pairs = metric_stretch_of(p->rows, p->n, WORD_SCORE, WORD_SCORE, PAIR_CLASSES);
+    if (total->with_error) s->placed = metric_place(p->rows, p->n);
     for (size_t t = 0, i = 0; t < METRIC_TENTHS; t++) {
         struct tenth_sums sums = {0};
         uint64_t end = (t + 1) * total->n_rows / METRIC_TENTHS;
@@ -66,6 +71,7 @@ static void join_auc(void *arg, const void *summary)
     struct auc_total *total = arg;
     const struct auc_summary *s = summary;
     metric_pairs_join(&total->pairs, &s->pairs);
+    if (total->with_error) metric_placements_join(&total->placements, &s->placed);
     for (size_t t = 0; t < METRIC_TENTHS; t++) {
         total->tenths[t].predictions += s->tenths[t].predictions;
         total->tenths[t].labels += s->tenths[t].labels;
@@ -73,15 +79,17 @@ static void join_auc(void *arg, const void *summary)
     }
 }
 
-enum status metric_rank_auc(struct metric_share *s, struct metric_result *out,
-                            struct error *err)
+enum status metric_rank_auc(struct metric_share *s, bool with_error,
+                            struct metric_result *out, struct error *err)
 {
-    struct auc_total total = {.n_rows = s->total};
+    struct auc_total total = {.n_rows = s->total, .with_error = with_error};
     const struct metric_reducer reducer = {sizeof(struct auc_summary), summarize_auc,
                                            join_auc, &total};
     TRY(metric_split_by_key(s, WORD_SCORE, WORD_SCORE, err));
     TRY(metric_reduce(s, &reducer, err));
     out->auc = auc_of(total.pairs);
+    if (with_error)
+        out->errors[METRIC_auc][0] = metric_auc_error(total.placements, out->auc);
     if (s->total < METRIC_TENTHS) return ST_OK;
     for (size_t t = 0; t < METRIC_TENTHS; t++) {
         const struct tenth_sums *sums = &total.tenths[t];
@@ -216,17 +224,12 @@ enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out,
 struct group_mean {
     double sum, weight;
     uint64_t n_groups;
-};
-
-struct list_sums {
-    double auc, squared_auc;
+    struct metric_moments moments;
 };
 
 struct group_summary {
-    struct list_sums lists; /* over the groups that count in auc */
-    struct group_mean auc, xauc;
-    struct metric_top top[MOST_TOP_K];
-    uint64_t n_top_groups;
+    struct group_mean auc, xauc, list_auc;
+    struct group_mean ndcg[MOST_TOP_K], recall[MOST_TOP_K];
     struct group_mean entries[N_METRICS * MOST_TOP_K]; /* as in group_pass */
 };
 
@@ -243,6 +246,25 @@ static void add_mean(struct group_mean *mean, struct group_mean more)
     mean->sum += more.sum;
     mean->weight += more.weight;
     mean->n_groups += more.n_groups;
+    metric_moments_join(&mean->moments, more.moments);
+}
+
+static void add_value(struct group_mean *mean, double value, double weight)
+{
+    mean->sum += value * weight;
+    mean->weight += weight;
+    mean->n_groups++;
+    metric_moments_add(&mean->moments, weight * weight, value);
+}
+
+static double mean_of(const struct group_mean *mean)
+{
+    return ratio(mean->sum, mean->weight);
+}
+
+static double error_of(const struct group_mean *mean)
+{
+    return metric_mean_error(mean->moments, mean->sum, mean->weight);
 }
 
 static void add_group(struct group_mean *mean, double value,
@@ -251,7 +273,7 @@ static void add_group(struct group_mean *mean, double value,
     if (isnan(value)) return;
     double weight = 0;
     for (size_t i = 0; i < n; i++) weight += (double)rows[i].weight;
-    add_mean(mean, (struct group_mean){value * weight, weight, 1});
+    add_value(mean, value, weight);
 }
 
 static size_t group_size(const struct metric_part *p, size_t first)
@@ -299,7 +321,7 @@ static void add_group_entries(struct group_summary *s, const struct group_pass *
         const struct metric_entry *e = metric_entries[pass->entries[i].metric];
         const size_t k = e->has_k ? pass->result->top[pass->entries[i].top].k : 0;
         const double value = e->of_group(ranked, group->n, k);
-        if (!isnan(value)) add_mean(&s->entries[i], (struct group_mean){value, 1, 1});
+        if (!isnan(value)) add_value(&s->entries[i], value, 1);
     }
 }
 
@@ -313,12 +335,6 @@ static void choose_entries(struct group_pass *pass)
     }
 }
 
-static void add_lists(struct list_sums *sums, struct list_sums more)
-{
-    sums->auc += more.auc;
-    sums->squared_auc += more.squared_auc;
-}
-
 /* The rows are sorted by score. */
 static void add_group_auc(struct group_summary *s, const struct metric_row *rows,
                           size_t n)
@@ -326,18 +342,15 @@ static void add_group_auc(struct group_summary *s, const struct metric_row *rows
     double auc = group_auc(rows, n);
     if (isnan(auc)) return;
     add_group(&s->auc, auc, rows, n);
-    add_lists(&s->lists, (struct list_sums){auc, auc * auc});
+    add_value(&s->list_auc, auc, 1);
 }
 
 static struct metric_lists lists_of(const struct group_summary *s)
 {
-    double n = (double)s->auc.n_groups, auc = ratio(s->lists.auc, n);
-    double variance = ratio(s->lists.squared_auc, n) - auc * auc;
-    return (struct metric_lists){
-        .n = s->auc.n_groups,
-        .auc = auc,
-        .auc_error = __builtin_sqrt(ratio(variance < 0 ? 0 : variance, n - 1)),
-        .mrr = (double)NAN};
+    return (struct metric_lists){.n = s->list_auc.n_groups,
+                                 .auc = mean_of(&s->list_auc),
+                                 .auc_error = error_of(&s->list_auc),
+                                 .mrr = (double)NAN};
 }
 
 /* Most groups are too small to repay the tables of a radix sort. */
@@ -411,12 +424,24 @@ static bool add_group_top(struct metric_top *sums, size_t n_top,
     return metric_top_add(top, group->n, sums, n_top);
 }
 
+static void add_top_values(struct group_summary *s, const struct metric_result *result,
+                           const struct metric_part *group)
+{
+    struct metric_top own[MOST_TOP_K];
+    for (size_t i = 0; i < result->n_top; i++)
+        own[i] = (struct metric_top){.k = result->top[i].k};
+    if (!add_group_top(own, result->n_top, group)) return;
+    for (size_t i = 0; i < result->n_top; i++) {
+        add_value(&s->ndcg[i], own[i].ndcg, 1);
+        add_value(&s->recall[i], own[i].recall, 1);
+    }
+}
+
 static void summarize_groups(const void *arg, struct metric_part *p, void *summary)
 {
     const struct group_pass *pass = arg;
     const struct metric_grouping *which = pass->which;
     struct group_summary *s = summary;
-    for (size_t i = 0; i < pass->result->n_top; i++) s->top[i].k = pass->result->top[i].k;
     if (which->gxauc) metric_sort(p, WORD_LABEL);
     if (which->wide) metric_sort(p, WORD_SCORE_LOW);
     metric_sort(p, WORD_SCORE);
@@ -429,8 +454,7 @@ static void summarize_groups(const void *arg, struct metric_part *p, void *summa
         if (which->wide) narrow_scores(group.rows, n);
         if (which->gauc) add_group_auc(s, group.rows, n);
         if (pass->n_entries) add_group_entries(s, pass, &group);
-        if (which->top)
-            s->n_top_groups += add_group_top(s->top, pass->result->n_top, &group);
+        if (which->top) add_top_values(s, pass->result, &group);
         if (which->gxauc)
             add_group_xauc(&s->xauc, group); /* last: it reorders the rows */
     }
@@ -441,16 +465,22 @@ static void join_groups(void *arg, const void *summary)
     struct group_pass *pass = arg;
     struct group_summary *total = &pass->total;
     const struct group_summary *s = summary;
-    add_lists(&total->lists, s->lists);
+    add_mean(&total->list_auc, s->list_auc);
     add_mean(&total->auc, s->auc);
     add_mean(&total->xauc, s->xauc);
     for (size_t i = 0; i < pass->n_entries; i++)
         add_mean(&total->entries[i], s->entries[i]);
-    total->n_top_groups += s->n_top_groups;
     for (size_t i = 0; i < MOST_TOP_K; i++) {
-        total->top[i].ndcg += s->top[i].ndcg;
-        total->top[i].recall += s->top[i].recall;
+        add_mean(&total->ndcg[i], s->ndcg[i]);
+        add_mean(&total->recall[i], s->recall[i]);
     }
+}
+
+static void put_mean(struct metric_result *out, struct metric_at at,
+                     const struct group_mean *mean)
+{
+    metric_put(out, at, mean_of(mean));
+    out->errors[at.metric][at.top] = error_of(mean);
 }
 
 enum status metric_rank_groups(struct metric_share *s,
@@ -464,17 +494,17 @@ enum status metric_rank_groups(struct metric_share *s,
     if (!which->wide) choose_entries(&pass);
     metric_split_by_group(s, which->missing);
     TRY(metric_reduce(s, &reducer, err));
-    out->gauc = ratio(total->auc.sum, total->auc.weight);
-    out->gxauc = ratio(total->xauc.sum, total->xauc.weight);
+    put_mean(out, (struct metric_at){METRIC_gauc, 0}, &total->auc);
+    put_mean(out, (struct metric_at){METRIC_gxauc, 0}, &total->xauc);
     out->lists = lists_of(total);
     for (size_t i = 0; i < pass.n_entries; i++)
-        metric_put(out, pass.entries[i],
-                   ratio(total->entries[i].sum, total->entries[i].weight));
+        put_mean(out, pass.entries[i], &total->entries[i]);
     out->groups = total->auc.n_groups;
-    for (size_t i = 0; i < out->n_top; i++) {
-        out->top[i].ndcg = ratio(total->top[i].ndcg, (double)total->n_top_groups);
-        out->top[i].recall = ratio(total->top[i].recall, (double)total->n_top_groups);
-    }
+    out->gxauc_groups = total->xauc.n_groups;
+    for (size_t i = 0; i < out->n_top; i++)
+        out->top[i] = (struct metric_top){
+            out->top[i].k, mean_of(&total->ndcg[i]), mean_of(&total->recall[i]),
+            error_of(&total->ndcg[i]), error_of(&total->recall[i])};
     return ST_OK;
 }
 
@@ -502,7 +532,7 @@ double metric_group_xauc(struct metric_part group)
     sort_group(&group, WORD_LABEL);
     sort_group(&group, WORD_SCORE);
     add_group_xauc(&mean, group);
-    return ratio(mean.sum, mean.weight);
+    return mean_of(&mean);
 }
 
 double metric_group_ndcg(struct metric_part group, size_t k)

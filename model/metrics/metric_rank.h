@@ -7,8 +7,8 @@
 #include "model/metrics/metric_parts.h"
 
 /* Sets auc and tenths. Labels must be in [0, 1]. */
-enum status metric_rank_auc(struct metric_share *s, struct metric_result *out,
-                            struct error *err) MUST_USE;
+enum status metric_rank_auc(struct metric_share *s, bool with_error,
+                            struct metric_result *out, struct error *err) MUST_USE;
 enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out,
                              struct error *err) MUST_USE;
 

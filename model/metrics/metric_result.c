@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/kinds/metric_numbers.h"
+#include "common/math/fmath.h"
 #include "model/metrics/metric.h"
 
 #define FIELD(name) (1 + offsetof(struct metric_result, name))
@@ -53,11 +54,28 @@ void metric_put(struct metric_result *r, struct metric_at at, double value)
     memcpy((char *)r + offset_of(at), &value, sizeof value);
 }
 
+double metric_get_error(const struct metric_result *r, struct metric_at at)
+{
+    if (isnan(metric_get(r, at))) return (double)NAN;
+    if (at.metric == METRIC_ndcg) return r->top[at.top].ndcg_error;
+    if (at.metric == METRIC_recall) return r->top[at.top].recall_error;
+    if (at.metric == METRIC_list_auc) return r->lists.auc_error;
+    return r->errors[at.metric][at.top];
+}
+
+double metric_constant_logloss(double label_mean)
+{
+    const double p = label_mean;
+    return p > 0 && p < 1 ? -p * fmath_log(p) - (1 - p) * fmath_log1p(-p) : 0;
+}
+
 static void forget(struct metric_result *r, size_t metric)
 {
     const size_t n = metric_entries[metric]->has_k ? MOST_TOP_K : 1;
-    for (size_t top = 0; top < n; top++)
+    for (size_t top = 0; top < n; top++) {
         metric_put(r, (struct metric_at){metric, top}, (double)NAN);
+        r->errors[metric][top] = (double)NAN;
+    }
 }
 
 struct metric_result metric_unmeasured(uint64_t rows)

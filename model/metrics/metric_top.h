@@ -22,6 +22,8 @@ struct metric_top_row {
 struct metric_top {
     size_t k;
     double ndcg, recall;
+    double ndcg_error,
+        recall_error; /* standard errors, where these are means over groups or users */
 };
 
 /* Adds the metrics of rows[n_rows] to each of sums[n_sums], at that sum's k. The rows are

@@ -165,6 +165,7 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     e.n = e.n_scores * e.n_sets;
     e.n_named = what ? 0 : evaluator_n_named(settings); /* importance does not need them */
     enum status st = open_evaluation(&e, spec, err);
+    if (st == ST_OK && !what) metric_set_error_tasks(e.metric, e.n_scores);
     const struct scorer_takers takers = {sum_block, add_block, e.threads, sizeof *e.threads};
     if (st == ST_OK) st = scorer_run_in_threads(spec, what, &takers, err);
     const struct team team = crew_team(spec->crew);

@@ -174,7 +174,12 @@ static enum status measure_task(struct baseline *b, size_t score,
     }
     TRY(measure_rates(b, score, b->chosen[score], SIZE_MAX, &found, err));
     model->item_rate.lists = found.lists;
-    for (size_t i = 0; i < found.n_top; i++) model->item_rate.ndcg[i] = found.top[i].ndcg;
+    for (size_t i = 0; i < found.n_top; i++) {
+        model->item_rate.ndcg[i] = found.top[i].ndcg;
+        model->item_rate.ndcg_error[i] = found.top[i].ndcg_error;
+    }
+    model->item_rate.mrr_error =
+        metric_get_error(&found, (struct metric_at){metric_find("mrr"), 0});
     log_line(LOG_DETAIL, "baseline",
              "item_rate sorts each list by the recent rate of %s for each %s "
              "(half-life %s, labels known %.0f s after %s)",

@@ -18,6 +18,7 @@
 #include "common/base/os/file.h"
 #include "common/store/run_log.h"
 #include "worker/report/report_repeats.h"
+#include "worker/report/statistics.h"
 #include "worker/report/tensorboard.h"
 
 #define REDRAW_S 0.25 /* between two lines of progress on a terminal */
@@ -562,6 +563,7 @@ void report_metrics(struct report *r, struct measured_rows rows, uint64_t step,
         mem_free(text);
     }
     json_object_set_new(line, "tasks", tasks);
+    statistics_add_json(r->settings, results, line);
     if (rows.note) json_object_set_new(line, "note", json_string(rows.note));
     if (n_members) json_object_set_new(line, "members", report_members_json(r->settings, results, n_members));
     report_health_json(r->settings, health, line);

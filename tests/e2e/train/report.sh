@@ -38,6 +38,26 @@ same "is in its folder" "page  runs/one/report.html" "$(cat "$out")"
 expect_exit 0 "a page about both" "$MTPS" report runs/one "$second" -o both.html
 same_count "names end no script" "$(grep -c '</script>' "$TOP/cli/report/run_page.html")" "$(grep -c '</script>' both.html)"
 
+# ---- how good the model is
+awk 'BEGIN { srand(1); print "n,user,item,kind,noise,after,click"
+    for (n = 0; n < 12000; n++) { item = int(20 * rand()); kind = int(2 * rand()); click = rand() < 0.1 + 0.4 * (item % 2) + 0.3 * kind
+        print n "," int(6000 * rand()) "," item "," kind "," int(3 * rand()) "," (rand() < 0.97 ? click : 1 - click) "," click } }' >log.csv
+cat >sound.yaml <<'YAML'
+version: 2
+data: {train: log.csv, holdout: "n >= 8000"}
+features: [{names: [item, kind]}]
+tasks: {click: {}}
+model: {type: mmoe, experts: {count: 2, layers: [8]}, towers: {layers: [8]}}
+train: {batch_size: 64}
+YAML
+expect_exit 0 "a run with a holdout" "$MTPS" train sound.yaml --run-dir sound --json
+error=$(json auc_error <"$out")
+same "counts its positives" "$(awk -F, 'NR > 8001 { n += $7 } END { print n }' log.csv)" "$(json positives <"$out")"
+check "has the standard error of so many rows" awk "BEGIN { exit !($error > 0.006 && $error < 0.009) }"
+check "and the first training's gates in its page" grep -q '"held_out":{.*"gates":{"' sound/report.html
+expect_exit 0 "eval on two workers" ranks 3 "$MTPS" eval sound --json
+same "has the same error" "$error" "$(json auc_error <"$out")"
+
 [ "${1:-}" = browser ] || finish
 . "$TOP/tests/lib/browser.sh"
 {
@@ -49,6 +69,32 @@ for width in 1200 420; do
     check "no script of the page fails" bash -c '! grep -qiE "uncaught|refused to" "$1"' _ "$err"
     page_verdicts "$width"
 done
+
+checks_of() { # RUN: the titles under "What to check"
+    browse "file://$work/$1/report.html"
+    echo "[$(grep -oP '<strong>\K[^<]*' "$out" | xargs)]"
+}
+expect_exit 0 "the importance of a sound model" "$MTPS" importance sound
+same "leaves nothing to check" "[]" "$(checks_of sound)"
+check "its page has the columns" grep -q 'aria-label="Importance by column".*>kind<' "$out"
+check "the gates" grep -q '<section id="gates-and-experts">' "$out"
+check "the held-out loss on its curve" grep -qE '<output>[^<]*held out 0[.][0-9]+' "$out"
+check "and a constant's loss" grep -q "<span class=\"soft\">$(printf %.5f "$(json constant_logloss <sound/result.json)")<" "$out"
+expect_exit 0 "it trains on" "$MTPS" train sound.yaml --run-dir sound --set train.epochs=3
+same "without overfitting" "[]" "$(checks_of sound)"
+check "and its importance is marked as old" grep -q 'measured at step 125, which is not' "$out"
+expect_exit 0 "a leak and a useless column" "$MTPS" train sound.yaml --run-dir leak --set 'features=[{names: [item, kind, noise, after]}]'
+expect_exit 0 "their importance" "$MTPS" importance leak
+same "finds both" "[A column may leak the label. Some columns show no gain in any task.]" "$(checks_of leak)"
+check "by name" grep -q 'the column after is shuffled.*<li>noise</li>' "$out"
+memorises=(sound.yaml --set 'features=[{names: [item, kind, user]}]' --set train.epochs=6)
+expect_exit 0 "too many epochs" "$MTPS" train "${memorises[@]}" --run-dir long
+same "are found" "[The model overfits. A baseline is better than the model.]" "$(checks_of long)"
+expect_exit 0 "also with validation rows alone" "$MTPS" train "${memorises[@]}" --run-dir valid --set data.holdout=null --set data.valid=0.2
+browse "file://$work/valid/report.html"
+check "whose loss rises" grep -q 'click: validation logloss rose from' "$out"
+expect_exit 0 "a tiny test set" "$MTPS" train sound.yaml --run-dir tiny --set 'data.holdout=n >= 11900' --set data.group=item
+same "is found" "[The test set is too small. Too few groups have different labels.]" "$(checks_of tiny)"
 
 # A feed has a retrieval task beside its ranking tasks, and many metrics.
 cat >feed.yaml <<'YAML'

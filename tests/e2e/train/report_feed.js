@@ -18,13 +18,18 @@
     const heads = texts("th", table), hasOrders = ["list", "ordered by"].includes(heads[1]);
     for (const row of all("tbody tr", table).map((r) => texts("td", r))) {
       const order = hasOrders && !row[1].includes(" ") ? `${row[1]}.` : "";
-      heads.forEach((head, k) => cells.set(`${row[0]} ${order}${head}`, row[k]));
+      heads.forEach((head, k) => cells.set(`${row[0]} ${order}${head}`, row[k].split(" ± ")[0]));
     }
   }
   const written = (name, value) => (/(^|\.)(users|rows)$/.test(name) ? value.toLocaleString("en") : value?.toFixed(5) ?? "");
   const wrong = Object.entries(measured).flatMap(([task, metrics]) =>
     Object.entries(metrics).filter(([name, value]) => cells.get(`${task} ${name}`) !== written(name, value)).map(([name]) => `${task} ${name}`));
   fact(measured.next.users > 0 && !wrong.length, "every metric is in its place, and counts are whole", wrong);
+
+  const errors = JSON.parse(document.getElementById("data").textContent).runs[0].result.statistics, shown = texts("#results td");
+  const bare = errors.flatMap((s) => Object.entries(measured[s.task]).filter(([name, value]) => /auc|loss|pcoc|mrr|ndcg|recall/.test(name) &&
+    !/^(buy_again|discover)/.test(name) && !shown.includes(`${value.toFixed(5)} ± ${s[`${name}_error`]?.toFixed(5)}`)));
+  fact(errors.length === 3 && !bare.length, "metrics and baselines have their standard errors", bare);
 
   const terms = texts("#results dt"), words = Object.values(measured).flatMap(Object.keys).flatMap((name) => name.replace(/@\d+/, "@K").split("."));
   const unexplained = words.filter((word) => ![...terms, "rows", "users", "feed"].includes(word));

@@ -141,6 +141,7 @@ static enum status measure(const struct team *team, void *arg, struct error *err
     TRY(metric_create(TASKS, &m, err));
     metric_set_top_k(m, (struct sizes_cfg){top_k, 2});
     metric_set_missing_group(m, NO_GROUP);
+    metric_set_error_tasks(m, TASKS);
     if (t->more_threads) metric_set_threads(m, 1 + t->more_threads + self);
     enum status st = ST_OK;
     for (size_t b = own.end; st == ST_OK && b-- > own.first;) {
@@ -159,12 +160,43 @@ static void assert_near(double got, double want)
     if (!(fabs(got - want) < 1e-11)) fail_msg("%.15g, expected %.15g", got, want);
 }
 
+/* The error of XAUC from the influence of every example. For two classes, that is DeLong's. */
+static double error_of_pairs(size_t task, bool weighted, double xauc)
+{
+    double weight[SCORES * LABELS] = {0}, squares[SCORES * LABELS] = {0}, pairs = 0,
+                           variance = 0;
+    for (size_t i = 0; i < N; i++) {
+        if (!counts(i, task, weighted)) continue;
+        const double w = weighted ? (double)weights[i][task] : 1;
+        const long cell = lroundf(scores[i][task] * SCORES) * LABELS +
+                          lroundf(labels[i][task] / label_step(task));
+        weight[cell] += w;
+        squares[cell] += w * w;
+    }
+    for (int a = 0; a < SCORES * LABELS; a++) {
+        double influence = 0;
+        for (int b = 0; weight[a] > 0 && b < SCORES * LABELS; b++) {
+            if (a % LABELS == b % LABELS) continue;
+            const int order = (a / LABELS - b / LABELS) * (a % LABELS - b % LABELS);
+            influence += weight[b] * ((order ? order > 0 : 0.5) - xauc);
+            pairs += weight[a] * weight[b] / 2;
+        }
+        variance += squares[a] * influence * influence;
+    }
+    return sqrt(variance) / pairs;
+}
+
 static void check_task(const struct metric_result *got, size_t task, bool weighted)
 {
     struct reference all = reference_of(task, weighted, UINT64_MAX);
     struct reference grouped = mean_over_groups(task, weighted);
     assert_near(got->auc, all.auc);
     assert_near(got->xauc, all.xauc);
+    const double error =
+        metric_get_error(got, (struct metric_at){metric_find("xauc"), 0});
+    const bool is_sampled = task == FRACTIONS || task == TIMES;
+    assert_true(fabs(error / error_of_pairs(task, weighted, all.xauc) - 1) <
+                (is_sampled ? 0.15 : 1e-4));
     assert_near(got->gauc, grouped.auc);
     assert_near(got->gxauc, grouped.xauc);
     for (size_t t = 0; task != TIMES && t < METRIC_TENTHS; t++)

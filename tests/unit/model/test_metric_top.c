@@ -103,7 +103,8 @@ static struct metric_top brute_force(size_t k, const float *scores, const float 
         recalls += found / all;
         n_orders++;
     }
-    return (struct metric_top){k, dcgs / n_orders / best, recalls / n_orders};
+    return (struct metric_top){
+        .k = k, .ndcg = dcgs / n_orders / best, .recall = recalls / n_orders};
 }
 
 static void test_ties_give_the_mean_over_orders(void **state)

@@ -1,0 +1,74 @@
+/* The standard errors of metrics: how much they vary between test sets of the same size.
+ *
+ * Each variance is the sum of the squared influences of independent units, which are the examples,
+ * or the groups for a metric of groups. A unit of weight 3 is one draw with three times the influence,
+ * so the scale of the weights does not matter. An error is NaN if there are too few units to give one.
+ * Zeroed structs are empty. */
+#ifndef MTPS_MODEL_METRICS_METRIC_ERROR_H
+#define MTPS_MODEL_METRICS_METRIC_ERROR_H
+
+#include "common/kinds/metric.h"
+#include "model/metrics/metric_parts.h"
+
+/* ---- means ---- */
+
+/* Sums of the squared weights times 1, a value, and its square. */
+struct metric_moments {
+    double weight, value, square;
+};
+
+static inline void metric_moments_add(struct metric_moments *m, double squared_weight,
+                                      double value)
+{
+    m->weight += squared_weight;
+    m->value += squared_weight * value;
+    m->square += squared_weight * value * value;
+}
+
+void metric_moments_join(struct metric_moments *m, struct metric_moments more);
+
+/* The error of the weighted mean sum / weight. */
+double metric_mean_error(struct metric_moments m, double sum, double weight);
+
+/* The error of a metric with `of_example`. `products` is the sum of squared weight * value * label. */
+double metric_example_error(size_t metric, struct metric_totals totals,
+                            struct metric_moments values, struct metric_moments labels,
+                            double products);
+
+/* ---- AUC, by DeLong's method ---- */
+
+/* The examples with one score: sums of their weights p as positives and n as negatives, and of the products. */
+struct metric_tie {
+    uint64_t score;
+    double p, n, pp, pn, nn;
+};
+
+/* Examples in ascending order of their scores. Below each lie negatives of weight x and positives of
+ * weight y, where ties count half. */
+struct metric_placements {
+    struct metric_tie last; /* may still grow, and is not yet in the sums below */
+    double p, n;
+    struct metric_moments x, y;   /* weighted by pp, and by nn */
+    double pn, pn_x, pn_y, pn_xy; /* are 0 unless a label is a fraction */
+};
+
+/* A part of that order. Its first tie may continue the last one of the part before it. */
+struct metric_placed_part {
+    struct metric_tie first;
+    struct metric_placements rest;
+};
+
+/* rows[n], n > 0, are sorted by score. */
+struct metric_placed_part metric_place(const struct metric_row *rows, size_t n);
+void metric_placements_join(struct metric_placements *all,
+                            const struct metric_placed_part *next);
+double metric_auc_error(struct metric_placements all, double auc);
+
+/* ---- XAUC ---- */
+
+/* Estimates the error from a sample that depends on the examples' positions alone. The n_zeros examples
+ * with the label 0 are sampled apart from the others, which may be rare. Collective; only the leader gets *out. */
+enum status metric_xauc_error(const struct metric_share *s, uint64_t n_zeros, double *out,
+                              struct error *err) MUST_USE;
+
+#endif
