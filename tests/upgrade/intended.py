@@ -76,6 +76,8 @@ CACHED_WARNINGS = (r".*: says .*(its values are missing in all files without it|
                    r"|is stale for the (first|last) rows|rows as repeats, because).*")
 
 INTENDED = [
+    added("Results have standard errors and counts, because a metric of a few rows looked as solid as any other.",
+          ".*", r".*: result\.(test\.)?statistics\..*"),
     Intended("A night that removes a feature learns only the new rows, because repeating the others overfitted.",
              r"night \d", "(retrain|predict|recommend): .*", skips_after_removal),
     Intended("A night that changes the model warns of all rows that it repeats, because its samples may miss them.",
