@@ -64,7 +64,8 @@ struct save {
 
     struct writer *writers;
     size_t n_writers;
-    size_t n_threads;            /* that the rows are worth; at most one for each shard */
+    /* Threads for this save. More rows get more, up to one for each shard. */
+    size_t n_threads;
     struct ckpt_file_info *info; /* [how.files] */
     enum status status;          /* the first failure */
     struct error err;

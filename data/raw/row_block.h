@@ -22,7 +22,8 @@ struct row_block {
     size_t bytes;
 };
 
-/* Runs on several threads at once. It may also see false rows, whose block is then discarded. */
+/* Puts a row into a block, on several threads at once. A reader that starts inside a quoted
+ * cell may parse rows that do not exist. Their block is then discarded. */
 typedef enum status row_put_fn(void *arg, const struct raw_row *row, struct row_block *b,
                                struct error *err);
 /* Different consumers run at once. False when memory is short. */

@@ -23,7 +23,7 @@ enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float 
 
 /* ---- prepared keys and ONNX ---- */
 
-/* Whether these take the vector itself for this feature, as for a dense one. */
+/* Whether prepared keys and ONNX take the vector itself for this feature, as for a dense one. */
 bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
 /* The feature whose keys stand for this one's. A table of vectors needs no keys of its own if a
  * trained table is looked up by the same ones. Otherwise it is the feature itself. */

@@ -189,6 +189,7 @@ static bool add_keys(struct key_set *set, const uint64_t *keys, size_t n)
     return true;
 }
 
+/* Finds frequent users by a majority vote in each slot. False when memory is short. */
 static bool count_unsampled(struct event_table *t, const struct buffer *users)
 {
     if (!t->unsampled) t->unsampled = mem_zeroed(UNSAMPLED_USERS, sizeof *t->unsampled);
