@@ -4,9 +4,10 @@
   draft   `mtps init --quick` on a week of text files, and the training of that draft with its holdout
   short   the training of a short file that names only the data, seven ids, two tasks and `model: mmoe`
 
-Each command begins with an empty cache, and runs twice. The base is its processor time when it sees one core. Then it
-runs with all the threads of the large host, and own_cores.c finds the longest path through their processor times.
+Each command begins with an empty cache, and runs twice in a round. The base is its processor time when it sees one core.
+Then it runs with all the threads of the large host, and own_cores.c finds the longest path through their processor times.
 That path leaves out disks and the competition for memory bandwidth. It includes the cold caches of threads that take turns.
+The table has the medians of the rounds, and the range of their speed-ups.
 
 A thread that steals work would take that of all threads that wait for a real core, and so look too busy. Steps do not
 steal if there are more threads than cores, so the program is shown one core less than it has threads.
@@ -80,23 +81,34 @@ def run_job(program: Path, job: str, cores: int, work: Path) -> list[float]:
         return [seconds_of(program, command, cores, Path(folder)) for command in JOBS[job]]
 
 
+def print_rows(job: str, program: Path, rounds: list[list[list[float]]]) -> None:
+    """`rounds` has the seconds by round, number of cores and command."""
+    for command, (one, many) in zip(JOBS[job], np.transpose(rounds), strict=True):
+        gains = one / many
+        cells = [f"{job}: {command.split()[0]}", str(program), *(f"{np.median(v):.1f}" for v in (one, many, gains))]
+        print("|", " | ".join(cells), f"| {gains.min():.1f} to {gains.max():.1f} |", flush=True)
+
+
 def main(work: Path) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", type=Path, nargs="+", metavar="PROGRAM")
     parser.add_argument("--cores", type=int, default=32, help="of the large host (default: 32)")
     parser.add_argument("--rows", type=int, default=1_000_000, help="of the week (default: a million)")
+    parser.add_argument("--rounds", type=int, default=3, help="(default: 3)")
     parser.add_argument("--only", choices=JOBS)
     args = parser.parse_args()
     for name in ("own_cores", "more_cores"):
         flags = ["-O2", "-D_GNU_SOURCE", "-shared", "-fPIC"]
         subprocess.run(["cc", *flags, "-o", work / f"{name}.so", HERE / f"{name}.c"], check=True)
     write_days(work, args.rows // 7)
-    print(f"| job | program | seconds on one core | on {args.cores} cores | speed-up |\n" + "| --- " * 5 + "|")
+    print(f"| command | program | seconds on one core | on {args.cores} cores | speed-up | range |\n" + "| --- " * 6 + "|")
     for job in [args.only] if args.only else JOBS:
-        for program in args.programs:
-            one, many = (run_job(program, job, cores, work) for cores in (1, args.cores))
-            cells = " | ".join(" + ".join(f"{s:.2f}" for s in times) for times in (one, many))
-            print(f"| {job} | {program} | {cells} | {sum(one) / sum(many):.1f} |", flush=True)
+        rounds = [
+            [[run_job(program, job, cores, work) for cores in (1, args.cores)] for program in args.programs]
+            for _ in range(args.rounds)
+        ]
+        for i, program in enumerate(args.programs):
+            print_rows(job, program, [one_round[i] for one_round in rounds])
 
 
 if __name__ == "__main__":
