@@ -7,7 +7,8 @@
 The default of 2,000,000 videos takes up to 16 GB in DIR. Each size is also given as a multiple of the vectors'
 bytes as float32. Memory is the highest sum of the resident memory of all the command's processes, which is read
 ten times a second. It counts the pages of mapped files, and shared pages once for each process, but not the rest of
-the kernel's file cache. The ranks' own peaks, which may come at different times, are shown too."""
+the kernel's file cache. The ranks' own peaks, which may come at different times, are shown too: separate hosts
+need their sum. A larger log needs more memory, because each video with a view adds a trained embedding to a feed."""
 
 import contextlib
 import json
