@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Each of the manual's commands works on a draft, or prints a command that works as typed.
 # Without an argument, the commands that need held-out rows run on one tuned draft.
-# With `all`, every command runs on quick and tuned drafts of three logs.
+# With `all`, every command runs on quick and tuned drafts of three logs, or of the kinds that follow it.
 . "${TOP:?}/tests/e2e/lib.sh"
 PATH=$(dirname "$MTPS"):$PATH
 
@@ -87,13 +87,15 @@ steps_that_train() {
     held_out_step train "${hot[@]}" --set hot_start.mode=all --set data.valid=null --run-dir added
     held_out_step calibrate added -o added-calibrated
     held_out_step train "${short[@]}" --set 'calibration={by: tab}' --run-dir with-calibration
-    expect_stop . "a pause" mtps train "${short[@]}" --run-dir paused --until 5
+    expect_stop 'stopped at step 5' "a pause" mtps train "${short[@]}" --run-dir paused --until 5
     step eval paused
     step launch --local 3 train "${short[@]}" --servers 1 --run-dir paused
     step train "${short[@]}" --run-dir paused --fresh --seed 2
 }
 
 steps_in_production() { # KIND
+    local time=', "time": 1703000000'
+    [ "$1" != plain ] || time=
     local night=(retrain my.yaml --test new.csv --count-test --publish bundles/nightly)
     step "${night[@]}"
     mv new.csv log/second.csv
@@ -105,20 +107,21 @@ steps_in_production() { # KIND
     until_true grep -q 'http://127' "$out" "$err"
     check "the served model scores" curl --fail -H 'Content-Type: application/json' \
         "$(grep -ohE 'http://127.0.0.1:[0-9]+' "$out" "$err" | sed -n 1p)/v1/models/my:predict" \
-        -d '{"instances": [{"user_id": "u1", "item_id": "i2", "tab": "t0", "time": 1703000000}]}'
+        -d '{"instances": [{"user_id": "u1", "item_id": "i2", "tab": "t0"'"$time"'}]}'
     kill "$job"
     step data cache clean
 }
 
 if [ "${1:-}" = all ]; then
     need_server
-    for kind in times plain lists; do
+    [ $# -gt 1 ] || set -- all times plain lists
+    for kind in "${@:2}"; do
         for quick in "" --quick; do
-            begin $kind 3000 $quick
+            begin "$kind" 3000 $quick
             steps_that_hold_out
             steps_that_read
             steps_that_train
-            steps_in_production $kind
+            steps_in_production "$kind"
         done
     done
     finish
