@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Collection
 from typing import Optional
 
 _FLAGS = ("quick", "each_class")
 _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick")
-_OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates")
+_OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates", "drop")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
 _OPTION = re.compile(r"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ([A-Z][A-Z=:]+\b|'[^']*'|(?:day|month)_first))?(:?)")
 
@@ -16,6 +17,8 @@ _OPTION = re.compile(r"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ([A-Z][A-Z=:]+\b|'[^'
 _OF_TRAIN = (
     (r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}'),
     ("--fresh", "fresh=True"),
+    (r"add --set (train\.early_stop)=null", r"pass set={'\1': None}"),
+    (r"add --set (data\.valid\.fraction)=([\d.]+)", r"pass set={'\1': \2}"),
     ("--run-dir NEW", "another run_dir"),
     ("run `mtps eval` on later files", "call evaluate() on later rows"),
     ("run `mtps init` again", "call mtps.init() again"),
@@ -50,6 +53,16 @@ _OF_EMBEDDINGS = (("name more files with --data, or list the ids with --ids", "p
 
 def for_train(text: str) -> str:
     return _replace(text, _OF_TRAIN)
+
+
+def for_compare(text: str) -> str:
+    """The command in the hint about validation rows becomes the keys that it adds."""
+    purpose, _, command = text.partition("training rows, run: mtps compare ")
+    if not command:
+        return for_train(text)
+    added = (word.split("=", 1) for word in shlex.split(command) if word.startswith("data.valid."))
+    keys = ", ".join(f'"{key}": {value}' for key, value in added)
+    return f"{purpose}training rows, pass set={{{keys}}}"
 
 
 def for_fitting(text: str) -> str:

@@ -59,6 +59,7 @@ def init(
     event: Optional[str] = None,
     goal: Optional[str] = None,
     ids: Texts = (),
+    drop: Texts = (),
     columns: Texts = (),
     rows: Optional[int] = None,
     join: Joins = (),
@@ -75,6 +76,7 @@ def init(
     user, item, group, time, session, event: the columns with these roles; by default they are detected
     goal: for retrieval, the kind of event that matters most
     ids: columns that are ids, even if their values look like numbers or times
+    drop: columns to leave out of the draft, for example because they leak a label
     columns: the names of the columns, for files without a header line
     rows: how many rows to inspect
     join: side tables, as {key: table or path}, or each as "FILE:KEY" or (table or path, key)
@@ -84,7 +86,7 @@ def init(
     progress: False shows only warnings"""
     named: dict[str, Any] = dict(user=user, item=item, group=group, time=time, session=session, event=event, goal=goal)
     named.update(rows=rows, dates=dates, ids=ids, columns=columns, join=join, quick=quick, each_class=each_class)
-    return draft(data, label, advice.for_init, progress, eval=eval, **named)
+    return draft(data, label, advice.for_init, progress, eval=eval, drop=drop, **named)
 
 
 def draft(
@@ -95,6 +97,7 @@ def draft(
     *,
     eval: Optional[Data] = None,
     ids: Texts = (),
+    drop: Texts = (),
     columns: Texts = (),
     join: Joins = (),
     quick: bool = False,
@@ -109,11 +112,11 @@ def draft(
     if isinstance(label, Mapping):
         label = [f"{name}={expression}" for name, expression in label.items()]
     words += [f"--label={text}" for text in texts(label or ())]
-    labels = texts(label or ())
+    labels, dropped = texts(label or ()), texts(drop)
     for table in filter(tables.is_table, [data, *(table for table, _ in sides)]):
-        words += [f"--ids={listed([name])}" for name in frames.categories(table) if name not in labels]
+        words += [f"--ids={listed([name])}" for name in frames.categories(table) if name not in labels + dropped]
     words += [f"--join={text}" for _, text in sides]
-    named.update(ids=listed(texts(ids)) or None, columns=listed(texts(columns)) or None)
+    named.update(ids=listed(texts(ids)) or None, drop=listed(dropped) or None, columns=listed(texts(columns)) or None)
     words += [f"--{name}={value}" for name, value in named.items() if value is not None]
     words += ["--quick"] * quick + ["--each-class"] * each_class
     return Config(call(words, progress, reword=reword))

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import notices, splits
+from mtps import advice, notices, splits
 from mtps.config import ConfigLike, Data, Setup, Texts, texts
 from mtps.program import call, import_pandas
 from mtps.run import Run, inline
@@ -55,7 +55,7 @@ def compare(
     words += [f"--on={','.join(texts(on))}"] if on else []
     if equal_params:
         words.append("--equal-params" if equal_params is True else f"--equal-params={equal_params}")
-    call(words, progress)
+    call(words, progress, reword=advice.for_compare)
     return Study(out)
 
 

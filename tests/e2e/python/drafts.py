@@ -122,6 +122,22 @@ def test_an_older_run_notices_a_changed_call():
     assert fit({}) > 100
 
 
+def test_dropped_columns_are_not_read():
+    table = first.assign(**{"shelf, row": pd.Categorical(first["item_id"] % 5)})
+    without = mtps.init(table, "click", drop=["shelf, row", "price"], quick=True, progress=False)
+    keys = "".join(line for line in without.text.splitlines() if "#" not in line)
+    assert "item_id" in keys and "price" not in keys and "shelf" not in keys
+    refuses(mtps.Error, "drop: the data has no column 'cost'", lambda: mtps.init(table, "click", drop="cost"))
+
+
+def test_a_comparison_names_the_key_for_validation_rows():
+    bare = mtps.Config("features: [item_id]\ntasks: [click]\nmodel: lr\n")
+    refuses(mtps.Error, 'pass set={"data.valid.fraction": 0.1}', lambda: mtps.compare(bare, {}, train, on="valid"))
+    mtps.compare(bare, {}, train, on="valid", set={"data.valid.fraction": 0.1}, out="validated", progress=False)
+
+
+test_dropped_columns_are_not_read()
+test_a_comparison_names_the_key_for_validation_rows()
 test_passed_rows_replace_the_split()
 test_which_filters_go()
 test_begun_runs_keep_their_training_rows()
