@@ -4,7 +4,6 @@
 #include "cli/init/impressions/list_weights.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/impressions/survey.h"
-#include "cli/init/tune/constant_loss.h"
 #include "cli/init/tune/guess_search.h"
 
 #include <math.h>
@@ -591,30 +590,20 @@ static bool trains_for_its_loss(const struct search *t)
 }
 
 /* Warns if no trial has a lower loss than a constant prediction has on the same rows. */
-static enum status compare_with_constant(struct search *t, struct error *err)
+static void compare_with_constant(const struct search *t)
 {
-    struct guess *g = t->g;
-    double constant = 1, chance = 0;
     const bool orders_rows = t->result.auc > 0.5 + 3 * sqrt(t->result.variance);
-    if (orders_rows && !trains_for_its_loss(t)) return ST_OK;
-    if (g->valid_where || t->n_folds > 1) {
-        const char *rows = g->data.train.where.text;
-        if (g->valid_where) rows = both(g, rows, g->valid_where);
-        TRY(constant_loss_where(g, rows, &constant, err));
-    } else if (orders_rows) { /* only the trials know which random rows they had */
-        chance = 2 * constant_loss_error(g, t->sampled - t->rows);
-    }
-    if (t->least_loss <= constant + chance) return ST_OK;
+    if (orders_rows && !trains_for_its_loss(t)) return;
+    if (t->least_loss <= t->result.constant) return;
     log_line(
         LOG_WARN, "init",
         "every trial is worse than a constant prediction "
         "(relative loss %.4f at best, against %.4f), so the tuned settings may be poor; %s",
-        t->least_loss, constant,
+        t->least_loss, t->result.constant,
         orders_rows ? "the model may overfit, or the labels may drift: "
                       "compare the draft with one of --quick, and with fewer train.epochs"
                     : "the columns tell little about the labels: "
                       "check the labels, or add features or rows");
-    return ST_OK;
 }
 
 /* The steps are ordered by their usual gain, because the budget may end before the last. */
@@ -646,8 +635,7 @@ static enum status run_trials(struct search *t, struct error *err)
     if (!t->best.counters) TRY(try_features(t, err));
     TRY(try_regularisation(t, err));
     if (t->best.counters) TRY(try_features(t, err));
-    TRY(try_ensemble(t, err));
-    return compare_with_constant(t, err);
+    return try_ensemble(t, err);
 }
 
 /* Replaces *recipe by the best one and sets g->trial_note, if some trial succeeds. */
@@ -677,6 +665,7 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
                  "skipping the trial runs, so rules choose the settings: %s", why.text);
         return ST_OK;
     }
+    compare_with_constant(&t);
     *recipe = t.best;
     g->trial_note = guess_print(
         g,

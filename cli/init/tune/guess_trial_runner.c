@@ -1,6 +1,5 @@
 /* Trials run as children, so that one that fails cannot harm init. */
 #include "cli/init/impressions/roles.h"
-#include "cli/init/tune/constant_loss.h"
 #include "cli/init/tune/guess_trial_runner.h"
 
 #include <errno.h>
@@ -20,6 +19,7 @@
 #include "common/base/os/file.h"
 #include "common/base/os/scratch.h"
 #include "common/base/text/csv_quote.h"
+#include "common/math/fmath.h"
 #include "common/store/run_log.h"
 #include "data/raw/convert/raw_convert.h"
 
@@ -95,6 +95,28 @@ static double metric(const json_t *metrics, const char *name, double otherwise)
     return json_is_number(value) ? json_number_value(value) : otherwise;
 }
 
+/* The loss of always predicting the mean label. */
+static double plain_loss(const struct guess_task *t)
+{
+    double mean = t->sum / (double)t->labelled;
+    if (t->loss != LOSS_BCE) return sqrt(t->squares / (double)t->labelled - mean * mean);
+    return -mean * fmath_log(mean) - (1 - mean) * fmath_log(1 - mean);
+}
+
+/* The same on the validation rows of this line, unless their labels are all equal. */
+static double validated_plain_loss(const json_t *line, const struct guess_task *t)
+{
+    const char *key = t->loss == LOSS_BCE ? "constant_logloss" : "constant_rmse";
+    const json_t *entry;
+    size_t i;
+    json_array_foreach (json_object_get(line, "statistics"), i, entry) {
+        const char *task = json_string_value(json_object_get(entry, "task"));
+        const double loss = metric(entry, key, 0);
+        if (task && !strcmp(task, t->name) && loss > 0) return loss;
+    }
+    return plain_loss(t);
+}
+
 /* Reads one line of metrics.jsonl. The last of the wanted validations counts. */
 static void read_line(void *arg, const struct run_log_line *line)
 {
@@ -111,7 +133,7 @@ static void read_line(void *arg, const struct run_log_line *line)
             s->result.users = metric(metrics, "users", 0);
             continue;
         }
-        double plain = constant_loss(t), n = (double)s->g->n_tasks;
+        double plain = plain_loss(t), n = (double)s->g->n_tasks;
         double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
         double auc = metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5);
         if (has_lists(s->g))
@@ -122,6 +144,8 @@ static void read_line(void *arg, const struct run_log_line *line)
         s->result.variance += auc * (1 - auc) / (3 * events * n * n);
         s->result.auc += auc / n;
         s->result.loss += (plain > 0 ? loss / plain : 1) / n;
+        s->result.constant +=
+            (plain > 0 ? validated_plain_loss(line->json, t) / plain : 1) / n;
     }
 }
 
@@ -245,6 +269,7 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
             result_of(r, &runs[i], r->g->retrieval ? ALL_VALIDATIONS : 1);
         out->auc += fold.auc / (double)n;
         out->loss += fold.loss / (double)n;
+        out->constant += fold.constant / (double)n;
         out->variance += fold.variance / (double)(n * n);
         out->users += fold.users;
         out->recall += fold.recall / (double)n;

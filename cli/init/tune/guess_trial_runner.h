@@ -22,6 +22,8 @@ struct trial_result {
     double auc; /* within the lists if there are any; XAUC for a regression task */
     double
         loss; /* log loss or RMSE, divided by that of always predicting the mean label */
+    /* The `loss` of the best constant for these rows. Rare or drifting labels move it from 1. */
+    double constant;
     double variance; /* of `auc`, from the chance in the validation rows */
     /* A retrieval task has these instead: its recall at 20, and the users behind it. */
     double recall, users;
