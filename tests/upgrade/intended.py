@@ -71,11 +71,25 @@ def refuses_short_list(drawn, old, new):
 
 REPEATS = r".*: says hot start: (about \d+ of the \d+ training rows are learnt a second time|a feature by which learnt rows).*"
 STEADY_LIST = "A table whose share of matches was steady is refused once if it shrinks, because cut tables of members were served."
+def keeps_python_warnings(old, new):
+    """Whether each warning of the release still comes in the caller's terms, apart from those of absent old labels."""
+    def worded(facts):
+        names = matching(facts, f".*: says (?!.*({ABSENT_LABELS})).*")
+        return {"".join(re.sub(RENAMED, "", name).split()) for name in names}
+    return worded(matching(old, f".*({RENAMED}).*")) <= worded(new)
+
+
+ABSENT_LABELS = r"the table has no column|no (training )?row has a label|the rows have no labels of"
+RENAMED = (r"\S+\.frame|\S+:\d+:\d+: |--set: |data\.train\b|\bX\b|the (joined file|side table|table)"
+           r"|(the training|these|that|both) (file|row|table)s?")
 UNCOVERED = r".*: says .*rows get no labels from the event log.*"
 CACHED_WARNINGS = (r".*: says .*(its values are missing in all files without it|a line repeats the header"
                    r"|is stale for the (first|last) rows|rows as repeats, because).*")
 
 INTENDED = [
+    Intended("Python's warnings name arguments in place of temporary files, and add_task expects absent old labels.",
+             "fit|fit on|python run", rf".*: says (.*({ABSENT_LABELS}|{RENAMED})|\w+\.\w).*",
+             lambda drawn, old, new: keeps_python_warnings(old, new)),
     added("Results have standard errors and counts, because a metric of a few rows looked as solid as any other.",
           ".*", r".*: result\.(test\.)?statistics\..*"),
     Intended("A night that removes a feature learns only the new rows, because repeating the others overfitted.",

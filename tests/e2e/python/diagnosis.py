@@ -61,6 +61,7 @@ def test_an_eval_set_stops_and_explains_the_training():
     assert list(curves.epoch) == list(range(1, len(curves) + 1)) and model.best_iteration_ < len(curves) < 20
     assert (curves["click.logloss"] + curves["buy.logloss"]).argmin() + 1 == model.best_iteration_ == best["epoch"]
     assert abs((best["click.auc"] + best["buy.auc"]) / 2 - mean_auc(X2)) < 1e-4
+    assert best["buy.positives"] == y2.buy.sum() and 0.005 < best["buy.auc_error"] < 0.02
     drops = [mean_auc(X2) - mean_auc(X2.assign(**{name: random.permutation(X2[name])})) for name in X]
     np.testing.assert_allclose(model.feature_importances_, drops, atol=0.025)
     assert min(drops[1:]) > 0.1
