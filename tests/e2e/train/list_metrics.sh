@@ -51,7 +51,7 @@ for metric in list_auc mrr; do
     expect_exit 0 "early stopping by $metric" train "$metric" --set 'data.valid={files: [eval.csv]}' --set train.epochs=4 \
         --set "train.early_stop={task: click, metric: $metric, patience: 9}"
     best=$(grep '"kind": \?"valid"' "$metric/metrics.jsonl" | grep -oE "\"$metric\": ?[0-9.]+" | sed -n '1~2p' | LC_ALL=C sort | tail -1)
-    same "keeps the highest" "$best" "$(figures "$metric" "$metric" | sed -n 1p)"
+    same "keeps the highest" "$best" "$(figures "$metric" "$metric" | grep -v _error | sed -n 1p)"
 done
 expect_error 64 'data.group' "it needs groups" train bad --set data.group=null --set 'metrics.top_k=[]' \
     --set data.valid.fraction=0.3 --set train.early_stop.metric=mrr
