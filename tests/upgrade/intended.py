@@ -81,7 +81,7 @@ def keeps_python_warnings(old, new):
 
 ABSENT_LABELS = r"the table has no column|no (training )?row has a label|the rows have no labels of"
 RENAMED = (r"\S+\.frame|\S+:\d+:\d+: |--set: |data\.train\b|\bX\b|the (joined file|side table|table)"
-           r"|(the training|these|that|both) (file|row|table)s?")
+           r"|(the training|these|that|both) (file|row|table)s?|, with [^;]*(?=; to score a later log)")
 UNCOVERED = r".*: says .*rows get no labels from the event log.*"
 CACHED_WARNINGS = (r".*: says .*(its values are missing in all files without it|a line repeats the header"
                    r"|is stale for the (first|last) rows|rows as repeats, because).*")

@@ -446,7 +446,7 @@ class Model:
             raise ValueError(f"mtps_infer.Model: precision {precision!r} is neither 'f32' nor 'bf16'")
         flags = (0 if check_all else _SKIP_BIG_CHECKS) | (_BF16 if precision == "bf16" else 0) | (_MMAP if mmap else 0)
         self._quiet_until = self._tables_quiet_until = 0.0
-        self._stale_advice = ""  # what the model's owner adds to the warning of stale counters
+        self._stale_advice = ""  # what the model's owner advises for stale counters, in place of commands
         _check(lib.mtps_open(path, flags, ctypes.byref(self._model), ctypes.byref(error)), error)
         n = range(lib.mtps_n_inputs(self._model))
         entries = [lib.mtps_input(self._model, i).contents for i in n]
@@ -868,7 +868,10 @@ class Model:
         warning = self._lib.mtps_scorer_counters_warning(scorer.pointer)
         if warning and time.monotonic() >= self._quiet_until:
             self._quiet_until = time.monotonic() + 3600
-            warnings.warn(warning.decode("utf-8", "replace") + self._stale_advice, stacklevel=3)
+            text = warning.decode("utf-8", "replace")
+            if self._stale_advice:
+                text = text.partition(", with `mtps ")[0] + self._stale_advice
+            warnings.warn(text, stacklevel=3)
 
     def _warn_of_side_tables(self, scorer: _Scorer, values: Any, n_rows: int) -> None:
         if time.monotonic() < self._tables_quiet_until or not hasattr(self._lib, "mtps_side_tables_warning"):

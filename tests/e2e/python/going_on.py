@@ -300,7 +300,7 @@ def test_counters_that_go_on():
     with warnings.catch_warnings(record=True) as said:
         warnings.simplefilter("always")
         assert auc(new.click == "yes", model.predict_proba(new)[:, 1]) < 0.6
-    assert "continue_counters=True" in str(said[0].message)
+    assert "continue_counters=True" in str(said[0].message) and "--" not in str(said[0].message)
     scores = model.predict_proba(new, continue_counters=True)[:, 1]
     assert abs(scores - want).max() < 1e-7 and auc(new.click == "yes", scores) > 0.8
 
