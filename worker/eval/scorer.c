@@ -12,6 +12,7 @@
 #include "worker/client/client_mean.h"
 #include "worker/eval/block_rows.h"
 #include "worker/eval/known_users.h"
+#include "worker/eval/scorer_raw.h"
 #include "worker/calibrate/applied/session_calibration.h"
 
 /* What one thread owns. */
@@ -33,6 +34,7 @@ struct scorer_thread {
 struct scorer {
     const struct scorer_spec *spec;
     const struct scan_exchange *what; /* or NULL */
+    bool is_raw;                      /* it ignores the mean of the dense weights */
     struct infer *infer;
     struct scorer_thread *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
@@ -104,7 +106,7 @@ static enum status make_infer(struct scorer *s, struct error *err)
     float *params = mem_alloc(bytes);
     if (!params) return mem_error(err, "parameters", bytes);
     uint64_t step, updates;
-    enum status st = s->spec->session->spec.settings->train.average_weights
+    enum status st = s->spec->session->spec.settings->train.average_weights && !s->is_raw
                          ? client_mean_get(s->spec->client, params, NULL, err)
                          : client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
     if (st == ST_OK) st = infer_create(model, params, &s->infer, err);
@@ -360,12 +362,12 @@ static enum status copy_logits(void *logits, uint64_t block, const struct batch 
     return ST_OK;
 }
 
-enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
-                           float *logits, struct error *err)
+static enum status score_batches(const struct scorer_spec *spec, bool is_raw, const struct batch *const *batches,
+                                 size_t n, float *logits, struct error *err)
 {
     struct scorer *s = mem_alloc(sizeof *s);
     if (!s) return mem_error(err, "scorer", sizeof *s);
-    *s = (struct scorer){.spec = spec, .n_used = n, .takers = {.first = copy_logits, .args = logits}};
+    *s = (struct scorer){.spec = spec, .is_raw = is_raw, .n_used = n, .takers = {.first = copy_logits, .args = logits}};
     enum status st = make(s, err);
     for (size_t next = 0; next < n && st == ST_OK;) {
         bool more;
@@ -377,4 +379,16 @@ enum status scorer_batches(const struct scorer_spec *spec, const struct batch *c
     }
     scorer_close(s);
     return st;
+}
+
+enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
+                           float *logits, struct error *err)
+{
+    return score_batches(spec, false, batches, n, logits, err);
+}
+
+enum status scorer_raw_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
+                               float *logits, struct error *err)
+{
+    return score_batches(spec, true, batches, n, logits, err);
 }

@@ -9,6 +9,7 @@
 
 #include "common/math/target.h"
 #include "data/prepared/follow/pass_file.h"
+#include "worker/eval/scorer_raw.h"
 
 enum { STATE_VERSION = 4 };
 _Static_assert((int)SAMPLE_BATCH == (int)SCORE_BLOCK,
@@ -24,6 +25,8 @@ static enum status create_parts(struct guard *g, struct error *err)
         ARENA_ARRAY(&g->arena, g->before, n_logits);
         ARENA_ARRAY(&g->arena, g->late, n_logits);
         ARENA_ARRAY(&g->arena, g->after, n_logits);
+        if (g->settings->train.average_weights)
+            ARENA_ARRAY(&g->arena, g->raw_before, n_logits);
         ARENA_ARRAY(&g->arena, g->rows, SAMPLE_ROWS);
         ARENA_ARRAY(&g->arena, g->new_ids, session->schema->n_features + 1);
         ARENA_ARRAY(&g->arena, g->withheld, g->n_tasks);
@@ -198,8 +201,16 @@ enum status guard_score_sample(struct guard *g, float *logits, struct error *err
     return scorer_batches(&g->spec, batches, n, logits, err);
 }
 
+static enum status score_before(struct guard *g, struct error *err)
+{
+    size_t n;
+    const struct batch *const *batches = sample_batches(g->sample, &n);
+    if (g->raw_before) TRY(scorer_raw_batches(&g->spec, batches, n, g->raw_before, err));
+    return guard_score_sample(g, g->before, err);
+}
+
 /* Fills g->rows with the sample's rows that count for the task, and returns their number. */
-size_t guard_collect_rows(struct guard *g, size_t task)
+size_t guard_collect_rows(struct guard *g, size_t task, const float *before)
 {
     size_t n_batches, n = 0, first_row = 0;
     const struct batch *const *batches = sample_batches(g->sample, &n_batches);
@@ -214,8 +225,8 @@ size_t guard_collect_rows(struct guard *g, size_t task)
             double target =
                 target_of_label(g->settings->tasks[task].loss, (double)b->labels[i],
                                 b->durations ? (double)b->durations[i] : 1);
-            g->rows[n++] = (struct scored_row){(float)target, b->weights[i],
-                                               g->before[at], g->late[at], g->after[at]};
+            g->rows[n++] = (struct scored_row){(float)target, b->weights[i], before[at],
+                                               g->late[at], g->after[at]};
         }
         first_row += b->n_rows;
     }
@@ -289,7 +300,7 @@ static enum status judge_pass(struct guard *g, uint64_t pass,
     assert(is_leader(g));
     TRY(pass_file_census(g->spec.data, &g->census, &census, err));
     TRY(profile_measure(g->profile, g->spec.data, g->sample, err));
-    TRY(guard_score_sample(g, g->before, err));
+    TRY(score_before(g, err));
     TRY(find_verdict(g, pass, &census, from, files, order, v, err));
     if (g->settings->guard.passes != GUARD_MODE_ENFORCE) {
         v->aside = false;

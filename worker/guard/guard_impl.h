@@ -34,7 +34,8 @@ struct guard {
     struct profile *profile;
     struct sample *sample;
     float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] logits (fitness.h) */
-    struct scored_row *rows;      /* [SAMPLE_ROWS] of one task */
+    float *raw_before;       /* with train.average_weights: `before` of the raw weights */
+    struct scored_row *rows; /* [SAMPLE_ROWS] of one task */
     bool *withheld, *released;
     struct review review;
     struct arena arena;
@@ -47,7 +48,7 @@ static inline bool is_leader(const struct guard *g)
 
 enum status guard_score_sample(struct guard *g, float *logits,
                                struct error *err) MUST_USE;
-size_t guard_collect_rows(struct guard *g, size_t task);
+size_t guard_collect_rows(struct guard *g, size_t task, const float *before);
 void guard_conclude(struct guard *g);
 /* Sets `gap`, `replacement` and `is_explained` of the readings, and returns the verdict's new_ids. */
 struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files,

@@ -126,6 +126,18 @@ static void forget_earlier_model(struct guard *g, size_t task)
     baseline_forget(&g->baseline, RULE_RECALL, subject);
 }
 
+/* Late scores come from the raw weights, so they are compared with those. Against a mean, the noise that
+ * it removes would count as the harm of every pass. */
+static void collect_evidence(struct guard *g, size_t k, struct task_evidence *e)
+{
+    const struct model_task *task = model_task(g->spec.session->model, k);
+    task_evidence_of(task, g->rows, guard_collect_rows(g, k, g->before), e);
+    if (!g->raw_before) return;
+    struct task_evidence raw;
+    task_evidence_of(task, g->rows, guard_collect_rows(g, k, g->raw_before), &raw);
+    e->unlearnt = raw.unlearnt;
+}
+
 /* Judges one task after the pass, updates its record, and keeps the first reason against a served
  * task and against a new one. */
 static void review_task(struct guard *g, size_t k, const struct contest_record *contest)
@@ -138,8 +150,7 @@ static void review_task(struct guard *g, size_t k, const struct contest_record *
     if (loss_is_retrieval(task->loss))
         retrieval_check_evidence(&g->retrieval, &e);
     else
-        task_evidence_of(model_task(g->spec.session->model, k), g->rows,
-                         guard_collect_rows(g, k), &e);
+        collect_evidence(g, k, &e);
     if (r->state != TASK_TRUSTED || task_is_harmed(&e, g->settings->guard.tolerance))
         forget_earlier_model(g, k);
     /* Any first model is better than none. */

@@ -17,6 +17,7 @@ CONFIG = {
 }
 ON = "train.average_weights=true"
 EVERY_STEP = ["checkpoint.every=1 steps", "checkpoint.keep=50"]
+FOLLOW = ["data.eval=null", "follow.complete=rename", "follow.stop_when_idle=0"]
 LIKE = "tasks.like={label: like}"
 MISMATCH = 78  # exit code
 
@@ -120,7 +121,7 @@ def added_task():
 
 
 def followed_job():
-    keys = ["data.train=log", "data.eval=null", "follow.complete=rename", "follow.stop_when_idle=0"]
+    keys = ["data.train=log", *FOLLOW]
     Path("log").mkdir()
     for name in "first.csv", "night.csv":
         Path("log", name).write_text(Path(name).read_text())
@@ -131,7 +132,25 @@ def followed_job():
     assert np.abs(clicks("versions") - clicks("follows")).max() < 1e-6
 
 
+def guard():
+    """A high rate makes the raw weights clearly worse than their mean, which is no harm of a pass."""
+    dice = np.random.default_rng(2)
+    Path("watched").mkdir()
+    for i in range(12):
+        pairs = zip(dice.integers(9, size=1000), dice.normal(size=1000), strict=True)
+        rows = (f"u{u},{x:.3f},{u / 3 + x + dice.normal(0, 0.3):.3f}\n" for u, x in pairs)
+        Path(f"watched/{i:02}.csv").write_text("user,price,click\n" + "".join(rows))
+
+    def harmful_passes(run, *keys):
+        train(run, *keys, *FOLLOW, "data.train=watched", "tasks.click={label: click, loss: mse}",
+              "features=[user, {name: price, kind: dense}]", "train.optimizer.adam.lr=0.03", options=["--follow"])
+        return {line.split()[0] for line in mtps("passes", "list", run).splitlines() if "before the pass" in line}
+
+    plain, mean = harmful_passes("guarded-plain"), harmful_passes("guarded", ON)
+    assert mean and mean <= plain, (mean, plain)
+
+
 if __name__ == "__main__":
     write_files()
-    for check in first_run, every_route_scores_with_the_mean, resuming, nights, added_task, followed_job:
+    for check in first_run, every_route_scores_with_the_mean, resuming, nights, added_task, followed_job, guard:
         check()

@@ -1,0 +1,12 @@
+/* Scores with the weights that steps read, which train.average_weights otherwise hides (scorer.c). */
+#ifndef MTPS_WORKER_EVAL_SCORER_RAW_H
+#define MTPS_WORKER_EVAL_SCORER_RAW_H
+
+#include "worker/eval/scorer.h"
+
+/* The arguments are those of scorer_batches(). */
+enum status scorer_raw_batches(const struct scorer_spec *spec,
+                               const struct batch *const *batches, size_t n,
+                               float *logits, struct error *err) MUST_USE;
+
+#endif
