@@ -1,12 +1,12 @@
 #include "data/prepared/learnt/twin_files.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/record.h"
 
 #define WHAT "the comparison of the training files"
@@ -29,20 +29,22 @@ static enum status find_first(struct search *s, uint64_t key, size_t file, size_
     return ST_OK;
 }
 
-/* A large object has no hash, and is not fetched for this. The training reports a file that cannot be read. */
-static bool unpacks_to(const struct search *s, size_t packed, size_t plain)
+static const char *extension_of(const char *path)
 {
-    const struct learnt_file *e = &s->files[plain];
-    const struct log_file f = {.path = s->inputs[packed].path,
-                               .bytes = s->files[packed].bytes};
-    const struct log_file known = {.bytes = e->bytes,
-                                   .hash = e->hash,
-                                   .text_bytes = e->text_bytes,
-                                   .text_hash = e->text_hash};
-    struct error unused;
-    bool is_same;
-    return f.bytes < known.bytes && known.hash &&
-           log_file_continues(&f, &known, &is_same, &unused) == ST_OK && is_same;
+    const char *dot = strrchr(path, '.');
+    return dot && !strchr(dot, '/') ? dot : "";
+}
+
+/* The texts of both files begin alike, and have as many rows. Only a small compressed file has the length of its
+ * text. Unpacking a large one would hold up all ranks, so its name must do. */
+static bool seems_to_unpack_to(const struct search *s, size_t packed, size_t other)
+{
+    const struct learnt_file *a = &s->files[packed], *b = &s->files[other];
+    if (a->text_bytes)
+        return b->text_bytes ? a->text_hash == b->text_hash : a->text_bytes == b->bytes;
+    return a->bytes > LEARNT_HEAD_BYTES && a->bytes < b->bytes &&
+           strcmp(extension_of(s->inputs[packed].path),
+                  extension_of(s->inputs[other].path)) != 0;
 }
 
 /* Gives the file itself if it repeats no earlier one. */
@@ -54,7 +56,8 @@ static enum status find_original(struct search *s, size_t file, size_t *out,
     size_t alike = file;
     TRY(find_first(s, hash_pair(of_text, hash_pair(f->bytes, f->hash)), file, out, err));
     TRY(find_first(s, of_text, file, &alike, err));
-    if (*out == file && (unpacks_to(s, file, alike) || unpacks_to(s, alike, file)))
+    if (*out == file &&
+        (seems_to_unpack_to(s, file, alike) || seems_to_unpack_to(s, alike, file)))
         *out = alike;
     return ST_OK;
 }
