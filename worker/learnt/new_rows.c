@@ -320,7 +320,14 @@ void new_rows_warn(const struct settings *s, struct repeated_rows repeats)
             LOG_WARN, "hot",
             "hot start: a feature by which learnt rows were recognised is gone, "
             "so this run learns any rewritten file a second time, which may overfit; "
-            "list only the new rows in data.train for this run");
+            "list only the new rows in data.train until the older ones have left the log");
+    if (repeats.n_unchecked)
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: a feature by which learnt rows were recognised is gone, so %" PRIu64
+            " skipped rows were compared only by their numbers of labels and of positive labels; "
+            "if you have also corrected their labels, set hot_start.relearn: true for this run",
+            repeats.n_unchecked);
 }
 
 /* Collective. The samples also know rows that the periods do not, but may only warn of them. */
@@ -344,8 +351,25 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip,
             LOG_WARN, "hot",
             "hot start: data.one_pass trains again on files that the checkpoint has read, "
             "which may overfit; hot_start.relearn: false skips their learnt rows");
+    } else if (o.is_uncertain && !may_skip && s->spec.settings->hot_start.has_relearn) {
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: the changed model trains again on files that the checkpoint has read, which may overfit; "
+            "list only the new files in data.train, or set hot_start.relearn: true if that is intended");
     }
     return ST_OK;
+}
+
+/* An unchanged file proves that its labels are the learnt ones, unless they come from other files. */
+static uint64_t count_unchecked(const struct choice *c)
+{
+    const struct schema *s = c->session->schema;
+    const struct raw_columns all = schema_columns(s);
+    if (!c->replaces_sums || !c->plan->skips) return 0;
+    for (size_t k = 0; k < s->settings->n_tasks; k++)
+        if (old_files_target_origins(&s->settings->data, &all, &s->settings->tasks[k]))
+            return c->verdict.n_skipped;
+    return c->verdict.n_unlisted;
 }
 
 /* Leader. The samples cover features too, so after a change of the model the periods may know more. */
@@ -359,7 +383,8 @@ static enum status add_repeats_of_change(const struct choice *c, struct error *e
     if (c->change != CHANGE_OTHER) TRY(stale_sums_count(&c->tally, &n, err));
     r->n_rows = v->n_rows - (c->plan->skips ? v->n_skipped : 0);
     if (n > r->n_learnt) r->n_learnt = n < r->n_rows ? n : r->n_rows;
-    r->is_for_change = n && c->change == CHANGE_OTHER;
+    r->is_for_change = n && r->n_rows;
+    r->n_unchecked = count_unchecked(c);
     r->is_unknown =
         c->has_lost_feature && !seen_clock(&s->data) && r->n_rows > v->n_skipped;
     return ST_OK;

@@ -13,6 +13,8 @@ struct repeated_rows {
     bool is_all;
     bool is_for_change; /* an unchanged model would have skipped them */
     bool is_unknown; /* the change of the model has made rewritten files unrecognisable */
+    uint64_t
+        n_unchecked; /* skipped rows in which that change may hide corrected labels */
 };
 
 /* Leader. Reduces the periods of the checkpoint's record to those that hold for the session's model,
@@ -23,7 +25,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from,
  * what the rows allow. A resume selects the same rows again. Only the leader gets `repeats`. */
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan,
                             struct repeated_rows *repeats, struct error *err) MUST_USE;
-/* Warns if they are most of the rows, or are repeated because the model has changed. */
+/* Warns if they are most of the rows, or are repeated because the model has changed, and of the unchecked rows. */
 void new_rows_warn(const struct settings *s, struct repeated_rows repeats);
 /* Whether the checkpoint's run continues a model, so that train.continued_epochs applies. */
 bool new_rows_continue(struct ckpt *ckpt);

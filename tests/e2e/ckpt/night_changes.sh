@@ -30,14 +30,21 @@ removed=("${night[@]}" --set 'features=[item]')
 begin
 expect_exit 0 "a feature is removed" "${removed[@]}"
 skips "  and only the new day is learnt" 2000
+same "  without a warning" 0 "$(grep -c 'hot start:' "$err")"
 whole=$(scores_of served)
 restore
 expect_exit 75 "  stops on three ranks" ranks 3 "${removed[@]}" --servers 1 --until 5
 run "${removed[@]}"
 same "  and resumes to the same scores" "$whole" "$(scores_of served)"
-restore && run "${removed[@]}" --set data.train=log/4.csv
+restore && run "${removed[@]}" --set 'data.train=[log/3.csv, log/4.csv]'
 day 5 1000 >log/5.csv && day 6 1000 >test.csv && run "${removed[@]}"
-says "  but days that this night has lacked are repeated with a warning" '2000 of the 3000 training rows are learnt a second time'
+says "  but days that this night has lacked are repeated with a warning" '1000 of the 2000 training rows are learnt a second time'
+restore && sed -i 's/,u/,v/' log/3.csv && run "${removed[@]}"
+says "  and a rewritten file may hide corrections" '1000 skipped rows were compared only by their numbers'
+restore && run "${night[@]}" --set 'features=[{names: ["*e*"], except: [user]}]'
+same "a removal through except gives the same scores" "$whole" "$(scores_of served)"
+restore && run "${night[@]}" --set 'features=[item, {name: x, column: user}]' --set data.one_pass=true
+says "a changed model in one pass repeats files with a warning" 'the changed model trains again on files'
 
 restore && sed -i '1s/item/video/' log/* test.csv
 run "${night[@]}" --set 'features=[user, video]' --set 'hot_start.rename={feature/video: feature/item, table/video: table/item}'
@@ -73,6 +80,8 @@ says "a large batch that is kept names the small one" 'rows.max_age would leave 
 cp log/2.csv log/2b.csv && gzip -k log/3.csv && train
 says "copies are named, also compressed ones" 'log/2.csv and .*log/2b.csv seem to be copies of each other (the first of 2 '
 says "  and trained on" '6000 rows to train on'
+rm log/* && day 1 20000 >log/1.csv && gzip -k log/1.csv && sed '$s/,u/,uu/' log/1.csv >log/2.csv && train --set train.max_steps=1
+says "  as are large ones" 'log/1.csv.gz seem to be copies of each other;'
 
 # ---- counters that a version cannot renew
 model >job.yaml

@@ -281,15 +281,16 @@ static enum status compare_feature(struct comparing *g, size_t i)
 /* ---- the whole ---- */
 
 /* A checkpoint that does not record its columns is read with those of the new data. */
-static enum status build_old_schema(struct comparing *g, struct ckpt *ckpt)
+static enum status build_old_schema(const struct settings *then, const struct schema *now,
+                                    struct ckpt *ckpt, struct schema **out,
+                                    struct error *err)
 {
-    struct hot_changes *c = g->c;
     const struct named_array *names = ckpt_find_state(ckpt, "columns");
-    struct raw_columns columns = schema_columns(c->now);
+    struct raw_columns columns = schema_columns(now);
     if (!names || names->type != DTYPE_U8)
-        return schema_build(c->old_settings, &columns, true, &c->then, g->err);
-    TRY(raw_columns_unpack(names->data, names->rows, &columns, g->err));
-    enum status st = schema_build(c->old_settings, &columns, false, &c->then, g->err);
+        return schema_build(then, &columns, true, out, err);
+    TRY(raw_columns_unpack(names->data, names->rows, &columns, err));
+    enum status st = schema_build(then, &columns, false, out, err);
     raw_columns_close(&columns);
     return st;
 }
@@ -313,7 +314,7 @@ static enum status read_old(struct comparing *g, struct ckpt *ckpt)
     struct hot_changes *c = g->c;
     TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0,
                        &c->old_settings, g->err));
-    TRY(build_old_schema(g, ckpt));
+    TRY(build_old_schema(c->old_settings, c->now, ckpt, &c->then, g->err));
     TRY(fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit,
                         g->err));
     return build_old_model(g);
@@ -405,7 +406,9 @@ static bool disturbs_block(const struct model_cfg *m, const char *feature, bool 
 static bool has_feature(const struct settings *s, const char *name)
 {
     for (size_t i = 0; i < s->n_features; i++)
-        if (settings_names_fit(&s->features[i].names, name)) return true;
+        if (settings_names_fit(&s->features[i].names, name) &&
+            !settings_names_fit(&s->features[i].except, name))
+            return true;
     return false;
 }
 
@@ -420,12 +423,57 @@ static enum status review_blocks(const struct schema *now, const struct settings
     for (size_t i = 0; m->n_blocks && i < (adds ? now->n_features : then->n_features);
          i++) {
         const char *name = adds ? now->features[i].name : then->features[i].names.v[0];
-        if (!has_feature(adds ? then : now->settings, name) &&
+        if (has_feature(then, name) != has_feature(now->settings, name) &&
             disturbs_block(m, name, carries))
             *change = CHANGE_OTHER;
     }
     mem_free(carries);
     return ST_OK;
+}
+
+/* The schema's settings with an entry for each feature, and so without patterns and `except`. The caller checks the arena. */
+static struct settings list_features(struct arena *a, const struct schema *s)
+{
+    struct settings view = *s->settings;
+    const char **names = arena_take(a, s->n_features + 1, sizeof *names);
+    view.features = arena_take(a, s->n_features + 1, sizeof *view.features);
+    view.n_features = names && view.features ? s->n_features : 0;
+    for (size_t i = 0; i < view.n_features; i++) {
+        names[i] = s->features[i].name;
+        view.features[i] = *s->features[i].cfg;
+        view.features[i].names.v = &names[i];
+        view.features[i].names.n = 1;
+        view.features[i].except.n = 0;
+    }
+    return view;
+}
+
+/* Only the schemas show that another `except` or pattern merely removes features. hot_changes_make() reports an
+ * old schema that cannot be built. */
+static enum status review_patterns(const struct schema *now, const struct settings *then,
+                                   struct ckpt *ckpt, enum model_change *change,
+                                   struct error *err)
+{
+    struct schema *old_schema;
+    struct error unused;
+    if (hot_is_imported(ckpt) ||
+        build_old_schema(then, now, ckpt, &old_schema, &unused) != ST_OK)
+        return ST_OK;
+    struct arena a = {0};
+    const struct settings before = list_features(&a, old_schema);
+    const struct settings after = list_features(&a, now);
+    enum model_change listed;
+    for (size_t i = 0; i < before.n_features; i++)
+        before.features[i] = aligned_entry(before.features[i], 0, now, ckpt);
+    enum status st = arena_status(&a, "features", err);
+    if (st == ST_OK) st = settings_model_change(&before, &after, &listed, err);
+    if (st == ST_OK && listed == CHANGE_KEEPS_WEIGHTS) {
+        *change = listed;
+        st = review_blocks(now, &before, change, err);
+    }
+    arena_close(&a);
+    schema_destroy(old_schema);
+    return st;
 }
 
 enum status hot_model_change(const struct schema *now, const struct settings *then,
@@ -443,6 +491,8 @@ enum status hot_model_change(const struct schema *now, const struct settings *th
     enum status st = settings_model_change(&view, now->settings, out, err);
     if (st == ST_OK && (*out == CHANGE_ADDS_FEATURES || *out == CHANGE_KEEPS_WEIGHTS))
         st = review_blocks(now, &view, out, err);
+    else if (st == ST_OK && *out == CHANGE_OTHER)
+        st = review_patterns(now, then, ckpt, out, err);
     mem_free(view.features);
     return st;
 }
