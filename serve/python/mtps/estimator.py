@@ -22,6 +22,7 @@ from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas, without_warnings
 from mtps.routing import Routing
 from mtps.run import scores_of, train_in
+from mtps.subclasses import SHORTHANDS, Assignable, Shorthands
 from mtps.tables import Table
 from mtps_infer import _files, _foreign, _names
 
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
 Folder = Union[str, "os.PathLike[str]"]
 Keys = Mapping[str, Any]
 _DRAFTING = ("user", "item", "group", "time", "ids", "join", "quick")  # the parameters that go to init()
-_SHORTHANDS = {"model": "model.type", "epochs": "train.epochs"}  # the parameters that stand for a key
 _ANY_TASK = "any-task"
 # A run writes its own choices of these into its configuration, and those of one process do not suit a cluster.
 _OF_ONE_PROCESS = ("train.lanes", "train.staleness", "train.network_staleness", "log.every")
@@ -51,7 +51,7 @@ class _Start(NamedTuple):
     record: Keys  # for the run directory
 
 
-class Estimator(Routing):
+class Estimator(Routing, Shorthands):
     """A model of one or several labels. Once fitted, it holds all that it needs, and can be pickled.
 
     config: as for train(); by default fit() drafts one with init()
@@ -89,11 +89,11 @@ class Estimator(Routing):
         self.config, self.label, self.set, self.progress = config, label, set, progress
         self.user, self.item, self.group, self.time = user, item, group, time
         self.ids, self.join, self.quick, self.random_state = ids, join, quick, random_state
-        self.model, self.epochs = model, epochs
+        self._take_shorthands({"model": model, "epochs": epochs})
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         # A pickle of an earlier release lacks some of these attributes.
-        self.random_state = self.model = self.epochs = None
+        self.random_state = None
         if "model_" in state:
             vars(self).update(_trained_set=dict(state["set"] or {}), _trained_sides=None, _tables={}, _row_weights={})
             vars(self).update(_findings=validation.Findings({}, {}), _learnt_files=[])
@@ -162,7 +162,7 @@ class Estimator(Routing):
         config = kept or draft(labelled, label, advice.for_estimator, self.progress, **params)
         drafted, reasons = settings_of(config), drafts.dropped_columns(config)
         notices.reword_errors()
-        if self.model is not None and not validation.ranking_tasks(drafted):
+        if self._shorthand("model") is not None and not validation.ranking_tasks(drafted):
             raise Error("Estimator: model is for ranking tasks, but this draft only retrieves", "remove it, or pass y")
         numbers = {name: tasks[name] for name in classes if classes[name] is None}
         changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
@@ -336,10 +336,10 @@ class Estimator(Routing):
     def _keys(self) -> dict[str, Any]:
         """The overrides that the parameters make."""
         keys = dict(self.set or {})
-        for name, key in _SHORTHANDS.items():
-            if (value := getattr(self, name)) is not None and keys.setdefault(key, value) != value:
+        for name, key in SHORTHANDS.items():
+            if (value := self._shorthand(name)) is not None and keys.setdefault(key, value) != value:
                 raise Error(f"Estimator: {name} is {value!r}, but set has {key}: {keys[key]!r}", "remove one of them")
-        if self.config is None and self.model is not None and "model.interactions" not in keys:
+        if self.config is None and self._shorthand("model") is not None and "model.interactions" not in keys:
             notices.expect("model.interactions has no effect")  # the draft has written it, not the caller
         return keys
 
@@ -370,7 +370,7 @@ class Estimator(Routing):
         # The program reads no configuration without data and a task.
         complete = {"data.train.files": ["rows.csv"], f"tasks.{_ANY_TASK}": {"label": "1", "loss": "bce"}}
         # The parameter `model` and an eval_set may supply what the configuration lacks.
-        model = {"model.type": self.model} if self.model else {}
+        model = {"model.type": self.model} if self._shorthand("model") else {}
         keys: Keys = {**complete, **model, **changes, "train.early_stop": None}
         try:
             words = ["config", "get", "--written", *arguments(self.config, keys, {})]
@@ -446,23 +446,23 @@ class Estimator(Routing):
 
     # ---- looking into the model ----
 
-    @property
+    @Assignable
     def evals_result_(self) -> dict[str, dict[str, list[float]]]:
         """The curves of the last training, as {"valid_0": {"epoch": [...], "auc": [...], ...}}.
         With several labels, the metrics are named TASK.METRIC. It is empty if there were no validation rows."""
         return self._found().curves
 
-    @property
+    @Assignable
     def best_score_(self) -> dict[str, dict[str, float]]:
         """The metrics of the kept model, with their standard errors (such as auc_error) and counts."""
         return self._found().best
 
-    @property
+    @Assignable
     def best_iteration_(self) -> int:
         """The kept model's place in the curves, from 1."""
         return self._found().best_iteration
 
-    @property
+    @Assignable
     def feature_importances_(self) -> numpy.ndarray:
         """For each column of X, how much the tasks' mean AUC (XAUC for numbers) on eval_set drops when it is shuffled."""
         import numpy as np
@@ -675,7 +675,11 @@ class Estimator(Routing):
         return {name: parameter.default for name, parameter in inspect.signature(cls).parameters.items()}
 
     def _params(self, names: Iterable[str]) -> dict[str, Any]:
-        return {name: getattr(self, name) for name in names}
+        inherited = self._inherited_shorthands()
+        return {name: self._shorthand(name) if name in inherited else getattr(self, name) for name in names}
+
+    def _inherited_shorthands(self) -> list[str]:
+        return list(SHORTHANDS) if type(self).__init__ is Estimator.__init__ else []
 
     def get_params(self, deep: bool = True) -> dict[str, Any]:
         return self._params(self._defaults())
@@ -685,13 +689,15 @@ class Estimator(Routing):
             raise ValueError(
                 f"Estimator has no parameter {name}; a key of the configuration goes into set={{KEY: VALUE}}"
             )
+        self._take_shorthands({name: params.pop(name) for name in self._inherited_shorthands() if name in params})
         vars(self).update(params)
+        if params.keys() & SHORTHANDS.keys():
+            self._find_passed(self.get_params)
         return self
 
     def __repr__(self) -> str:
-        changed = {
-            name: getattr(self, name) for name, usual in self._defaults().items() if getattr(self, name) is not usual
-        }
+        usual = self._defaults()
+        changed = {name: value for name, value in self._params(usual).items() if value is not usual[name]}
         shown = {
             name: text if len(text := repr(value)) <= 60 and "\n" not in text else "..."
             for name, value in changed.items()

@@ -137,10 +137,43 @@ def test_a_warning_comes_once_without_temporary_files():
     assert "X: only 0 of 300 rows have a matching video in the side table;" in said[1], said
 
 
+class WithOwnParameters(mtps.Estimator):
+    def __init__(self, config=None, model="ranker-v2", epochs=7):
+        self.model, self.epochs = model, epochs
+        super().__init__(config)
+
+
+class WithOwnResults(mtps.Estimator):
+    epochs = property(lambda self: 7)
+
+    def fit(self, *rows, **options):
+        super().fit(*rows, **options)
+        self.model, self.feature_importances_, self.best_score_ = "ranker-v2", [1], 0.5
+        return self
+
+
+class PassingOn(mtps.Estimator):
+    def __init__(self, config=None, epochs=None):
+        super().__init__(config, epochs=epochs)
+
+
+def test_a_subclass_keeps_its_own_attributes():
+    (X, y), own = log(100), config(["video"])
+    X, y = X[["video"]], y.buy
+    wanted = mtps.Estimator(own).fit(X[:50], y[:50]).partial_fit(X[50:], y[50:]).predict_proba(X)
+    for kind in WithOwnParameters, WithOwnResults:
+        model = moved(kind(own).fit(X[:50], y[:50]))
+        model.set_params(**model.get_params()).partial_fit(X[50:], y[50:])
+        assert (model.model, model.epochs) == ("ranker-v2", 7) and (model.predict_proba(X) == wanted).all()
+    assert (model.feature_importances_, model.best_score_) == ([1], 0.5)
+    assert mtps.config.settings_of(PassingOn(own).set_params(epochs=2).fit(X, y).config_, "train.epochs") == 2
+
+
 def test_the_version_is_the_programs():
     assert mtps.__version__ == subprocess.check_output([os.environ["MTPS_PROGRAM"], "--version"], text=True).split()[1]
 
 
+test_a_subclass_keeps_its_own_attributes()
 test_unusable_arguments()
 test_embeddings_of_a_column()
 test_a_drafted_regression_gets_a_task()
