@@ -23,23 +23,60 @@ static enum status write_result(const char *run_dir, const json_t *result,
     return st;
 }
 
-/* A page that is missing may be too costly to make. The slices of `mtps report --by` are only in
- * their page, so a new one would lose them. */
+static json_t *read_json(const char *run_dir, const char *name)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", run_dir, name);
+    return json_load_file(path, 0, NULL);
+}
+
+/* A look at other rows must not replace what the same model has shown on its own test rows. */
+static bool has_better_result(const char *run_dir, const json_t *result)
+{
+    json_t *old = read_json(run_dir, IMPORTANCE_FILE);
+    const bool is_better =
+        json_is_true(json_object_get(result, "has_other_settings")) &&
+        json_is_false(json_object_get(old, "has_other_settings")) &&
+        json_equal(json_object_get(old, "step"), json_object_get(result, "step"));
+    json_decref(old);
+    return is_better;
+}
+
+/* A job writes its own page when it ends, which an earlier view must not replace. */
+static bool is_done(const char *run_dir)
+{
+    json_t *status = read_json(run_dir, "status.json");
+    const char *state = json_string_value(json_object_get(status, "state"));
+    const bool done = state && !strcmp(state, "done");
+    json_decref(status);
+    return done;
+}
+
+/* A page that is missing may be too costly to make. A new page would lose the further runs or the
+ * slices of `mtps report`, and all of a page that the user has written. */
 static bool may_renew(const char *page)
 {
+    static const char mark[] = "id=\"data\">";
     char *text;
     size_t n;
+    if (access(page, W_OK) != 0) return false;
     if (file_read_all(page, &text, &n, SIZE_MAX - 1, NULL) != ST_OK) return false;
-    const bool has_slices = strstr(text, "\"by\":{");
+    const char *at = strstr(text, mark);
+    json_t *doc = at ? json_loads(at + strlen(mark), JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+    const json_t *runs = json_object_get(doc, "runs");
+    const bool is_plain =
+        json_array_size(runs) == 1 &&
+        !json_object_size(json_object_get(json_array_get(runs, 0), "by"));
+    json_decref(doc);
     mem_free(text);
-    return !has_slices;
+    return is_plain;
 }
 
 static enum status renew_page(const char *run_dir, const char *program, struct error *err)
 {
     char page[PATH_MAX];
     snprintf(page, sizeof page, "%s/report.html", run_dir);
-    if (!may_renew(page)) {
+    if (!is_done(run_dir) || !may_renew(page)) {
         log_line(LOG_INFO, "report",
                  "the next `mtps report` of this run will show these results");
         return ST_OK;
@@ -55,8 +92,11 @@ void run_importance_store(const char *run_dir, const json_t *result, const char 
     struct error err;
     snprintf(status, sizeof status, "%s/status.json", run_dir);
     if (!file_exists(status) || access(run_dir, W_OK) != 0) return;
-    if (write_result(run_dir, result, &err) != ST_OK ||
-        renew_page(run_dir, program, &err) != ST_OK)
+    if (has_better_result(run_dir, result))
+        log_line(LOG_INFO, "report",
+                 "the report keeps the results that were measured without -c or --set");
+    else if (write_result(run_dir, result, &err) != ST_OK ||
+             renew_page(run_dir, program, &err) != ST_OK)
         log_line(LOG_WARN, "report", "the results could not be added to the report: %s",
                  err.text);
 }

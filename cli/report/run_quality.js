@@ -41,8 +41,11 @@ function fewGroups({ m, s }) {
   return isNumber(m[name]) && (s.groups < FEW || error > LARGE_AUC_ERROR) && `${name} is ${withError(m[name], error)}, from ${counted(s.groups, "group")}`;
 }
 
-/* An importance that was measured before the run trained on says little about its model. */
-const hasCurrentImportance = (run) => isNumber(run.importance?.step) && [keptStep(run), run.held_out?.step].includes(run.importance.step);
+/* An importance that was measured before the run trained on says little about its model. The result of
+ * `mtps calibrate` has not trained, and does not know the step of its first training. */
+const isCalibratedCopy = (run) => Boolean(run.result?.calibrated) && !run.lines.length;
+const hasCurrentImportance = (run) => isNumber(run.importance?.step) &&
+  (isCalibratedCopy(run) || [keptStep(run), run.held_out?.step].includes(run.importance.step));
 const currentColumns = (run) => (hasCurrentImportance(run) ? objects(run.importance.columns) : []);
 const wholeFigure = (run, task) => Object.values(ofTask(run.importance?.eval, task) ?? {})[0];
 

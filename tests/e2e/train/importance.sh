@@ -94,6 +94,12 @@ check "and leaves the stored result alone" grep -q noise runs/ways/importance.js
 expect_exit 0 "a report with slices" "$MTPS" report runs/ways --by b
 expect_exit 0 "and then importance" "$MTPS" importance runs/ways --columns --repeats 1
 check "keeps the slices" grep -q '"by":{"b"' runs/ways/report.html
+expect_exit 0 "a report of two runs" "$MTPS" report runs/ways runs/small -o runs/ways/report.html
+expect_exit 0 "and then importance" "$MTPS" importance runs/ways --columns --repeats 1
+check "keeps both runs" grep -q '"name":"runs/small"' runs/ways/report.html
+cp runs/ways/importance.json own.json
+expect_exit 0 "importance on other rows" "$MTPS" importance runs/ways --columns --set data.eval.files=shuffled.csv
+check "keeps the result on the run's own" cmp own.json runs/ways/importance.json
 
 expect_error 64 "does not go with" "columns and features" "$MTPS" importance runs/small --columns --feature a
 expect_error 64 "no feature 'nois'" "a feature that is not there" "$MTPS" importance --ckpt runs/small --feature nois

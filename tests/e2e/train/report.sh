@@ -87,6 +87,11 @@ expect_exit 0 "a leak and a useless column" "$MTPS" train sound.yaml --run-dir l
 expect_exit 0 "their importance" "$MTPS" importance leak
 same "finds both" "[A column may leak the label. Some columns show no gain in any task.]" "$(checks_of leak)"
 check "by name" grep -q 'the column after is shuffled.*<li>noise</li>' "$out"
+awk 'NR == 1 || NR > 11000' log.csv >fitted.csv
+expect_exit 0 "a calibrated copy" "$MTPS" calibrate leak fitted.csv -o leak-calibrated
+expect_exit 0 "its importance" "$MTPS" importance leak-calibrated --columns
+browse "file://$work/leak-calibrated/report.html"
+check "counts as current" grep -q '<li>noise</li>' "$out"
 memorises=(sound.yaml --set 'features=[{names: [item, kind, user]}]' --set train.epochs=6)
 expect_exit 0 "too many epochs" "$MTPS" train "${memorises[@]}" --run-dir long
 same "are found" "[The model overfits. A baseline is better than the model.]" "$(checks_of long)"
