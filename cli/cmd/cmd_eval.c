@@ -150,6 +150,22 @@ static enum status check_rows(const struct args *a, const char *path,
     return valid_rows_hint_training(&command, path, s, err);
 }
 
+/* Up to release 0.11.0, `mtps calibrate` left out the first training of data.holdout. */
+static bool lacks_first_training(const struct args *a, const struct settings *s)
+{
+    return a->on->use == SESSION_EVAL && s->holdout && !s->data.eval.files.n &&
+           s->calibration.given;
+}
+
+static enum status hint_at_first_training(const struct args *a, const char *path,
+                                          const struct settings *s, struct error *err)
+{
+    const struct model_command command = {a->typed, &a->scoring.common, a->scoring.ckpt};
+    error_hint(err, ST_USAGE,
+               "name files of new rows, or repeat `mtps calibrate` on the original run");
+    return valid_rows_hint_training(&command, path, s, err);
+}
+
 /* The recall of a retrieval task also needs the embedding rows of its whole catalogue. */
 static struct dataset *only_scored(const struct args *a, const struct job *j)
 {
@@ -180,7 +196,11 @@ static enum status run(const struct args *a, struct job *j, const char *path,
         data.n_keep = i + 1;
     }
     st = job_agree(j, st, "--by", err);
-    if (st == ST_OK) st = job_data(j, &data, err);
+    if (st == ST_OK) {
+        st = job_data(j, &data, err);
+        if (st == ST_USAGE && lacks_first_training(a, j->settings))
+            st = hint_at_first_training(a, path, j->settings, err);
+    }
     if (st == ST_OK) st = scoring_check_rows(j, path, a->on->what, err);
     if (st == ST_OK) st = scoring_load(j, path, a->scoring.ckpt, only_scored(a, j), err);
     if (st == ST_USAGE && as_column && j->leader &&

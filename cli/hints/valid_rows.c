@@ -65,7 +65,7 @@ static void put_training(struct buffer *b, const char *config, const char *run_d
 {
     buffer_puts(b, "mtps train");
     shell_put_word(b, config);
-    put_random_tenth(b, s);
+    if (!s->data.valid.given) put_random_tenth(b, s);
     /* Such a hot start would learn its validation rows too. */
     if (s->hot_start.from && s->train.continued_epochs == 1 && !s->data.eval.files.n)
         buffer_puts(b, " --set train.continued_epochs=null");
@@ -92,7 +92,7 @@ enum status valid_rows_hint_training(const struct model_command *c,
     put_training(&b, config, copy, s);
     buffer_puts(&b, " && ");
     shell_put_typed(&b, &c->typed, c->model, copy);
-    if (overrides_valid(c->common)) put_random_tenth(&b, s);
+    if (!s->data.valid.given && overrides_valid(c->common)) put_random_tenth(&b, s);
     snprintf(purpose, sizeof purpose, "%s; or, to train again with validation rows",
              err->hint);
     return shell_hint(err, purpose, &b);

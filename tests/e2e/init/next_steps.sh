@@ -148,5 +148,6 @@ rm "$model"/holdout/checkpoints/*/*.h5
 step calibrate "$model" new.csv -o damaged
 check "  warns of a damaged first training" grep -q 'was not calibrated' "$err"
 expect_error 64 'has learnt the rows' "  and learnt rows are not measured in its place" mtps eval damaged
+held_out_step eval damaged
 
 finish
