@@ -309,7 +309,7 @@ static void add_held_out(const struct train_run *r, uint64_t step, json_t *doc)
     if (learnt && !json_object_get(doc, "learnt")) json_object_set_new(doc, "learnt", json_object());
     if (learnt) json_object_set(json_object_get(doc, "learnt"), "eval", learnt);
     json_object_set_new(doc, "holdout", json_pack("{s:s, s:s}", "where", where, "run_dir", r->settings->holdout->run_dir));
-    json_object_set(doc, "statistics", json_object_get(first, "statistics"));
+    json_object_set(doc, "task_statistics", json_object_get(first, "task_statistics"));
     json_object_set(doc, "calibration", json_object_get(first, "calibration"));
     json_object_set(doc, "eval", eval);
     report_line(r->spec->report, "holdout", step,

@@ -12,7 +12,7 @@ const COLUMNS_SHOWN = 30;
 
 const objects = (list) => (Array.isArray(list) ? list.filter((o) => o && typeof o === "object") : []);
 const ofTask = (byTask, task) => new Map(entries(byTask)).get(task);
-const statisticsOf = (measured, task) => objects(measured?.statistics).find((s) => s.task === task) ?? {};
+const statisticsOf = (measured, task) => objects(measured?.task_statistics).find((s) => s.task === task) ?? {};
 const counted = (n, noun) => `${whole(n)} ${noun}${n === 1 ? "" : "s"}`;
 const withError = (value, error) => value.toFixed(3) + (isNumber(error) ? ` ± ${error.toFixed(3)}` : "");
 

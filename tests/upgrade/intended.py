@@ -91,7 +91,7 @@ INTENDED = [
              "fit|fit on|python run", rf".*: says (.*({ABSENT_LABELS}|{RENAMED})|\w+\.\w).*",
              lambda drawn, old, new: keeps_python_warnings(old, new)),
     added("Results have standard errors and counts, because a metric of a few rows looked as solid as any other.",
-          ".*", r".*: result\.(test\.)?statistics\..*"),
+          ".*", r".*: result\.(test\.)?task_statistics\..*"),
     Intended("A night that removes a feature learns only the new rows, because repeating the others overfitted.",
              r"night \d", "(retrain|predict|recommend): .*", skips_after_removal),
     Intended("A night that changes the model warns of all rows that it repeats, because its samples may miss them.",

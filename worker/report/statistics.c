@@ -87,5 +87,5 @@ void statistics_add_json(const struct settings *s, const struct metric_result *r
     json_t *tasks = json_array();
     for (size_t k = 0; k < s->n_scores; k++)
         json_array_append_new(tasks, task_json(s->scores[k].name, &results[k]));
-    json_object_set_new(doc, "statistics", tasks);
+    json_object_set_new(doc, "task_statistics", tasks);
 }

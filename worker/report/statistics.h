@@ -7,7 +7,7 @@
 
 #include "model/metrics/metric.h"
 
-/* Sets "statistics": [{"task": "click", "auc_error": 0.004, "positives": 310, ...}, ...] for
+/* Sets "task_statistics": [{"task": "click", "auc_error": 0.004, "positives": 310, ...}, ...] for
  * results[n_scores]. No key is the name of a task or a metric, since scripts search the text for those. */
 void statistics_add_json(const struct settings *s, const struct metric_result *results,
                          json_t *doc);

@@ -113,7 +113,7 @@ static void put_numbers(struct buffer *summary, const char *tag, const json_t *v
     if (json_is_number(v)) put_scalar(summary, tag, json_number_value(v));
     if (depth == MAX_DEPTH) return;
     json_object_foreach ((json_t *)v, key, item) {
-        if (depth == 0 && !strcmp(key, "statistics")) continue;
+        if (depth == 0 && !strcmp(key, "task_statistics")) continue;
         snprintf(inner, sizeof inner, "%s/%s", tag, key);
         put_numbers(summary, inner, item, depth + 1);
     }

@@ -32,7 +32,7 @@ int tensorboard_lost(const struct tensorboard *tb);
 
 /* Writes every number in a line of metrics.jsonl as a scalar. Its tag is the kind
  * followed by the JSON path, as in "valid/tasks/click/auc"; list indices start at 0.
- * The list "statistics" is left out, since its tags would not name their tasks. */
+ * The list "task_statistics" is left out, since its tags would not name their tasks. */
 void tensorboard_add_scalars(struct tensorboard *tb, const json_t *line, const char *kind,
                              uint64_t step, double time);
 

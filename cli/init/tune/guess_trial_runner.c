@@ -109,7 +109,7 @@ static double validated_plain_loss(const json_t *line, const struct guess_task *
     const char *key = t->loss == LOSS_BCE ? "constant_logloss" : "constant_rmse";
     const json_t *entry;
     size_t i;
-    json_array_foreach (json_object_get(line, "statistics"), i, entry) {
+    json_array_foreach (json_object_get(line, "task_statistics"), i, entry) {
         const char *task = json_string_value(json_object_get(entry, "task"));
         const double loss = metric(entry, key, 0);
         if (task && !strcmp(task, t->name) && loss > 0) return loss;

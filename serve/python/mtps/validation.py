@@ -191,7 +191,7 @@ def findings(run: Run, used: Optional[Plan], settings: Keys, progress: Optional[
     curves = {metric: [point.get(metric, math.nan) for point in points] for metric in metrics}
     kept = steps.index(result["best_step"] if result.get("best_step") in lines else steps[-1])
     line = lines[steps[kept]]
-    best = {"epoch": curves["epoch"][kept], **_flat(line["tasks"], line.get("statistics", ()))}
+    best = {"epoch": curves["epoch"][kept], **_flat(line["tasks"], line.get("task_statistics", ()))}
     tasks = list(ranking_tasks(settings))
     drops = _drops(run, used.files, tasks, progress) if used and tasks else None
     return Findings({name: curves}, {name: best}, kept + 1, drops, bool(used))

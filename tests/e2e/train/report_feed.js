@@ -26,7 +26,7 @@
     Object.entries(metrics).filter(([name, value]) => cells.get(`${task} ${name}`) !== written(name, value)).map(([name]) => `${task} ${name}`));
   fact(measured.next.users > 0 && !wrong.length, "every metric is in its place, and counts are whole", wrong);
 
-  const errors = JSON.parse(document.getElementById("data").textContent).runs[0].result.statistics, shown = texts("#results td");
+  const errors = JSON.parse(document.getElementById("data").textContent).runs[0].result.task_statistics, shown = texts("#results td");
   const bare = errors.flatMap((s) => Object.entries(measured[s.task]).filter(([name, value]) => /auc|loss|pcoc|mrr|ndcg|recall/.test(name) &&
     !/^(buy_again|discover)/.test(name) && !shown.includes(`${value.toFixed(5)} ± ${s[`${name}_error`]?.toFixed(5)}`)));
   fact(errors.length === 3 && !bare.length, "metrics and baselines have their standard errors", bare);

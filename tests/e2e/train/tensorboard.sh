@@ -26,7 +26,7 @@ for line in open(f"{sys.argv[1]}/metrics.jsonl"):
     doc = json.loads(line)
     kind, step = doc.pop("kind"), doc.pop("step")
     doc.pop("t")
-    doc.pop("statistics", None)
+    doc.pop("task_statistics", None)
     for tag, value in numbers(kind, doc):
         want[tag, step] = value
 found = EventAccumulator(sys.argv[1], size_guidance={"tensors": 0, "scalars": 0})
