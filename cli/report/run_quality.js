@@ -52,18 +52,20 @@ const wholeFigure = (run, task) => Object.values(ofTask(run.importance?.eval, ta
 function leak({ run, task, m, s }) {
   const name = isNumber(m.xauc) ? "xauc" : "auc", before = wholeFigure(run, task), dropOf = (c) => ofTask(c.tasks, task)?.drop;
   if (Math.min(s.positives, m.rows - s.positives) < 10 || m.rows < FEW) return null; /* chance can order so few rows */
-  const [column] = currentColumns(run).filter((c) => before > HIGH_AUC && dropOf(c) > DOMINANT_SHARE * (before - 0.5)).sort((a, b) => dropOf(b) - dropOf(a));
+  const mayBeHigh = before + (s[`${name}_error`] ?? 0) > HIGH_AUC; /* a small test set must not hide a leak */
+  const [column] = currentColumns(run).filter((c) => mayBeHigh && dropOf(c) > DOMINANT_SHARE * (before - 0.5)).sort((a, b) => dropOf(b) - dropOf(a));
   if (column) return `${name} falls from ${before.toFixed(3)} to ${(before - dropOf(column)).toFixed(3)} when the column ${column.column} is shuffled`;
   return m[name] > PERFECT_AUC && `${name} is ${m[name].toFixed(3)}`;
 }
 
+/* Both losses are of the same rows, so their difference varies much less than either does. One error is enough. */
 function risingLoss({ run, task }) {
   const lossOf = (line) => ofTask(line.tasks, task)?.[name], all = linesOf(run, "valid");
   const name = isNumber(ofTask(all[0]?.tasks, task)?.logloss) ? "logloss" : "rmse";
   const looks = all.filter((line) => isNumber(lossOf(line))), last = looks.at(-1);
   if (!last) return null;
   const best = looks.reduce((a, b) => (lossOf(b) < lossOf(a) ? b : a));
-  return lossOf(last) - lossOf(best) > 2 * statisticsOf(last, task)[`${name}_error`] &&
+  return lossOf(last) - lossOf(best) > statisticsOf(last, task)[`${name}_error`] &&
     `validation ${name} rose from ${short(lossOf(best))} at step ${whole(best.step)} to ${short(lossOf(last))} at step ${whole(last.step)}`;
 }
 

@@ -98,6 +98,18 @@ same "are found" "[The model overfits. A baseline is better than the model.]" "$
 expect_exit 0 "also with validation rows alone" "$MTPS" train "${memorises[@]}" --run-dir valid --set data.holdout=null --set data.valid=0.2
 browse "file://$work/valid/report.html"
 check "whose loss rises" grep -q 'click: validation logloss rose from' "$out"
+error=$(grep -oP 'logloss rose from \K[0-9.]+ at step \S+ to [0-9.]+' "$out" | awk '{ print ($NF - $1) / 1.5 }')
+browse_with_error() { # RUN METRIC ERROR: the run's page, as if the metric had this standard error
+    sed -E "s/(\"$2_error\":)[0-9.e-]+/\1$3/g" "$1/report.html" >edited.html
+    browse "file://$work/edited.html"
+}
+browse_with_error valid logloss "$error"
+check "also by less than two errors" grep -q 'click: validation logloss rose from' "$out"
+expect_exit 0 "one column with an AUC near 0.7" "$MTPS" train sound.yaml --run-dir single --set 'features=[item]'
+expect_exit 0 "its importance" "$MTPS" importance single
+same "is no leak" "[]" "$(checks_of single)"
+browse_with_error single auc 0.25
+check "unless the test set cannot tell it from one" grep -q 'the column item is shuffled' "$out"
 expect_exit 0 "a tiny test set" "$MTPS" train sound.yaml --run-dir tiny --set 'data.holdout=n >= 11900' --set data.group=item
 same "is found" "[The test set is too small. Too few groups have different labels.]" "$(checks_of tiny)"
 
