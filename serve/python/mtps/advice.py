@@ -12,6 +12,7 @@ _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates", "drop")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
 _OPTION = re.compile(r"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ([A-Z][A-Z=:]+\b|'[^']*'|(?:day|month)_first))?(:?)")
+_NEXT_STEP = "next: save the draft with -o FILE"
 
 # Patterns and their replacements, in the order in which they apply.
 _OF_TRAIN = (
@@ -80,12 +81,13 @@ def _replace(text: str, phrases: Collection[tuple[str, str]]) -> str:
 
 
 def for_init(text: str) -> str:
-    return _with_arguments(text, _OF_INIT)
+    return "next: pass the draft to mtps.train()" if _NEXT_STEP in text else _with_arguments(text, _OF_INIT)
 
 
 def for_estimator(text: str) -> Optional[str]:
-    """None for the warning about test rows, because an estimator sets none aside."""
-    return None if "the draft has no evaluation rows" in text else _with_arguments(text, _OF_ESTIMATOR)
+    """None for the warning about test rows, because an estimator sets none aside, and for its own next step."""
+    is_needless = "the draft has no evaluation rows" in text or _NEXT_STEP in text
+    return None if is_needless else _with_arguments(text, _OF_ESTIMATOR)
 
 
 def _with_arguments(text: str, own: Collection[str]) -> str:

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional, Union
 
-from mtps import advice, frames, tables
+from mtps import advice, frames, notices, tables
 from mtps.program import Error, Reword, absolute, call, without_warnings
 from mtps_infer import _foreign
 
@@ -89,6 +89,7 @@ def init(
     return draft(data, label, advice.for_init, progress, eval=eval, drop=drop, **named)
 
 
+@notices.once()
 def draft(
     data: Data,
     label: Optional[Label],
@@ -119,6 +120,7 @@ def draft(
     named.update(ids=listed(texts(ids)) or None, drop=listed(dropped) or None, columns=listed(texts(columns)) or None)
     words += [f"--{name}={value}" for name, value in named.items() if value is not None]
     words += ["--quick"] * quick + ["--each-class"] * each_class
+    notices.reword_errors()
     return Config(call(words, progress, reword=reword))
 
 

@@ -761,6 +761,8 @@ def _weighted_setup(
     if weight_column:
         tasks = json.loads(call(["config", "get", "tasks", *arguments(config, changes, {"train": rows})]))
         own_weights = {name: task.get("row_weight") for name, task in tasks.items()}
+        if not any(own_weights.values()):
+            notices.name(["row_weight"], "sample_weight")
         products = {name: f"({own}) * " * (own is not None) + weight_column for name, own in own_weights.items()}
         changes = {**changes, **{f"tasks.{name}.row_weight": product for name, product in products.items()}}
     return Setup(config, changes, train=rows), own_weights

@@ -13,6 +13,7 @@ from typing import Optional
 # A warning about a key begins with its place. Only the caller's own file is worth naming.
 _PLACE = re.compile(r"^(--set|.*?:\d+:\d+): ")
 _OWN_PLACE = re.compile(r"^(--set|(\.cache/mtps/configs/|.*?/mtps-\w{8}/).*?:\d+:\d+): ")
+_KEY = re.compile(r"^data\.\w+(?=[: ])|(?<=rows (?:of|in) )data\.\w+(?![\w.])|row_weight(?= moves )")
 _TABLE = re.compile(r"(the (?:joined file|side table) )?[^\s'(]*(\.cache/mtps/frames/\w+\.frame)")
 
 
@@ -64,7 +65,7 @@ def _in_callers_terms(text: str) -> str:
     """A message without the files that the package has written."""
     names = _call().names
     text = _TABLE.sub(lambda found: "the side table" if found[1] else names.get(found[2], "the table"), text)
-    return re.sub(r"^data\.\w+(?=[: ])|(?<=rows (?:of|in) )data\.\w+(?![\w.])", lambda found: names.get(found[0], found[0]), _OWN_PLACE.sub("", text))
+    return _KEY.sub(lambda found: names.get(found[0], found[0]), _OWN_PLACE.sub("", text))
 
 
 def to_show(warning: str) -> Optional[str]:

@@ -192,6 +192,11 @@ def test_advice_fits_the_caller():
     refuses(mtps.Error, "use each_class=True for", mtps.init, genres, "click")
     refuses(mtps.Error, "use mtps.init(each_class=True) for", mtps.Estimator(label="click").fit, genres)
     refuses(mtps.Error, "ids: the data has no column '--ids'", mtps.init, rows, "click", ids="--ids")
+    refuses(mtps.Error, "; the table has the columns video", mtps.init, rows, "click", drop="vide")
+    assert "next: pass the draft to mtps.train()" in said_by(mtps.init, rows, "click", quick=True)
+    many = pd.concat([rows] * 20)
+    said = said_by(mtps.Estimator(config(["video"])).fit, many[["video"]], many.click, 1 + 9 * many.click)
+    assert "sample_weight moves the mean label" in said, said
 
     model = mtps.Estimator(config(["video", "finish"]))
     words = rows.click.map({0: "no", 1: "yes"})[rows.click == 0]
