@@ -71,6 +71,8 @@ def refuses_short_list(drawn, old, new):
 
 REPEATS = r".*: says hot start: (about \d+ of the \d+ training rows are learnt a second time|a feature by which learnt rows).*"
 STEADY_LIST = "A table whose share of matches was steady is refused once if it shrinks, because cut tables of members were served."
+
+
 def keeps_python_warnings(old, new):
     """Whether each warning of the release still comes in the caller's terms, apart from those of absent old labels."""
     def worded(facts):
@@ -79,7 +81,7 @@ def keeps_python_warnings(old, new):
     return worded(matching(old, f".*({RENAMED}).*")) <= worded(new)
 
 
-ABSENT_LABELS = r"the table has no column|no (training )?row has a label|the rows have no labels of"
+ABSENT_LABELS = r"(the table|\.frame) has no column|no (training )?row has a label|the rows have no labels of"
 RENAMED = (r"\S+\.frame|\S+:\d+:\d+: |--set: |data\.train\b|\bX\b|the (joined file|side table|table)"
            r"|(the training|these|that|both) (file|row|table)s?|, with [^;]*(?=; to score a later log)")
 UNCOVERED = r".*: says .*rows get no labels from the event log.*"
@@ -111,9 +113,6 @@ INTENDED = [
           ".*", CACHED_WARNINGS),
     Intended("The warning of rows that an event log does not cover advises heartbeats, and also comes from the cache.",
              ".*", UNCOVERED, lambda drawn, old, new: has_event_log(drawn) and gains_advice(old, new)),
-    Intended("A file's absent column is named once its source is prepared, so a run that fails earlier does not name it.",
-             r"night \d", "retrain: says .*its values are missing in all files without it",
-             lambda drawn, old, new: old.get("retrain: exit code") == new.get("retrain: exit code") == 65),
     added("A run warns if a task has gained labels from its event log, because the share of labels scales its loss.",
           ".*", r".*: says task .* times as many labels as when the run began.*", has_event_log),
     added("A resume warns if it raises a learning rate, because a forgotten --set did that in silence.",

@@ -66,6 +66,8 @@ struct preparation {
     _Atomic size_t abandoned; /* the first such range; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the rest */
     struct buffer message;
+    /* Those of the ranges that this worker has parsed, in case a failure keeps the segments from giving them. */
+    struct read_warnings parsed_warnings;
     double done, total, told; /* bytes of this round; the time of the last progress */
     uint64_t rows;
 };
@@ -256,6 +258,9 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
     enum status st = inputs_parse(p->in, p->parsers, j.index, &parser, err);
     if (st == ST_OK) st = write_segment(p, &j, parser, &writer, &report, err);
     read_warnings_collect(before);
+    pthread_mutex_lock(&p->lock);
+    read_warnings_merge(&p->parsed_warnings, &j.warnings);
+    pthread_mutex_unlock(&p->lock);
     read_warnings_close(&j.warnings);
     segment_writer_close(&writer);
     buffer_close(&report);
@@ -431,6 +436,7 @@ static enum status count_and_collect(struct preparation *p,
     struct read_warnings found = {0}, *before = read_warnings_collect(&found);
     enum status st = parsers_count(p->parsers, assignment, p->cut, err);
     read_warnings_collect(before);
+    if (st != ST_OK) read_warnings_merge(&p->parsed_warnings, &found);
     if (st == ST_OK) st = stored_warnings_unite(assignment->team, &found, err);
     if (st == ST_OK) {
         read_warnings_close(&p->shared_warnings);
@@ -590,6 +596,7 @@ static enum status run(struct preparation *p, struct error *err)
         if (p->troubled) TRY(look_up_round(p, 1, err));
         TRY(parse_missing(p, n_workers, err));
         if (n_workers > 1 && !is_any_cut(p)) TRY(parse_missing(p, 1, err));
+        read_warnings_close(&p->parsed_warnings);
     } while (join_cut_files(p));
     return team_agree(team, finish(p, err), err);
 }
@@ -605,7 +612,10 @@ enum status dataset_prepare(struct dataset *d, struct error *err)
     p.shared_files.in = p.in;
     p.side_warnings = stored_warnings_begin(&p.shared_files);
     enum status st = run(&p, err);
-    if (st != ST_OK && !team_self(d->spec.team)) read_warnings_log(&p.side_warnings);
+    if (st != ST_OK && !team_self(d->spec.team))
+        stored_warnings_log(
+            &(struct stored_warnings){p.parsed_warnings, p.side_warnings});
+    read_warnings_close(&p.parsed_warnings);
     read_warnings_close(&p.side_warnings);
     read_warnings_close(&p.shared_warnings);
     parsers_close(p.parsers);

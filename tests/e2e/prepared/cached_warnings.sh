@@ -109,4 +109,13 @@ train "a test on a training file" third counted 1 "${counter[@]}" --set data.eva
 own=$(jq -c .eval "$out")
 train "a test on its copy" third counted 1 "${counter[@]}" --set data.eval=copy.csv
 different "  has other counts" "$own" "$(jq -c .eval "$out")"
+
+mkdir failing
+printf 'item,place,click\na,p,1\nb,q,0\n' >failing/1.csv
+printf 'item,click\na,1\nb,0\n' >failing/2.csv
+printf '<html>\nnot found\n' >failing/3.csv
+echo "{version: 2, data: {train: failing}, features: [{names: [item, place]}], tasks: {click: {label: click}},
+    model: {type: lr}, cluster: {threads: 1}}" >failing.yaml
+expect_error 65 "3.csv" "an error page ends a preparation" "$MTPS" train failing.yaml
+check "  after the warnings about earlier files" grep -q "2.csv has no column 'place'" "$err"
 finish
