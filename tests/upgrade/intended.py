@@ -92,6 +92,9 @@ INTENDED = [
     Intended("Python's warnings name arguments in place of temporary files, and add_task expects absent old labels.",
              "fit|fit on|python run", rf".*: says (.*({ABSENT_LABELS}|{RENAMED})|\w+\.\w).*",
              lambda drawn, old, new: keeps_python_warnings(old, new)),
+    Intended("add_task works on a drafted regression, which failed for lack of the old label.", "fit on", "add_task: .*",
+             lambda drawn, old, new: matching(old, "add_task: says .*rmse is not available.*")
+             and new.get("add_task: raises") == "nothing"),
     added("Results have standard errors and counts, because a metric of a few rows looked as solid as any other.",
           ".*", r".*: result\.(test\.)?task_statistics\..*"),
     Intended("A night that removes a feature learns only the new rows, because repeating the others overfitted.",
