@@ -20,7 +20,7 @@ shoot() { # PAGE NAME HEIGHT
 job=(-q -c configs/kuairand-mmoe.yaml --set 'data.valid={where: "date == 20220503"}'
     --set 'train.eval_every=20 steps' --set 'log.every=5 steps')
 "$mtps" train "${job[@]}" --run-dir runs/kuairand-mmoe >/dev/null
-shoot runs/kuairand-mmoe/report.html report 1730
+shoot runs/kuairand-mmoe/report.html report 1500
 
 # The comparison is the tutorial's, with the file that its page shows.
 awk '/^```/ { inside = /file=video.yaml/; next } inside' "$top/docs/start/tutorial.md" >video.yaml
