@@ -26,7 +26,7 @@ check "and are logged" grep -q 'ndcg@1 .*recall@1 .*ndcg@3 .*recall@3 .*rows' "$
 expect_exit 0 "eval on two workers" ranks 3 "$MTPS" eval --ckpt runs/small --json "${top[@]}"
 same "gives the same" "$want" "$(figures)"
 expect_exit 0 "eval by a value" "$MTPS" eval --ckpt runs/small --json --by 'day > 0' "${top[@]}"
-same "has them for all rows and for the slice" 6 "$(grep -o ndcg@3 "$out" | wc -l)"
+same "has them for all rows and for the slice" 6 "$(grep -o '"ndcg@3"' "$out" | wc -l)"
 
 stop=(--set 'data.valid={fraction: 0.2}' --set train.epochs=3)
 for metric in ndcg@3 recall@1; do
