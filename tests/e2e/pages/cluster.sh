@@ -7,7 +7,8 @@
 before() {
     own_data
     mv my.yaml job.yaml
-    sed -i 's/1048576/8192/; s/131072/2048/; s/100000/100/; s/256, 128/8/; s/65536/1024/; s/size: 1024, lanes/size: 16, lanes/; s/20 \* cores/20/' check.sh
+    sed 's/1048576/8192/; s/131072/2048/; s/100000/100/; s/256, 128/8/; s/65536/1024/; s/size: 1024, lanes/size: 16, lanes/; s/20 \* cores/20/' launch/check-cluster.sh >check.sh
+    shrink launch/check-cluster.sh 'bash check.sh'
     if [ "$(id -u)" = 0 ] && command -v ip >/dev/null && unshare -nm true 2>/dev/null; then
         hosts_up 2
         shrink 'bash check.sh' 'on_host 1 bash check.sh'
@@ -25,6 +26,13 @@ after() {
     check "and added a task" grep -rq 'loss.share' check-*/all-added/logs
     same "without a warning of the hot start" 0 "$(cat check-*/*-added/logs/* | grep -c " W w00 hot")"
     same "it has both speeds" 2 "$(grep -cE '^rows/s on .*: [1-9][0-9]{2,} measured, [1-9][0-9]{2,} planned$' printed)"
+    expect_exit 0 "the script has a help text" launch/check-cluster.sh --help
+    check "which names its arguments" grep -q '^Usage: .* HOSTS GBIT' "$out"
+    echo '# none' >empty
+    expect_exit 64 "it needs a speed" bash check.sh hosts
+    expect_exit 64 "which is a number" bash check.sh hosts 10G
+    expect_exit 64 "and a file" bash check.sh node1,node2 10
+    expect_exit 64 "which lists a host" bash check.sh empty 10
     [ "$n_hosts" != 0 ] || { skip_cases "the cases that need emulated hosts" && return; }
     check "the second host has worked" grep -rq node2 check-*/all/logs
 
