@@ -1,9 +1,11 @@
 #include "cli/report/run_importance.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/report/run_page.h"
@@ -30,10 +32,35 @@ static json_t *read_json(const char *run_dir, const char *name)
     return json_load_file(path, 0, NULL);
 }
 
+json_t *run_importance_read(const char *run_dir)
+{
+    json_t *doc = read_json(run_dir, IMPORTANCE_FILE);
+    /* The output of --json, which a user may save under this name, lacks these members. */
+    if (json_is_integer(json_object_get(doc, "step")) &&
+        json_is_boolean(json_object_get(doc, "has_other_settings")))
+        return doc;
+    json_decref(doc);
+    return json_null();
+}
+
+/* Whether the file is absent, or mtps has written it. An empty file may be waiting for this command's
+ * own output, and mtps makes no links. */
+static bool may_replace(const char *run_dir)
+{
+    char path[PATH_MAX];
+    struct stat entry;
+    snprintf(path, sizeof path, "%s/" IMPORTANCE_FILE, run_dir);
+    if (lstat(path, &entry) != 0) return errno == ENOENT;
+    json_t *old = S_ISREG(entry.st_mode) ? run_importance_read(run_dir) : NULL;
+    const bool is_own = json_is_object(old);
+    json_decref(old);
+    return is_own;
+}
+
 /* A look at other rows must not replace what the same model has shown on its own test rows. */
 static bool has_better_result(const char *run_dir, const json_t *result)
 {
-    json_t *old = read_json(run_dir, IMPORTANCE_FILE);
+    json_t *old = run_importance_read(run_dir);
     const bool is_better =
         json_is_true(json_object_get(result, "has_other_settings")) &&
         json_is_false(json_object_get(old, "has_other_settings")) &&
@@ -92,7 +119,14 @@ void run_importance_store(const char *run_dir, const json_t *result, const char 
     struct error err;
     snprintf(status, sizeof status, "%s/status.json", run_dir);
     if (!file_exists(status) || access(run_dir, W_OK) != 0) return;
-    if (has_better_result(run_dir, result))
+    if (!may_replace(run_dir))
+        log_line(
+            LOG_WARN, "report",
+            "%s/" IMPORTANCE_FILE
+            " is kept, because mtps does not recognise it as its own; "
+            "to get these results into the report, give that file another name and repeat the command",
+            run_dir);
+    else if (has_better_result(run_dir, result))
         log_line(LOG_INFO, "report",
                  "the report keeps the results that were measured without -c or --set");
     else if (write_result(run_dir, result, &err) != ST_OK ||

@@ -304,9 +304,7 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
                             read_object(run_dir, DECISIONS_FILE, warnings));
     if (*out)
         json_object_set_new(*out, "data", read_object(run_dir, DATA_FILE, warnings));
-    if (*out)
-        json_object_set_new(*out, "importance",
-                            read_object(run_dir, IMPORTANCE_FILE, warnings));
+    if (*out) json_object_set_new(*out, "importance", run_importance_read(run_dir));
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
     if (st == ST_OK) st = read_held_out(run_dir, *out, err);
     if (st != ST_OK) json_decref(*out);

@@ -100,6 +100,17 @@ check "keeps both runs" grep -q '"name":"runs/small"' runs/ways/report.html
 cp runs/ways/importance.json own.json
 expect_exit 0 "importance on other rows" "$MTPS" importance runs/ways --columns --set data.eval.files=shuffled.csv
 check "keeps the result on the run's own" cmp own.json runs/ways/importance.json
+cp "$out" table.txt
+"$MTPS" importance runs/ways --columns --repeats 1 --json 2>"$err" >printed.json
+: >empty.txt
+for saved in printed.json empty.txt table.txt; do
+    cp $saved runs/ways/importance.json
+    expect_exit 0 "importance.json is the user's $saved" "$MTPS" importance runs/ways --columns --repeats 1
+    check "which is kept" cmp $saved runs/ways/importance.json
+    check "with a warning" grep -q "importance.json is kept" "$err"
+done
+expect_exit 0 "a report beside the user's file" "$MTPS" report runs/ways
+same "does not complain of it" 0 "$(grep -c 'importance.json cannot' runs/ways/report.html)"
 
 expect_error 64 "does not go with" "columns and features" "$MTPS" importance runs/small --columns --feature a
 expect_error 64 "no feature 'nois'" "a feature that is not there" "$MTPS" importance --ckpt runs/small --feature nois
