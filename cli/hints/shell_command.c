@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/text/shell_quote.h"
 #include "common/config/settings.h"
 
 /* Whether the text has only letters, digits and these signs. */
@@ -14,22 +15,10 @@ static bool is_plain(const char *text, const char *signs)
     return *text != '\0';
 }
 
-static void put_quoted(struct buffer *b, const char *text)
-{
-    const char *quote = is_plain(text, "_-./=,:") ? "" : "'";
-    buffer_puts(b, quote);
-    for (const char *c = text; *c; c++)
-        if (*c == '\'')
-            buffer_puts(b, "'\\''");
-        else
-            buffer_add(b, c, 1);
-    buffer_puts(b, quote);
-}
-
 void shell_put_word(struct buffer *b, const char *word)
 {
     buffer_puts(b, " ");
-    put_quoted(b, word);
+    shell_quote(b, word);
 }
 
 void shell_put_set(struct buffer *b, const char *key, const char *value)
@@ -51,7 +40,7 @@ void shell_put_typed(struct buffer *b, const struct typed_command *c, const char
         const char *word = c->argv[i];
         if (old && word + strlen(word) == old + strlen(old)) {
             buffer_printf(b, " %.*s", (int)(old - word), word); /* such as --ckpt= */
-            put_quoted(b, replacement);
+            shell_quote(b, replacement);
         } else if (strcmp(word, "--") != 0) { /* options may follow */
             shell_put_word(b, word);
         }

@@ -16,6 +16,7 @@
 #include "cli/launch/temporary_folder.h"
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
+#include "common/base/os/program_path.h"
 #include "common/base/os/terminal.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/full_io.h"
@@ -45,22 +46,10 @@ static bool beside_library(char path[PATH_MAX])
            is_program(path);
 }
 
-static bool in_path(const char *name, char path[PATH_MAX])
-{
-    for (const char *at = getenv("PATH"); at && *at; at += *at == ':') {
-        int n = (int)strcspn(at, ":");
-        if (snprintf(path, PATH_MAX, "%.*s/%s", n, at, name) < PATH_MAX &&
-            is_program(path))
-            return true;
-        at += n;
-    }
-    return false;
-}
-
 bool mpirun_can_start(const char *program)
 {
     char path[PATH_MAX];
-    return is_program(program) || in_path(program, path);
+    return is_program(program) || program_path_find(program, path);
 }
 
 /* Asks a launcher what it is; LAUNCHER_NONE if the answer is unknown. */
@@ -111,13 +100,13 @@ enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct erro
                          strerror(errno));
     if (named && *named) {
         snprintf(out->path, sizeof out->path, "%s", named);
-        if (strchr(named, '/') ? is_program(named) : in_path(named, out->path))
+        if (strchr(named, '/') ? is_program(named) : program_path_find(named, out->path))
             return check_kind(out, err);
         error_set(err, ST_USAGE, "MTPS_MPIRUN: '%s' is not a program", named);
         return with_hint(kind, err);
     }
     if (beside_library(out->path)) return ST_OK;
-    if (in_path(debian, out->path) || in_path("mpirun", out->path))
+    if (program_path_find(debian, out->path) || program_path_find("mpirun", out->path))
         return check_kind(out, err);
     error_set(err, ST_USAGE, "the mpirun of %s is neither beside its library nor in PATH",
               launcher_name(kind));
@@ -398,7 +387,7 @@ static const char *first_installed(const char *list)
         char name[PATH_MAX], path[PATH_MAX];
         at += strspn(at, ": ");
         snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ": "), at);
-        if (strchr(name, '/') ? is_program(name) : *name && in_path(name, path))
+        if (strchr(name, '/') ? is_program(name) : *name && program_path_find(name, path))
             return at;
     }
     return list;

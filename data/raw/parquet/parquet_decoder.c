@@ -14,6 +14,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
+#include "common/base/os/program_path.h"
 #include "common/base/text/raw_text.h"
 
 /* The current folder holds data, so no module is imported from it. */
@@ -188,17 +189,11 @@ static enum status start_with(const char *python, struct error *err)
 /* A `duckdb` program from PyPI is a script, whose first line names its own Python. */
 static bool find_python_of_duckdb(char line[PATH_MAX])
 {
-    for (const char *folder = getenv("PATH"); folder && *folder;) {
-        size_t n = strcspn(folder, ":");
-        snprintf(line, PATH_MAX, "%.*s/duckdb", (int)n, folder);
-        folder += n + (folder[n] == ':');
-        FILE *script = access(line, X_OK) ? NULL : fopen(line, "re");
-        if (!script) continue;
-        bool found = fgetc(script) == '#' && fscanf(script, "! %4095s", line) == 1;
-        fclose(script);
-        return found && strstr(basename(line), "python") != NULL;
-    }
-    return false;
+    FILE *script = program_path_find("duckdb", line) ? fopen(line, "re") : NULL;
+    if (!script) return false;
+    bool found = fgetc(script) == '#' && fscanf(script, "! %4095s", line) == 1;
+    fclose(script);
+    return found && strstr(basename(line), "python") != NULL;
 }
 
 static enum status start(struct error *err)

@@ -1,0 +1,18 @@
+#include "common/base/text/shell_quote.h"
+
+#include <ctype.h>
+#include <string.h>
+
+void shell_quote(struct buffer *b, const char *word)
+{
+    const char *quote = *word ? "" : "'";
+    for (const char *c = word; *c; c++)
+        if (!isalnum((unsigned char)*c) && !strchr("_-./=,:", *c)) quote = "'";
+    buffer_puts(b, quote);
+    for (const char *c = word; *c; c++)
+        if (*c == '\'')
+            buffer_puts(b, "'\\''");
+        else
+            buffer_add(b, c, 1);
+    buffer_puts(b, quote);
+}
