@@ -107,7 +107,8 @@ static void print_legend(const struct compare *c, const struct compare_verdict *
     if (has_marks && c->n_seeds > 1)
         fprintf(out,
                 "* best mean of %zu seeds   - clearly worse "
-                "(p < 0.05, corrected for all pairs and tasks)\n",
+                "(p < 0.05, corrected for all pairs and tasks)\n"
+                "The test covers the seeds, and not the choice of the rows.\n",
                 c->n_seeds);
     if (c->args->halving)
         fprintf(
