@@ -8,13 +8,6 @@
 #include "common/config/settings.h"
 
 /* Whether the text has only letters, digits and these signs. */
-static bool is_plain(const char *text, const char *signs)
-{
-    for (const char *c = text; *c; c++)
-        if (!isalnum((unsigned char)*c) && !strchr(signs, *c)) return false;
-    return *text != '\0';
-}
-
 void shell_put_word(struct buffer *b, const char *word)
 {
     buffer_puts(b, " ");
