@@ -3,12 +3,15 @@
 
     averaged_weights.py MTPS kuairand [--seeds N]
     averaged_weights.py MTPS chain|followed [--rows N] [--seeds N]
+    averaged_weights.py MTPS bank --source FILE [--seeds N]
 
 A first run learns four days, and each later day is a night. `kuairand` has five nights of that log; the others have
 sixty generated ones, as hot starts or as files of a followed job. Every model scores the same later rows.
 
     swing     the root mean square of the mean score's change from night to night, in per cent
     fall N    how far the mean score falls if the nights N - 1 and N lose half of their positives, in per cent
+
+`bank` cuts Bank Marketing, whose rate of sales keeps rising, into 15 days, and tests each night on the next day.
 """
 
 import argparse
@@ -96,15 +99,38 @@ def measure(args: argparse.Namespace, seed: int, averages: bool) -> dict[str, fl
             "auc": nights[-1]["auc"], "logloss": nights[-1]["logloss"]}
 
 
+def measure_bank(args: argparse.Namespace, seed: int, averages: bool) -> dict[str, float]:
+    """Gives the means over the nights. The sale takes the place of the like."""
+    rows = pd.read_csv(args.source, sep=";")
+    rows["like"] = (rows["y"] == "yes").astype(int)
+    days = [day for _, day in rows.groupby(np.maximum(np.arange(len(rows)) * 15 // len(rows), FIRST_DAYS - 1))]
+    config = {"seed": seed, "cluster": {"threads": 1}, "data": {"train": "log"}, "tasks": ["like"], "model": "mmoe",
+              "features": ["age", "job", "marital", "education", "balance", "housing", "contact", "campaign", "poutcome"],
+              "train": {"average_weights": averages, "batch_size": 128}}
+    nights = []
+    with tempfile.TemporaryDirectory() as scratch:
+        folder = Path(scratch)
+        (folder / "log").mkdir()
+        (folder / "m.yaml").write_text(json.dumps(config))
+        for night, day in enumerate(days[:-1]):
+            days[night + 1].to_csv(folder / "test.csv", index=False)
+            nights.append(live_night(args, folder, night, day))
+    return {**pd.DataFrame(nights[1:])[["auc", "logloss"]].mean(), "last logloss": nights[-1]["logloss"]}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("mtps", type=lambda name: Path(shutil.which(name) or name).resolve())
-    parser.add_argument("way", choices=["kuairand", "chain", "followed"])
+    parser.add_argument("way", choices=["kuairand", "chain", "followed", "bank"])
+    parser.add_argument("--source", type=Path, help="the CSV of Bank Marketing (data.md)")
     parser.add_argument("--rows", type=int, default=10000, help="of a generated night")
     parser.add_argument("--seeds", type=int, default=1)
     args = parser.parse_args()
+    if args.way == "bank" and not args.source:
+        parser.error("bank needs --source")
+    method = measure_bank if args.way == "bank" else measure
     for averages in False, True:
-        table = pd.DataFrame(measure(args, seed, averages) for seed in range(1, args.seeds + 1))
+        table = pd.DataFrame(method(args, seed, averages) for seed in range(1, args.seeds + 1))
         summary = table.agg(["median", "min", "max"]) if args.seeds > 1 else table
         print("averaged" if averages else "raw", summary.to_string(float_format="{:.4g}".format), sep="\n", flush=True)
 
