@@ -3,12 +3,15 @@
  *
  *     CALL PATH ACTION RANK TIMES;
  *
- * CALL:   fsync, read, write, readdir, flock, unlink, statvfs, hash or clock.
+ * CALL:   fsync, read, write, readdir, flock, unlink, statvfs, hash or clock; or look, which stands
+ *         for stat, lstat, access, opendir and glob.
  * PATH:   a part of the file's path, or `*` for any.
  * ACTION: milliseconds to wait before the call; the name of an error; `hold`, which
  *         waits while the working directory contains a file named `hold`; or `kill`, which
  *         ends the process by SIGKILL in place of call number TIMES; or `full`, which
  *         fails that call and all later ones with ENOSPC.
+ *         `once` fails call number TIMES with EIO, `burst` also the next two, and `lost` also all
+ *         later ones with its path. They print that path, as `print` does for every call.
  *         For clock: milliseconds that the time of day is ahead; or `cpu`, which makes
  *         the monotonic clock count the processor time of the process.
  * RANK:   the rank in the job, or -1 for all.
@@ -21,6 +24,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -29,6 +33,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -39,6 +44,7 @@ struct rule {
     char call[16], path[256], action[16];
     int rank, times;
     atomic_int used;
+    char lost[256]; /* the path of call number `times` */
 };
 
 static struct rule rules[MAX_RULES];
@@ -107,6 +113,22 @@ static int error_number(const char *name)
     return EINVAL;
 }
 
+/* Whether the action `once`, `burst` or `lost` fails this call. */
+static int fails_from_nth(struct rule *r, const char *path)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&mutex);
+    const int since = ++r->used - r->times;
+    if (!since) {
+        snprintf(r->lost, sizeof r->lost, "%s", path);
+        fprintf(stderr, "FAULTS: %s\n", path);
+    }
+    pthread_mutex_unlock(&mutex);
+    if (since <= 0) return !since;
+    if (!strcmp(r->action, "burst")) return since <= 2;
+    return !strcmp(r->action, "lost") && !strcmp(r->lost, path);
+}
+
 /* What the rules say about this call: waits; gives an error's number, 0 for none. */
 static int meet(const char *call, const char *path)
 {
@@ -118,6 +140,15 @@ static int meet(const char *call, const char *path)
             if (atomic_fetch_add(&r->used, 1) + 1 == r->times) kill(getpid(), SIGKILL);
             continue;
         }
+        if (!strcmp(r->action, "print")) {
+            fprintf(stderr, "FAULTS: %s\n", path);
+            continue;
+        }
+        if (!strcmp(r->action, "once") || !strcmp(r->action, "burst") ||
+            !strcmp(r->action, "lost")) {
+            if (fails_from_nth(r, path)) return EIO;
+            continue;
+        }
         if (!strcmp(r->action, "full")) {
             if (atomic_fetch_add(&r->used, 1) + 1 >= r->times) return ENOSPC;
             continue;
@@ -125,7 +156,7 @@ static int meet(const char *call, const char *path)
         if (r->times && atomic_fetch_add(&r->used, 1) >= r->times) continue;
         if (!strcmp(r->action, "hold")) {
             int saved = errno;
-            while (!access("hold", F_OK)) usleep(10000);
+            while (!faccessat(AT_FDCWD, "hold", F_OK, 0)) usleep(10000);
             errno = saved;
             continue;
         }
@@ -244,6 +275,43 @@ int statvfs(const char *path, struct statvfs *out)
     int done = next(path, out);
     if (why == ENOSPC) out->f_bavail = 0; /* a full file system says so */
     return why && why != ENOSPC ? (errno = why, -1) : done;
+}
+
+static int look_fails(const char *path)
+{
+    int why = has_rules() ? meet("look", path) : 0;
+    if (why) errno = why;
+    return why;
+}
+
+int stat(const char *path, struct stat *out)
+{
+    NEXT(stat)
+    return look_fails(path) ? -1 : next(path, out);
+}
+
+int lstat(const char *path, struct stat *out)
+{
+    NEXT(lstat)
+    return look_fails(path) ? -1 : next(path, out);
+}
+
+int access(const char *path, int mode)
+{
+    NEXT(access)
+    return look_fails(path) ? -1 : next(path, mode);
+}
+
+DIR *opendir(const char *path)
+{
+    NEXT(opendir)
+    return look_fails(path) ? NULL : next(path);
+}
+
+int glob(const char *path, int flags, int (*on_error)(const char *, int), glob_t *out)
+{
+    NEXT(glob)
+    return look_fails(path) ? GLOB_ABORTED : next(path, flags, on_error, out);
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now)

@@ -15,6 +15,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 
 enum { PATH_BYTES = 4096, MAX_DEPTH = 32 };
@@ -50,7 +51,8 @@ bool file_exists(const char *path)
 bool file_is_same(const char *a, const char *b)
 {
     struct stat x, y;
-    return !stat(a, &x) && !stat(b, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+    if (!strcmp(a, b)) return presence_may_exist(a);
+    return !shared_file_stat(a, &x) && !shared_file_stat(b, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
 bool file_is_dir(const char *path)
@@ -154,7 +156,8 @@ bool file_rename_new(const char *from, const char *to)
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return true;
     if (errno != EINVAL && errno != ENOSYS) return false;
     /* NFS, for one, has no RENAME_NOREPLACE. */
-    if (!file_exists(to)) return shared_file_rename(from, to) == 0;
+    if (shared_file_stat(to, &(struct stat){0}) != 0)
+        return presence_is_absent(errno) && shared_file_rename(from, to) == 0;
     errno = EEXIST;
     return false;
 }
@@ -189,7 +192,7 @@ enum status file_mkdirs(const char *path, struct error *err)
         TRY(make_dir(part, err));
         part[i] = kept;
     }
-    if (file_is_dir(path)) return ST_OK;
+    if (presence_may_be_dir(path)) return ST_OK;
     return error_set(err, ST_CANTCREATE, "%s: exists and is not a folder", path);
 }
 
@@ -261,7 +264,7 @@ enum status file_list(const char *dir, const char ***names, size_t *n, struct er
     DIR *d = opendir(dir);
     if (!d) {
         shared_file_refresh(dir);
-        d = opendir(dir);
+        d = presence_open_dir(dir);
     }
     if (!d) return file_error(ST_NOINPUT, err, "cannot list the folder", dir);
     struct buffer all = {0};

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/os/file_calls.h"
+#include "common/base/os/presence.h"
 
 static bool may_be_outdated(int why)
 {
@@ -101,6 +102,8 @@ int shared_file_stat(const char *path, struct stat *out)
     struct file_call call = {.path = path};
     file_calls_begin(&call);
     int result = stat_afresh(path, out);
+    /* A file server's error may have passed already. */
+    if (result != 0 && !presence_is_absent(errno)) result = stat_afresh(path, out);
     file_calls_end(&call);
     return result;
 }
