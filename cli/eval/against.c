@@ -8,10 +8,12 @@
 #include "cli/eval/paired_losses.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/kinds/loss.h"
 #include "data/feature/vector_tables.h"
 #include "model/assemble/loss_expression.h"
 #include "serve/versions/bucket_cache.h"
+#include "serve/versions/version_folder.h"
 
 /* Logs have some late rows, so this share of the test may be older than a bundle's counters. */
 static const double MOST_COVERED = 0.1;
@@ -344,13 +346,17 @@ static enum status measure_first(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* A store that does not answer must not pass for an empty one. */
+/* A folder or a store that cannot be listed must not pass for an empty one. */
 static enum status find_if_empty(const char *place, bool *out, struct error *err)
 {
     if (!address_is(place)) {
         char file[PATH_MAX];
+        uint64_t newest;
         snprintf(file, sizeof file, "%s/" BUNDLE_FILE, place);
-        *out = file_is_dir(place) && !file_exists(file) && !bundle_newest_version(place);
+        *out = false;
+        if (!file_is_dir(place) || presence_may_exist(file)) return ST_OK;
+        TRY(version_folder_newest(place, &newest, err));
+        *out = !newest;
         return ST_OK;
     }
     struct bucket_index index;

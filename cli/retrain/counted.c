@@ -9,6 +9,7 @@
 #include "cli/retrain/runs.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "data/prepared/follow/joins/copies.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
@@ -85,7 +86,11 @@ static enum status list_numbered(const char *dir, struct arena *arena,
                                  struct list_cfg *out, struct error *err)
 {
     char path[PATH_MAX], pattern[2 * PATH_MAX];
-    for (out->n = 0; file_is_dir(folder_of(path, dir, "", out->n));) out->n++;
+    for (out->n = 0;; out->n++) {
+        bool found;
+        TRY(presence_find_dir(folder_of(path, dir, "", out->n), &found, err));
+        if (!found) break;
+    }
     ARENA_ARRAY(arena, out->v, out->n + 1);
     for (size_t i = 0; out->v && i < out->n; i++) {
         for (folder_of(path, dir, "", i); file_is_dir(path);) TRY(descend(path, err));
@@ -108,8 +113,9 @@ enum status counted_attach_tables(const char *run, struct settings *s, struct er
     char folder[PATH_MAX], first[PATH_MAX];
     for (size_t j = 0; j < s->data.n_joins; j++) {
         struct source_cfg *source = &s->data.joins[j].source;
-        if (!file_is_dir(folder_of(folder, run, TABLE, j))) continue;
-        while (!file_is_dir(folder_of(first, folder, "", 0))) TRY(descend(folder, err));
+        if (!presence_may_be_dir(folder_of(folder, run, TABLE, j))) continue;
+        while (!presence_may_be_dir(folder_of(first, folder, "", 0)))
+            TRY(descend(folder, err));
         TRY(list_numbered(folder, s->arena, &source->files, err));
         source->as_listed = true;
     }

@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_erasure.h"
@@ -24,6 +25,7 @@
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/raw/raw.h"
 #include "serve/versions/bucket_index.h"
+#include "serve/versions/version_folder.h"
 
 #define RUN_PREFIX "run-"
 #define STEP_PREFIX "step-"
@@ -123,30 +125,23 @@ static void follow_link(const struct run_series *r, const char *name, char out[P
         runs_path(out, r->options->runs, target);
 }
 
-static double changed_at(const char *path)
-{
-    struct stat file;
-    if (lstat(path, &file) != 0) return 0;
-    return (double)file.st_mtim.tv_sec + 1e-9 * (double)file.st_mtim.tv_nsec;
-}
-
-/* When a checkpoint of the run was last written; 0 if it has none. */
-static double checkpoints_changed_at(const char *run_dir)
+/* False only if the run is known to have no checkpoint. */
+static bool may_have_checkpoint(const char *run_dir)
 {
     char folder[PATH_MAX], step[PATH_MAX], manifest[PATH_MAX];
     const char **names;
     size_t n;
-    double latest = 0;
-    if (file_list(runs_path(folder, run_dir, "checkpoints"), &names, &n, NULL) != ST_OK)
-        return changed_at(folder); /* one that cannot be listed may well have some */
-    for (size_t i = 0; i < n; i++) {
-        if (strncmp(names[i], STEP_PREFIX, strlen(STEP_PREFIX)) != 0) continue;
-        runs_path(manifest, runs_path(step, folder, names[i]), "MANIFEST.json");
-        const double time = changed_at(manifest);
-        if (time > latest) latest = time;
+    runs_path(folder, run_dir, "checkpoints");
+    bool may = presence_list(folder, &names, &n, NULL) != ST_OK;
+    while (!may && n--) {
+        runs_path(manifest, runs_path(step, folder, names[n]), "MANIFEST.json");
+        may = !strncmp(names[n], STEP_PREFIX, strlen(STEP_PREFIX)) &&
+              presence_may_exist(manifest);
     }
+    /* A link may lead to a disk that is not mounted. */
+    if (!names) may |= lstat(folder, &(struct stat){0}) == 0;
     mem_free(names);
-    return latest;
+    return may;
 }
 
 /* ---- the served run ---- */
@@ -156,7 +151,8 @@ enum status runs_find_version(const struct run_series *r, struct served_version 
 {
     struct bucket_index index;
     if (!address_is(r->options->publish)) {
-        served_read(r->options->publish, out);
+        TRY(version_folder_newest(r->options->publish, &out->number, err));
+        served_read(r->options->publish, out->number, out);
         return ST_OK;
     }
     enum status st = bucket_index_read(r->options->publish, &index, err);
@@ -238,7 +234,7 @@ bool runs_has_counted_test(const struct run_series *r)
 {
     char path[PATH_MAX];
     return repeats_test(r) && (address_is(r->options->test) ||
-                               file_is_dir(runs_path(path, r->live, "counted")));
+                               presence_may_be_dir(runs_path(path, r->live, "counted")));
 }
 
 double runs_tested_until(const struct run_series *r)
@@ -498,7 +494,7 @@ static enum status renew_note(const struct run_series *r, const char *run,
     char path[PATH_MAX];
     if (!is_stale) return ST_OK;
     /* The script of release 0.7.0 wrote no such note, so only the training can compare the files. */
-    if (!file_exists(runs_path(path, run, "train_bytes")))
+    if (!presence_may_exist(runs_path(path, run, "train_bytes")))
         TRY(write_note(run, "train_bytes", r->train_bytes, err));
     return write_note(run, "settings", r->settings, err);
 }
@@ -558,7 +554,8 @@ static enum status remove_reissues(const struct run_series *r, const char *run,
     for (uint64_t number; st == ST_OK && (number = next_number(&at));) {
         snprintf(name, sizeof name, "%" PRIu64, number);
         runs_path(folder, r->options->publish, name);
-        const bool is_exported = file_exists(runs_path(sums, folder, "SHA256SUMS"));
+        const bool is_exported = presence_is_found(runs_path(sums, folder, "SHA256SUMS"),
+                                                   "remove this old version yourself");
         if (is_exported && number < r->version) st = file_remove_tree(folder, err);
     }
     mem_free(note);
@@ -583,7 +580,7 @@ static bool has_erased_ids(const char *run)
     char *path = NULL;
     struct ckpt *c = NULL;
     struct error why;
-    const bool has = checkpoints_changed_at(run) &&
+    const bool has = may_have_checkpoint(run) &&
                      ckpt_resolve(run, NULL, NULL, &path, &why) == ST_OK &&
                      ckpt_open_to_load(path, &c, &why) == ST_OK &&
                      ckpt_read_state(c, &why) == ST_OK && ckpt_erased_ids(c).n;
@@ -603,15 +600,21 @@ const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX])
 /* The run that is about to begin counts among those that are kept. */
 static enum status remove_old(const struct run_series *r, struct error *err)
 {
-    char run[PATH_MAX], candidate[PATH_MAX], room[PATH_MAX];
+    char run[PATH_MAX], path[PATH_MAX], room[PATH_MAX];
     const char *source = runs_with_erasures(r, room);
     for (uint64_t number = r->number, n_newer = 1; number; n_newer++) {
         path_of_run(run, r, number);
-        bool stays = n_newer < r->options->keep || file_is_same(run, r->served) ||
-                     (source && file_is_same(run, source));
-        if (!stays) TRY(remove_reissues(r, run, err));
-        TRY(file_remove_tree(stays ? runs_path(candidate, run, RUNS_CANDIDATE) : run,
-                             err));
+        const bool is_hidden = presence_is_unreadable(
+            runs_path(path, run, "checkpoints"), "its run is kept until it is readable");
+        const bool stays = n_newer < r->options->keep ||
+                           presence_may_be_same(run, r->served) ||
+                           (source && presence_may_be_same(run, source));
+        if (stays) {
+            TRY(file_remove_tree(runs_path(path, run, RUNS_CANDIDATE), err));
+        } else if (!is_hidden) {
+            TRY(remove_reissues(r, run, err));
+            TRY(file_remove_tree(run, err));
+        }
         TRY(step_back(r, &number, err));
     }
     return ST_OK;
@@ -668,8 +671,8 @@ enum status runs_begin(struct run_series *r, struct error *err)
 /* Such a run has failed before its first checkpoint. It must not push a trained one out. */
 static bool is_abandoned(const struct run_series *r)
 {
-    return !checkpoints_changed_at(r->current) && !file_is_same(r->current, r->served) &&
-           !lock_is_held(r->current);
+    return !may_have_checkpoint(r->current) &&
+           !presence_may_be_same(r->current, r->served) && !lock_is_held(r->current);
 }
 
 /* Whether the current run began otherwise than a new one would: hot although --hot is not given, or, unless it
@@ -705,7 +708,7 @@ static bool cannot_go_on(const struct run_series *r)
     struct ckpt *c = NULL;
     struct error why;
     if (file_is_same(r->current, r->damaged)) return true;
-    if (!checkpoints_changed_at(r->current)) return false;
+    if (!may_have_checkpoint(r->current)) return false;
     if (ckpt_resolve(r->current, NULL, NULL, &path, &why) != ST_OK) return true;
     const bool is_erased = !file_exists(runs_path(result, r->current, "result.json")) &&
                            ckpt_open_to_load(path, &c, &why) == ST_OK &&
@@ -742,9 +745,10 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
 static bool is_in_series(const char *run, char series[PATH_MAX])
 {
     char path[PATH_MAX];
+    const char *otherwise = "other runs of mtps retrain are left as they are";
     return realpath(runs_path(path, run, ".."), series) &&
-           file_exists(runs_path(path, run, "train_bytes")) &&
-           file_exists(runs_path(path, series, "lock"));
+           presence_is_found(runs_path(path, run, "train_bytes"), otherwise) &&
+           presence_is_found(runs_path(path, series, "lock"), otherwise);
 }
 
 bool runs_is_in_series(const char *run)
@@ -766,7 +770,7 @@ enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *a
         if (st != ST_OK || !number) break;
         path_of_run(other, &r, number);
         st = file_remove_tree(runs_path(candidate, other, RUNS_CANDIDATE), err);
-        if (st == ST_OK && checkpoints_changed_at(other) && !file_is_same(other, run))
+        if (st == ST_OK && may_have_checkpoint(other) && !file_is_same(other, run))
             st = visit(arg, other, true, err);
     }
     runs_close(&r);

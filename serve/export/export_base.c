@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 
 enum { MAX_SHOWN = 5 /* versions in a hint */ };
@@ -40,7 +41,7 @@ static bool read_candidate(const struct export *e, const struct version_folder *
     char path[PATH_MAX];
     struct bundle *b;
     struct error why;
-    if (!file_exists(version_folder_bundle(f, version, path))) return false; /* ONNX, perhaps */
+    if (!presence_may_exist(version_folder_bundle(f, version, path))) return false; /* ONNX, perhaps */
     if (bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, &why) != ST_OK) {
         if (e->spec->warn) e->spec->warn(NULL, why.text);
         return false;
@@ -58,7 +59,7 @@ static enum status pick(const struct export *e, struct destination *d, const cha
     struct version_numbers all;
     *out = 0;
     enum status st = destination_list_exports(d, &all, err);
-    if (st == ST_NOINPUT) return ST_OK; /* the folder does not exist yet */
+    if (st == ST_NOINPUT && !presence_may_be_dir(d->folder.dir)) return ST_OK;
     for (size_t i = 0; st == ST_OK && i < all.n; i++) {
         struct candidate c;
         st = destination_fetch(d, all.v[i], err);

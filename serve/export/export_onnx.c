@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "model/net.h"
 #include "serve/export/onnx/onnx.h"
 
@@ -120,7 +121,7 @@ static enum status write_triton(const struct export *e, const char *signature, s
     struct buffer b = {0};
     TRY(destination_fetch_file(e->destination, EXPORT_TRITON_FILE, err));
     snprintf(path, sizeof path, "%s/" EXPORT_TRITON_FILE, e->destination->folder.dir);
-    if (file_exists(path)) return check_config(path, signature, err);
+    if (presence_may_exist(path)) return check_config(path, signature, err);
     TRY(folder_name(e->destination, name, err));
     buffer_puts(&b, "name: ");
     onnx_triton_text(&b, name);

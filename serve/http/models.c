@@ -1,5 +1,6 @@
 #include "serve/http/models.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <sched.h>
@@ -13,6 +14,8 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/os/presence.h"
+#include "common/base/os/shared_file.h"
 #include "serve/infer/bundle.h"
 #include "serve/infer/loaded.h"
 #include "serve/versions/version_folder.h"
@@ -23,13 +26,14 @@ struct models_broken {
     uint64_t version;
     uint64_t folder;  /* its state at the last attempt */
     uint64_t failure; /* a hash of the file's stamp and the message */
-    bool lacked_memory;
+    bool may_pass;    /* without a change of the folder */
 };
 
 /* A folder of versions at one look. */
 struct folder {
     struct version_numbers versions;
     uint64_t state; /* changes with any bundle in it, its parts and the warm-up file */
+    bool is_unreadable;
 };
 
 static void say(const struct models *m, bool failed, const char *fmt, ...) PRINTF_LIKE(3, 4);
@@ -81,9 +85,9 @@ static bool is_bundle(const char *path)
 {
     char file[PATH_MAX];
     struct stat s;
-    if (stat(path, &s) == 0 && !S_ISDIR(s.st_mode)) return true;
+    if (shared_file_stat(path, &s) == 0 && !S_ISDIR(s.st_mode)) return true;
     snprintf(file, sizeof file, "%s/%s", path, BUNDLE_FILE);
-    return stat(file, &s) == 0;
+    return shared_file_stat(file, &s) == 0;
 }
 
 static bool is_link(const char *path)
@@ -97,16 +101,18 @@ static struct served_stamp stamp_of(const struct stat *s)
     return (struct served_stamp){s->st_mtim, s->st_ctim, s->st_ino, s->st_size};
 }
 
-/* Of the version's file, or of the link that stands in place of its folder; false: there is none. */
+/* Of the version's file, or of the link that stands in place of its folder; false: there is none.
+ * A version that cannot be examined has a stamp of zeros, and loading it tells why. */
 static bool stamp(const struct models_item *item, uint64_t version, struct served_stamp *out)
 {
     char file[PATH_MAX];
     struct stat s;
     version_path(item, version, NULL, file, sizeof file);
-    if (lstat(file, &s) != 0) return false;
+    *out = (struct served_stamp){0};
+    if (lstat(file, &s) != 0) return !presence_is_absent(errno);
     if (!S_ISLNK(s.st_mode)) {
         version_path(item, version, BUNDLE_FILE, file, sizeof file);
-        if (lstat(file, &s) != 0) return false;
+        if (lstat(file, &s) != 0) return !presence_is_absent(errno);
     }
     *out = stamp_of(&s);
     return true;
@@ -125,17 +131,17 @@ static bool same_file(struct served_stamp a, struct served_stamp b)
     return stamp_hash(a, 0) == stamp_hash(b, 0);
 }
 
-/* A folder that cannot be listed has no versions. The caller frees f->versions.v. */
+/* A folder that cannot be listed has no versions, and *err then says why. The caller frees f->versions.v. */
 static enum status read_folder(const struct models_item *item, struct folder *f, struct error *err)
 {
     char rows[PATH_MAX];
     struct served_stamp t;
     struct stat s;
     struct error why;
-    if (version_folder_list(item->path, &f->versions, &why) == ST_NOMEM) {
-        if (err) *err = why;
-        return ST_NOMEM;
-    }
+    const enum status st = version_folder_list(item->path, &f->versions, &why);
+    f->is_unreadable = st != ST_OK && presence_may_be_dir(item->path);
+    if (st == ST_NOMEM || f->is_unreadable) *err = why;
+    if (st == ST_NOMEM) return st;
     snprintf(rows, sizeof rows, "%s/" BUNDLE_WARM_UP, item->path);
     if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), 0);
     snprintf(rows, sizeof rows, "%s/" PARTS_FOLDER, item->path);
@@ -186,7 +192,6 @@ static enum status load(const struct models *m, struct models_item *item, uint64
                         struct error *err)
 {
     char path[PATH_MAX], rows[PATH_MAX], parts[PATH_MAX];
-    struct stat s;
     snprintf(path, sizeof path, "%s", item->path);
     if (version) {
         version_path(item, version, NULL, path, sizeof path);
@@ -200,7 +205,7 @@ static enum status load(const struct models *m, struct models_item *item, uint64
     size_t n_open = 0;
     for (size_t i = 0; i < item->n_versions; i++)
         if (!is_damaged(item, item->versions[i])) open[n_open++] = item->versions[i]->model;
-    struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL, open,
+    struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, presence_may_exist(rows) ? rows : NULL, open,
                                n_open, m->spec.rank_cache, n_open ? open[0] : NULL, m->spec.work, &item->damage};
     return served_open(path, version, &spec, out, err);
 }
@@ -281,6 +286,15 @@ static struct served *open_one(const struct models_item *item, uint64_t version)
     return NULL;
 }
 
+/* Whether a failure to load may end although the folder looks the same, as after a chmod of a part. */
+static bool may_pass(enum status st, const struct error *why)
+{
+    static const int codes[] = {EACCES, EIO, ESTALE};
+    for (size_t i = 0; st == ST_NOINPUT && i < sizeof codes / sizeof *codes; i++)
+        if (strstr(why->text, strerror(codes[i]))) return true;
+    return st == ST_NOMEM;
+}
+
 /* *st: of what was opened now. A version may fail because of another file, such as its base or the warm-up,
  * so it is tried again after any change of the folder. A failure is reported once. */
 static struct served *open_stamped(struct models *m, struct models_item *item, const struct folder *f,
@@ -288,7 +302,7 @@ static struct served *open_stamped(struct models *m, struct models_item *item, c
 {
     struct served *v;
     const struct models_broken *before = find_broken(item, version);
-    if (before && before->folder == f->state && !before->lacked_memory) return NULL;
+    if (before && before->folder == f->state && !before->may_pass) return NULL;
     *st = open_version(m, item, version, &v, err);
     if (*st == ST_OK) {
         v->file = t;
@@ -301,7 +315,7 @@ static struct served *open_stamped(struct models *m, struct models_item *item, c
         say(m, true, "%s: version %" PRIu64 " cannot be loaded: %s%s%s", item->name ? item->name : item->path,
             version, err->text, err->hint[0] ? "; " : "", err->hint);
     }
-    remember_broken(item, (struct models_broken){version, f->state, failure, *st == ST_NOMEM});
+    remember_broken(item, (struct models_broken){version, f->state, failure, may_pass(*st, err)});
     return NULL;
 }
 
@@ -342,7 +356,7 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
 static bool is_newest_broken(struct models_item *item, const struct folder *f)
 {
     struct served_stamp t;
-    if (item->n_versions && is_damaged(item, item->versions[0])) return true;
+    if (f->is_unreadable || (item->n_versions && is_damaged(item, item->versions[0]))) return true;
     for (size_t i = 0; i < f->versions.n; i++) {
         if (!stamp(item, f->versions.v[i], &t)) continue;
         const struct served *v = open_one(item, f->versions.v[i]);
@@ -360,6 +374,9 @@ enum status models_look_at(struct models *m, struct models_item *item, bool agai
     size_t n = 0;
     if (again) item->n_broken = 0;
     TRY(read_folder(item, &f, err));
+    if (f.is_unreadable && !item->was_unreadable)
+        say(m, true, "%s; no new version is served until the folder is readable", err->text);
+    item->was_unreadable = f.is_unreadable;
     enum status st = ST_OK;
     for (size_t i = 0; i < f.versions.n && n < m->spec.n_versions && st != ST_USAGE; i++)
         if ((v[n] = get_version(m, item, &f, f.versions.v[i], &st, err))) n++;

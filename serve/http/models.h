@@ -45,6 +45,7 @@ struct models_item {
     atomic_bool newest_is_broken, newest_is_damaged;
     /* inside */
     bool has_warned_of_exposure;
+    bool was_unreadable; /* its folder, at the last look */
     struct skew_watch *watch; /* NULL until a version is open */
     pthread_mutex_t lock;
     struct served *versions[MODELS_MAX_VERSIONS]; /* newest first; each held */

@@ -2,6 +2,7 @@
  * a candidate. Nothing here changes the folder. */
 #include "serve/publish/served.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <math.h>
@@ -10,6 +11,8 @@
 #include <sys/stat.h>
 
 #include "common/base/notice.h"
+#include "common/base/os/presence.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/tree/flow.h"
@@ -23,16 +26,18 @@
 
 enum { OPEN_LIGHTLY = MTPS_SKIP_BIG_CHECKS | MTPS_MMAP };
 
-void served_read(const char *dir, struct served_version *out)
+void served_read(const char *dir, uint64_t number, struct served_version *out)
 {
     char path[PATH_MAX];
     struct bundle *b;
     struct stat file;
     const char *job;
-    uint64_t number = bundle_newest_version(dir);
     snprintf(path, sizeof path, "%s/%" PRIu64 "/" BUNDLE_FILE, dir, number);
     *out = (struct served_version){.is_exported = true};
-    if (stat(path, &file) != 0) return;
+    if (shared_file_stat(path, &file) != 0) {
+        if (!presence_is_absent(errno)) out->number = number;
+        return;
+    }
     enum status st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, NULL);
     if (st != ST_DATA) out->number = number;
     if (st != ST_OK) return;

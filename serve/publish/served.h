@@ -17,7 +17,8 @@ struct served_version {
     bool is_exported;     /* by `mtps export`, or it cannot be read at the moment */
     double written;       /* in Unix seconds */
 };
-void served_read(const char *dir, struct served_version *out);
+/* `number` is the highest in the folder, or 0. */
+void served_read(const char *dir, uint64_t number, struct served_version *out);
 
 /* Gives a notice for each way in which the candidate would fail a request that the folder
  * answers today. Appends the header's member "retired" to `head` if the server is to accept

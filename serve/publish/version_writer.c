@@ -608,8 +608,9 @@ uint64_t version_writer_newest(const struct version_writer *w)
 
 const struct served_version *version_writer_served(struct version_writer *w)
 {
-    if (!*w->served.id || w->served.number != version_writer_newest(w)) {
-        served_read(w->folder->dir, &w->served);
+    const uint64_t newest = version_writer_newest(w);
+    if (!*w->served.id || w->served.number != newest) {
+        served_read(w->folder->dir, newest, &w->served);
         buffer_close(&w->interface); /* it may have other clients */
     }
     return &w->served;

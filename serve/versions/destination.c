@@ -15,6 +15,7 @@
 
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/scratch.h"
 #include "common/base/work.h"
 #include "common/store/lock.h"
@@ -145,7 +146,7 @@ enum status destination_check(const char *place, struct error *err)
     while (lstat(above, &(struct stat){0}) != 0 && errno == ENOENT &&
            strcmp(above, ".") != 0)
         above = dirname(above);
-    if (file_exists(above) && !file_is_dir(above))
+    if (file_exists(above) && !presence_may_be_dir(above))
         errno = ENOTDIR;
     else if (access(above, W_OK | X_OK) == 0)
         return ST_OK;
@@ -196,9 +197,19 @@ void destination_close(struct destination *d)
 
 /* ---- the versions that are there ---- */
 
+/* While the folder cannot be listed, its last listing holds, so that no number is used again. */
+static uint64_t newest_in_folder(const struct destination *d)
+{
+    uint64_t newest;
+    struct error why;
+    if (version_folder_newest(d->folder.dir, &newest, &why) == ST_OK) return newest;
+    presence_warn(&why, "it may have newer versions than this command knows");
+    return d->known.newest;
+}
+
 uint64_t destination_newest(const struct destination *d)
 {
-    if (!d->is_temporary) return bundle_newest_version(d->folder.dir);
+    if (!d->is_temporary) return newest_in_folder(d);
     return d->index.n_versions ? d->index.versions[0].number : 0;
 }
 

@@ -2,7 +2,7 @@
  * job's generation at an address still needs. */
 #include <string.h>
 
-#include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "serve/versions/destination.h"
 
 /* The published versions from before the upload that stay. */
@@ -14,7 +14,8 @@ static bool is_in_local_folder(const struct destination *d, const char *object)
 {
     char path[PATH_MAX];
     const char *name = strchr(object, '/') + 1;
-    return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || file_exists(path);
+    return bucket_join(path, d->folder.dir, name, NULL) != ST_OK ||
+           presence_may_exist(path);
 }
 
 /* The local folder vouches for the parts of this generation, so a version that it lacks must go.

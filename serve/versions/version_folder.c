@@ -9,6 +9,7 @@
 
 #include "common/base/containers/sets.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 
@@ -84,6 +85,20 @@ enum status version_folder_list(const char *dir, struct version_numbers *out,
     return ST_OK;
 }
 
+enum status version_folder_newest(const char *dir, uint64_t *out, struct error *err)
+{
+    const char **names;
+    size_t n;
+    *out = 0;
+    TRY(presence_list(dir, &names, &n, err));
+    while (n--) {
+        const uint64_t version = bundle_version_of(names[n]);
+        if (version > *out) *out = version;
+    }
+    mem_free(names);
+    return ST_OK;
+}
+
 bool version_folder_has_part(const struct version_folder *f, const char *id)
 {
     char path[PATH_MAX];
@@ -128,7 +143,7 @@ enum status version_folder_commit(const struct version_folder *f, const char *te
                                   uint64_t version, struct error *err)
 {
     char path[PATH_MAX];
-    if (file_is_dir(version_folder_parts(f, path))) TRY(file_fsync(path, err));
+    if (presence_may_be_dir(version_folder_parts(f, path))) TRY(file_fsync(path, err));
     TRY(file_fsync(temp, err));
     if (file_rename_new(temp, version_folder_version(f, version, path)))
         return file_fsync(f->dir, err);
@@ -152,8 +167,7 @@ static enum status remove_entries(const char *dir, entry_test *goes, const void 
     char path[2 * PATH_MAX];
     const char **names;
     size_t n;
-    if (!file_exists(dir)) return ST_OK;
-    TRY(file_list(dir, &names, &n, err));
+    TRY(presence_list(dir, &names, &n, err));
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         snprintf(path, sizeof path, "%s/%s", dir, names[i]);
@@ -221,6 +235,7 @@ struct known_version {
     size_t n_parts;
     bool is_published; /* false: it was exported, cannot be read, or is gone */
     bool is_damaged;   /* so its parts are unknown */
+    bool is_hidden;    /* it cannot be read now, and may need any part or base */
     bool stays;
 };
 
@@ -230,18 +245,24 @@ void known_versions_close(struct known_versions *known)
     mem_free(known->v);
 }
 
-/* A damaged version needs nothing. This fails only if a second attempt may succeed. */
+/* A damaged version needs nothing. This fails only for lack of memory. */
 static enum status read_version(const struct version_folder *f, uint64_t number,
                                 struct known_version *v, struct error *err)
 {
     char path[PATH_MAX];
     struct bundle *b;
     struct part_ids ids;
+    struct error why;
     *v = (struct known_version){.number = number};
-    if (!file_exists(version_folder_bundle(f, number, path))) return ST_OK;
-    enum status st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, err);
+    if (!presence_may_exist(version_folder_bundle(f, number, path))) return ST_OK;
+    enum status st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, &why);
+    if (st == ST_NOMEM) return error_set(err, st, "%s", why.text);
     v->is_damaged = st == ST_DATA;
-    if (st != ST_OK) return st == ST_DATA ? ST_OK : st;
+    v->is_hidden = st != ST_OK && !v->is_damaged && presence_may_exist(path);
+    if (v->is_hidden)
+        presence_warn(&why, "old versions and their parts pile up "
+                            "until this version is readable or removed");
+    if (st != ST_OK) return ST_OK;
     bool is_valid = version_parts_list(b, &ids, NULL) == ST_OK;
     if (!is_valid) ids.n = 0;
     v->is_published = is_valid && node_get(b->header, PARTS_OF_ROWS);
@@ -266,11 +287,12 @@ static enum status update_known(const struct version_folder *f,
 {
     struct version_numbers all;
     TRY(version_folder_list(f->dir, &all, err));
-    struct known_versions now = {.v = mem_array(all.n + 1, sizeof *now.v)};
+    struct known_versions now = {.v = mem_array(all.n + 1, sizeof *now.v),
+                                 .newest = all.n ? all.v[0] : 0};
     enum status st = now.v ? ST_OK : mem_error(err, f->dir, all.n * sizeof *now.v);
     for (size_t i = 0; now.v && st == ST_OK && i < all.n; i++) {
         struct known_version *before = find_known(known, all.v[i]);
-        if (before) {
+        if (before && !before->is_hidden) {
             now.v[i] = *before;
             before->parts = NULL;
         } else {
@@ -324,6 +346,7 @@ static enum status remove_others(const struct version_folder *f,
             base->stays = true;
     }
     for (struct known_version *v = known->v; v < end; v++) {
+        if (v->stays && v->is_hidden) return ST_OK;
         if (v->stays) continue;
         TRY(remove_version(f, v->number, err));
         v->n_parts = 0;
@@ -353,6 +376,7 @@ enum status version_folder_trim(const struct version_folder *f,
     if (known->n && known->v[0].is_damaged) return ST_OK;
     for (size_t i = 0, newer = 0; i < known->n; i++) {
         struct known_version *v = &known->v[i];
+        if (v->is_hidden) return ST_OK;
         v->stays = !v->is_published || newer < keep;
         newer += v->is_published;
     }

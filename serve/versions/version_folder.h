@@ -42,6 +42,9 @@ struct version_numbers {
 /* ST_NOINPUT if the folder cannot be opened. *out is empty after a failure. */
 enum status version_folder_list(const char *dir, struct version_numbers *out,
                                 struct error *err) MUST_USE;
+/* The highest version, or 0 if the folder is absent or has none. Fails if it cannot be listed. */
+enum status version_folder_newest(const char *dir, uint64_t *out,
+                                  struct error *err) MUST_USE;
 bool version_folder_has_part(const struct version_folder *f, const char *id);
 /* Verifies all checksums of a file. With an id, the file must also hold that part. */
 enum status version_folder_check(const char *path, const char *id,
@@ -71,7 +74,7 @@ enum status version_folder_remove_damaged(const struct version_folder *f,
                                           struct error *err) MUST_USE;
 
 /* The next two functions remove versions, but never the base of one that stays. Then they remove
- * the parts that no version names. */
+ * the parts that no version names. They warn of a version that cannot be read, and keep all that it may need. */
 typedef bool version_filter(void *arg, uint64_t version);
 enum status version_folder_keep(const struct version_folder *f, version_filter *is_wanted,
                                 void *arg, struct error *err) MUST_USE;
@@ -79,6 +82,7 @@ enum status version_folder_keep(const struct version_folder *f, version_filter *
 struct known_versions {
     struct known_version *v; /* [n] the highest first */
     size_t n;
+    uint64_t newest; /* at the last listing */
 };
 void known_versions_close(struct known_versions *known);
 /* Keeps the newest `keep` published versions, all exported ones, and the parts in in_use, which may
