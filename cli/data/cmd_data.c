@@ -219,16 +219,13 @@ static enum status run_prepare(const struct args *a, const struct settings *s,
 /* The ranks have the roles of a training. */
 static enum status prepare_by_all(const struct args *a, struct job *j, struct error *err)
 {
-    const struct data_cfg *data = &j->settings->data;
     const struct team team = crew_team(&j->crew);
-    enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
-    TRY(job_agree(j, st, "creating the data cache folder", err));
-    TRY(start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err));
+    TRY(start_check_cache(j, err));
     struct args own = *a;
     own.team = &team;
     own.net = j->net;
     own.threads = threads_size(j->threads);
-    if (!j->is_server) st = run_prepare(&own, j->settings, err);
+    const enum status st = j->is_server ? ST_OK : run_prepare(&own, j->settings, err);
     return st == ST_PEER ? st : job_agree(j, st, "preparing data", err);
 }
 

@@ -102,10 +102,7 @@ static enum status check_cache(struct job *j, struct error *err)
     if (data->one_pass && !data->eval.files.n && !data->valid.source.files.n &&
         !j->settings->pretrain.settings && !j->settings->holdout)
         return ST_OK;
-    enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
-    TRY(job_agree(j, st, "creating the data cache folder", err));
-    return start_check_shared(j, data->cache, "the folder of prepared data (data.cache)",
-                              err);
+    return start_check_cache(j, err);
 }
 
 enum status place_check_hosts(struct job *j, struct error *err)

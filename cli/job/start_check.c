@@ -16,6 +16,7 @@
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/base/os/file.h"
+#include "data/prepared/cache/catalog.h"
 
 /* In seconds: how long a network file system may take to show a new file, and how much
  * the clocks of two hosts may differ. */
@@ -120,6 +121,17 @@ enum status start_check_shared(struct job *j, const char *dir, const char *what,
     if (j->leader && file_remove_tree(folder, NULL) != ST_OK)
         log_line(LOG_WARN, "job", "%s cannot be removed", folder);
     return seen ? job_agree(j, st, what, err) : st;
+}
+
+enum status start_check_cache(struct job *j, struct error *err)
+{
+    const char *cache = j->settings->data.cache;
+    enum status st = j->leader ? file_mkdirs(cache, err) : ST_OK;
+    st = job_agree(j, catalog_hint(err, st), "creating the data cache folder", err);
+    if (st == ST_OK)
+        st =
+            start_check_shared(j, cache, "the folder of prepared data (data.cache)", err);
+    return catalog_hint(err, st);
 }
 
 /* ---- clocks ---- */

@@ -15,4 +15,7 @@ enum status start_check_shared(struct job *j, const char *dir, const char *what,
  * Collective. */
 enum status start_check_clocks(struct job *j, struct error *err) MUST_USE;
 
+/* Collective. Creates data.cache, and checks that all hosts share it. */
+enum status start_check_cache(struct job *j, struct error *err) MUST_USE;
+
 #endif

@@ -120,7 +120,7 @@ enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad,
         *out = d;
     else
         dataset_close(d);
-    return st;
+    return catalog_hint(err, st);
 }
 
 void dataset_close(struct dataset *d)

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,6 +14,8 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
+#include "common/base/os/presence.h"
+#include "common/base/os/shared_file.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
@@ -34,13 +37,33 @@ static int lock_folder(const char *folder, enum file_lock_mode how)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/.lock", folder);
-    return lock_file(path, O_RDWR | O_CREAT, how);
+    const int fd = lock_file(path, O_RDWR | O_CREAT, how);
+    /* The file may be another user's, and a shared lock needs only reading. */
+    const bool may_read = fd < 0 && errno == EACCES && how != FILE_LOCK_EXCLUSIVE;
+    return may_read ? lock_file(path, O_RDONLY, how) : fd;
+}
+
+/* The error may come from another rank, so only its text has the reason. */
+enum status catalog_hint(struct error *err, enum status st)
+{
+    if (!err || (st != ST_CANTCREATE && st != ST_IO)) return st;
+    if (!strstr(err->text, strerror(EACCES)) && !strstr(err->text, strerror(EPERM)))
+        return st;
+    return error_hint(err, st,
+                      "set data.cache to a folder of your own, "
+                      "or ask the cache's owner to make it writable for you");
 }
 
 enum status catalog_enter(const char *folder, int *lock, struct error *err)
 {
     TRY(file_mkdirs(folder, err));
     *lock = lock_folder(folder, FILE_LOCK_SHARED_WAITING);
+    if (*lock < 0 && errno == EACCES && access(folder, W_OK) == 0) {
+        struct error why;
+        error_set(&why, ST_IO, "%s/.lock: cannot open it: %s", folder, strerror(EACCES));
+        presence_warn(&why, "cleaning this cache now would end the job, "
+                            "so set data.cache to a folder of your own");
+    }
     atomic_file_sweep(folder);
     return ST_OK;
 }
@@ -63,7 +86,7 @@ void catalog_add(struct dataset *d)
      * the raw files had a shorter path then. */
     struct stat info;
     struct buffer stored = {0};
-    if (!stat(d->path, &info) &&
+    if (!shared_file_stat(d->path, &info) &&
         ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
         (void)utimensat(AT_FDCWD, d->path, NULL, 0);
     else
@@ -87,6 +110,7 @@ struct catalog_files {
     struct cached_file *v; /* sorted by name */
     size_t n;
     bool unknown_users; /* a data set is in use, but its list cannot be read */
+    bool has_hidden;    /* a file cannot be examined, and may be such a list */
 };
 
 /* The folder may hold the user's files, too. Those of mtps are named by hashes. */
@@ -123,7 +147,15 @@ static enum status list_files(struct catalog *c, struct error *err)
         char path[PATH_MAX];
         struct stat info;
         path_of(c, names[i], path);
-        if (!is_ours(names[i]) || lstat(path, &info) || !S_ISREG(info.st_mode)) continue;
+        if (!is_ours(names[i])) continue;
+        if (lstat(path, &info) != 0) {
+            if (c->files->has_hidden || presence_is_absent(errno)) continue;
+            presence_warn_of(path, errno,
+                             "nothing is deleted from this cache until it is readable");
+            c->files->has_hidden = true;
+            continue;
+        }
+        if (!S_ISREG(info.st_mode)) continue;
         c->files->v[c->files->n++] =
             (struct cached_file){names[i], (uint64_t)info.st_size, info.st_mtime, 0};
         c->bytes += (uint64_t)info.st_size;
@@ -301,10 +333,11 @@ static void trim_catalog(struct trimming *t)
 
 enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct error *err)
 {
-    if (!file_exists(folder)) return ST_OK;
+    if (!presence_is_found(folder, "nothing is deleted from this cache")) return ST_OK;
     int lock = lock_folder(folder, FILE_LOCK_EXCLUSIVE);
     if (lock < 0 && errno != EWOULDBLOCK)
-        return file_error(ST_CANTCREATE, err, "cannot lock the cache", folder);
+        return catalog_hint(
+            err, file_error(ST_CANTCREATE, err, "cannot lock the cache", folder));
     if (lock < 0) {
         error_set(err, ST_BUSY, "%s: a job is preparing data in this cache", folder);
         return error_hint(err, ST_BUSY, "try again when that job has started to train");
@@ -320,9 +353,9 @@ enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct e
         t.status = error_hint(
             err, ST_BUSY, "try again when that job has ended, or as the user who ran it");
     }
-    if (t.status == ST_OK) trim_catalog(&t);
+    if (t.status == ST_OK && !c.files->has_hidden) trim_catalog(&t);
     if (!trim->dry_run) atomic_file_sweep(folder);
     catalog_close(&c);
     close(lock);
-    return t.status;
+    return catalog_hint(err, t.status);
 }

@@ -54,4 +54,7 @@ struct catalog_trim {
 enum status catalog_trim(const char *folder, struct catalog_trim *trim,
                          struct error *err) MUST_USE;
 
+/* If writing to the cache has failed for lack of permission, sets a hint that names data.cache. Gives st back. */
+enum status catalog_hint(struct error *err, enum status st);
+
 #endif

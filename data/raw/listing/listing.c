@@ -12,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
+#include "common/base/os/presence.h"
 #include "data/raw/listing/names.h"
 
 struct walk {
@@ -59,16 +60,21 @@ static enum status report(const struct walk *w, enum status st, const struct err
 }
 
 /* Reports that w->path cannot be read. Files come and go in a followed folder, and a glob
- * passes over what is not there or belongs to others, as in a shell. */
+ * passes over what is not there or, with a warning, what belongs to others. */
 static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, int code,
                               struct error *err)
 {
     struct error why;
-    bool is_missing = code == ENOENT || code == ENOTDIR;
+    bool is_missing = presence_is_absent(code);
     /* A prefix exists only while there are objects below it. */
     bool may_vanish = !is_root || address_is(w->path);
     if (w->l->followed && is_missing && may_vanish) return ST_OK;
-    if (!w->l->followed && by_glob && (is_missing || code == EACCES)) return ST_OK;
+    if (!w->l->followed && by_glob && (is_missing || code == EACCES)) {
+        if (!strstr(w->path, "lost+found")) /* every disk has one, which is root's */
+            presence_warn_of(*w->path ? w->path : ".", code,
+                             "the pattern leaves out any files there");
+        return ST_OK;
+    }
     return report(w, storage_error(*w->path ? w->path : ".", code, &why), &why, err);
 }
 

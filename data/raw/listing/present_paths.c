@@ -19,7 +19,7 @@ static struct settings *read_newer(const char *config, const char *checkpoint)
     struct error ignored;
     size_t bytes;
     snprintf(path, sizeof path, "%s/../../config.yaml", checkpoint);
-    if (!strstr(checkpoint, "checkpoints/") || !file_exists(path)) return NULL;
+    if (!strstr(checkpoint, "checkpoints/")) return NULL;
     if (file_read_all(path, &text, &bytes, MOST_BYTES, &ignored) != ST_OK) return NULL;
     const bool is_newer = strcmp(text, config) != 0 &&
                           settings_parse(text, path, NULL, 0, &run, &ignored) == ST_OK;

@@ -17,6 +17,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_calls.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/remote/remote.h"
 #include "data/raw/listing/storage_objects.h"
@@ -50,7 +51,11 @@ bool storage_has(const char *folder, const char *name)
     char path[2 * PATH_MAX];
     if (address_is(folder)) return objects_has(folder, name);
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    return access(path, F_OK) == 0; /* listing the folder has refreshed its names */
+    /* Listing the folder has refreshed its names. */
+    if (access(path, F_OK) == 0) return true;
+    return !presence_is_absent(errno) &&
+           presence_is_found(path,
+                             "if it is the log of a table, deleted rows may be read");
 }
 
 static int resolve_local(const char *path, char out[PATH_MAX])
@@ -115,7 +120,7 @@ static const struct dirent *next_entry(DIR *dir)
 static int list_local(const char *path, struct storage_folder *out)
 {
     const struct dirent *e;
-    DIR *dir = opendir(path);
+    DIR *dir = presence_open_dir(path);
     if (!dir) return errno;
     while ((e = next_entry(dir))) {
         const char *name = arena_strdup(&out->arena, e->d_name);
@@ -149,7 +154,7 @@ bool storage_has_entries(const char *path)
     struct storage_info info;
     if (address_is(path))
         return !objects_stat(path, &info) && info.kind == STORAGE_FOLDER;
-    DIR *dir = opendir(path);
+    DIR *dir = presence_open_dir(path);
     if (!dir) return false;
     bool found = next_entry(dir) != NULL;
     closedir(dir);

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/os/presence.h"
+
 enum { DELTA, HUDI, PAIMON, ICEBERG, SPARK, N_FORMATS };
 enum { DELTA_DIGITS = 20, LOG_PATH = PATH_MAX + 64 };
 
@@ -40,7 +42,12 @@ static bool has_format(const char *folder, const struct table_format *format)
     if (format != &formats[ICEBERG]) return true;
     struct storage_folder log;
     bool found = false;
-    list_log(format, folder, &log);
+    char path[LOG_PATH];
+    snprintf(path, sizeof path, "%s/%s", folder, format->log);
+    const int code = storage_list(path, &log);
+    if (code)
+        presence_warn_of(path, code,
+                         "if it is the log of a table, deleted rows may be read");
     for (size_t i = 0; i < log.n && !found; i++)
         found = strstr(log.v[i].name, ".metadata.json") != NULL;
     storage_folder_close(&log);
