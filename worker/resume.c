@@ -52,10 +52,8 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
     snprintf(dir, sizeof dir, "%s/checkpoints", run_dir);
     size_t skipped = 0;
     *path = NULL;
-    if (file_is_dir(dir)) {
-        TRY(ckpt_sweep(dir, err));
-        TRY(ckpt_newest_to_resume(dir, warn_skipped, &skipped, path, err));
-    }
+    TRY(ckpt_sweep(dir, err));
+    TRY(ckpt_newest_to_resume(dir, warn_skipped, &skipped, path, err));
     if ((*path || skipped) && mode == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: %s already contains checkpoints",
                   dir);

@@ -9,6 +9,7 @@
 #include "cli/job/holdout.h"
 #include "cli/job/scoring.h"
 #include "cli/report/run_page.h"
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "common/store/ckpt/state_parts.h"
 #include "worker/calibrate/calibrator.h"
@@ -123,7 +124,9 @@ static enum status checkpoints_dir(const char *run_dir, char out[PATH_MAX],
     int n = snprintf(out, PATH_MAX, "%s/checkpoints", run_dir);
     if (n < 0 || n >= PATH_MAX)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", run_dir);
-    if (!file_is_dir(out)) return ST_OK;
+    bool is_taken;
+    if (presence_find_dir(out, &is_taken, err) != ST_OK) return ST_CANTCREATE;
+    if (!is_taken) return ST_OK;
     error_set(err, ST_CANTCREATE, "%s: already contains checkpoints", run_dir);
     return error_hint(err, ST_CANTCREATE, "name another folder with -o");
 }

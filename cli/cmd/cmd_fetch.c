@@ -8,6 +8,7 @@
 #include "cli/cli.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "serve/versions/bucket_cache.h"
 #include "serve/infer/bundle.h"
 
@@ -85,8 +86,8 @@ static enum status check_folder(const char *dir, struct error *err)
     const char **names;
     size_t n;
     TRY(bucket_join(mark, dir, BUCKET_FILES_MARK, err));
-    if (!file_is_dir(dir) || file_exists(mark)) return ST_OK;
-    TRY(file_list(dir, &names, &n, err));
+    if (file_exists(mark)) return ST_OK;
+    TRY(presence_list(dir, &names, &n, err));
     mem_free(names);
     if (!n) return ST_OK;
     error_set(err, ST_CANTCREATE,

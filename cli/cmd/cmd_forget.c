@@ -12,6 +12,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/os/presence.h"
 #include "common/base/text/number.h"
 #include "common/base/text/raw_text.h"
 #include "common/store/earlier_run.h"
@@ -200,7 +201,7 @@ static enum status open_newest(const char *run_dir, struct ckpt **out, struct er
 {
     char folder[PATH_MAX], *path = NULL;
     snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
-    if (file_is_dir(folder)) TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
+    TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
     if (!path) {
         error_set(err, ST_NOINPUT, "%s: has no valid checkpoint", run_dir);
         return error_hint(err, ST_NOINPUT, "name the run directory of a trained model");
@@ -360,7 +361,7 @@ static void warn_of_earlier_training(const char *run_dir, const char *name)
 {
     char folder[PATH_MAX];
     snprintf(folder, sizeof folder, "%s/%s/checkpoints", run_dir, name);
-    if (file_is_dir(folder))
+    if (presence_may_be_dir(folder))
         log_line(
             LOG_WARN, "forget",
             "%s/%s is a separate run and still has the ids; run mtps forget on it too",

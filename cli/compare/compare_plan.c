@@ -12,6 +12,7 @@
 #include "cli/job/inherit.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
+#include "common/base/os/presence.h"
 #include "common/config/auto_epochs.h"
 #include "common/config/auto_weight.h"
 #include "common/config/config.h"
@@ -467,7 +468,7 @@ enum status planner_check_run(struct planner *p, const struct compare_cell *cell
     const char *dir = run_dir(p->c, cell->id, seed);
     const char *path = dir ? arena_printf(a, "%s/cell.yaml", dir) : NULL;
     if (!path) return no_memory(p->err);
-    if (!file_exists(path)) return ST_OK;
+    if (!presence_is_found(path, "the settings of this run are not checked")) return ST_OK;
     struct compare_cell seeded;
     TRY(cell_with(p, cell, &(struct widths){0}, &seeded));
     TRY(planner_add_set(p, &seeded, arena_printf(a, "seed=%llu", (unsigned long long)seed)));

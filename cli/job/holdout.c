@@ -9,6 +9,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/check/splits.h"
 #include "common/config/load/open_keys.h"
@@ -29,7 +30,7 @@ static const char *path_of(const struct settings *s, const char *name, char out[
 bool holdout_has_begun(const struct settings *s)
 {
     char path[PATH_MAX];
-    return file_exists(path_of(s, "config.yaml", path));
+    return presence_may_exist(path_of(s, "config.yaml", path));
 }
 
 /* The folder is renamed first, so that a kill leaves no half of it in its place. */
@@ -38,7 +39,7 @@ static enum status discard(const char *folder, struct error *err)
     char aside[PATH_MAX];
     snprintf(aside, sizeof aside, "%s.discarded", folder);
     TRY(file_remove_tree(aside, err));
-    if (!file_exists(folder)) return ST_OK;
+    if (!presence_may_exist(folder)) return ST_OK;
     if (!file_rename_new(folder, aside))
         return file_error(ST_IO, err, "cannot be removed", folder);
     return file_remove_tree(aside, err);
@@ -162,8 +163,7 @@ static enum status find_first_reached(const struct settings *s, struct reached *
                                       struct error *err)
 {
     char folder[PATH_MAX], *path = NULL;
-    if (file_is_dir(path_of(s, "checkpoints", folder)))
-        TRY(ckpt_newest(folder, NULL, NULL, &path, err));
+    TRY(ckpt_newest(path_of(s, "checkpoints", folder), NULL, NULL, &path, err));
     enum status st = find_reached(s->holdout, path, out, err);
     mem_free(path);
     return st;
@@ -226,6 +226,10 @@ static enum status start_again(const struct settings *s, const struct reached *r
             "data.holdout: the run began with another hot_start than the first training now has, "
             "so the metrics may not describe the run's model");
     if (!holdout_has_begun(s)) return ST_OK;
+    if (presence_is_unreadable(
+            s->holdout->run_dir,
+            "the first training is kept, and resumes if its settings allow that"))
+        return ST_OK;
     log_line(LOG_INFO, "train", "%s has other settings, so it starts again",
              s->holdout->run_dir);
     return discard(s->holdout->run_dir, err);

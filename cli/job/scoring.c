@@ -10,6 +10,7 @@
 #include "cli/job/input_format.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/launcher.h"
@@ -132,7 +133,7 @@ static bool run_has(const char *checkpoint, const char *name)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/../../%s", checkpoint, name);
-    return access(path, F_OK) == 0;
+    return presence_may_exist(path);
 }
 
 enum status scoring_use_first_training(struct scoring_args *a, char **path, struct settings **settings,

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/journal.h"
 
@@ -75,7 +76,7 @@ static enum status copy_part(const char *from, const char *to, const char *name,
     size_t n;
     TRY(join(from, name, old, err));
     TRY(join(to, name, new, err));
-    if (!file_exists(old) || file_exists(new)) return ST_OK;
+    if (!presence_may_exist(old) || file_exists(new)) return ST_OK;
     TRY(file_read_all(old, &text, &n, MOST_COPIED_BYTES, err));
     enum status st = file_write_atomic(new, text, n, err);
     mem_free(text);
@@ -137,7 +138,9 @@ enum status earlier_run_finish_move(const char *run_dir, struct error *err)
 {
     char leaving[PATH_MAX], inside[PATH_MAX];
     TRY(join(run_dir, LEAVING, leaving, err));
-    if (!file_is_dir(leaving)) return ST_OK;
+    bool has_begun;
+    TRY(presence_find_dir(leaving, &has_begun, err));
+    if (!has_begun) return ST_OK;
     TRY(join(run_dir, "earlier", inside, err));
     TRY(gather(run_dir, leaving, err));
     if (!put_beside(run_dir, leaving))
@@ -152,8 +155,7 @@ static enum status find_checkpoint(const char *run_dir, const char *name, bool *
     const char **names;
     size_t n;
     TRY(join(run_dir, name, folder, err));
-    if (!file_is_dir(folder)) return ST_OK;
-    TRY(file_list(folder, &names, &n, err));
+    TRY(presence_list(folder, &names, &n, err));
     while (n--) *found |= !strncmp(names[n], "step-", strlen("step-"));
     mem_free(names);
     return ST_OK;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 
 #define POSITION_PREFIX "journal "
@@ -252,7 +253,7 @@ enum status history_checkpoints(const char *run_dir, struct kept_checkpoint **ou
     const char **names = NULL;
     size_t n_names = 0;
     snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
-    if (file_is_dir(folder)) TRY(file_list(folder, &names, &n_names, err));
+    TRY(presence_list(folder, &names, &n_names, err));
     *out = mem_array(n_names + 1, sizeof **out);
     *n = 0;
     for (size_t i = 0; *out && i < n_names; i++) {

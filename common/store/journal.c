@@ -18,6 +18,7 @@
 #include "common/base/os/append_file.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/store/earlier_run.h"
 
 #define CHECK_FORMAT ",\"check\":\"%016" PRIx64 "\"}"
@@ -81,7 +82,7 @@ static enum status list_files(const char *run_dir, uint64_t **firsts, size_t *n,
     const char **names = NULL;
     size_t n_names = 0;
     folder_path(run_dir, folder);
-    if (file_exists(folder)) TRY(file_list(folder, &names, &n_names, err));
+    TRY(presence_list(folder, &names, &n_names, err));
     *firsts = mem_array(n_names + 1, sizeof **firsts);
     *n = 0;
     for (size_t i = 0; *firsts && i < n_names; i++)
@@ -92,14 +93,23 @@ static enum status list_files(const char *run_dir, uint64_t **firsts, size_t *n,
     return *firsts ? ST_OK : mem_error(err, folder, n_names * sizeof **firsts);
 }
 
+/* Whether the run directory lists a journal, which is all that is known of one that cannot be read. */
+static bool is_listed(const char *run_dir)
+{
+    const char **names;
+    size_t n;
+    bool found = false;
+    if (file_list(run_dir, &names, &n, NULL) != ST_OK) return false;
+    while (n--) found |= !strcmp(names[n], JOURNAL_FOLDER);
+    mem_free(names);
+    return found;
+}
+
 bool journal_exists(const char *run_dir)
 {
-    char folder[PATH_MAX];
     uint64_t *firsts;
     size_t n;
-    folder_path(run_dir, folder);
-    if (!file_is_dir(folder) || list_files(run_dir, &firsts, &n, NULL) != ST_OK)
-        return false;
+    if (list_files(run_dir, &firsts, &n, NULL) != ST_OK) return is_listed(run_dir);
     mem_free(firsts);
     return n > 0;
 }

@@ -7,6 +7,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/presence.h"
 #include "common/config/settings.h"
 #include "common/math/optim.h"
 #include "common/store/ckpt/ckpt_attach.h"
@@ -306,7 +307,9 @@ static enum status write_checkpoint(struct importing *g, char **path, struct err
     struct ckpt_save *save;
     const struct ckpt_import *spec = g->spec;
     snprintf(dir, sizeof dir, "%s/checkpoints", spec->run_dir);
-    if (file_is_dir(dir)) {
+    bool is_taken;
+    if (presence_find_dir(dir, &is_taken, err) != ST_OK) return ST_CANTCREATE;
+    if (is_taken) {
         error_set(err, ST_CANTCREATE,
                   "%s: this folder already contains checkpoints", spec->run_dir);
         return error_hint(err, ST_CANTCREATE, "choose another output folder with -o");

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/pass_file.h"
@@ -73,8 +74,9 @@ struct request request_next(const char *run_dir)
     size_t n;
     struct request request = {.kind = REQUEST_NONE};
     request_path(run_dir, "", "", folder);
-    if (!file_is_dir(folder) || file_list(folder, &names, &n, NULL) != ST_OK)
-        return request;
+    struct error why;
+    if (presence_list(folder, &names, &n, &why) != ST_OK)
+        presence_warn(&why, "rollbacks and other requests wait until it is readable");
     for (size_t i = 0; i < n && request.kind == REQUEST_NONE; i++) {
         const char *suffix = strrchr(names[i], '.');
         if (suffix && !strcmp(suffix, ".json"))

@@ -262,7 +262,7 @@ static enum status check_before_journal(const char *run_dir, struct error *err)
     struct ckpt *c = NULL;
     struct journal_position at;
     snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
-    if (file_is_dir(folder)) TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
+    TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
     if (!path) return ST_OK;
     enum status st = ckpt_open(path, false, &c, err);
     if (st == ST_OK && !journal_position_of(c, &at))
@@ -319,7 +319,6 @@ static enum status take_own_checkpoint(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
     struct ckpt *c;
-    if (!file_is_dir(p->folder)) return ST_OK;
     TRY(ckpt_sweep(p->folder, err));
     TRY(ckpt_newest(p->folder, warn_skipped, NULL, &s->checkpoint, err));
     if (!s->checkpoint) return ST_OK;

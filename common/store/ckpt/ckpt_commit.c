@@ -1,5 +1,6 @@
 /* Making a checkpoint durable and visible: temp folder, manifest, rename. */
 #include "common/base/cpu_account.h"
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <errno.h>
@@ -316,13 +317,15 @@ static enum status settle_existing(const struct ckpt_save *s, const char *final,
     }
     char aside[CKPT_PATH];
     const char *nonce = strrchr(s->temp, '-');
-    int n = snprintf(aside, sizeof aside, "%s/.trash-%s%s", s->dir, s->name, nonce);
+    const bool stays = presence_is_unreadable(final, "this step is saved again, and the old folder is kept as "
+                                                     "unreadable-step-* until you remove it");
+    int n = snprintf(aside, sizeof aside, "%s/%s-%s%s", s->dir, stays ? "unreadable" : ".trash", s->name, nonce);
     if (n < 0 || (size_t)n >= sizeof aside)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", s->dir);
     if (shared_file_rename(final, aside))
         return error_set(err, ST_IO, "%s: cannot move the existing folder out of the way: %s", final,
                          strerror(errno));
-    remove_quietly(aside);
+    if (!stays) remove_quietly(aside);
     return ST_OK;
 }
 
@@ -377,7 +380,7 @@ static enum status publish(struct ckpt_save *s, const char *final,
             err, ST_BUSY,
             "%s: the checkpoint was not committed, because another job has taken over the run "
             "directory, or it was deleted", final);
-    if (s->replaces && file_exists(final)) {
+    if (s->replaces && presence_may_exist(final)) {
         TRY(exchange(s, final, err));
         TRY(file_fsync(s->dir, err));
         return file_remove_tree(s->temp, err);

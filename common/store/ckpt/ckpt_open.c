@@ -1,6 +1,7 @@
 /* An open checkpoint: manifest, tensors and state. */
 #include "common/base/containers/array.h"
 #include "common/base/cpu_account.h"
+#include "common/base/os/presence.h"
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_internal.h"
@@ -130,7 +131,7 @@ static enum status base_path(const struct ckpt *c, char out[CKPT_PATH], struct e
     }
     int n = snprintf(out, CKPT_PATH, "%s/../%s", c->path, base);
     if (n <= 0 || n >= CKPT_PATH) return error_set(err, ST_NOINPUT, "%s: the path is too long", c->path);
-    if (file_is_dir(out)) return ST_OK;
+    if (presence_may_be_dir(out)) return ST_OK;
     error_set(err, ST_NOINPUT, "%s: this incremental checkpoint needs its base %s, which is not "
                                "in the same folder", c->path, base);
     return error_hint(err, ST_NOINPUT, "copy %s into the same folder; `mtps ckpt merge` then "

@@ -2,6 +2,7 @@
  * holds only plain groups and datasets, each under exactly one name. */
 #include "common/store/h5/h5_internal.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -10,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 
 /* ---- files ---- */
@@ -96,7 +98,9 @@ static herr_t check_link(hid_t group, const char *name, const H5L_info_t *info, 
 static enum status open_checked(struct h5 *f, struct error *err)
 {
     struct stat s;
-    if (shared_file_stat(f->path, &s) || !S_ISREG(s.st_mode))
+    const bool is_found = shared_file_stat(f->path, &s) == 0;
+    if (!is_found && !presence_is_absent(errno)) return file_error(ST_NOINPUT, err, "cannot read it", f->path);
+    if (!is_found || !S_ISREG(s.st_mode))
         return error_set(err, ST_NOINPUT, "%s: no such file", f->path);
     f->bytes = (uint64_t)s.st_size;
     hid_t access = access_list();

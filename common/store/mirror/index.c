@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/remote/remote.h"
 #include "common/store/sha256.h"
 
@@ -183,7 +184,7 @@ enum status marker_read(const char *run_dir, struct mirror_marker **out,
     size_t n;
     snprintf(path, sizeof path, "%s/" MARKER_FILE, run_dir);
     *out = NULL;
-    if (!file_exists(path)) return ST_OK;
+    if (!presence_may_exist(path)) return ST_OK;
     TRY(file_read_all(path, &text, &n, MOST_MARKER_BYTES, err));
     enum status st = codec_parse(&MARKER_CODEC, (struct text){text, n}, out, err);
     mem_free(text);

@@ -12,6 +12,7 @@
 
 #include "common/base/os/file.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/presence.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/journal.h"
 
@@ -41,7 +42,7 @@ static enum status list(const struct scan *s, const char *folder, const char ***
     *names = NULL;
     *n = 0;
     TRY(join(s->run_dir, folder, path, err));
-    return file_exists(path) ? file_list(path, names, n, err) : ST_OK;
+    return presence_list(path, names, n, err);
 }
 
 /* ---- files ---- */
@@ -240,7 +241,7 @@ static enum status add_checkpoint(struct scan *s, const char *step, struct error
                                               : keep_copy(s, step, err);
         manifest_close(&m);
     } else if (st != ST_NOMEM) {
-        st = file_is_dir(folder) ? keep_copy(s, step, err) : ST_OK;
+        st = presence_may_be_dir(folder) ? keep_copy(s, step, err) : ST_OK;
     }
     TRY(st);
     return mirror_stamp(path, &bytes) == before ? ST_OK : has_changed(s, name, err);

@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/unique.h"
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
@@ -32,9 +33,8 @@ static bool has_checkpoint(const char *run_dir)
     size_t n;
     bool found = false;
     snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
-    if (!file_is_dir(folder)) return false;
     /* A folder that cannot be read must not be taken for an empty one, and be overwritten. */
-    if (file_list(folder, &names, &n, NULL) != ST_OK) return true;
+    if (presence_list(folder, &names, &n, NULL) != ST_OK) return true;
     while (n--) found |= !strncmp(names[n], "step-", strlen("step-"));
     mem_free(names);
     return found;

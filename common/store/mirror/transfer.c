@@ -9,6 +9,7 @@
 #include "common/base/background.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/remote/remote.h"
 #include "common/store/ckpt/indexed_file.h"
 #include "common/store/ckpt/manifest.h"
@@ -258,7 +259,7 @@ static enum status prune(const char *run_dir, const char *name,
     if (mirror_files_find(files, name, 0)) return ST_OK;
     TRY(manifest_path(run_dir, name, path, sizeof path, err));
     snprintf(inner, sizeof inner, "%s/", name);
-    bool stays = strcmp(name, JOURNAL_FOLDER) != 0 && file_is_dir(path) &&
+    bool stays = strcmp(name, JOURNAL_FOLDER) != 0 && presence_may_be_dir(path) &&
                  mirror_files_under(files, inner);
     if (!stays) return file_remove_tree(path, err);
     TRY(file_list(path, &names, &n, err));
