@@ -1,13 +1,11 @@
 #include "cli/hints/shell_command.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/base/text/shell_quote.h"
 #include "common/config/settings.h"
 
-/* Whether the text has only letters, digits and these signs. */
 void shell_put_word(struct buffer *b, const char *word)
 {
     buffer_puts(b, " ");
