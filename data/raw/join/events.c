@@ -50,9 +50,9 @@ struct events {
     struct batch_of_events *batches;
     size_t n_batches, max_batches;
     struct time_span complete;
-    struct time_spans unknown;
+    struct time_spans unknown, doubtful;
     bool is_finished;
-    _Atomic uint64_t n_unmatchable, n_uncovered;
+    _Atomic uint64_t n_unmatchable, n_uncovered, n_doubted;
 };
 
 enum status events_create(const struct join_cfg *cfg, const char *const *names, size_t n,
@@ -72,36 +72,50 @@ enum status events_create(const struct join_cfg *cfg, const char *const *names, 
     return ST_OK;
 }
 
-static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
+static struct read_warning about_rows(const struct events *e, uint64_t n_rows)
 {
     const char *flag = e->cfg->events.flag;
-    const struct read_warning w = {.subject = flag || !e->n_names ? flag : e->names[0],
-                                   .path = e->cfg->source.files.v[0],
-                                   .count = n_rows};
-    read_warn(w, WARNED_COUNT
+    return (struct read_warning){.subject = flag || !e->n_names ? flag : e->names[0],
+                                 .path = e->cfg->source.files.v[0],
+                                 .count = n_rows};
+}
+
+static void warn_of_doubted(const struct events *e, uint64_t n_rows)
+{
+    read_warn(about_rows(e, n_rows), WARNED_COUNT
+              " rows fall into a silence of the event log " WARNED_PATH STRETCHES_DOUBT);
+}
+
+static void warn_of_uncovered(const struct events *e, uint64_t n_rows)
+{
+    read_warn(about_rows(e, n_rows), WARNED_COUNT
               " rows get no labels from the event log " WARNED_PATH
               ", because it has no events around their time: "
               "it begins later, ends earlier or has a gap; " STRETCHES_ADVICE);
 }
 
-/* The cache needs the count of each range. Other readers get one warning at their end. */
-static void count_uncovered(struct events *e)
+/* Counts a row for a warning. The cache needs the count of each range. Other readers get one warning at
+ * their end. */
+static void count_row(const struct events *e, _Atomic uint64_t *count,
+                      void (*warn)(const struct events *, uint64_t))
 {
     if (e->is_finished && read_warnings_current())
-        warn_of_uncovered(e, 1);
+        warn(e, 1);
     else
-        e->n_uncovered++;
+        ++*count;
 }
 
 void events_destroy(struct events *e)
 {
     if (!e) return;
     if (e->is_finished && e->n_uncovered) warn_of_uncovered(e, e->n_uncovered);
+    if (e->n_doubted) warn_of_doubted(e, e->n_doubted);
     for (size_t i = 0; i < e->n_batches; i++) buffer_close(&e->batches[i].cells);
     mem_free(e->v);
     mem_free(e->directory);
     mem_free(e->batches);
     mem_free(e->unknown.v);
+    mem_free(e->doubtful.v);
     mem_free(e);
 }
 
@@ -139,14 +153,28 @@ static enum status merge_new(struct events *e, struct error *err)
     return ST_OK;
 }
 
+static enum status copy_spans(struct time_spans *to, struct time_spans from,
+                              struct error *err)
+{
+    if (!ARRAY_RESIZE(to->v, from.n + 1))
+        return mem_error(err, "event log", from.n * sizeof *to->v);
+    for (to->n = 0; to->n < from.n; to->n++) to->v[to->n] = from.v[to->n];
+    return ST_OK;
+}
+
+enum status events_set_doubtful(struct events *e, struct time_spans silences,
+                                struct error *err)
+{
+    return copy_spans(&e->doubtful, silences, err);
+}
+
 enum status events_index(struct events *e, struct time_span period,
                          struct time_spans unknown, struct error *err)
 {
     unsigned bits = 1;
     while ((size_t)2 << bits < e->n) bits++;
     size_t n_slots = (size_t)1 << bits;
-    if (!ARRAY_RESIZE(e->directory, n_slots + 1) ||
-        !ARRAY_RESIZE(e->unknown.v, unknown.n + 1))
+    if (!ARRAY_RESIZE(e->directory, n_slots + 1))
         return mem_error(err, "event log", n_slots * sizeof *e->directory);
     TRY(merge_new(e, err));
     e->n_sorted = e->n;
@@ -157,9 +185,7 @@ enum status events_index(struct events *e, struct time_span period,
             if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* its neighbours may be new */
     }
     e->complete = period;
-    for (e->unknown.n = 0; e->unknown.n < unknown.n; e->unknown.n++)
-        e->unknown.v[e->unknown.n] = unknown.v[e->unknown.n];
-    return ST_OK;
+    return copy_spans(&e->unknown, unknown, err);
 }
 
 /* ---- finding ---- */
@@ -217,17 +243,17 @@ static void mark_used(struct events *e, uint32_t first, uint32_t end)
     }
 }
 
-static bool is_outside_gaps(const struct events *e, double time)
+static bool is_outside(struct time_spans spans, double time)
 {
-    size_t low = 0, high = e->unknown.n;
+    size_t low = 0, high = spans.n;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (e->unknown.v[middle].last <= time)
+        if (spans.v[middle].last <= time)
             low = middle + 1;
         else
             high = middle;
     }
-    return low == e->unknown.n || time <= e->unknown.v[low].first;
+    return low == spans.n || time <= spans.v[low].first;
 }
 
 static const struct logged_event *earliest(struct events *e, struct moment row)
@@ -247,18 +273,25 @@ static bool is_complete(const struct events *e, double time)
 
 bool events_cover(const struct events *e, double time)
 {
-    return is_complete(e, time) && is_outside_gaps(e, time);
+    return is_complete(e, time) && is_outside(e->unknown, time);
+}
+
+bool events_doubt(const struct events *e, double time)
+{
+    return !is_outside(e->doubtful, time) && events_cover(e, time);
 }
 
 enum event_match events_find(struct events *e, struct moment row, struct text *texts,
                              struct raw_field *fields, double *happened)
 {
     bool complete = row.key && is_complete(e, row.time);
-    bool known = complete && is_outside_gaps(e, row.time);
+    bool known = complete && is_outside(e->unknown, row.time);
     const struct logged_event *found = known ? earliest(e, row) : NULL;
     enum event_match match = !known ? EVENT_UNKNOWN : found ? EVENT_FOUND : EVENT_NONE;
     if (isnan(row.time) || (!row.key && events_cover(e, row.time))) e->n_unmatchable++;
-    if (!known && complete) count_uncovered(e);
+    if (!known && complete) count_row(e, &e->n_uncovered, warn_of_uncovered);
+    if (known && e->is_finished && events_doubt(e, row.time))
+        count_row(e, &e->n_doubted, warn_of_doubted);
     if (happened) *happened = found ? found->at.time : (double)(known ? INFINITY : NAN);
     get_cells(e, found, match, texts, fields);
     return match;
@@ -524,6 +557,7 @@ static enum status index_finished(struct events *e, struct time_stretches stretc
     const struct time_span always = {-INFINITY, INFINITY};
     struct time_spans unknown =
         stretches_unlabelled(stretches, cfg->early, cfg->wait, arena);
+    TRY(events_set_doubtful(e, stretches_doubtful(stretches, arena), err));
     TRY(arena_status(arena, "event log", err));
     stretches_unite(&unknown, always);
     e->is_finished = true;

@@ -82,4 +82,10 @@ uint64_t events_take_unmatchable(struct events *e);
 /* Whether the table has all events of a row at this time. */
 bool events_cover(const struct events *e, double time);
 
+/* Copies the result of stretches_doubtful(), which changes no label. */
+enum status events_set_doubtful(struct events *e, struct time_spans silences,
+                                struct error *err) MUST_USE;
+/* Whether a row at this time lies in one of those silences, and is covered all the same. */
+bool events_doubt(const struct events *e, double time);
+
 #endif

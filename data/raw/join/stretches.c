@@ -144,6 +144,7 @@ static struct silences find_silences(struct time_stretches sorted, struct arena 
             all.spans.v[all.spans.n++] = x;
         all.log.last = fmax(all.log.last, sorted.v[i].last);
     }
+    all.chance_length = EVENTS_MISSED * mean_distance(sorted);
     all.common_length = common_length(&all, arena);
     return all;
 }
@@ -163,11 +164,16 @@ static struct time_span silence_at(const struct silences *all, double time)
     return is_silent ? all->spans.v[low] : (struct time_span){time, time};
 }
 
-/* Whether at least half of the nearby days or weeks are silent at the same time. */
-static bool recurs(const struct silences *all, struct time_span x, double period)
+/* MOSTLY means at least half of them, but not all. */
+enum recurrence { RARELY, MOSTLY, ALWAYS };
+
+/* How many of the nearby days or weeks are silent at the same time. */
+static enum recurrence recurs(const struct silences *all, struct time_span x,
+                              double period)
 {
     enum { NEARBY = 3 };
-    /* A weekend with a lost Monday differs from other weekends by more than a fifth. */
+    /* Two silences match if one covers four fifths of the other. So a weekend with a lost Monday does not
+     * match other weekends. */
     const double slack = fmax(length_of(x) / 5, all->chance_length);
     int n_compared = 0, n_silent = 0;
     for (int k = -NEARBY; k <= NEARBY && length_of(x) < 1.1 * period; k++) {
@@ -181,7 +187,15 @@ static bool recurs(const struct silences *all, struct time_span x, double period
         n_silent += fmin(other.last, then.last) - fmax(other.first, then.first) >=
                     length_of(x) - slack;
     }
-    return n_silent > 0 && 2 * n_silent >= n_compared;
+    if (!n_silent || 2 * n_silent < n_compared) return RARELY;
+    return n_silent < n_compared ? MOSTLY : ALWAYS;
+}
+
+/* A silence without its ends, where a working log may have had no event by chance. */
+static struct time_span inner_part(const struct silences *all, struct time_span x)
+{
+    return (struct time_span){x.first + all->chance_length / 2,
+                              x.last - all->chance_length / 2};
 }
 
 /* The times of the rows that a long silence leaves without a label. */
@@ -190,13 +204,12 @@ static struct time_span rows_of_silence(const struct silences *all, struct time_
 {
     const double most_factor =
         1.75; /* a lost day doubles the silence between two dates */
-    if (recurs(all, x, DAY_S) || recurs(all, x, WEEK_S))
+    if (recurs(all, x, DAY_S) != RARELY || recurs(all, x, WEEK_S) != RARELY)
         return (struct time_span){x.first + early, x.last - wait};
     /* This may be a holiday or an outage. Only an outage has rows in it, and the warning
      * about those rows then reveals it. */
     if (length_of(x) < fmin(wait, most_factor * all->common_length))
-        return (struct time_span){x.first + all->chance_length / 2,
-                                  x.last - all->chance_length / 2};
+        return inner_part(all, x);
     return (struct time_span){x.first - wait, x.last + early};
 }
 
@@ -208,9 +221,8 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
     rows.v[rows.n++] = (struct time_span){-INFINITY, INFINITY};
     if (!s.n) return rows;
     qsort(s.v, s.n, sizeof *s.v, compare_firsts);
-    struct silences all = find_silences(s, arena);
-    const double mean = mean_distance(s), edge = EVENTS_AT_EDGE * mean;
-    all.chance_length = EVENTS_MISSED * mean;
+    const struct silences all = find_silences(s, arena);
+    const double edge = EVENTS_AT_EDGE * mean_distance(s);
     /* At both ends only a whole window counts, because the windows of the first and last rows
      * of any sound log reach beyond its events. */
     rows.v[0].last = all.log.first - edge - wait;
@@ -219,6 +231,21 @@ struct time_spans stretches_unlabelled(struct time_stretches s, double early, do
             rows.v[rows.n++] = rows_of_silence(&all, all.spans.v[i], early, wait);
     rows.v[rows.n++] = (struct time_span){all.log.last + edge + early, INFINITY};
     return rows;
+}
+
+struct time_spans stretches_doubtful(struct time_stretches s, struct arena *arena)
+{
+    struct time_spans found = {arena_take(arena, s.n + 1, sizeof *found.v), 0};
+    if (!found.v || !s.n) return found;
+    qsort(s.v, s.n, sizeof *s.v, compare_firsts);
+    const struct silences all = find_silences(s, arena);
+    for (size_t i = 0; i < all.spans.n; i++) {
+        const struct time_span x = all.spans.v[i];
+        if (length_of(x) > all.chance_length && recurs(&all, x, DAY_S) == RARELY &&
+            recurs(&all, x, WEEK_S) == MOSTLY)
+            found.v[found.n++] = inner_part(&all, x);
+    }
+    return found;
 }
 
 static int compare_spans(const void *a, const void *b)

@@ -13,6 +13,10 @@
 /* Ends the warnings about rows without a label. */
 #define STRETCHES_ADVICE                                                                 \
     "if the log was only quiet, give it hourly heartbeats (rows with a time but no key)"
+/* Follows the name of the event log in the warnings about the rows of stretches_doubtful(). */
+#define STRETCHES_DOUBT                                                                  \
+    ", which counts as weekly closing hours although only some weeks have it; "          \
+    "if events were lost, these rows are false negatives, so restore the events or leave out the rows; " STRETCHES_ADVICE
 
 struct time_list {
     double *v;
@@ -33,6 +37,10 @@ bool stretches_overlap(struct time_stretches s, struct time_span period);
  * empty. The stretches are sorted here. The arena is as above. */
 struct time_spans stretches_unlabelled(struct time_stretches s, double early, double wait,
                                        struct arena *arena);
+/* The silences that count as weekly closing hours, although a nearby week has events at that time. They
+ * may be outages, but their rows keep their labels. The spans are in order and apart. The stretches and
+ * the arena are as above. */
+struct time_spans stretches_doubtful(struct time_stretches s, struct arena *arena);
 /* Sorts and unites the spans, and keeps those that overlap the period. */
 void stretches_unite(struct time_spans *s, struct time_span period);
 

@@ -244,7 +244,7 @@ static const struct shop {
     {"an outage beside a long one", 7, 7, 24, 1, {{30, 35}, {48, 120}}, 6 + 73},
 };
 
-static double unlabelled_hours(const struct shop *shop)
+static struct time_list events_of(const struct shop *shop)
 {
     enum { IN_HOUR = 60, ON_DATE = 50 };
     const int in_day = shop->open_hours ? shop->open_hours * IN_HOUR + 1 : ON_DATE;
@@ -258,6 +258,12 @@ static double unlabelled_hours(const struct shop *shop)
                 is_lost |= shop->lost[k].first < hour && hour < shop->lost[k].last;
             if (!is_lost) times.v[times.n++] = T0 + 3600 * hour;
         }
+    return times;
+}
+
+static double unlabelled_hours(const struct shop *shop)
+{
+    struct time_list times = events_of(shop);
     struct time_spans rows = stretches_unlabelled(stretches_find(&times, NULL, &arena), 0,
                                                   3600 * shop->wait, &arena);
     stretches_unite(&rows, (struct time_span){times.v[0], times.v[times.n - 1]});
@@ -272,6 +278,34 @@ static void test_closing_hours_are_no_outages(UNUSED void **state)
     for (size_t i = 0; i < sizeof shops / sizeof *shops; i++) {
         const double hours = unlabelled_hours(&shops[i]);
         if (hours != shops[i].unlabelled) fail_msg("%s: %g hours", shops[i].story, hours);
+    }
+}
+
+static void expect_doubtful(const struct shop *shop, size_t n)
+{
+    struct time_list times = events_of(shop);
+    const size_t found =
+        stretches_doubtful(stretches_find(&times, NULL, &arena), &arena).n;
+    arena_close(&arena);
+    if (found != n) fail_msg("%s: %zu silences", shop->story, found);
+}
+
+static void test_silences_of_only_some_weeks_are_doubtful(UNUSED void **state)
+{
+    static const struct {
+        struct shop shop;
+        size_t n;
+    } cases[] = {
+        {{"two of three weeks", 21, 7, 24, 48, {{72, 96}, {240, 264}}, 0}, 2},
+        {{"two weeks apart", 21, 7, 24, 48, {{72, 96}, {408, 432}}, 0}, 2},
+        {{"between nights", 21, 7, 14, 48, {{71, 95}, {239, 263}}, 0}, 2},
+        {{"between weekends", 19, 5, 8, 72, {{47, 71}, {215, 239}}, 0}, 2},
+        {{"every week", 21, 7, 24, 48, {{72, 96}, {240, 264}, {408, 432}}, 0}, 0}};
+    for (size_t i = 0; i < sizeof shops / sizeof *shops; i++)
+        expect_doubtful(&shops[i], 0);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        expect_doubtful(&cases[i].shop, cases[i].n);
+        assert_true(unlabelled_hours(&cases[i].shop) == 0);
     }
 }
 
@@ -298,6 +332,7 @@ int main(void)
         TEST(test_rows_outside_a_finished_log_have_no_label),
         cmocka_unit_test(test_a_sparse_log_and_heartbeats_leave_no_gaps),
         cmocka_unit_test(test_closing_hours_are_no_outages),
+        cmocka_unit_test(test_silences_of_only_some_weeks_are_doubtful),
         cmocka_unit_test(test_a_few_wrong_times_are_no_part_of_a_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -166,8 +166,10 @@ struct log_use event_log_take_used(struct event_log *l, struct time_list rows,
     struct log_use use = {.id = arena_strdup(arena, ledger_id(l->cfg).text)};
     use.batches.v = arena_take(arena, read.n + 1, sizeof *use.batches.v);
     l->tally.unknown_rows += events_take_unmatchable(l->table);
-    for (size_t i = 0; i < rows.n; i++)
+    for (size_t i = 0; i < rows.n; i++) {
         l->tally.unknown_rows += !events_cover(l->table, rows.v[i]);
+        l->n_doubted += events_doubt(l->table, rows.v[i]);
+    }
     for (size_t i = 0; use.batches.v && i < read.n; i++) {
         if (!read.v[i].hash) continue;
         const struct events_used used =
@@ -200,6 +202,12 @@ struct event_tally event_log_report(struct event_log *l, uint64_t pass)
                "because the log has stalled or does not cover their time, or because the "
                "rows lack a key or time; " STRETCHES_ADVICE,
                pass, t.unknown_rows, t.log);
+    if (l->n_doubted)
+        notice(NOTICE_LABELS_UNKNOWN,
+               "pass %" PRIu64 ": %" PRIu64
+               " rows fall into a silence of the event log %s" STRETCHES_DOUBT,
+               pass, l->n_doubted, t.log);
+    l->n_doubted = 0;
     l->tally = (struct event_tally){0};
     return t;
 }

@@ -37,6 +37,7 @@ struct event_log {
     struct error mismatch; /* of the last file that lacked a configured column */
     struct events *table;
     struct event_tally tally;
+    uint64_t n_doubted; /* rows of this pass for which events_doubt() holds */
     struct arena arena;
 };
 

@@ -162,10 +162,11 @@ static bool is_missing(const struct event_log *l, size_t i, struct time_span per
     return !is_superseded;
 }
 
-/* Rows get no label if they lie in a gap of the log, or if they need a file that is not held. */
+/* Rows get no label if they lie in a gap of the log, or if they need a file that is not held.
+ * `doubtful` gets the result of stretches_doubtful(). */
 static struct time_spans find_unknown(const struct event_log *l, struct time_span period,
                                       struct time_span keep, double began,
-                                      struct arena *arena)
+                                      struct time_spans *doubtful, struct arena *arena)
 {
     const struct events_cfg *cfg = &l->cfg->events;
     const struct event_batches read = event_log_state(l).batches;
@@ -191,6 +192,7 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
         rows.v[0].last = all.v[0].first + cfg->early;
     for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
     if (unknown.v) stretches_unite(&unknown, period);
+    *doubtful = stretches_doubtful(all, arena);
     arena_close(&scratch);
     return unknown;
 }
@@ -255,8 +257,10 @@ enum status event_log_plan(struct event_log *l, const struct event_request *r,
                                   .until = fmax(rows.last + cfg->wait, LEDGER_NEVER),
                                   .keep = keep};
     out->until = fmin(out->until, complete);
+    struct time_spans doubtful;
     out->unknown = find_unknown(l, (struct time_span){out->from, out->until}, keep,
-                                fmin(most_from, r->began), arena);
+                                fmin(most_from, r->began), &doubtful, arena);
+    TRY(events_set_doubtful(l->table, doubtful, err));
     out->batches = hand_over_taken(l, arena);
     return arena_status(arena, "event log", err);
 }
