@@ -106,14 +106,20 @@ bool name_tells_place(const char *name)
            !has_word(name, other_ones) && !name_tells_reaction(name);
 }
 
-bool name_tells_origin(const char *name)
+bool name_tells_creation(const char *name)
 {
     WORD_LIST(origins, "release", "released", "releasedate", "publish", "published",
               "publication", "pubdate", "upload", "uploaded", "launch", "launched",
               "listed", "founded", "signup", "register", "registered", "registration",
-              "reg", "join", "joined", "since", "birth", "birthday", "birthdate", "born",
-              "dob", "install", "installed", "first");
+              "reg", "join", "joined", "birth", "birthday", "birthdate", "born", "dob",
+              "install", "installed");
     return has_word(name, origins);
+}
+
+bool name_tells_origin(const char *name)
+{
+    WORD_LIST(beginnings, "first", "since");
+    return name_tells_creation(name) || has_word(name, beginnings);
 }
 
 bool name_tells_time_of_event(const char *name)

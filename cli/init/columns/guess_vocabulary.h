@@ -32,6 +32,8 @@ bool name_tells_place(const char *name);
 bool name_tells_future(const char *name);
 /* Whether a date with this name may be the one on which an item or a user appeared. */
 bool name_tells_origin(const char *name);
+/* The same, but without names such as first_sale, which may tell when an outcome began. */
+bool name_tells_creation(const char *name);
 /* Whether a time has a bare name such as `date`, or one such as `event_time`. */
 bool name_tells_time_of_event(const char *name);
 /* Whether it is the name of a week, a month or a longer period, such as week_no. */

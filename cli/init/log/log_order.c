@@ -3,7 +3,10 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
+#include "cli/init/log/offered_date.h"
 #include "cli/init/times/times.h"
+
+const char log_offered_date[] = "a date whose gaps may reveal the label";
 
 static bool is_in_most_rows(const struct log_reading *l, const struct event_column *c)
 {
@@ -321,13 +324,25 @@ static bool is_attribute(struct log_reading *l, const struct guess_column *colum
     return is_fixed_by(l, &l->item, c) || !is_of_event(l, c);
 }
 
-/* In a log without a time, such a date stays a feature. That of a last visit may reveal the label. */
+/* Whether an attribute is the date on which the item appeared. */
+static bool is_creation_of_item(struct log_reading *l, const struct guess_column *c)
+{
+    if (!l->item.c || !name_tells_creation(c->name)) return false;
+    if (c->join) return guess_find(l->g, c->join->keys.v[0]) == l->item.c->column;
+    return is_fixed_by(l, &l->item, event_table_find(&l->table, c));
+}
+
+/* In a log without a time, the date of an item or a user stays a feature, unless it may reveal the label.
+ * That of a last visit may, and so may gaps: only buyers have the date of a first purchase. */
 static void settle_other_time(struct log_reading *l, struct guess_column *c,
                               bool has_time)
 {
     if (!has_time && !name_tells_future(c->name) &&
-        (times_cover_rows(c) || name_tells_origin(c->name)) && is_attribute(l, c))
+        (times_cover_rows(c) || name_tells_origin(c->name)) && is_attribute(l, c)) {
+        if (!times_cover_rows(c) && !is_creation_of_item(l, c))
+            guess_leave_out(c, log_offered_date);
         return;
+    }
     guess_leave_out(c, times_cover_rows(c) ? "another timestamp than that of the row"
                                            : "a timestamp that is missing in some rows");
 }

@@ -12,6 +12,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/roles.h"
+#include "cli/init/log/offered_date.h"
 #include "cli/init/impressions/survey.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/times/times.h"
@@ -447,16 +448,28 @@ static bool is_date_feature(const struct guess *g, const struct guess_column *c)
     return c->kind == GUESS_TIME && !g->when && !g->retrieval;
 }
 
+static void write_date(struct guess *g, const struct guess_column *c, const char *before, struct buffer *b)
+{
+    text_entry(b, before, guess_feature_name(g, c), "");
+    text_entry(b, ", expr: ", guess_print(g, c->time == TIME_OTHER ? "%s + 0" : "seconds(%s)",
+                                          c->formula && c->time != TIME_OTHER ? times_text(g, c) : times_expression(g, c)),
+               ", bucketize: 32}\n");
+}
+
 static void write_dates(struct guess *g, struct buffer *b)
 {
     bool first = true;
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
         if (!is_date_feature(g, c)) continue;
         introduce(&first, "Dates of the item or the user, as periods. They are not the time of the row.", b);
-        text_entry(b, "  - {name: ", guess_feature_name(g, c), "");
-        text_entry(b, ", expr: ", guess_print(g, c->time == TIME_OTHER ? "%s + 0" : "seconds(%s)",
-                                              c->formula && c->time != TIME_OTHER ? times_text(g, c) : times_expression(g, c)),
-                   ", bucketize: 32}\n");
+        write_date(g, c, "  - {name: ", b);
+    }
+    first = true;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (c->kind != GUESS_OUT || c->why != log_offered_date || g->retrieval) continue;
+        introduce(&first, "Dates with gaps are left out, because a gap may reveal the label: only buyers have a first "
+                          "purchase. To add a date that was known before the rows were logged, uncomment its line.", b);
+        write_date(g, c, "  # - {name: ", b);
     }
 }
 
