@@ -8,6 +8,7 @@
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/record.h"
 #include "worker/counters/counted_files.h"
+#include "worker/hot/plan/hot_changes.h"
 
 /* A row whose first label was corrected looks like one that is gone. */
 static const double MOST_MISSING = 0.05;
@@ -194,8 +195,32 @@ static enum status find_repeats(const struct session *s, struct scratch_facts *f
     return ST_OK;
 }
 
+/* The name of a feature of the checkpoint that the hot start lacks, or NULL. */
+static const char *removed_feature(const struct hot_changes *c)
+{
+    for (size_t old = 0; c && old < c->then->n_features; old++) {
+        size_t i = 0;
+        while (i < c->now->n_features && c->features[i].old != old) i++;
+        if (i == c->now->n_features) return c->then->features[old].name;
+    }
+    return NULL;
+}
+
+/* Names the way out for a refused hot start that has lost a feature. Later nights would be refused too. */
+static void advise_relearning(const struct session *s)
+{
+    const struct decision *skipped = decisions_find(s->spec.settings, "rows.skipped");
+    const char *feature = removed_feature(s->changes);
+    if (feature && skipped && skipped->count)
+        log_line(
+            LOG_WARN, "retrain",
+            "the new rows may be too few to make up for the removed feature %s; "
+            "to learn the old rows too, retrain once with --set hot_start.relearn=true",
+            feature);
+}
+
 /* The rows are read only while the answer depends on them. */
-enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
+static enum status find_verdict(const struct session *s, struct scratch_facts f,
                                 bool *out, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -218,5 +243,13 @@ enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
             LOG_WARN, "retrain",
             "the last retraining was not published either; one without --hot may help, "
             "but forgets the rows that data.train no longer has");
+    return ST_OK;
+}
+
+enum status from_scratch_is_due(const struct session *s, struct scratch_facts f,
+                                bool *out, struct error *err)
+{
+    TRY(find_verdict(s, f, out, err));
+    if (f.is_refused && !*out) advise_relearning(s);
     return ST_OK;
 }

@@ -33,6 +33,12 @@ skips "  and only the new day is learnt" 2000
 same "  without a warning" 0 "$(grep -c 'hot start:' "$err")"
 whole=$(scores_of served)
 restore
+expect_exit 1 "a feature that the model needs is removed" "${night[@]}" --set 'features=[user]' --set guard.tolerance=0.01
+says "  and the refusal names what may help" 'removed feature item; .* --set hot_start.relearn=true'
+expect_exit 1 "  if that is not enough" "${night[@]}" --set 'features=[user]' --set guard.tolerance=0.01 --set hot_start.relearn=true
+skips "  although all rows are learnt" 0
+same "  it is not advised again" 0 "$(grep -c 'removed feature' "$err")"
+restore
 expect_exit 75 "  stops on three ranks" ranks 3 "${removed[@]}" --servers 1 --until 5
 run "${removed[@]}"
 same "  and resumes to the same scores" "$whole" "$(scores_of served)"
