@@ -223,7 +223,7 @@ for day in "${days[@]}"; do
     previous=$from
     if [ -n "$(last_day)" ]; then
         previous=$runs/day-$(last_day)
-        [ -d "$previous" ] || fail 66 "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder"
+        [ -d "$previous" ] || fail 66 "$previous: the run directory of the last day in $table is missing" "restore it, because it has the weights and the erasures; if it is lost, see docs/serve/erasing.md"
     fi
     drop_stale "$day"
     began=$SECONDS
