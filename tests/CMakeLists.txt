@@ -86,6 +86,8 @@ mtps_add_test(lint.paths
 mtps_test_properties(lint.paths LABELS lint docs)
 mtps_add_test(lint.comparisons ${CMAKE_CURRENT_SOURCE_DIR}/lint/comparisons.py ${CMAKE_CURRENT_SOURCE_DIR})
 mtps_test_properties(lint.comparisons LABELS lint)
+mtps_add_test(lint.python_phrases ${CMAKE_CURRENT_SOURCE_DIR}/lint/python_phrases.py)
+mtps_test_properties(lint.python_phrases LABELS lint serve/python)
 mtps_add_test(lint.rules ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
 mtps_test_properties(lint.rules LABELS lint)
 mtps_add_test(lint.tidy_passes ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_tidy.py)
