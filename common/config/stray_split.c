@@ -8,7 +8,8 @@
 
 #include "common/base/log.h"
 
-/* Filters that are equal take a sample, and those of dates suit other files too. */
+/* Whether the filters divide rows by a hash, whoever wrote them. That must include every split of a draft
+ * (serve/python/mtps/splits.py). Equal filters take a sample, and those of dates suit other files too. */
 static bool are_split(const char *train, const char *eval)
 {
     if (!train || !eval || !strcmp(train, eval)) return false;

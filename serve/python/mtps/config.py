@@ -19,6 +19,7 @@ _FOLDER = os.path.join(".cache", "mtps", "configs")
 # A stored frame is recognized by its contents. As in JSON Lines, it may lack members that some training rows lack.
 _FORMATS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl", frames.SUFFIX: "jsonl"}
 _COMPRESSED = (".gz", ".zst", ".lz4", ".xz", ".bz2")
+_DRAFT_HEADER = "# Drafted by mtps init from"
 OPERATIONAL = ("log", "cluster", "checkpoint")  # sections that do not tell one train() call from another
 
 Data = Any  # a table of pandas, polars or pyarrow, a row, a path or pattern, or a list of them
@@ -319,6 +320,7 @@ class Setup:
         # The program takes no fraction beside files. splits.py removes the filters, which a begun run may need.
         changes = {**{key: None for key in split if key != "data.valid.where"}, **(changes or {})}
         self.words = arguments(config, changes, sources)
+        self._config = config
         self._yaml = json.loads(call(["config", "show", "--json", *self.words]))["text"]
         self._written = json.loads(call(["config", "get", "--written", *self.words]))
         has_table = any(map(tables.is_table, sources.values())) or _has_table([config, changes])
@@ -344,6 +346,14 @@ class Setup:
     @functools.cached_property
     def settings(self) -> Any:
         return _get_quietly(*self.words)
+
+    @functools.cached_property
+    def has_draft_header(self) -> bool:
+        """Whether the configuration itself has the first comment of a draft. A run's config.yaml has none."""
+        if isinstance(self._config, Mapping):
+            return False
+        with open(file_of(self._config), encoding="utf-8-sig", errors="replace") as file:
+            return any(line.startswith(_DRAFT_HEADER) for line in file)
 
     def sets(self, key: str) -> bool:
         """Whether the call gives this key, or a section that has it."""

@@ -271,6 +271,7 @@ class Estimator(Routing, Shorthands):
         order = [*self.tasks_, *(tasks or ())]
         own = former_names.in_keys(set, order)
         notices.reword_errors()
+        splits.expect_no_header()
         with _files.scratch() as start, self._naming_absent_inputs(rows):
             _files.write(start, self._checkpoint)
             if tasks is None:
@@ -281,6 +282,8 @@ class Estimator(Routing, Shorthands):
                 changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
             changes.update(own)
             later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
+        if run_dir:
+            splits.say_if_untested(os.fspath(run_dir), self._written({}), {**self._keys(), **own})
         later._remember_columns(rows, self)
         later._learnt_files = list(dict.fromkeys([*self._files_with_ids(), *later._learnt_files]))
         if tasks is not None:

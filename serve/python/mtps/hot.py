@@ -16,6 +16,7 @@ from mtps.program import Error, call, is_address, without_warnings
 NAME = r"[\w\x80-\U0010ffff-]+"  # of a task; \w lacks the vowel signs of scripts such as Hindi
 _WHOLE_RUN = 10**12  # steps
 _OF_AMOUNTS = ("mae", "rmse", "xauc", "gxauc")  # the metrics that no binary task has
+_PUBLISH = "follow.publish"
 # These say where and how the old job ran. With its mirror, the new run would overwrite the old one's copy.
 _OF_THE_JOB = ("run_dir", "hot_start", "follow.enabled", "checkpoint.mirror", "cluster.servers", "cluster.servers_on")
 
@@ -47,6 +48,20 @@ def config_of(run: str, home: str) -> Config:
         if home != os.getcwd() and (files := find(settings, f"{key}.files")):
             changes[f"{key}.files"] = [path if is_address(path) else os.path.join(home, path) for path in files]
     return with_changes(stored, changes)
+
+
+def without_publishing(settings: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, None]:
+    """The keys that keep a new model out of a stored run's place to publish, from which a server may be loading.
+
+    own: the caller's overrides, which may name a place"""
+    place = find(settings, _PUBLISH)
+    if not place or own.keys() & {"follow", _PUBLISH}:
+        return {}
+    notices.say(
+        f"add_task: the new model is not published, although the old run has published to {place}; "
+        f"to publish it there, pass set={ {_PUBLISH: place}!r}"
+    )
+    return {_PUBLISH: None}
 
 
 def new_files(settings: Mapping[str, Any], key: str, data: Data) -> dict[str, Any]:

@@ -290,13 +290,16 @@ class Run:
 
         label: the new tasks, as columns or as {task name: expression}
         data: the training rows; by default this run's. If they lack an old task's label, the old weights are frozen.
-        The other arguments are those of train()."""
+        The other arguments are those of train(). The new run is published only if `set` has follow.publish."""
         config = hot.config_of(self._path, self._home)
+        settings = settings_of(config)
+        splits.expect_no_header()
         data, eval, valid = map(self._rows, (data, eval, valid))
         set = former_names.in_keys(set, [*self._keys_under("tasks:"), *hot.tasks_of(label)])
-        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, {}, set, eval=eval, valid=valid)
+        keys = hot.without_publishing(settings, set)
+        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, keys, set, eval=eval, valid=valid)
         # The name tells this call from one after the folder has been trained anew.
-        stem = re.sub("-from-[0-9a-f]{6}$", "", settings_of(config, "name"))
+        stem = re.sub("-from-[0-9a-f]{6}$", "", settings["name"])
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
         return train(config, set={**changes, **set}, run_dir=run_dir, progress=progress)
 

@@ -10,12 +10,13 @@ import warnings
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from mtps import models
+from mtps import models, notices
 from mtps.config import Setup, assign, find, stored_settings, texts, unresolved
 
 Keys = Mapping[str, Any]
 _TRAIN, _EVAL, _VALID = "data.train.where", "data.eval.where", "data.valid.where"
 _FORMAT, _HOLDOUT = "data.eval.format", "data.holdout"
+_ASSUMED = "looks like the split of a draft"
 
 
 def for_run(setup: Setup, folder: str, fresh: bool, of_estimator: Optional[Keys]) -> list[str]:
@@ -28,6 +29,7 @@ def for_run(setup: Setup, folder: str, fresh: bool, of_estimator: Optional[Keys]
         if key in keys and _has_filters(stored, setup, [key], ["train"]):
             _warn(f"the run in {folder}", key, "run_dir")
             keys = {} if of_estimator else {name: value for name, value in keys.items() if name != key}
+    _say_if_assumed(setup, keys)
     return _words(keys)
 
 
@@ -38,6 +40,7 @@ def for_comparison(setup: Setup, folder: str) -> list[str]:
     if any(_has_filters(stored_settings(run), setup, list(keys), ["train", "eval", "valid"]) for run in runs):
         _warn(f"the comparison in {folder}", " and ".join(keys), "out")
         return []
+    _say_if_assumed(setup, keys)
     return _words(keys)
 
 
@@ -60,6 +63,37 @@ def for_scoring(folder: str) -> list[str]:
     return _words({_EVAL: None, "data.eval.files": _files(stored, "eval"), _FORMAT: find(stored, _FORMAT)})
 
 
+def expect_no_header() -> None:
+    """For a call that takes its configuration from a run, which has not kept the header of its draft."""
+    notices.expect(_ASSUMED)
+
+
+def say_if_untested(folder: str, written: Keys, own: Keys) -> None:
+    """For a kept run of an estimator: says so if it has no test, because for_estimator() has removed that earlier.
+
+    written: the estimator's parameter `config`
+    own: the caller's overrides"""
+    test = find(written, _HOLDOUT) or find(written, _EVAL)
+    if not _hashed(test, "==") or own.keys() & {_HOLDOUT, "data.eval"}:
+        return
+    stored = stored_settings(folder)
+    if not find(stored, _HOLDOUT) and not _files(stored, "eval"):
+        notices.say(
+            f"the run in {folder} has no test metrics, because an earlier call has removed the draft's split; "
+            f"to get them from the next call with a run_dir, pass set={ {_HOLDOUT: test}!r}"
+        )
+
+
+def _say_if_assumed(setup: Setup, keys: Keys) -> None:
+    """Names the filters that these keys remove, if the caller may have written them."""
+    removed = [key for key in (_TRAIN, _EVAL) if key in keys or key.removesuffix(".where") in keys]
+    if removed and not setup.has_draft_header:
+        notices.say(
+            f"the filter in {' and '.join(removed)} {_ASSUMED}, so it does not apply to the rows that you passed; "
+            "to keep a filter of your own, put its whole condition in parentheses"
+        )
+
+
 def _replaced(setup: Setup) -> dict[str, Any]:
     """The filters that would cut the passed rows, each with the value None."""
     dropped = [_VALID] if setup.has_drafted_validation and _is_apart(setup.settings, "valid") else []
@@ -74,13 +108,22 @@ def _replaced(setup: Setup) -> dict[str, Any]:
 
 
 def _is_drafted(setup: Setup, key: str, operator: str) -> bool:
-    """Whether the filter is one that `mtps init` writes: it hashes several columns, or the group."""
+    """Whether the filter is one that `mtps init` writes: it hashes several columns, or the group.
+
+    People also hash the group, to test on new users, so that form needs the draft's header. Only this rule removes
+    filters. If a split stays and cuts other test files, common/config/stray_split.c warns, whoever wrote it."""
     if not setup.has_filters() or setup.sets(key):
         return False
-    found = re.fullmatch(rf"hash\((.*)\) % 10 {operator} \d", str(find(setup.settings, key)))
-    if not found or re.search(r"\b(and|or)\b", re.sub("`[^`]*`", "", found[1])):
+    if not (hashed := _hashed(find(setup.settings, key), operator)):
         return False
-    return found[1].startswith("concat(") or found[1].strip("`") == str(find(setup.settings, "data.group")).strip("`")
+    is_group = hashed.strip("`") == str(find(setup.settings, "data.group")).strip("`")
+    return hashed.startswith("concat(") or (is_group and setup.has_draft_header)
+
+
+def _hashed(condition: Any, operator: str) -> Optional[str]:
+    """The X of a condition that is just `hash(X) % 10 OPERATOR DIGIT`."""
+    found = re.fullmatch(rf"hash\((.*)\) % 10 {operator} \d", str(condition))
+    return found[1] if found and not re.search(r"\b(and|or)\b", re.sub("`[^`]*`", "", found[1])) else None
 
 
 def _is_apart(settings: Keys, role: str) -> bool:

@@ -1,5 +1,8 @@
 """The cases of drafts.sh."""
 
+import ast
+import contextlib
+import io
 import json
 import os
 import pathlib
@@ -35,6 +38,34 @@ def warned(text, call):
     return result
 
 
+def said_by(call, *arguments, **options):
+    """The result of the call, and its messages."""
+    with contextlib.redirect_stderr(io.StringIO()) as said:
+        return call(*arguments, **options), said.getvalue()
+
+
+def advised_keys(said):
+    (line,) = (line for line in said.splitlines() if "pass set=" in line)
+    return ast.literal_eval(line.partition("pass set=")[2])
+
+
+def with_split(condition, header=""):
+    """A small configuration. The condition has {} in place of its operator."""
+    first.to_csv("first.csv", index=False)
+    return mtps.Config(f"""{header}
+version: 2
+data:
+  train: {{files: first.csv, where: "{condition.format("!=")}"}}
+  eval: {{files: first.csv, where: "{condition.format("==")}"}}
+  group: user_id
+features: [{{names: [user_id, item_id]}}]
+tasks: {{click: {{label: click}}}}
+model: lr
+cluster: {{threads: 1}}
+""")
+
+
+BY_GROUP, BY_ROW = "hash(user_id) % 10 {} 0", "hash(concat(user_id, item_id)) % 10 {} 0"
 first, train, test, valid = rows(1000), rows(800), rows(300), rows(200)
 draft = mtps.init(first, ["click", "like"], quick=True, progress=False)
 options = {"set": QUICK, "progress": False}
@@ -68,6 +99,53 @@ def test_which_filters_go():
     assert removed(keys={"data.eval.where": "hash(concat(price)) % 10 == 0"}, eval=test) == []
     assert removed(mtps.Config(draft.text.replace("% 10 == 0", "% 10 == 0 and price > 0")), eval=test) == []
     assert removed(mtps.Config(draft.text.replace("fraction: 0.1", "where: price > 0.9")), valid=valid) == ["valid"]
+
+
+def test_a_split_of_the_callers_stays_or_is_named():
+    header = draft.text.splitlines()[0]
+    for config, goes, is_named in (
+        (with_split(BY_GROUP), False, False),
+        (with_split(BY_GROUP, header), True, False),
+        (with_split(BY_ROW), True, True),
+        (with_split(BY_ROW, header), True, False),
+        (with_split(f"({BY_ROW})"), False, False),
+    ):
+        config.save("split.yaml")
+        both, alone = Setup("split.yaml", None, train=train, eval=test), Setup(config, None, train=train)
+        for words, said in (
+            said_by(splits.for_run, both, "absent", False, None),
+            said_by(splits.for_comparison, both, "absent"),
+            said_by(splits.for_run, alone, "absent", False, splits.for_estimator(alone, False)),
+        ):
+            assert (bool(words), "data.train.where and data.eval.where" in said) == (goes, is_named), config
+
+
+def test_a_derived_call_drops_the_split_or_the_program_warns():
+    for condition, stays in (BY_GROUP, True), (BY_ROW, False):
+        run = mtps.train(with_split(condition), progress=False)
+        added, said = said_by(run.add_task, "like", train, test, progress=False)
+        assert (added.metrics["rows"].min() < 300, learnt(added.folder) < 800, "split" in said) == (stays,) * 3, said
+
+
+def test_a_kept_run_without_a_test_says_so():
+    model = mtps.Estimator(with_split(BY_ROW)).fit(first)
+    keys = advised_keys(said_by(model.partial_fit, test, run_dir="untested")[1])
+    assert "no test" not in said_by(model.partial_fit, train, set=keys, run_dir="tested")[1]
+    assert 40 < mtps.Run("tested").metrics["rows"].min() < 120
+
+
+def test_an_added_task_is_published_only_on_request():
+    def versions():
+        return sum(name.isdecimal() for name in os.listdir("served"))
+
+    config, keys = with_split(BY_ROW), {"follow.publish": "served"}
+    run = mtps.Run(mtps.train(config, set=keys, progress=False).folder)
+    assert advised_keys(said_by(run.add_task, "like", train, progress=False)[1]) == keys
+    assert versions() == 1
+    assert "not published" not in said_by(run.add_task, "like", train, set=keys, progress=False)[1]
+    assert versions() == 2
+    mtps.Estimator(config, set=keys).fit(first).add_task(train, label="like")
+    assert versions() == 4
 
 
 def test_begun_runs_keep_their_training_rows():
@@ -140,6 +218,10 @@ test_dropped_columns_are_not_read()
 test_a_comparison_names_the_key_for_validation_rows()
 test_passed_rows_replace_the_split()
 test_which_filters_go()
+test_a_split_of_the_callers_stays_or_is_named()
+test_a_derived_call_drops_the_split_or_the_program_warns()
+test_a_kept_run_without_a_test_says_so()
+test_an_added_task_is_published_only_on_request()
 test_begun_runs_keep_their_training_rows()
 test_an_estimator_keeps_the_draft_of_its_run()
 test_an_older_run_notices_a_changed_call()
