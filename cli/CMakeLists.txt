@@ -10,7 +10,7 @@ mtps_library(cli
     cli.c options.c
     cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
     config/queries.c
-    hints/shell_command.c hints/valid_rows.c
+    hints/shell_command.c hints/train_again.c hints/valid_rows.c
     plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
@@ -20,7 +20,7 @@ add_dependencies(mtps_cli mtps_build_id)
 # The ranks of a job, and what a run decides.
 mtps_library(job
   SOURCES job/decide.c job/decide_record.c job/holdout.c job/inherit.c job/job.c job/job_shape.c job/layout.c
-    job/binding.c job/lend.c job/own_files.c job/run_files.c
+    job/binding.c job/lend.c job/own_files.c job/run_files.c job/sampled_files.c job/stale_inputs.c
   PUBLIC mtps::base mtps::config mtps::worker mtps::ps
   PRIVATE mtps::cli mtps::launch mtps::math)
 add_dependencies(mtps_job mtps_build_id)
@@ -33,7 +33,7 @@ mtps_library(eval
 
 # All of `mtps retrain` but its training.
 mtps_library(retrain
-  SOURCES retrain/broken_tables.c retrain/candidate.c retrain/counted.c retrain/from_scratch.c retrain/lost_labels.c
+  SOURCES retrain/broken_tables.c retrain/candidate.c retrain/counted.c retrain/stale_counts.c retrain/from_scratch.c retrain/lost_labels.c
     retrain/misplaced_labels.c retrain/older_run.c retrain/promotion.c retrain/reissue.c retrain/retrain_options.c
     retrain/runs.c retrain/served_tables.c retrain/survey.c retrain/unread_rows.c
   PUBLIC mtps::eval

@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/config/all_errors.h"
+#include "cli/hints/train_again.h"
 #include "cli/job/fresh.h"
 #include "cli/job/training/training.h"
 #include "common/base/mem.h"
@@ -118,6 +119,19 @@ static void warn_of_servers_on(const struct args *a, const struct job *j)
              j->settings->run_dir, a->servers_on);
 }
 
+/* `typed` is the command line, which lacks any launcher. */
+static enum status train(const struct args *a, struct buffer *typed, struct job *j,
+                         struct place *p, struct error *err)
+{
+    if (a->run.resume == RESUME_REQUIRE) buffer_puts(typed, " --resume auto");
+    const bool is_whole = !typed->failed && !j->net && !a->run.fresh_id && !a->run.is_restart;
+    const struct train_again again = train_again_fresh(is_whole ? typed->text : NULL);
+    p->start.stale = (struct stale_check){again.text, j->settings->hot_start.from};
+    const enum status st = training_run(&a->run, j, p, err);
+    p->start.stale.advice = NULL;
+    return st;
+}
+
 int cmd_train(int argc, char **argv)
 {
     struct args a = {.servers = SIZE_MAX};
@@ -125,6 +139,8 @@ int cmd_train(int argc, char **argv)
     struct error err = {0};
     struct job job;
     struct place place = {0};
+    struct buffer typed = {0}; /* parsing cuts some words apart */
+    shell_put_typed(&typed, &(struct typed_command){argc, argv, NULL}, NULL, NULL);
     signals_install(); /* before other ranks are waited for */
     lock_stop_waiting_when(signals_stopping);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
@@ -132,7 +148,8 @@ int cmd_train(int argc, char **argv)
     st = job_open_training(&job, settings, a.servers, st, &err);
     if (st == ST_OK) warn_of_servers_on(&a, &job);
     a.run.json = a.common.json;
-    if (st == ST_OK) st = training_run(&a.run, &job, &place, &err);
+    if (st == ST_OK) st = train(&a, &typed, &job, &place, &err);
+    buffer_close(&typed);
     st = job_outcome(&job, st, &err);
     if (job.leader) all_errors_tell(&a.common, true, st, &err);
     if (st == ST_STOPPED && *place.uuid)

@@ -11,6 +11,8 @@
 #include "cli/config/all_errors.h"
 #include "cli/config/from_rows.h"
 #include "cli/hints/shell_command.h"
+#include "cli/hints/train_again.h"
+#include "cli/job/stale_inputs.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
@@ -181,12 +183,33 @@ static enum status report(struct compare *c, bool say, const struct common_args 
     return st;
 }
 
+/* Warns of the first stored run that is out of date. The name of a run's folder has the digests of all its inputs,
+ * but that of one pass covers only some files. */
+static void warn_of_stale_run(struct compare *c)
+{
+    const struct train_again again = train_again_elsewhere(c->args->typed, c->out);
+    bool has_warned = false;
+    size_t prepared_cell = SIZE_MAX; /* the last one that was found not to use one pass */
+    for (const struct compare_run *r = c->runs; !has_warned && r < c->runs + c->n_runs; r++) {
+        if (r->cell == prepared_cell) continue;
+        const char *config = compare_run_file(c, r, "cell.yaml");
+        struct settings *s;
+        struct error ignored;
+        if (!config || settings_load(config, NULL, 0, &s, &ignored) != ST_OK) continue;
+        s->run_dir = r->dir; /* the comparison may have moved */
+        if (!s->data.one_pass) prepared_cell = r->cell;
+        has_warned = s->data.one_pass && stale_inputs_warn_of_run(s, (struct stale_check){.advice = again.text});
+        settings_destroy(s);
+    }
+}
+
 static enum status train(struct compare *c, const struct common_args *how, struct error *err)
 {
     struct lock *lock;
     struct error trouble;
     TRY(file_mkdirs(c->out, err));
     TRY(lock_take(c->out, LOCK_WAIT_S, &lock, err));
+    warn_of_stale_run(c);
     enum status st = compare_train(c, err);
     log_progress_end();
     bool say = st == ST_OK || compare_count(c, RUN_FAILED);

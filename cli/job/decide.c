@@ -146,7 +146,10 @@ static enum status open_checkpoint(const struct settings *s, struct run_start *s
 static enum status open_own_files(struct job *j, struct run_start *start,
                                   struct ckpt *ckpt, struct error *err)
 {
+    const struct stale_check stale =
+        start->then.is_finished ? start->stale : (struct stale_check){0};
     const struct own_files_spec spec = {.ckpt = ckpt,
+                                        .stale = stale,
                                         .refuses_new = start->needs_all_files ||
                                                        has_result(j->settings, start),
                                         .open_data = open_listed,

@@ -12,6 +12,7 @@
 #define MTPS_CLI_JOB_DECIDE_H
 
 #include "cli/job/job.h"
+#include "cli/job/stale_inputs.h"
 #include "common/config/shape.h"
 #include "worker/counters/counted_files.h"
 
@@ -34,6 +35,7 @@ struct run_start {
     bool is_pretraining;  /* its rows are others, which no list of old rows has */
     /* For `mtps retrain` (worker/counters/counted_files.h). The second is at the leader. */
     bool lists_counted_files, keeps_settings;
+    struct stale_check stale; /* applies if the run has finished */
 
     struct hot_start hot;
     struct ckpt *ckpt; /* at `resume`; on workers */

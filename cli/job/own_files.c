@@ -391,6 +391,7 @@ enum status own_files_open(struct job *j, const struct own_files_spec *spec,
         before ? ST_OK : mem_error(err, "new files", strlen(left_out_list()));
     st = job_agree(j, st, "listing the files", err);
     if (st == ST_OK) st = try_all(j, &s, err);
+    if (st == ST_OK && j->leader) stale_inputs_warn(&s.files, spec->stale);
     /* The job may go on with another run, which gets all files. */
     if (st != ST_OK && before && left_out_set(before, NULL) != ST_OK) st = ST_NOMEM;
     run_files_close(&s.files);

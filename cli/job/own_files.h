@@ -11,11 +11,13 @@
 #define MTPS_CLI_JOB_OWN_FILES_H
 
 #include "cli/job/job.h"
+#include "cli/job/stale_inputs.h"
 
 struct own_files_spec {
     /* At the leader. */
     struct ckpt *ckpt;
-    bool refuses_new; /* a new file is a mismatch too */
+    bool refuses_new;         /* a new file is a mismatch too */
+    struct stale_check stale; /* for a finished run; otherwise zeros */
     /* Collective. Gives the job a session with the files that are listed now. */
     enum status (*open_data)(struct job *j, void *arg, struct error *err);
     void *arg;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/eval/against.h"
+#include "cli/hints/train_again.h"
 #include "cli/job/lead.h"
 #include "cli/job/training/training.h"
 #include "cli/retrain/promotion.h"
@@ -24,6 +25,7 @@ struct retraining {
     bool is_final;        /* the choice of the run; see runs_choose() */
     bool is_from_scratch; /* in spite of --hot */
     uint64_t reissue;     /* the version, or 0 */
+    struct buffer typed;  /* the command line without --hot */
 };
 
 /* ---- training ---- */
@@ -95,8 +97,12 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
 {
     struct job *j = &r->job;
     const struct retrain_options *o = &r->config.options;
-    struct place place = {
-        .start = {.needs_all_files = true, .lists_counted_files = true}};
+    const bool is_whole = !r->typed.failed && !j->net && !o->is_launched;
+    const struct train_again again = train_again_with_seed(
+        is_whole ? r->typed.text : NULL, r->config.written->seed, o->hot);
+    struct place place = {.start = {.needs_all_files = true,
+                                    .lists_counted_files = true,
+                                    .stale = {again.text, r->runs.own_source}}};
     char source[PATH_MAX] = "", erased[PATH_MAX];
     const bool is_from_scratch =
         j->leader &&
@@ -292,6 +298,7 @@ int cmd_retrain(int argc, char **argv)
     bool is_worse = false;
     signals_install(); /* before other ranks are waited for */
     lock_stop_waiting_when(signals_stopping);
+    train_again_put_retrain(&r.typed, argc, argv);
     enum status st = retrain_config_read(argc, argv, &r.config, &err);
     st = job_open_training(&r.job, r.config.written, o->servers, st, &err);
     if (st == ST_OK) st = retrain(&r, &is_worse, &err);
@@ -302,5 +309,6 @@ int cmd_retrain(int argc, char **argv)
     json_decref(r.promotion.comparison);
     settings_destroy(r.settings);
     retrain_config_close(&r.config);
+    buffer_close(&r.typed);
     return code;
 }

@@ -11,6 +11,7 @@
 #include "cli/retrain/candidate.h"
 #include "cli/retrain/counted.h"
 #include "cli/retrain/reissue.h"
+#include "cli/retrain/stale_counts.h"
 #include "cli/retrain/survey.h"
 #include "common/base/cpu_account.h"
 #include "common/base/os/shared_file.h"
@@ -94,6 +95,8 @@ static enum status look_at_served(const struct work *w, struct error *err)
     w->p->version = served.number;
     if (served.number && !w->p->options->force && repeats_served_run(w))
         w->p->outcome = PROMOTION_UNCHANGED;
+    if (w->p->outcome == PROMOTION_UNCHANGED && w->p->options->counts_test)
+        stale_counts_warn(w->p->runs->served, &w->test);
     return ST_OK;
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/base/row_bytes.h"
 #include "model/blocks/block.h"
+#include "worker/hot/hot_source.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
 
@@ -159,9 +160,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
     }
     json_t *doc = json_pack("{s:s, s:s, s:I, s:o}", "from", p->path, "mode", mode_name(h),
                             "loaded", (json_int_t)p->n_loaded, "targets", targets);
-    if (doc && h->ckpt)
-        json_object_set_new(doc, "step", json_integer((json_int_t)ckpt_meta(h->ckpt)->step));
-    if (doc && h->ckpt) json_object_set_new(doc, "sha256", json_string(ckpt_sha256(h->ckpt)));
+    if (doc && h->ckpt) hot_source_describe(h->ckpt, doc);
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
     if (doc && p->advice) json_object_set_new(doc, "advice", json_string(p->advice));

@@ -174,6 +174,16 @@ def test_every_training_names_unused_columns():
     assert unused_by(model.add_task, rows.assign(price=3), rows.finish) == ["id", "price"]
 
 
+def test_a_result_of_a_retrained_source_is_called_out_of_date():
+    rows = pd.DataFrame({"video": np.arange(200) % 20, "click": np.arange(200) % 2})
+    job = config([{"name": "video"}], tasks={"click": {"label": "click"}})
+    for n in (100, 200):
+        mtps.train(job, rows[:n], run_dir="source", fresh=True, progress=False)
+        with contextlib.redirect_stderr(io.StringIO()) as said:
+            mtps.train(job, rows, set={"hot_start.from": "source"}, run_dir="stale", progress=False)
+        assert ("out of date; add fresh=True to train again\n" in said.getvalue()) == (n == 200), said.getvalue()
+
+
 def test_advice_fits_the_caller():
     rows = day(0, 20, 100)
     X = rows[["video"]].assign(copy=rows.click)
@@ -315,6 +325,7 @@ test_todays_side_tables()
 test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
 test_every_training_names_unused_columns()
+test_a_result_of_a_retrained_source_is_called_out_of_date()
 test_advice_fits_the_caller()
 test_calls_that_worked_in_the_last_release()
 test_a_task_has_the_names_of_both_releases()

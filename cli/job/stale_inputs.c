@@ -1,0 +1,87 @@
+#include "cli/job/stale_inputs.h"
+
+#include <string.h>
+
+#include "cli/job/sampled_files.h"
+#include "common/base/log.h"
+#include "common/remote/remote.h"
+#include "common/store/ckpt/ckpt_peek.h"
+#include "worker/hot/hot_source.h"
+
+/* A store that the run no longer needs must not hold its result back for long. */
+enum { STORE_PATIENCE_S = 3 };
+
+#define OUT_OF_DATE "so the result in %s is out of date; %s"
+
+/* Lists the files of the finished run in s->run_dir. Close *out also after a failure. */
+static bool open_files(const struct settings *s, struct run_files *out)
+{
+    struct ckpt *ckpt = NULL;
+    struct error ignored;
+    char *path = NULL;
+    *out = (struct run_files){0};
+    enum status st = ckpt_peek(s->run_dir, &path, &ignored);
+    if (st == ST_OK) st = ckpt_open(path, false, &ckpt, &ignored);
+    if (st == ST_OK) st = run_files_open(s, ckpt, out, &ignored);
+    ckpt_close(ckpt);
+    mem_free(path);
+    return st == ST_OK;
+}
+
+static bool warn_of_files(const struct run_files *files, const char *run_dir,
+                          const char *advice)
+{
+    struct buffer why = {0};
+    const bool have_changed = sampled_files_have_changed(files, &why);
+    if (have_changed)
+        log_line(LOG_WARN, "data", "%s: %s, " OUT_OF_DATE, settings_train_key(files->now),
+                 why.failed ? "the files have changed" : why.text, run_dir, advice);
+    buffer_close(&why);
+    return have_changed;
+}
+
+static bool warn_of_pretraining(const struct settings *s, const char *advice)
+{
+    struct run_files files;
+    if (!s->pretrain.settings) return false;
+    const bool has_changed = open_files(s->pretrain.settings, &files) &&
+                             warn_of_files(&files, s->run_dir, advice);
+    run_files_close(&files);
+    return has_changed;
+}
+
+/* A source under another path has its own warning (worker/resume.h). */
+static bool warn_of_source(const struct run_files *run, struct stale_check check)
+{
+    const char *from = run->then->hot_start.from, *run_dir = run->now->run_dir;
+    if (!check.source || !from || strcmp(check.source, from) != 0) return false;
+    if (!hot_source_has_changed(run_dir, from)) return false;
+    log_line(
+        LOG_WARN, "train",
+        "hot_start.from: %s now has another model than the run began from, " OUT_OF_DATE,
+        from, run_dir, check.advice);
+    return true;
+}
+
+bool stale_inputs_warn(const struct run_files *run, struct stale_check check)
+{
+    const struct settings *s = run->now;
+    if (!check.advice) return false;
+    /* Moved files have been accepted only because all their samples match. */
+    bool is_stale = s->data.one_pass && !run->former.moved.n &&
+                    warn_of_files(run, s->run_dir, check.advice);
+    const struct remote_patience usual =
+        remote_set_patience((struct remote_patience){.seconds = STORE_PATIENCE_S});
+    is_stale |= warn_of_pretraining(s, check.advice);
+    is_stale |= warn_of_source(run, check);
+    remote_set_patience(usual);
+    return is_stale;
+}
+
+bool stale_inputs_warn_of_run(const struct settings *s, struct stale_check check)
+{
+    struct run_files files;
+    const bool is_stale = open_files(s, &files) && stale_inputs_warn(&files, check);
+    run_files_close(&files);
+    return is_stale;
+}

@@ -1,0 +1,30 @@
+/* The check of a finished run's inputs, before its stored result is returned (docs/spec/resume-rules.md).
+ *
+ *   prepared training files, validation files,   The checkpoint's digest has their contents, so the caller has
+ *   side tables, event logs and vectors          already refused a change (own_files.h).
+ *   test files                                   They are scored again.
+ *   the files of one pass, and of pretraining    Those with a new time are compared with their recorded samples.
+ *   the source of a hot start                    Its manifest is compared (worker/hot/hot_source.h).
+ *
+ * A change in the last two rows gives a warning. An input that cannot be read gives none, because the run no longer
+ * needs it. Only the leader calls these functions. */
+#ifndef MTPS_CLI_JOB_STALE_INPUTS_H
+#define MTPS_CLI_JOB_STALE_INPUTS_H
+
+#include <stdbool.h>
+
+struct run_files;
+
+struct stale_check {
+    const char *advice; /* how to train again; NULL: nothing is checked */
+    const char *source; /* the hot_start.from that the user has named, or NULL */
+};
+
+/* Warns of each input that has changed, and returns whether one has. */
+bool stale_inputs_warn(const struct run_files *run, struct stale_check check);
+
+struct settings;
+/* The same for the run in s->run_dir, whose digest the caller has compared in its own way. */
+bool stale_inputs_warn_of_run(const struct settings *s, struct stale_check check);
+
+#endif

@@ -1,0 +1,133 @@
+#include "worker/hot/hot_source.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/os/address.h"
+#include "common/store/ckpt/ckpt_erasure.h"
+#include "common/store/ckpt/ckpt_imported.h"
+#include "common/store/ckpt/ckpt_peek.h"
+#include "common/store/earlier_run.h"
+
+void hot_source_describe(const struct ckpt *source, json_t *plan)
+{
+    const struct ckpt_meta *meta = ckpt_meta(source);
+    struct manifest m;
+    char digest[33];
+    json_object_set_new(plan, "step", json_integer((json_int_t)meta->step));
+    json_object_set_new(plan, "sha256", json_string(ckpt_sha256(source)));
+    json_object_set_new(plan, "run_uuid", json_string(meta->run_uuid));
+    if (manifest_read(ckpt_path(source), &m, NULL) != ST_OK) return;
+    digest_hex(&m.digest, digest);
+    json_object_set_new(plan, "digest", json_string(digest));
+    manifest_close(&m);
+}
+
+json_t *hot_source_read_plan(const char *run_dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/hot_start.json", run_dir);
+    return json_load_file(path, 0, NULL);
+}
+
+/* An erasure changes a manifest's hashes, but keeps its step and its run_uuid. */
+enum likeness { SAME_MODEL, SAME_IF_ERASED, OTHER_MODEL };
+
+static bool plan_has(const json_t *plan, const char *key, const char *value)
+{
+    const char *stored = json_string_value(json_object_get(plan, key));
+    return stored && !strcmp(stored, value);
+}
+
+/* Plans up to release 0.5.0 have only the step, and those up to 0.12.0 also the SHA-256. */
+static enum likeness compare_manifest(const json_t *plan, const struct manifest *m)
+{
+    char digest[33];
+    digest_hex(&m->digest, digest);
+    if ((uint64_t)json_integer_value(json_object_get(plan, "step")) != m->meta.step)
+        return OTHER_MODEL;
+    if (!json_object_get(plan, "sha256") || plan_has(plan, "sha256", m->sha256) ||
+        plan_has(plan, "digest", digest))
+        return SAME_MODEL;
+    const bool may_be_same_run = !json_object_get(plan, "run_uuid") ||
+                                 plan_has(plan, "run_uuid", m->meta.run_uuid);
+    const bool is_import = !strcmp(m->meta.run_uuid, CKPT_IMPORT_UUID);
+    return may_be_same_run && !is_import ? SAME_IF_ERASED : OTHER_MODEL;
+}
+
+static enum likeness compare_checkpoint(const json_t *plan, const char *path)
+{
+    struct manifest m;
+    if (manifest_read(path, &m, NULL) != ST_OK) return SAME_MODEL;
+    const enum likeness likeness = compare_manifest(plan, &m);
+    manifest_close(&m);
+    return likeness;
+}
+
+static bool lacks_erasure(const char *path)
+{
+    struct ckpt *c;
+    struct error ignored;
+    if (ckpt_open(path, false, &c, &ignored) != ST_OK) return false;
+    const bool lacks =
+        ckpt_read_state(c, &ignored) == ST_OK && !ckpt_last_erasure(c).mark;
+    ckpt_close(c);
+    return lacks;
+}
+
+/* Whether a hot start would load another model today. This opens the checkpoint, and fetches one at an address. */
+static bool would_load_other(const json_t *plan, const char *from)
+{
+    char *path;
+    struct error ignored;
+    if (ckpt_resolve_to_load(from, NULL, NULL, &path, &ignored) != ST_OK) return false;
+    const enum likeness likeness = compare_checkpoint(plan, path);
+    const bool is_other =
+        likeness == OTHER_MODEL || (likeness == SAME_IF_ERASED && lacks_erasure(path));
+    mem_free(path);
+    return is_other;
+}
+
+/* With --fresh, a run may begin from the earlier run of its own directory or mirror. These now hold the run itself. */
+static bool is_own_checkpoint(const char *run_dir, const char *path)
+{
+    char own_path[PATH_MAX];
+    const char *name = strrchr(path, '/');
+    struct manifest own, found;
+    snprintf(own_path, sizeof own_path, "%s/checkpoints%s", run_dir, name ? name : "");
+    if (manifest_read(own_path, &own, NULL) != ST_OK) return false;
+    bool is_own = false;
+    if (manifest_read(path, &found, NULL) == ST_OK) {
+        is_own = !strcmp(own.sha256, found.sha256);
+        manifest_close(&found);
+    }
+    manifest_close(&own);
+    return is_own;
+}
+
+static bool has_changed(const json_t *plan, const char *run_dir, const char *from)
+{
+    char *path, moved[PATH_MAX];
+    struct error ignored;
+    if (earlier_run_find(run_dir, from, false, moved)) return false;
+    if (ckpt_peek(from, &path, &ignored) != ST_OK) return false;
+    const enum likeness likeness = compare_checkpoint(plan, path);
+    const bool is_same = likeness == SAME_MODEL || is_own_checkpoint(run_dir, path);
+    mem_free(path);
+    if (is_same) return false;
+    /* A download may take minutes, so it is left for plans that cannot tell an erasure from a new run. */
+    if (address_is(from) &&
+        (likeness == OTHER_MODEL || json_object_get(plan, "run_uuid")))
+        return likeness == OTHER_MODEL;
+    return would_load_other(plan, from);
+}
+
+bool hot_source_has_changed(const char *run_dir, const char *from)
+{
+    json_t *plan = hot_source_read_plan(run_dir);
+    const bool has = json_integer_value(json_object_get(plan, "loaded")) &&
+                     has_changed(plan, run_dir, from);
+    json_decref(plan);
+    return has;
+}

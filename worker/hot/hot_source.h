@@ -1,0 +1,19 @@
+/* Identifies the model that a hot start began from, by the members of RUN/hot_start.json. */
+#ifndef MTPS_WORKER_HOT_HOT_SOURCE_H
+#define MTPS_WORKER_HOT_HOT_SOURCE_H
+
+#include <jansson.h>
+
+#include "common/store/ckpt/ckpt.h"
+
+/* Adds those members to a plan. */
+void hot_source_describe(const struct ckpt *source, json_t *plan);
+
+/* Reads the plan of a run's hot start (a new reference), or gives NULL. */
+json_t *hot_source_read_plan(const char *run_dir);
+
+/* Whether `from` now stands for another model than the run began from. An erasure makes no other model, nor does a
+ * new training with the same bits. It is false if the source cannot be read, or if it is the run itself. */
+bool hot_source_has_changed(const char *run_dir, const char *from);
+
+#endif
