@@ -18,9 +18,11 @@
 set -uo pipefail
 
 requeue() { # a busy controller lets requests time out
+    local id=$SLURM_JOB_ID # in the last task of an array, this number means all tasks
+    [ -z "${SLURM_ARRAY_TASK_ID:-}" ] || id=${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID
     for pause in 0 1 4 15 40; do
         sleep "$pause"
-        if [ "$signalled" = 1 ] || scontrol requeue "$SLURM_JOB_ID"; then return; fi
+        if [ "$signalled" = 1 ] || scontrol requeue "$id"; then return; fi
     done
     echo "error: Slurm did not requeue the job; submit it again to resume" >&2
 }
