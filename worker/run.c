@@ -352,7 +352,7 @@ static enum status publish_result(void *result_model, struct error *err)
     const struct result_model *model = result_model;
     struct train_run *r = model->run;
     struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = model->step,
-                                      .skew = &r->skew, .has_packers = true};
+                                      .skew = &r->skew, .run_uuid = r->spec->run_uuid, .has_packers = true};
     if (!r->spec->publisher) return ST_OK;
     TRY(run_measure_skew(r, r->spec->session->calibration, err));
     TRY(publisher_publish(r->spec->publisher, &request, err));

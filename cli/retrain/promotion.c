@@ -208,6 +208,7 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
                                             .client = w->run->spec->client,
                                             .step = w->step,
                                             .skew = &w->run->skew,
+                                            .run_uuid = w->run->spec->run_uuid,
                                             .is_staged = true,
                                             .has_packers = true};
     if (counts_test) attach_test(w, true);

@@ -373,7 +373,8 @@ static enum status put_card(struct buffer *b, const struct export *e, const char
     if (e->ckpt)
         TRY(put_checkpoint(b, e, err));
     else
-        buffer_printf(b, "| published at | step %" PRIu64 " |\n| published by | %s |\n", e->step, e->spec->build);
+        buffer_printf(b, "| published at | step %" PRIu64 " |\n| published by | %s |\n| run | %s |\n", e->step,
+                      e->spec->build, e->published.run);
     buffer_printf(b, "| file | `%s`, %" PRIu64 " bytes%s%s |\n", e->spec->onnx ? "model.onnx" : BUNDLE_FILE, file->bytes,
                   *file->id ? ", id " : "", file->id);
     if (e->settings->model.members > 1)

@@ -34,6 +34,7 @@ struct export_counters {
 /* What only the header of a published version has. */
 struct export_published {
     const char *job;       /* or "" */
+    const char *run;       /* the id of the run, for the model card */
     struct buffer retired; /* that member, if it has any names */
     struct part_ids parts;
     bool is_layered;         /* its parts need BUNDLE_NEEDS_LAYERED_PARTS */

@@ -511,6 +511,7 @@ static enum status write_version(struct version_writer *w,
     w->model.version = v->number;
     w->model.step = v->step;
     published->job = v->job;
+    published->run = v->run;
     published->withheld = v->withheld;
     TRY(check_finite(&v->dense, err));
     TRY(complete_parts(w, v, err));

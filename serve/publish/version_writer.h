@@ -84,6 +84,7 @@ void version_writer_forget_rows(struct version_writer *w);
 struct version_contents {
     uint64_t number, step;
     char job[SERVED_JOB];
+    char run[SERVED_JOB]; /* the id of the run, for the model card */
     bool is_tried_again;  /* if it fails, so it need not wait long for a store */
     bool is_staged;       /* it is written whole, but waits for version_writer_commit() */
     const bool *withheld; /* [n_tasks] or NULL */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/store/ckpt/manifest.h"
 #include "data/counters/followed/followed_counts.h"
 #include "common/base/background.h"
 #include "common/base/clock.h"
@@ -432,6 +433,21 @@ static uint64_t name_erasures(const struct publish_request *r)
     return hash_bytes(r->job, strlen(r->job), hash_pair(r->erasure, n_ids)) >> 1 | 1;
 }
 
+/* Gives the run's id as an export of this step has it. Each start has its own id, and an earlier one may have
+ * written the step's checkpoint. */
+static void name_run(const struct publish_request *r, char out[SERVED_JOB])
+{
+    char path[PATH_MAX];
+    struct manifest m = {0};
+    snprintf(path, sizeof path, "%s/checkpoints/step-%012" PRIu64,
+             r->session->spec.settings->run_dir, r->step);
+    const bool is_saved =
+        file_is_dir(path) && manifest_read(path, &m, &(struct error){0}) == ST_OK;
+    const char *id = is_saved ? m.meta.run_uuid : r->run_uuid;
+    snprintf(out, SERVED_JOB, "%s", id ? id : "");
+    manifest_close(&m);
+}
+
 /* ST_STOPPED if the thread has failed first. */
 static enum status begin_publication(struct publisher *p, const struct publish_request *r,
                                      uint64_t number, const struct served_comparison *c,
@@ -457,6 +473,7 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
                                             .arg = &v->queue,
                                             .counters = &v->counters};
     snprintf(v->contents.job, sizeof v->contents.job, "%s", r->job ? r->job : "");
+    name_run(r, v->contents.run);
     TRY(version_writer_prepare(p->writer, &sides, name_erasures(r), &v->rows, err));
     TRY(version_writer_take_catalogue(p->writer, s->catalogue, err));
     TRY(copy_statistics(v, r, err));

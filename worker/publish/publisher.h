@@ -54,6 +54,7 @@ struct publish_request {
     uint64_t version;
     uint64_t step;
     const struct skew_profile *skew; /* or NULL */
+    const char *run_uuid;            /* what new checkpoints get, or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
     uint64_t erasure;                /* the mark of that job's newest erasure, or 0 */
     bool is_tried_again; /* if it fails, so it need not wait long for a store */
