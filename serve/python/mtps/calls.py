@@ -7,6 +7,7 @@ import os
 from collections.abc import Iterator
 from typing import Any
 
+from mtps import places
 from mtps.config import OPERATIONAL, Setup, stored_settings, unresolved
 
 ID = "call.id"  # file in a run directory that identifies the settings of its train() call
@@ -79,8 +80,17 @@ def differences(folder: str, stored: dict[str, Any], setup: Setup) -> dict[str, 
     return {
         ".".join(path): (old, new)
         for path, (old, new) in values.items()
-        if old != new and path[0] not in (*OPERATIONAL, "run_dir") and not _is_decided(path, old, new, setup, were_set)
+        if not _are_same(path, old, new)
+        and path[0] not in (*OPERATIONAL, "run_dir")
+        and not _is_decided(path, old, new, setup, were_set)
     }
+
+
+def _are_same(path: Path, old: Any, new: Any) -> bool:
+    is_place = path[-2:-1] == ("files",) or ".".join(path) in ("hot_start.from", "follow.publish", "data.cache")
+    if is_place and isinstance(old, str) and isinstance(new, str):
+        return places.key(old) == places.key(new)
+    return bool(old == new)
 
 
 def _leaves(tree: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:

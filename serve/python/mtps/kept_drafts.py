@@ -10,7 +10,7 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Optional
 
-from mtps import calls, frames, hot, models, sides, tables
+from mtps import calls, frames, hot, models, places, sides, tables
 from mtps.config import Config, Data, Label, Setup, find, paths, stored_settings, texts, with_changes
 
 Keys = Mapping[str, Any]
@@ -33,10 +33,17 @@ def _record(folder: str) -> dict[str, Any]:
         return {}
 
 
+def _comparable(arguments: Keys) -> dict[str, Any]:
+    """The arguments with one spelling for each path."""
+    joins = [(key, places.keys(files)) for key, files in arguments.get("join", ())]
+    return {**arguments, "rows": places.keys(arguments.get("rows", ())), "join": joins}
+
+
 def read(folder: str, arguments: Keys) -> Optional[Config]:
     """The draft of a run that began with these arguments."""
     record = _record(folder)
-    return Config(record["draft"]) if record.get("arguments") == arguments and models.checkpoint_of(folder) else None
+    is_same = "draft" in record and _comparable(record.get("arguments", {})) == _comparable(arguments)
+    return Config(record["draft"]) if is_same and models.checkpoint_of(folder) else None
 
 
 def _write(folder: str, record: Keys) -> None:
@@ -83,7 +90,7 @@ def may_be_of_call(folder: str, arguments: Keys, files: list[str], drafted: Keys
     drafted: the settings of today's draft
     keys: those that the call sets, which training compares itself"""
     stored = stored_settings(folder)
-    if find(stored, "data.train.files") != files:
+    if places.keys(find(stored, "data.train.files") or ()) != places.keys(files):
         return False
     expected = {"name": drafted["name"], "seed": drafted["seed"]}
     expected.update(dict.fromkeys(("data.eval", "data.holdout", "hot_start.from")))
@@ -105,7 +112,7 @@ def _touches(keys: Iterable[str], key: str) -> bool:
 
 
 def _side_tables(settings: Keys) -> set[tuple[str, ...]]:
-    return {(key, *files) for key, files in sides.of_settings(settings)}
+    return {(key, *places.keys(files)) for key, files in sides.of_settings(settings)}
 
 
 def _has_roles(stored: Keys, arguments: Keys, drafted: Keys, keys: Keys) -> bool:

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, former_names, hot, models, notices, splits, tables
+from mtps import advice, calls, former_names, hot, models, notices, places, splits, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
 from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
 from mtps_infer import _files
@@ -376,7 +376,7 @@ class Run:
     def _fetched_id(self, version: str, scratch: str) -> Optional[str]:
         """None unless the version at this address is a bundle."""
         listed = self._ask("fetch", os.path.dirname(version), "--list")["versions"]
-        if not any(entry["file"] == os.path.join(version, "model.mtps") for entry in listed):
+        if places.key(os.path.join(version, "model.mtps")) not in places.keys(entry["file"] for entry in listed):
             return None
         return str(self._ask("fetch", version, "-o", os.path.join(scratch, "there"))["id"])
 

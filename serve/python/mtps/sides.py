@@ -8,6 +8,7 @@ from typing import Any
 
 from mtps import frames, hot
 from mtps.config import Joins, find, joined, texts
+from mtps.places import keys as place_keys
 from mtps.program import Error
 
 Side = tuple[str, list[str]]  # the key and the files of a side table
@@ -23,11 +24,15 @@ def of_settings(settings: Mapping[str, Any]) -> list[Side]:
     return [(",".join(texts(join["key"])), texts(join.get("files", ()))) for join in joins]
 
 
+def _is_among(side: Side, others: Sequence[Side]) -> bool:
+    return any(key == side[0] and place_keys(files) == place_keys(side[1]) for key, files in others)
+
+
 def replace(settings: Mapping[str, Any], sides: Sequence[Side], known: Sequence[Side] = ()) -> dict[str, Any]:
     """The keys that put these tables in place of those with the same keys. A known table changes nothing."""
     old = of_settings(settings)
     changes: dict[str, Any] = {}
-    for key in dict.fromkeys(side[0] for side in sides if side not in known):
+    for key in dict.fromkeys(side[0] for side in sides if not _is_among(side, known)):
         given = [side for side in sides if side[0] == key]
         places = [i for i, side in enumerate(old) if side[0].lower() == key.lower()]
         if not places:
@@ -38,7 +43,7 @@ def replace(settings: Mapping[str, Any], sides: Sequence[Side], known: Sequence[
                 "pass all of them in their order, as in join=[(first, key), (second, key)]",
             )
         for place, side in zip(places, given):  # noqa: B905 (Python 3.9)
-            if side in known:
+            if _is_among(side, known):
                 continue
             # A stored table is recognised by its contents, and the join's other keys may need its format.
             name, is_table = f"data.joins.{place}", all(path.endswith(frames.SUFFIX) for path in side[1])

@@ -184,6 +184,18 @@ def test_an_estimator_keeps_the_draft_of_its_run():
     assert mtps.Run("kept").status["step"] == 2 * steps
 
 
+def test_another_spelling_of_the_file_keeps_the_draft():
+    train.to_csv("spelt.csv", index=False)
+
+    def fit(path):
+        mtps.Estimator(label="click", quick=True, set=QUICK).fit(path, run_dir="spelt")
+
+    with mock.patch.dict(os.environ, MTPS_PROGRAM="./older"):
+        fit("spelt.csv")
+    fit(os.path.abspath("spelt.csv"))
+    assert "dim: 5" in pathlib.Path("spelt/config.yaml").read_text()
+
+
 def test_an_older_run_notices_a_changed_call():
     X = pd.DataFrame(random.integers(50, size=(800, 2)), columns=["a", "b"])
 
