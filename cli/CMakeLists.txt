@@ -9,7 +9,7 @@ mtps_library(cli
   SOURCES
     cli.c options.c
     cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
-    config/queries.c
+    config/cancelled_keys.c config/queries.c
     hints/shell_command.c hints/train_again.c hints/valid_rows.c
     plan/step_advice.c plan/step_model.c
     predict/score_text.c
@@ -35,7 +35,7 @@ mtps_library(eval
 mtps_library(retrain
   SOURCES retrain/broken_tables.c retrain/candidate.c retrain/counted.c retrain/stale_counts.c retrain/from_scratch.c retrain/lost_labels.c
     retrain/misplaced_labels.c retrain/older_run.c retrain/promotion.c retrain/reissue.c retrain/retrain_options.c
-    retrain/runs.c retrain/served_tables.c retrain/survey.c retrain/unread_rows.c
+    retrain/run_place.c retrain/runs.c retrain/served_tables.c retrain/survey.c retrain/unread_rows.c
   PUBLIC mtps::eval
   PRIVATE mtps::publish)
 add_dependencies(mtps_retrain mtps_build_id)
@@ -48,7 +48,7 @@ add_executable(mtps
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
-  job/fresh.c job/job_mirror.c job/place.c job/start_check.c
+  job/first_job.c job/fresh.c job/job_mirror.c job/place.c job/start_check.c job/stored_config.c
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
   job/training/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/config/cancelled_keys.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
@@ -589,6 +590,8 @@ enum status cli_parse(const struct cli_syntax *syntax, int argc, char **argv, vo
     enum status st = read_options(&p, &argp, argc, argv);
     for (size_t i = 0; st == ST_OK && i < p.n_words; i++) st = read_word(&p, p.words[i]);
     mem_free(p.words);
+    if (st == ST_OK && syntax->common == WITH_CONFIG)
+        cancelled_keys_warn(common->sets, common->n_sets);
     if (st == ST_OK) st = check_rules(&p);
     if (st == ST_OK && syntax->common != WITH_CONFIG) cli_setup_log(common);
     return st;

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/same_place.h"
 #include "common/config/auto_weight.h"
 #include "common/config/config.h"
 #include "common/config/load/yaml.h"
@@ -164,8 +165,7 @@ static void warn_of_hot_start(const struct hot_start_cfg *had,
                               const struct hot_start_cfg *wanted, const char *diff,
                               size_t n)
 {
-    const bool has_other_source =
-        wanted->from && (!had->from || strcmp(wanted->from, had->from) != 0);
+    const bool has_other_source = wanted->from && !same_place(wanted->from, had->from);
     if (has_other_source)
         log_line(
             LOG_WARN, "train",

@@ -9,6 +9,7 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/config/cancelled_keys.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
@@ -199,6 +200,7 @@ int cmd_export(int argc, char **argv)
     struct export_result result = {0};
     struct error err;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
+    if (st == ST_OK) cancelled_keys_warn(a.sets, a.spec.n_sets);
     if (st == ST_OK) st = export_bundle(&a.spec, &result, &err);
     if (st == ST_OK) print_result(&a, &result);
     mem_free(result.path);

@@ -7,8 +7,10 @@
 #include "cli/config/all_errors.h"
 #include "cli/hints/train_again.h"
 #include "cli/job/fresh.h"
+#include "cli/job/stored_config.h"
 #include "cli/job/training/training.h"
 #include "common/base/mem.h"
+#include "common/base/os/launcher.h"
 #include "common/store/lock.h"
 #include "worker/session/signals.h"
 
@@ -145,6 +147,8 @@ int cmd_train(int argc, char **argv)
     lock_stop_waiting_when(signals_stopping);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
+    if (st == ST_OK && launcher_rank() == 0)
+        st = stored_config_check(&a.common, &a.run, settings, &err);
     st = job_open_training(&job, settings, a.servers, st, &err);
     if (st == ST_OK) warn_of_servers_on(&a, &job);
     a.run.json = a.common.json;

@@ -7,9 +7,11 @@
 #include "build_id.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide.h"
+#include "cli/job/first_job.h"
 #include "cli/job/job_mirror.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/same_place.h"
 #include "common/config/load/unsaved.h"
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
@@ -27,7 +29,7 @@ bool fresh_is_due(const struct settings *s, const char *id)
     const char *restarts = getenv("SLURM_RESTART_COUNT");
     char path[PATH_MAX], *stored;
     size_t n;
-    if (restarts && strtol(restarts, NULL, 10) > 0) {
+    if (restarts && strtol(restarts, NULL, 10) > 0 && !first_job_is_another(s->run_dir)) {
         log_line(LOG_WARN, "job",
                  "--fresh is ignored, because Slurm has requeued this job");
         return false;
@@ -101,10 +103,7 @@ enum status fresh_check_followed(struct job *j, const char *replay, struct error
 static enum status check_source_stays(const struct settings *s, struct error *err)
 {
     const char *from = s->hot_start.from, *mirror = s->checkpoint.mirror;
-    if (!from || !mirror) return ST_OK;
-    size_t n = strlen(mirror);
-    while (n && mirror[n - 1] == '/') n--;
-    if (strncmp(from, mirror, n) != 0 || from[n + strspn(from + n, "/")]) return ST_OK;
+    if (!from || !same_place(from, mirror)) return ST_OK;
     error_set(err, ST_NOINPUT,
               "hot_start.from: %s is this job's mirror, which --fresh would empty", from);
     return error_hint(

@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/same_place.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/print/diff.h"
 #include "common/config/shape.h"
@@ -18,13 +19,20 @@ struct claimant {
     enum resume_mode resume;
 };
 
+/* Whether two run directories are one folder, or have the same last name. Any two that end with a slash
+ * pass too, as they do in earlier releases. */
+static bool is_same_folder(const char *a, const char *b)
+{
+    return same_place(a, b) || same_place_name(a, b) || (!*basename(a) && !*basename(b));
+}
+
 /* Other paths or learning rates may also be those of a second job, which must not end the first. */
 static enum status list_differences(const struct settings *then,
                                     const struct settings *now, char **out, size_t *n,
                                     struct error *err)
 {
-    const bool is_same_run = !strcmp(then->name, now->name) &&
-                             !strcmp(basename(then->run_dir), basename(now->run_dir));
+    const bool is_same_run =
+        !strcmp(then->name, now->name) && is_same_folder(then->run_dir, now->run_dir);
     if (is_same_run && !now->follow.enabled)
         return settings_diff_part(then, now, DIFF_BESIDE_FILES, out, n, err);
     TRY(settings_diff_resume(then, now, out, n, err));

@@ -292,7 +292,7 @@ static bool has_pretraining_files(const struct run_files *run)
     const struct settings *then = run->then->pretrain.settings,
                           *now = run->now->pretrain.settings;
     if (!then || !now ||
-        former_patterns_are_same(&then->data.train.files, &now->data.train.files))
+        former_patterns_name_same(&then->data.train.files, &now->data.train.files))
         return true;
     struct run_files files = {0};
     struct ckpt *ckpt = NULL;

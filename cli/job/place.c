@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "build_id.h"
+#include "cli/job/first_job.h"
 #include "cli/job/holdout.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/start_check.h"
@@ -79,7 +80,11 @@ enum status place_open(const struct training_options *a, struct job *j, struct p
                  s->run_dir, LOCK_SILENCE_S);
     p->start.in_place = p->start.hot.in_run_dir = true;
     const struct job_mirror_spec mirror = {p->lock, a->resume, a->is_restart};
-    if (!a->dry_run) TRY(job_mirror_open(j, mirror, &p->mirror, err));
+    if (!a->dry_run) {
+        first_job_clear(s->run_dir);
+        TRY(job_mirror_open(j, mirror, &p->mirror, err));
+        if (!a->is_earlier) first_job_record(s->run_dir);
+    }
     if (s->follow.publish && !p->publisher && !a->dry_run && !a->is_earlier)
         TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &p->publisher,
                            err));

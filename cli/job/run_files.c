@@ -43,7 +43,7 @@ static bool has_like_patterns(const struct run_files *f, size_t i)
                             *now = source_at(&f->now->data, i);
     /* While the log stays in its place, test files elsewhere are other files. */
     if (then && now == &f->now->data.eval && !f->former.moved.n)
-        return former_patterns_are_same(&then->files, &now->files);
+        return former_patterns_name_same(&then->files, &now->files);
     return then && former_patterns_are_alike(&then->files, &now->files);
 }
 
@@ -180,7 +180,7 @@ enum status run_files_open(const struct settings *now, struct ckpt *ckpt,
     TRY(add_source(out, 0, err));
     out->n_train = out->n;
     out->has_same_training_patterns =
-        former_patterns_are_same(&out->then->data.train.files, &now->data.train.files);
+        former_patterns_name_same(&out->then->data.train.files, &now->data.train.files);
     for (size_t i = 1; source_at(&now->data, i) != &now->data.eval; i++)
         TRY(add_source(out, i, err));
     return find_origins(out, err);

@@ -9,6 +9,7 @@
 #include "cli/job/training/training.h"
 #include "cli/retrain/promotion.h"
 #include "cli/retrain/reissue.h"
+#include "common/base/os/same_place.h"
 #include "common/config/decisions.h"
 #include "worker/session/signals.h"
 
@@ -108,7 +109,7 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
         j->leader &&
         (r->is_from_scratch || runs_is_from_scratch(&r->runs, r->runs.number));
     if (j->leader && !is_from_scratch) find_source(&r->runs, source);
-    place.start.keeps_settings = j->leader && !strcmp(source, r->runs.served) &&
+    place.start.keeps_settings = j->leader && same_place(source, r->runs.served) &&
                                  runs_served_is_unchanged(&r->runs);
     if (j->leader) place.start.erasures_from = runs_with_erasures(&r->runs, erased);
     if (place.start.erasures_from) {

@@ -4,6 +4,7 @@
 
 #include "build_id.h"
 #include "cli/retrain/runs.h"
+#include "common/base/os/same_place.h"
 #include "common/config/auto_weight.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/print/diff.h"
@@ -14,12 +15,29 @@
 static const char *source_of(const struct settings *then, const struct retrain_config *c)
 {
     const char *from = then->hot_start.from, *written = c->written->hot_start.from;
-    return from && written && !c->lacks_source && !strcmp(from, written) ? NULL : from;
+    return from && written && !c->lacks_source && same_place(from, written) ? NULL : from;
+}
+
+struct differences {
+    size_t in_outcome;
+    size_t in_path_text; /* these include the paths that are only spelt differently */
+};
+
+static enum status count_other_paths(const struct settings *then,
+                                     const struct settings *now, size_t *n,
+                                     struct error *err)
+{
+    const char *had = then->hot_start.from, *wanted = now->hot_start.from;
+    char *text;
+    TRY(settings_diff_part(then, now, DIFF_FILES, &text, n, err));
+    mem_free(text);
+    *n += had && wanted && strcmp(had, wanted) != 0;
+    return ST_OK;
 }
 
 /* What the file leaves open is taken from the run, as in a resume. */
 static enum status count_differences(const char *run_dir, const struct ckpt_meta *meta,
-                                     struct retrain_config *c, size_t *n,
+                                     struct retrain_config *c, struct differences *out,
                                      struct error *err)
 {
     struct settings *then, *now = NULL;
@@ -31,28 +49,61 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     if (st == ST_OK) st = settings_load(args.config, args.sets, args.n_sets, &now, err);
     if (st == ST_OK) st = settings_inherit(now, config, INHERIT_RUN, err);
     if (st == ST_OK) st = shape_set(now, shape_resumed(now, shape_of(then)), err);
-    if (st == ST_OK) st = settings_diff_part(then, now, DIFF_OUTCOME, &text, n, err);
+    if (st == ST_OK)
+        st = settings_diff_part(then, now, DIFF_OUTCOME, &text, &out->in_outcome, err);
+    if (st == ST_OK) st = count_other_paths(then, now, &out->in_path_text, err);
     if (st == ST_OK) st = auto_weight_keep(now, then, &kept, err);
-    *n += kept && auto_weight_is_known_to(meta->build);
+    out->in_outcome += kept && auto_weight_is_known_to(meta->build);
     mem_free(text);
     settings_destroy(now);
     settings_destroy(then);
     return st;
 }
 
-bool older_run_has_settings(const char *run_dir, struct retrain_config *c)
+/* NULL if the run has no checkpoint that opens. */
+static struct ckpt *open_newest(const char *run_dir)
 {
     char folder[PATH_MAX], *path = NULL;
     struct ckpt *ckpt = NULL;
     struct error why;
-    size_t n = 0;
     runs_path(folder, run_dir, "checkpoints");
-    const bool has = ckpt_newest_to_load(folder, NULL, NULL, &path, &why) == ST_OK &&
-                     path && ckpt_open(path, false, &ckpt, &why) == ST_OK &&
-                     strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
-                     count_differences(run_dir, ckpt_meta(ckpt), c, &n, &why) == ST_OK &&
-                     !n;
-    ckpt_close(ckpt);
+    const bool is_open = ckpt_newest_to_load(folder, NULL, NULL, &path, &why) == ST_OK &&
+                         path && ckpt_open(path, false, &ckpt, &why) == ST_OK;
     mem_free(path);
+    return is_open ? ckpt : NULL;
+}
+
+struct settings *older_run_settings(const char *run_dir)
+{
+    struct ckpt *ckpt = open_newest(run_dir);
+    struct settings *s = NULL;
+    struct error why;
+    const bool is_parsed = ckpt && settings_parse(ckpt_meta(ckpt)->config, run_dir, NULL,
+                                                  0, &s, &why) == ST_OK;
+    ckpt_close(ckpt);
+    return is_parsed ? s : NULL;
+}
+
+bool older_run_has_settings(const char *run_dir, struct retrain_config *c)
+{
+    struct ckpt *ckpt = open_newest(run_dir);
+    struct differences d = {0};
+    struct error why;
+    const bool has = ckpt && strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
+                     count_differences(run_dir, ckpt_meta(ckpt), c, &d, &why) == ST_OK &&
+                     !d.in_outcome;
+    ckpt_close(ckpt);
     return has;
+}
+
+bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c)
+{
+    struct ckpt *ckpt = open_newest(run_dir);
+    struct differences d = {0};
+    struct error why;
+    const bool does = ckpt &&
+                      count_differences(run_dir, ckpt_meta(ckpt), c, &d, &why) == ST_OK &&
+                      !d.in_outcome && d.in_path_text;
+    ckpt_close(ckpt);
+    return does;
 }

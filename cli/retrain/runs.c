@@ -9,12 +9,14 @@
 
 #include "cli/job/scoring.h"
 #include "cli/retrain/older_run.h"
+#include "cli/retrain/run_place.h"
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/same_place.h"
 #include "common/base/os/shared_file.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_erasure.h"
@@ -199,10 +201,25 @@ static enum status settle_announcement(const struct run_series *r, struct error 
     return file_error(ST_IO, err, "cannot remove it", path);
 }
 
+/* Whether the run was meant for today's --publish. */
+static bool is_published_here(const struct run_series *r, const char *run)
+{
+    char *note = read_note(run, "settings");
+    const bool is_here = note && run_place_is(run, note, r->options->publish);
+    mem_free(note);
+    return is_here;
+}
+
+static bool has_todays_note(const struct run_series *r, const char *run)
+{
+    char hash[SHA256_HEX + 1] = "";
+    memcpy(hash, r->settings, SHA256_HEX);
+    return note_begins_with(run, "settings", hash) && is_published_here(r, run);
+}
+
 bool runs_served_is_unchanged(const struct run_series *r)
 {
-    return *r->served && !*r->damaged &&
-           note_begins_with(r->served, "settings", r->settings);
+    return *r->served && !*r->damaged && has_todays_note(r, r->served);
 }
 
 enum status runs_note_test(const struct run_series *r, double last, struct error *err)
@@ -250,18 +267,6 @@ double runs_tested_until(const struct run_series *r)
 }
 
 /* ---- what --hot starts from ---- */
-
-/* Whether the run was meant for today's --publish. */
-static bool is_published_here(const struct run_series *r, const char *run)
-{
-    char *settings = read_note(run, "settings");
-    const char *place = settings ? strchr(settings, ' ') : NULL;
-    /* The script of release 0.7.0 wrote the two numbers of cksum in place of the hash. */
-    if (place && place - settings < SHA256_HEX - 1) place = strchr(place + 1, ' ');
-    const bool is_here = place && !strcmp(place + 1, r->settings + SHA256_HEX);
-    mem_free(settings);
-    return is_here;
-}
 
 /* The number of the version that the run has published there, or 0. */
 static uint64_t version_of_run(const struct run_series *r, const char *run)
@@ -376,7 +381,7 @@ static enum status choose_source(struct run_series *r, struct error *err)
     r->version = newest.number;
     if (r->version) TRY(find_live(r, &newest, err));
     const bool has_earlier_reissue =
-        *r->live && strcmp(r->live, r->served) != 0 && has_reissued(r->live, &newest);
+        *r->live && !same_place(r->live, r->served) && has_reissued(r->live, &newest);
     r->is_rolled_back =
         r->version && *r->served &&
         (version_of_run(r, r->served) > r->version || has_earlier_reissue);
@@ -407,7 +412,7 @@ static void warn_of_source(const struct run_series *r)
                  "%s has no whole checkpoint, so --hot starts from %s; "
                  "the model lacks any later rows that data.train no longer has",
                  r->damaged, *r->source ? r->source : "no earlier run");
-    else if (r->is_rolled_back && strcmp(r->source, r->served) != 0)
+    else if (r->is_rolled_back && !same_place(r->source, r->served))
         log_line(LOG_WARN, "retrain",
                  "the version of %s has been removed, so --hot starts from %s, "
                  "which lacks the rows that were learnt after it",
@@ -488,8 +493,7 @@ static void name_test(struct run_series *r, struct settings *s)
 static enum status renew_note(const struct run_series *r, const char *run,
                               struct retrain_config *c, struct error *err)
 {
-    const bool is_stale = is_published_here(r, run) &&
-                          !note_begins_with(run, "settings", r->settings) &&
+    const bool is_stale = is_published_here(r, run) && !has_todays_note(r, run) &&
                           older_run_has_settings(run, c);
     char path[PATH_MAX];
     if (!is_stale) return ST_OK;
@@ -514,6 +518,7 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
 {
     const struct retrain_options *o = r->options = &c->options;
     char *config, hash[SHA256_HEX];
+    r->config = c;
     r->began = clock_seconds();
     if (strlen(o->runs) > LONGEST_FOLDER)
         return error_set(err, ST_USAGE, "--runs %.200s: the path is too long", o->runs);
@@ -694,7 +699,7 @@ static bool has_other_source(const struct run_series *r)
     const char *slash = strrchr(from, '/');
     snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
     const bool began_hot =
-        file_is_same(path, r->options->runs) && strcmp(from, r->own_source) != 0;
+        file_is_same(path, r->options->runs) && !same_place(from, r->own_source);
     const bool is_same =
         is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
     settings_destroy(then);
@@ -718,19 +723,35 @@ static bool cannot_go_on(const struct run_series *r)
     return is_erased;
 }
 
+static bool seems_to_be_todays(const struct run_series *r)
+{
+    return note_begins_with(r->current, "train_bytes", r->train_bytes) &&
+           (has_todays_note(r, r->current) ||
+            (is_published_here(r, r->current) &&
+             older_run_differs_in_spelling(r->current, r->config)));
+}
+
+/* An unfinished run will store today's spelling of its paths in its checkpoints, so its note gets today's hash. */
+static enum status resume_current(const struct run_series *r, struct error *err)
+{
+    char result[PATH_MAX];
+    if (!has_todays_note(r, r->current) &&
+        !file_exists(runs_path(result, r->current, "result.json")))
+        TRY(write_note(r->current, "settings", r->settings, err));
+    return link_to_current(r, RUNS_CURRENT, err);
+}
+
 enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
 {
     *is_final = false;
     for (r->number = UINT64_MAX;;) {
         TRY(step_back(r, &r->number, err));
         path_of_run(r->current, r, r->number);
-        const bool is_todays =
-            note_begins_with(r->current, "settings", r->settings) &&
-            note_begins_with(r->current, "train_bytes", r->train_bytes);
+        const bool is_todays = seems_to_be_todays(r);
         /* A run that resumes does not load its source, and may have begun from a stand-in. */
         if (is_todays) TRY(verify_source(r, err));
         if (is_todays && !has_other_source(r) && !cannot_go_on(r))
-            return link_to_current(r, RUNS_CURRENT, err);
+            return resume_current(r, err);
         if (!r->number || !is_abandoned(r)) break;
         TRY(file_remove_tree(r->current, err));
     }

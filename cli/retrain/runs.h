@@ -44,6 +44,7 @@ struct run_series {
     uint64_t version; /* the newest at --publish */
 
     const struct retrain_options *options; /* borrowed */
+    struct retrain_config *config;         /* borrowed */
     uint64_t number;                       /* of the current run */
     char settings[PATH_MAX + 80], train_bytes[48],
         test_name[24];      /* today's contents of those files */

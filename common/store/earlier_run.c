@@ -25,7 +25,7 @@ static const char *const RUN_PARTS[] = {
     "requests", "weights", "attempts.jsonl", "metrics.jsonl", "metrics.json",
     "metrics.prom", "environment.json", "hot_start.json", "mirror.json", "model.json",
     "importance.json", "result.json", "status.json", "report.html",
-    "call.id", "events.out.tfevents.*",
+    "call.id", ".job", "events.out.tfevents.*",
     "hot_start_before.json", "decisions.json", "data_read.json", "draft.json", NULL};
 // clang-format on
 /* The folder `logs` may also hold the user's data. */

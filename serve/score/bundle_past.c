@@ -170,7 +170,7 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
     const bool is_continued = data->eval_counters == EVAL_COUNTERS_CONTINUED;
     struct carried *c;
     if (!counters_read_earlier_rows(data) ||
-        !counter_lists_same_files(&data->train, &model->settings->data.train) ||
+        !counter_lists_stored_files(&data->train, &model->settings->data.train) ||
         (!is_continued && !shares_files(source, &data->train)))
         return ST_OK;
     TRY(carried_create(data, settings->arena, &c, err));

@@ -1,10 +1,12 @@
 #include "common/config/print/diff.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
+#include "common/base/os/same_place.h"
 #include "common/config/config.h"
 #include "common/config/print/flat.h"
 #include "common/config/same_meaning.h"
@@ -173,6 +175,27 @@ static bool leaves_weight_open(const struct flat_line *old, const char *now)
     return !strcmp(old->value, "true") && !strcmp(old->option->key, "standardize");
 }
 
+/* Copies the next path of a line's list. False if it is too long. */
+static bool take_path(const char **list, char out[PATH_MAX])
+{
+    const char *end = strstr(*list, ", ");
+    const size_t n = end ? (size_t)(end - *list) : strlen(*list);
+    snprintf(out, PATH_MAX, "%.*s", (int)n, *list);
+    *list = end ? end + 2 : *list + n;
+    return n < PATH_MAX;
+}
+
+/* Whether the line has paths or addresses, and `other` only spells them differently. */
+static bool names_same_places(const struct flat_line *line, const char *other)
+{
+    char a[PATH_MAX], b[PATH_MAX];
+    if (!strcmp(line->key, "hot_start.from")) return same_place(line->value, other);
+    if (strcmp(line->option->key, "files") != 0) return false;
+    for (const char *own = line->value; *own || *other;)
+        if (!take_path(&own, a) || !take_path(&other, b) || !same_place_pattern(a, b)) return false;
+    return true;
+}
+
 /* Lines of `one` that `two` says differently. new_only: only those that `two`
  * does not write at all; `one` is then the new configuration. */
 static size_t compare(const struct diff_side *one, const struct diff_side *two, bool new_only,
@@ -187,6 +210,8 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two, 
         if (new_only && look_up(other, line->key)) continue;
         const char *value = value_of(other, line->key);
         if (value && !strcmp(value, line->value)) continue;
+        /* The data's digest has the paths as they are spelt, so DIFF_FILES compares their text. */
+        if (value && compared != lists_files && names_same_places(line, value)) continue;
         if (value && !new_only && leaves_weight_open(line, value)) continue;
         if (!value && follows(from, other, line->key)) continue;
         (compared == is_rate ? put_change : put_difference)(out, line->key, new_only ? value : line->value,

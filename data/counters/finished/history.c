@@ -6,6 +6,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/listing/former_paths.h"
 #include "data/raw/same_stream.h"
 
 bool counter_lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
@@ -16,6 +17,15 @@ bool counter_lists_same_files(const struct source_cfg *a, const struct source_cf
     /* Commands and standard input have no name to tell them apart. */
     bool is_stream = a->files.n && !strcmp(a->files.v[0], SOURCE_STREAM);
     return !is_stream || raw_is_same_stream(a, b);
+}
+
+bool counter_lists_stored_files(const struct source_cfg *given,
+                                const struct source_cfg *stored)
+{
+    struct source_cfg respelt = *given;
+    respelt.files = stored->files;
+    return former_patterns_name_same(&given->files, &stored->files) &&
+           counter_lists_same_files(&respelt, stored);
 }
 
 size_t counter_earlier_sources(const struct data_cfg *data,

@@ -7,6 +7,9 @@
 
 /* Whether two sources have the same names of files, which need not exist. */
 bool counter_lists_same_files(const struct source_cfg *a, const struct source_cfg *b);
+/* The same for a given source and a stored one, whose paths may be spelt differently. */
+bool counter_lists_stored_files(const struct source_cfg *given,
+                                const struct source_cfg *stored);
 
 enum { COUNTER_MOST_EARLIER = 2 };
 /* Gives the sources from which the counters of a source go on, and returns their number. */

@@ -17,7 +17,7 @@ static enum status names_own_files(const struct data_cfg *data, struct ckpt *ckp
 {
     struct settings *then;
     TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
-    *out = counter_lists_same_files(&data->train, &then->data.train);
+    *out = counter_lists_stored_files(&data->train, &then->data.train);
     settings_destroy(then);
     return ST_OK;
 }

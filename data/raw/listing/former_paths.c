@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/os/same_place.h"
 #include "data/raw/listing/left_out.h"
 #include "data/raw/listing/listing.h"
 
@@ -42,6 +43,14 @@ bool former_patterns_are_same(const struct list_cfg *a, const struct list_cfg *b
     if (a->n != b->n) return false;
     for (size_t k = 0; k < a->n; k++)
         if (strcmp(a->v[k], b->v[k]) != 0) return false;
+    return true;
+}
+
+bool former_patterns_name_same(const struct list_cfg *a, const struct list_cfg *b)
+{
+    if (a->n != b->n) return false;
+    for (size_t k = 0; k < a->n; k++)
+        if (!same_place_pattern(a->v[k], b->v[k])) return false;
     return true;
 }
 

@@ -1,0 +1,17 @@
+/* RUN/.job names the Slurm job that began the run, or says "none". A requeued job learns from it whether its
+ * --fresh is still due. A run of release 0.12.0 or earlier has no such record, nor has one from a mirror.
+ * All functions are for the leader, which has locked the run directory. */
+#ifndef MTPS_CLI_JOB_FIRST_JOB_H
+#define MTPS_CLI_JOB_FIRST_JOB_H
+
+#include <stdbool.h>
+
+/* These come before and after a mirror may fill the directory, and do nothing if it holds a run. The first removes
+ * the record of a start that has left no run. The second records this job, and only warns if it cannot. */
+void first_job_clear(const char *run_dir);
+void first_job_record(const char *run_dir);
+
+/* Whether the directory holds a run with a record that is not this job's. */
+bool first_job_is_another(const char *run_dir);
+
+#endif

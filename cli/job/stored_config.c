@@ -1,0 +1,100 @@
+#include "cli/job/stored_config.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/hints/shell_command.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/file.h"
+#include "common/base/os/same_place.h"
+#include "common/config/print/diff.h"
+#include "common/store/earlier_run.h"
+
+#define STORED_NAME "/config.yaml"
+
+static bool sets_key(const struct common_args *args, const char *key)
+{
+    const size_t n = strlen(key);
+    for (size_t i = 0; i < args->n_sets; i++)
+        if (!strncmp(args->sets[i], key, n) && args->sets[i][n] == '=') return true;
+    return false;
+}
+
+static bool has_state(const char *folder)
+{
+    bool has = false;
+    return earlier_run_has_state(folder, &has, &(struct error){0}) == ST_OK && has;
+}
+
+/* Finds the run that has stored this file. False for any other file. */
+static bool find_own_run(const char *config, char out[PATH_MAX])
+{
+    char decisions[PATH_MAX + 32];
+    char *name = realpath(config, out) ? strrchr(out, '/') : NULL;
+    if (!name || strcmp(name, STORED_NAME) != 0) return false;
+    *name = '\0';
+    snprintf(decisions, sizeof decisions, "%s/decisions.json", out);
+    return file_exists(decisions) || has_state(out);
+}
+
+/* NULL if the file cannot be loaded. */
+static struct settings *load_stored(const char *run)
+{
+    char path[PATH_MAX + sizeof STORED_NAME];
+    struct settings *s;
+    snprintf(path, sizeof path, "%s" STORED_NAME, run);
+    return settings_load(path, NULL, 0, &s, &(struct error){0}) == ST_OK ? s : NULL;
+}
+
+static bool differ(const struct settings *a, const struct settings *b)
+{
+    char *text = NULL;
+    size_t n = 0;
+    const enum status st =
+        settings_diff_part(a, b, DIFF_OUTCOME, &text, &n, &(struct error){0});
+    mem_free(text);
+    return (st == ST_OK && n) || !same_place(a->follow.publish, b->follow.publish);
+}
+
+/* Whether the run in s->run_dir has neither the settings of `own_run` nor those of the command. */
+static bool has_other_settings(const struct settings *s, const char *own_run)
+{
+    struct settings *other = load_stored(s->run_dir), *own = load_stored(own_run);
+    const bool has = other && own && differ(other, own) && differ(other, s);
+    settings_destroy(other);
+    settings_destroy(own);
+    return has;
+}
+
+enum status stored_config_check(const struct common_args *args,
+                                const struct training_options *options,
+                                const struct settings *s, struct error *err)
+{
+    char own_run[PATH_MAX], *advice;
+    if (sets_key(args, "run_dir") || sets_key(args, "name") ||
+        !find_own_run(args->config, own_run) || same_place(own_run, s->run_dir))
+        return ST_OK;
+    struct buffer text = {0};
+    buffer_puts(&text, "to train the file's own run, add --run-dir");
+    shell_put_word(&text, own_run);
+    TRY(buffer_take(&text, &advice, err));
+    const bool resumes = !options->fresh && !options->dry_run &&
+                         options->resume != RESUME_NEVER && has_state(s->run_dir);
+    enum status st = ST_OK;
+    if (resumes && has_other_settings(s, own_run)) {
+        st = error_set(err, ST_MISMATCH,
+                       "%s is the file of a moved or copied run, "
+                       "and would continue the run in %s, which has other settings",
+                       args->config, s->run_dir);
+        error_hint(err, st, "%s", advice);
+    } else {
+        log_line(LOG_WARN, "job",
+                 "%s is the file of a run, but trains in another folder, %s; %s",
+                 args->config, s->run_dir, advice);
+    }
+    mem_free(advice);
+    return st;
+}

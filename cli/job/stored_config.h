@@ -1,0 +1,14 @@
+/* The config.yaml of a run that was moved or copied still names the run directory that it came from. */
+#ifndef MTPS_CLI_JOB_STORED_CONFIG_H
+#define MTPS_CLI_JOB_STORED_CONFIG_H
+
+#include "cli/job/training_options.h"
+#include "cli/options.h"
+
+/* For the first rank. ST_MISMATCH if such a file would continue another run that has other settings. If it would train
+ * another folder in any other way, this warns. A command that sets run_dir or name gets neither. */
+enum status stored_config_check(const struct common_args *args,
+                                const struct training_options *options,
+                                const struct settings *s, struct error *err) MUST_USE;
+
+#endif
