@@ -8,7 +8,6 @@
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/smaller.h"
-#include "common/math/tiny.h"
 #include "common/net/key_order.h"
 #include "ps/server_impl.h"
 
@@ -70,73 +69,21 @@ static enum status answer_tables(struct shared_pull *p, struct wire_reader *r)
     return p->is_refused ? ST_PEER : ST_OK;
 }
 
-/* Rows of keys for evaluation: {dense wanted, tables, per table n and keys} ->
- * {dense floats or 0, dense, per table n and rows}. Nothing is inserted. */
+/* Rows of keys for evaluation: {tables, per table n and keys} -> {per table n and rows}.
+ * Nothing is inserted. */
 static enum status handle_pull(struct server *s, struct wire_reader *r,
                                struct buffer *reply, struct error *err)
 {
-    uint64_t dense = wire_get(r), n_tables = wire_get(r);
-    if (dense > 1 || n_tables != s->spec.n_tables)
+    uint64_t n_tables = wire_get(r);
+    if (n_tables != s->spec.n_tables)
         return error_set(err, ST_PEER, "a pull request has %llu tables, but this server has %zu",
                          (unsigned long long)n_tables, s->spec.n_tables);
     wire_begin_reply(reply, ST_OK, NULL);
-    wire_put(reply, dense ? s->n_dense : 0);
-    wire_put_bytes(reply, s->mean ? s->mean : s->params, dense ? s->n_dense * sizeof *s->params : 0);
     struct table_pull *tables = mem_array(n_tables, sizeof *tables);
     if (!tables) return mem_error(err, "a pull", n_tables * sizeof *tables);
     enum status st = answer_tables(&(struct shared_pull){.server = s, .tables = tables, .reply = reply, .err = err}, r);
     mem_free(tables);
     return st;
-}
-
-static enum status handle_dense_get(struct server *s, struct wire_reader *r,
-                                    struct buffer *reply, struct error *err)
-{
-    TRY(wire_close(r, err));
-    struct wire_dense d = {
-        .step = s->step, .updates = s->updates, .past = s->past, .n = s->n_dense,
-        .params = s->params};
-    d.n_slots = s->n_slots;
-    for (size_t i = 0; i < s->n_slots; i++) d.slots[i] = s->slots[i];
-    wire_begin_reply(reply, ST_OK, NULL);
-    wire_put_dense(reply, &d);
-    return ST_OK;
-}
-
-static enum status set_decay(struct server *s, const uint8_t *mask, struct error *err)
-{
-    mem_free(s->decay);
-    s->decay = NULL;
-    if (!mask || s->spec.dense_optimizer.weight_decay == 0) return ST_OK;
-    s->decay = mem_array(s->n_dense, sizeof *s->decay);
-    if (!s->decay)
-        return mem_error(err, "weight decay mask", s->n_dense * sizeof *s->decay);
-    for (size_t i = 0; i < s->n_dense; i++) s->decay[i] = mask[i] ? 1.0f : 0.0f;
-    return ST_OK;
-}
-
-static enum status handle_dense_put(struct server *s, struct wire_reader *r,
-                                    struct buffer *reply, struct error *err)
-{
-    struct wire_dense d;
-    wire_get_dense(r, &d);
-    TRY(wire_close(r, err));
-    if (d.n != s->n_dense || (d.n_slots && d.n_slots != s->n_slots))
-        return error_set(err, ST_PEER,
-                         "received %zu dense parameters with %zu optimiser state arrays, but this "
-                         "server has %zu and %zu",
-                         d.n, d.n_slots, s->n_dense, s->n_slots);
-    tiny_flush_values(d.n, d.params, s->params);
-    if (d.n_slots == 0) server_fresh_slots(s);
-    for (size_t i = 0; i < d.n_slots; i++) tiny_flush_states(d.n, d.slots[i], s->slots[i]);
-    TRY(set_decay(s, d.decay, err));
-    s->step = d.step;
-    s->updates = d.updates;
-    s->past = d.past;
-    s->step_known = true;
-    server_mark_tables(s); /* the state is that of a checkpoint, or of the start */
-    wire_begin_reply(reply, ST_OK, NULL);
-    return ST_OK;
 }
 
 static enum status handle_rates(struct server *s, struct wire_reader *r,
@@ -274,8 +221,8 @@ enum status server_control(struct server *s, const struct message *request,
                            struct buffer *reply, struct error *err)
 {
     static request_handler *const handlers[WIRE_KIND_END] = {
-        [WIRE_PULL] = handle_pull,   [WIRE_DENSE_GET] = handle_dense_get,
-        [WIRE_LOAD] = handle_load,   [WIRE_DENSE_PUT] = handle_dense_put,
+        [WIRE_PULL] = handle_pull,   [WIRE_DENSE_GET] = dense_pieces_get,
+        [WIRE_LOAD] = handle_load,   [WIRE_DENSE_PUT] = dense_pieces_put,
         [WIRE_SAVE] = handle_save,   [WIRE_STATS] = handle_stats,
         [WIRE_RATES] = handle_rates, [WIRE_BYE] = handle_bye,
         [WIRE_SAVED] = handle_saved, [WIRE_LOADS] = bucket_move_loads,

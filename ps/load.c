@@ -174,6 +174,7 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
         memcpy(w, weights, table_dim(table) * sizeof *w);
         table_changed(table, r, w);
     }
+    if (sink->server->spec.only_scores) return ST_OK;
     if (!sink->how || sink->how->keep_state) fill_state(sink, rows, i, state);
     if (sink->how && sink->how->anchors) anchor(sink, w, state);
     tiny_flush_states(info->layout.floats, state, state);

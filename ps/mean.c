@@ -4,8 +4,8 @@
  * their count, their rate and their optimiser. A step counts only at the first weight of each span,
  * which halves its cost.
  *
- *   WIRE_MEAN_GET    {} -> {mean, counts}
- *   WIRE_MEAN_PUT    {mean, counts} -> {}
+ *   WIRE_MEAN_GET    {first, end} -> {mean, counts}
+ *   WIRE_MEAN_PUT    {first, end, mean, counts} -> {}
  *   WIRE_MEAN_LIMIT  {limit} -> {} */
 #include <string.h>
 
@@ -29,9 +29,9 @@ static const struct optimizer_cfg *optimizer_from(const struct server *s, size_t
                                      : &s->spec.dense_optimizer;
 }
 
-static void find_spans(struct server *s)
+static void find_spans(struct server *s, struct range floats)
 {
-    for (size_t f = 0, end; f < s->n_dense; f = end) {
+    for (size_t f = floats.first, end; f < floats.end; f = end) {
         size_t most;
         optimizer_from(s, f, &most);
         most = smaller(smaller(most, s->n_dense), (f / DENSE_BLOCK + 1) * DENSE_BLOCK);
@@ -41,17 +41,26 @@ static void find_spans(struct server *s)
     }
 }
 
-static void spread_counts(struct server *s)
+static void spread_counts(struct server *s, struct range floats)
 {
-    for (size_t f = 0; f < s->n_dense; f += 1U + s->mean_spans[f])
+    for (size_t f = floats.first; f < floats.end; f += 1U + s->mean_spans[f])
         for (size_t i = 1; i <= s->mean_spans[f]; i++)
             s->mean_counts[f + i] = s->mean_counts[f];
 }
 
 void mean_follow_rates(struct server *s)
 {
-    spread_counts(s);
-    find_spans(s);
+    const struct range all = {0, s->n_dense};
+    spread_counts(s, all);
+    find_spans(s, all);
+}
+
+void mean_restart(struct server *s, struct range floats)
+{
+    const size_t bytes = (floats.end - floats.first) * sizeof *s->mean;
+    memcpy(s->mean + floats.first, s->params + floats.first, bytes);
+    memset(s->mean_counts + floats.first, 0, bytes);
+    find_spans(s, floats);
 }
 
 void mean_update(struct server *s, size_t first, size_t n)
@@ -72,7 +81,7 @@ static enum status begin_reply(const struct server *s, struct wire_reader *r,
                                struct buffer *reply, struct error *err)
 {
     TRY(wire_close(r, err));
-    if (!s->spec.averages)
+    if (!s->mean)
         return error_set(
             err, ST_PEER,
             "received a request about averaged weights, but this server has none");
@@ -83,22 +92,26 @@ static enum status begin_reply(const struct server *s, struct wire_reader *r,
 enum status mean_get(struct server *s, struct wire_reader *r, struct buffer *reply,
                      struct error *err)
 {
+    const struct range piece = dense_pieces_range(s, r);
+    const size_t bytes = (piece.end - piece.first) * sizeof *s->mean;
     TRY(begin_reply(s, r, reply, err));
-    spread_counts(s);
-    wire_put_bytes(reply, s->mean, s->n_dense * sizeof *s->mean);
-    wire_put_bytes(reply, s->mean_counts, s->n_dense * sizeof *s->mean_counts);
+    spread_counts(s, piece);
+    wire_put_bytes(reply, s->mean + piece.first, bytes);
+    wire_put_bytes(reply, s->mean_counts + piece.first, bytes);
     return ST_OK;
 }
 
 enum status mean_put(struct server *s, struct wire_reader *r, struct buffer *reply,
                      struct error *err)
 {
-    const float *mean = wire_get_array(r, s->n_dense, sizeof *mean);
-    const float *counts = wire_get_array(r, s->n_dense, sizeof *counts);
+    const struct range piece = dense_pieces_range(s, r);
+    const size_t n = piece.end - piece.first;
+    const float *mean = wire_get_array(r, n, sizeof *mean);
+    const float *counts = wire_get_array(r, n, sizeof *counts);
     TRY(begin_reply(s, r, reply, err));
-    tiny_flush_values(s->n_dense, mean, s->mean);
-    memcpy(s->mean_counts, counts, s->n_dense * sizeof *counts);
-    find_spans(s);
+    tiny_flush_values(n, mean, s->mean + piece.first);
+    memcpy(s->mean_counts + piece.first, counts, n * sizeof *counts);
+    find_spans(s, piece);
     return ST_OK;
 }
 

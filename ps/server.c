@@ -46,6 +46,7 @@ static void make_dense(struct server *s)
 {
     struct arena *a = &s->arena;
     ARENA_WITH(mem_huge, a, s->params, s->n_dense);
+    if (s->spec.only_scores) return;
     if (s->spec.bf16) dense_delta_encoder_init(a, s->n_dense, &s->sent);
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
@@ -80,7 +81,7 @@ struct range server_shard_buckets(const struct server *s, size_t shard)
     return (struct range){s->buckets.first + r.first, s->buckets.first + r.end};
 }
 
-static void fresh_slots(struct server *s, struct range floats)
+void server_fresh_slots(struct server *s, struct range floats)
 {
     float dense = optim_initial_state(&s->spec.dense_optimizer);
     float part = optim_initial_state(&s->spec.dense_part.optimizer);
@@ -100,7 +101,7 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     const size_t bytes = (h->dense.end - h->dense.first) * sizeof(float);
     memset(s->params + h->dense.first, 0, bytes);
     if (s->mean) memset(s->mean + h->dense.first, 0, bytes);
-    fresh_slots(s, h->dense);
+    server_fresh_slots(s, h->dense);
     struct arena *a = &h->arena;
     ARENA_ARRAY(a, h->tables, STORES_PER_TABLE * spec->n_tables);
     ARENA_ARRAY(a, h->evictable, STORES_PER_TABLE * spec->n_tables);
@@ -113,7 +114,7 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
         struct table_shape shape = {.name = ts->name,
                                     .dim = ts->dim,
                                     .bf16 = ts->bf16,
-                                    .n_state = s->tables[t].layout.floats,
+                                    .n_state = spec->only_scores ? 0 : s->tables[t].layout.floats,
                                     .initial_state = optim_initial_state(&ts->optimizer),
                                     .init = ts->init,
                                     .seed = spec->seed,
@@ -260,12 +261,7 @@ void server_clear(struct server *s)
     for (size_t i = 0; i < s->spec.n_shards; i++)
         for (size_t t = 0; t < STORES_PER_TABLE * s->spec.n_tables; t++)
             if (s->shards[i].tables[t]) table_clear(s->shards[i].tables[t]);
-    server_fresh_slots(s);
-}
-
-void server_fresh_slots(struct server *s)
-{
-    fresh_slots(s, (struct range){0, s->n_dense});
+    server_fresh_slots(s, (struct range){0, s->n_dense});
 }
 
 /* ---- accept ---- */
@@ -370,6 +366,7 @@ static enum status plan_step(struct server *s, struct error *err)
 enum status server_accept(struct server *s, size_t worker, const struct wire_step *m,
                           struct error *err)
 {
+    assert(!s->spec.only_scores);
     TRY(step_sync_check(s, worker, m, err));
     struct worker_slot *slot = &s->workers[worker];
     slot->view = *m;
@@ -434,7 +431,7 @@ uint64_t server_rows(const struct server *s, size_t table)
 
 uint64_t server_bytes(const struct server *s)
 {
-    uint64_t n = s->n_dense * (sizeof *s->params + (s->spec.bf16 ? 2 * sizeof *s->sent.last : 0));
+    uint64_t n = s->n_dense * (sizeof *s->params + (s->sent.last ? 2 * sizeof *s->sent.last : 0));
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
     if (s->mean) n += s->n_dense * (sizeof *s->mean + sizeof *s->mean_counts + sizeof *s->mean_spans);

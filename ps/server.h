@@ -66,7 +66,9 @@ struct server_spec {
     double later_rate; /* if above 0, it multiplies the network's learning rate ... */
     uint64_t later_step; /* ... from this update on */
     double clip_norm;
-    bool averages; /* it keeps a running mean of the dense weights, with which it answers WIRE_PULL */
+    bool averages; /* it keeps a running mean of the dense weights, which scoring gets */
+    /* It takes no steps and saves nothing, so it keeps only weights, without optimiser state. */
+    bool only_scores;
     uint64_t table_memory; /* bytes of all tables on all servers; 0: no limit */
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */
     bool ahead; /* workers send the next step's message before they have the answer */

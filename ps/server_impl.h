@@ -171,6 +171,8 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
 /* Adds a block of dense floats to their running mean, after its update (mean.c). */
 void mean_update(struct server *s, size_t first, size_t n);
 void mean_follow_rates(struct server *s); /* after rate_of has changed */
+/* Sets the mean of these whole blocks to their weights, which have had no update. */
+void mean_restart(struct server *s, struct range floats);
 
 /* Reads a request and makes its reply; a failure becomes the reply (control.c). */
 typedef enum status request_handler(struct server *s, struct wire_reader *r,
@@ -179,6 +181,9 @@ request_handler bucket_move_loads, bucket_move_boundaries, bucket_move_out, buck
 request_handler changed_rows_list, changed_rows_read, changed_rows_files;
 request_handler put_rows_answer;
 request_handler mean_get, mean_put, mean_set_limit;
+request_handler dense_pieces_get, dense_pieces_put;
+/* Reads the range of a piece. One that this server does not have makes the reader bad. */
+struct range dense_pieces_range(const struct server *s, struct wire_reader *r);
 void changed_rows_close(struct server *s);
 /* These keys are pulled in a step. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);
@@ -188,7 +193,7 @@ struct range server_shard_buckets(const struct server *s, size_t shard);
 /* Tables start empty, dense slots fresh. */
 void server_clear(struct server *s);
 /* Dense slots as they are before the first update. */
-void server_fresh_slots(struct server *s);
+void server_fresh_slots(struct server *s, struct range floats);
 /* Has this float of the server's the optimiser of spec.dense_part? All from it to *end have the same. */
 bool server_is_part(const struct server *s, size_t f, size_t *end);
 

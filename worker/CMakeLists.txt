@@ -7,7 +7,7 @@ mtps_library(worker
     calibrate/applied/session_calibration.c
     checks/column_drift.c checks/column_roles.c checks/dominant_ids.c checks/list_lengths.c checks/list_runs.c
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c ckpt/spares.c
-    ckpt/imported_tables.c ckpt/table_csv.c
+    ckpt/dense_load.c ckpt/imported_tables.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/client_pull.c client/crew.c
     counters/counted_files.c counters/fates.c counters/file_changes.c counters/inherit.c counters/old_files.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c
@@ -41,7 +41,8 @@ mtps_library(worker
     state/arrays.c state/parts.c state/train_state.c
     session/label_decisions.c session/table_matches.c
     step/batches.c step/dense_sums.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
-    step/id_dropout.c step/label_shares.c step/trainer.c step/useful_threads.c
+    step/id_dropout.c step/label_shares.c step/stale_gather.c step/trainer.c step/useful_threads.c
+    client/client_dense.c client/client_transfer.c
     client/client_mean.c client/client_vectors.c vectors/brought.c vectors/coverage.c vectors/fill.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math mtps::publish)

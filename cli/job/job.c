@@ -353,7 +353,7 @@ static struct threads *step_threads(const struct job *j, const json_t *plan)
 }
 
 /* What servers must know and only workers can tell, as JSON. */
-static char *plan_text(const struct job *j)
+static char *plan_text(const struct job *j, bool only_scores)
 {
     const struct session *s = j->session;
     json_t *tables = json_array();
@@ -364,7 +364,8 @@ static char *plan_text(const struct job *j)
     /* One pass has no second epoch, though it may take longer than expected. */
     uint64_t epoch_steps = s->train && !j->settings->data.one_pass ? session_epoch_steps(s) : 0;
     struct model_direct direct = model_direct_params(s->model);
-    json_t *doc = json_pack("{s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}",
+    json_t *doc = json_pack("{s:b, s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:[I, I, I], s:o}",
+                            "only_scores", only_scores || !(s->spec.uses & SESSION_TRAIN),
                             "shards", (json_int_t)useful_shards(j), "later_rate",
                             s->later_rate, "later_step",
                             (json_int_t)shape_history_epoch_end(s, 0), "step_shift",
@@ -447,6 +448,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .later_step = (uint64_t)json_integer_value(json_object_get(plan, "later_step")),
         .table_memory = s->train.table_memory,
         .clip_norm = s->train.clip_norm,
+        .only_scores = json_is_true(json_object_get(plan, "only_scores")),
         .averages = s->train.average_weights,
         .increments = s->checkpoint.increments > 0,
         .staleness = (size_t)s->train.staleness,
@@ -494,15 +496,9 @@ enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err)
     return st == ST_PEER ? st : job_agree(j, st, "building the model", err);
 }
 
-enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err)
+static enum status serve(struct job *j, bool only_scores, struct error *err)
 {
-    TRY(job_make_model(j, ckpt, err));
-    return job_serve(j, err);
-}
-
-enum status job_serve(struct job *j, struct error *err)
-{
-    char *plan = j->leader ? plan_text(j) : NULL;
+    char *plan = j->leader ? plan_text(j, only_scores) : NULL;
     enum status st = job_tell(j, &plan, err);
     if (st == ST_OK) st = plan ? make_ends(j, plan, err) : mem_error(err, "plan", 1024);
     mem_free(plan);
@@ -510,6 +506,18 @@ enum status job_serve(struct job *j, struct error *err)
     j->serving = true;
     if (!j->is_server) return ST_OK;
     return server_run(j->server, j->net, &j->topology, j->threads, signals_take, err);
+}
+
+/* A stored model is only scored here, even if the rows are those of its training. */
+enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err)
+{
+    TRY(job_make_model(j, ckpt, err));
+    return serve(j, ckpt != NULL, err);
+}
+
+enum status job_serve(struct job *j, struct error *err)
+{
+    return serve(j, false, err);
 }
 
 /* ---- the end ---- */

@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/net/end_cause.h"
 #include "common/net/outbox.h"
+#include "common/net/transfer.h"
 #include "common/net/transport_impl.h"
 
 enum {
@@ -477,6 +478,15 @@ static enum status wait_sent(struct transport *t, int peer, int ch, struct error
     }
     while (!t->ops->sent(t, peer, ch)) TRY(wait_round(t, &w, err));
     return ST_OK;
+}
+
+enum status transport_await_sent(struct transport *t, int peer, enum channel ch,
+                                 struct error *err)
+{
+    pthread_mutex_lock(&t->mutex);
+    enum status st = wait_sent(t, peer, ch, err);
+    pthread_mutex_unlock(&t->mutex);
+    return st;
 }
 
 static void write_pieces(const void *arg, unsigned char *to)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/os/control_group.h"
+#include "common/base/smaller.h"
 
 enum {
     HEAD_BYTES = 4096,     /* a page before the message */
@@ -64,12 +65,18 @@ static struct shared_head *make_memory(size_t capacity, int *fd)
     return head;
 }
 
+/* The spare room takes memory too, and the sizes of large messages vary little. */
+size_t shared_capacity(size_t bytes)
+{
+    const size_t spare = smaller(bytes / 2, (1 << 20) + bytes / 16);
+    return HEAD_BYTES + (bytes + spare + HEAD_BYTES - 1) / HEAD_BYTES * HEAD_BYTES;
+}
+
 static bool grow(struct shared_out *out, size_t i, size_t bytes)
 {
     if (HEAD_BYTES + bytes <= out->buffers[i].capacity) return true;
     if (out->refused && bytes >= out->refused) return false;
-    size_t capacity =
-        HEAD_BYTES + (bytes + bytes / 2 + HEAD_BYTES - 1) / HEAD_BYTES * HEAD_BYTES;
+    size_t capacity = shared_capacity(bytes);
     int fd;
     struct shared_head *head = make_memory(capacity, &fd);
     if (!head) {

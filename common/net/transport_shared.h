@@ -59,6 +59,9 @@ struct shared_in {
     } buffers[SHARED_BUFFERS];
 };
 
+/* The bytes of a buffer that is made for a message of this size. */
+size_t shared_capacity(size_t bytes);
+
 /* Write the message into a buffer that the receiver does not hold,
  * and fill in the note. False when there is none or its memory is refused; nothing
  * has changed then. */

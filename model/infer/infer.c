@@ -8,10 +8,12 @@
 #include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
 #include "model/ensemble.h"
+#include "model/infer/infer_in_place.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
 #include "model/ops/op.h"
 #include "model/param_zones.h"
+#include "model/retrieval/sides.h"
 
 enum { PACKED_FROM = 8 }; /* rows of a product that reads packed weights */
 
@@ -64,11 +66,10 @@ static void reorder_weights(struct infer *f)
     }
 }
 
-static enum status copy_params(struct infer *f, const float *params, struct error *err)
+static enum status lay_out_weights(struct infer *f, struct error *err)
 {
     const struct model *m = f->m;
     size_t n = model_layer1_width(m);
-    ARENA_WITH(mem_array, &f->arena, f->params, m->net.n_params);
     ARENA_WITH(mem_hot, &f->arena, f->w, m->n_x * n);
     ARENA_WITH(mem_hot, &f->arena, f->packed, m->n_x * gemm_packed_width(n));
     ARENA_ARRAY(&f->arena, f->order, m->n_inputs);
@@ -76,7 +77,6 @@ static enum status copy_params(struct infer *f, const float *params, struct erro
     ARENA_ARRAY(&f->arena, f->segments, m->n_inputs);
     ARENA_ARRAY(&f->arena, f->others, model_n_members(m));
     TRY(arena_status(&f->arena, "weights for scoring", err));
-    memcpy(f->params, params, m->net.n_params * sizeof *params);
     param_zones_mark(m, f->params);
     sort_inputs(f);
     if (m->net.x_block == NET_NONE) return ST_OK;
@@ -89,20 +89,45 @@ static enum status copy_params(struct infer *f, const float *params, struct erro
     return ST_OK;
 }
 
-enum status infer_create(const struct model *m, const float *params, struct infer **out,
-                         struct error *err)
+uint64_t infer_in_place_bytes(const struct model *m)
+{
+    const size_t n = model_layer1_width(m);
+    uint64_t floats = m->n_x * (n + gemm_packed_width(n));
+    for (size_t i = 0; m->sides != NULL && i < N_SIDES; i++) floats += m->sides[i].m.net.n_params;
+    if (m->ensemble != NULL) floats *= m->ensemble->n;
+    return (model_n_params(m) + floats) * sizeof(float);
+}
+
+enum status infer_create_in_place(const struct model *m, float *params, struct infer **out,
+                                  struct error *err)
 {
     struct infer *f = *out = mem_zeroed(1, sizeof *f);
     if (f == NULL) return mem_error(err, "weights for scoring", sizeof *f);
     f->m = m;
-    enum status st = copy_params(f, params, err);
+    f->params = params;
+    enum status st = lay_out_weights(f, err);
     if (st == ST_OK) st = infer_sides_create(f, err);
     for (size_t i = 1; st == ST_OK && i < model_n_members(m); i++)
-        st = infer_create(m->ensemble->members[i], params + i * m->ensemble->stride,
-                          &f->others[f->n_others++], err);
+        st = infer_create_in_place(m->ensemble->members[i], params + i * m->ensemble->stride,
+                                   &f->others[f->n_others++], err);
     if (st == ST_OK) return ST_OK;
     infer_destroy(f);
     *out = NULL;
+    return st;
+}
+
+enum status infer_create(const struct model *m, const float *params, struct infer **out,
+                         struct error *err)
+{
+    const size_t bytes = model_n_params(m) * sizeof *params;
+    float *copy = mem_alloc(bytes);
+    *out = NULL;
+    if (copy == NULL) return mem_error(err, "weights for scoring", bytes);
+    enum status st = infer_create_in_place(m, memcpy(copy, params, bytes), out, err);
+    if (st == ST_OK)
+        (*out)->own_params = copy;
+    else
+        mem_free(copy);
     return st;
 }
 
@@ -138,6 +163,7 @@ void infer_destroy(struct infer *f)
     weights_destroy(f->rounded);
     for (size_t i = 0; i < f->n_others; i++) infer_destroy(f->others[i]);
     arena_close(&f->arena);
+    mem_free(f->own_params);
     mem_free(f);
 }
 

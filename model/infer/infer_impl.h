@@ -22,7 +22,8 @@ struct infer {
     struct arena arena;
     struct infer **others; /* [n_others] the members after the first, if m owns an ensemble */
     size_t n_others;
-    float *params;         /* [P] a copy */
+    float *params;         /* [P] */
+    float *own_params;     /* the same if they are a copy, else NULL */
     float *w;              /* [D, N] rows of layer 1 in name order */
     float *packed;         /* [D, N] the same, every segment as gemm_pack has it */
     const float *bias;     /* [N] in params */

@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/net/step_profile.h"
+#include "common/net/transfer.h"
 #include "ps/rank/relay.h"
 #include "ps/rank/sender.h"
 #include "ps/server_impl.h"
@@ -153,8 +154,8 @@ static enum status answer_all(struct server_loop *r, struct error *err)
     s->stats.traffic = 0;
     for (size_t k = 0; k < n; k++) {
         size_t i = (first + k) % n;
-        TRY(sender_send(&r->senders[i], err));
         sender_release(&r->senders[i]);
+        TRY(sender_send(&r->senders[i], err));
         s->stats.traffic += r->senders[i].bytes;
     }
     return ST_OK;
@@ -218,10 +219,13 @@ static enum status take_request(struct server_loop *r, size_t w, struct error *e
     TRY(transport_recv(r->net, rank_of(r, w), CHANNEL_CONTROL, "a control request", &m, err));
     struct wire_reader reader;
     TRY(wire_open(&m, &reader, err));
+    /* In a transfer, a request may come while the previous reply is still leaving its buffer. */
+    TRY(transport_await_sent(r->net, rank_of(r, w), CHANNEL_CONTROL, err));
     bool bye = reader.kind == WIRE_BYE;
     enum status st = reader.kind == WIRE_SIGNALS ? answer_signals(r, &v->reply, err)
                                                  : server_control(r->server, &m, &v->reply, err);
     if (st != ST_OK) return error_wrap(err, st, "worker %zu", w);
+    transport_release(r->net, rank_of(r, w), CHANNEL_CONTROL);
     TRY(send_reply(r, w, err));
     if (bye && !v->left) {
         v->left = true;

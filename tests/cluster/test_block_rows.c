@@ -126,7 +126,7 @@ static enum status pull_all(void *replies, struct client *client, struct error *
     struct wire_keys keys[TOY_TABLES];
     for (size_t t = 0; t < TOY_TABLES; t++)
         keys[t] = (struct wire_keys){N_KEYS, all_keys};
-    return client_pull_pieces(client, keys, NULL, measure_piece, replies, err);
+    return client_pull_pieces(client, keys, measure_piece, replies, err);
 }
 
 static void a_large_pull_comes_in_pieces_from_all_servers(UNUSED void **state)
@@ -147,8 +147,8 @@ static enum status pull_twice_over(void *refusal, struct client *client,
         memcpy(twice + i * HALF, all_keys, HALF * sizeof *twice);
     const struct wire_keys keys[TOY_TABLES] = {{sizeof twice / sizeof *twice, twice}};
     struct toy_outcome *got = refusal;
-    got->st = client_pull_pieces(client, keys, NULL, measure_piece, &(struct replies){0},
-                                 &got->err);
+    got->st =
+        client_pull_pieces(client, keys, measure_piece, &(struct replies){0}, &got->err);
     return ST_OK;
 }
 

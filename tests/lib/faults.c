@@ -3,12 +3,14 @@
  *
  *     CALL PATH ACTION RANK TIMES;
  *
- * CALL:   fsync, read, write, readdir, flock, unlink, statvfs, hash or clock; or look, which stands
+ * CALL:   fsync, read, write, readdir, flock, unlink, statvfs, hash, piece or clock; or look, which stands
  *         for stat, lstat, access, opendir and glob.
- * PATH:   a part of the file's path, or `*` for any.
+ * PATH:   a part of the file's path, or `*` for any. The call `piece` sends a message
+ *         of more than 64 KiB, and its PATH is the channel: control or workers.
  * ACTION: milliseconds to wait before the call; the name of an error; `hold`, which
  *         waits while the working directory contains a file named `hold`; or `kill`, which
- *         ends the process by SIGKILL in place of call number TIMES; or `full`, which
+ *         ends the process by SIGKILL in place of call number TIMES; or `stop`, which
+ *         stops it there, as if its host were lost; or `full`, which
  *         fails that call and all later ones with ENOSPC.
  *         `once` fails call number TIMES with EIO, `burst` also the next two, and `lost` also all
  *         later ones with its path. They print that path, as `print` does for every call.
@@ -28,6 +30,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +40,8 @@
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "common/net/transport.h"
 
 enum { MAX_RULES = 16, PATH_BYTES = 4096, FILE_BYTES = 4096 };
 
@@ -136,8 +141,9 @@ static int meet(const char *call, const char *path)
         struct rule *r = &rules[i];
         if (strcmp(r->call, call) || (strcmp(r->path, "*") && !strstr(path, r->path)))
             continue;
-        if (!strcmp(r->action, "kill")) {
-            if (atomic_fetch_add(&r->used, 1) + 1 == r->times) kill(getpid(), SIGKILL);
+        if (!strcmp(r->action, "kill") || !strcmp(r->action, "stop")) {
+            if (atomic_fetch_add(&r->used, 1) + 1 == r->times)
+                kill(getpid(), strcmp(r->action, "kill") ? SIGSTOP : SIGKILL);
             continue;
         }
         if (!strcmp(r->action, "print")) {
@@ -335,4 +341,20 @@ int EVP_DigestUpdate(void *context, const void *data, size_t n)
     NEXT(EVP_DigestUpdate)
     if (n_rules && meet("hash", "")) return 0;
     return next(context, data, n);
+}
+
+/* MPI's handles are pointers or integers, and either fits into a register. Each message begins with
+ * a head that has its size (common/net/transport_mpi_impl.h). */
+int MPI_Isend(const void *data, int n, uintptr_t type, int to, int tag, uintptr_t comm,
+              void *request);
+int MPI_Isend(const void *data, int n, uintptr_t type, int to, int tag, uintptr_t comm,
+              void *request)
+{
+    NEXT(MPI_Isend)
+    uint64_t head[2] = {0};
+    if (n >= (int)sizeof head) memcpy(head, data, sizeof head);
+    const bool is_piece = !memcmp(head, "MTPSHEAD", sizeof *head) && head[1] > 64 << 10;
+    if (is_piece && tag == CHANNEL_CONTROL) meet("piece", "control");
+    if (is_piece && tag == CHANNEL_WORKERS) meet("piece", "workers");
+    return next(data, n, type, to, tag, comm, request);
 }

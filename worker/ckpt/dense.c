@@ -4,13 +4,12 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/memory_use.h"
 #include "common/base/smaller.h"
 #include "common/math/running_mean.h"
 #include "data/feature/schema_index.h"
 #include "worker/client/client_mean.h"
 #include "worker/hot/plan/hot_names.h"
-
-static const char RAW_SLOT[] = "raw", COUNT_SLOT[] = "mean_updates";
 
 void dense_close(struct dense *d)
 {
@@ -18,6 +17,8 @@ void dense_close(struct dense *d)
     mem_free(d->mean);
     mem_free(d->mean_counts);
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++) mem_free(d->slots[i]);
+    memory_use_give_back((1 + d->n_slots) * d->n * sizeof(float));
+    *d = (struct dense){0};
 }
 
 static bool has_wide(const struct dense *d)
@@ -31,28 +32,51 @@ static bool is_wide(const struct dense *d, size_t offset)
     return at >= d->wide.first && at < d->wide.end;
 }
 
-enum status dense_make(const struct session *s, struct dense *d, struct error *err)
+static struct dense without_vectors(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;
-    *d = (struct dense){.n = model_n_params(s->model),
-                        .layout = optim_layout(settings->train.optimizer.kind, 1),
-                        .wide_layout = optim_layout(settings->model.wide_optimizer.kind, 1),
-                        .wide = model_direct_params(s->model)};
-    d->n_slots = d->layout.n_slots;
-    if (has_wide(d) && d->wide_layout.n_slots > d->n_slots) d->n_slots = d->wide_layout.n_slots;
-    d->params = mem_zeroed(d->n, sizeof *d->params);
+    struct dense d = {.n = model_n_params(s->model),
+                      .layout = optim_layout(settings->train.optimizer.kind, 1),
+                      .wide_layout = optim_layout(settings->model.wide_optimizer.kind, 1),
+                      .wide = model_direct_params(s->model)};
+    d.n_slots = d.layout.n_slots;
+    if (has_wide(&d) && d.wide_layout.n_slots > d.n_slots) d.n_slots = d.wide_layout.n_slots;
+    return d;
+}
+
+uint64_t dense_bytes(const struct session *s)
+{
+    const struct dense d = without_vectors(s);
+    return (1 + d.n_slots + (s->spec.settings->train.average_weights ? 2 : 0)) * d.n * sizeof(float);
+}
+
+static enum status make(const struct session *s, bool has_state, void *(*allocate)(size_t, size_t),
+                        struct dense *d, struct error *err)
+{
+    *d = without_vectors(s);
+    if (!has_state) d->n_slots = 0;
+    d->params = allocate(d->n, sizeof *d->params);
     bool ok = d->params;
     for (size_t i = 0; i < d->n_slots; i++)
-        ok = (d->slots[i] = mem_zeroed(d->n, sizeof **d->slots)) && ok;
-    if (settings->train.average_weights) {
-        d->mean = mem_zeroed(d->n, sizeof *d->mean);
-        d->mean_counts = mem_zeroed(d->n, sizeof *d->mean_counts);
+        ok = (d->slots[i] = allocate(d->n, sizeof **d->slots)) && ok;
+    if (has_state && s->spec.settings->train.average_weights) {
+        d->mean = allocate(d->n, sizeof *d->mean);
+        d->mean_counts = allocate(d->n, sizeof *d->mean_counts);
         ok = ok && d->mean && d->mean_counts;
     }
     if (ok) return ST_OK;
     dense_close(d);
-    *d = (struct dense){.n = d->n};
-    return mem_error(err, "dense parameters", d->n * sizeof(float));
+    return mem_error(err, "dense parameters", model_n_params(s->model) * sizeof(float));
+}
+
+enum status dense_make(const struct session *s, struct dense *d, struct error *err)
+{
+    return make(s, true, mem_hot, d, err);
+}
+
+enum status dense_make_weights(const struct session *s, struct dense *d, struct error *err)
+{
+    return make(s, false, mem_hot, d, err);
 }
 
 const struct optim_layout *dense_layout(const struct dense *d, const struct model_tensor *t)
@@ -147,8 +171,8 @@ static size_t slots_of_mean(const struct model *m, const struct dense *d, struct
     dense_views(m, d->params, views);
     dense_views(m, d->mean_counts, views + n);
     for (struct named_array *a = views + n; a < views + 2 * n; a++) a->rows = a->cols = a->stride = 1;
-    out[0] = (struct ckpt_slot){RAW_SLOT, views, n};
-    out[1] = (struct ckpt_slot){COUNT_SLOT, views + n, n};
+    out[0] = (struct ckpt_slot){DENSE_RAW_SLOT, views, n};
+    out[1] = (struct ckpt_slot){DENSE_COUNT_SLOT, views + n, n};
     return 2;
 }
 
@@ -162,13 +186,17 @@ size_t dense_slots(const struct model *m, const struct dense *d, struct named_ar
 
 const struct named_array *dense_stored_raw(struct ckpt *c, const char *tensor)
 {
-    const struct named_array *raw = ckpt_find_slot(c, RAW_SLOT, tensor);
+    const struct named_array *raw = ckpt_find_slot(c, DENSE_RAW_SLOT, tensor);
     return raw ? raw : ckpt_find_tensor(c, tensor);
 }
 
 uint64_t dense_stored_count(struct ckpt *c, const char *tensor, uint64_t otherwise)
 {
-    const struct named_array *a = ckpt_find_slot(c, COUNT_SLOT, tensor);
+    return dense_count_in(ckpt_find_slot(c, DENSE_COUNT_SLOT, tensor), otherwise);
+}
+
+uint64_t dense_count_in(const struct named_array *a, uint64_t otherwise)
+{
     if (!a || a->type != DTYPE_F32 || !a->rows) return otherwise;
     const float count = *(const float *)a->data;
     return count >= 0 && count <= RUNNING_MEAN_MOST ? (uint64_t)count : otherwise;
@@ -181,9 +209,11 @@ void dense_set_count(struct dense *d, const struct model_tensor *t, uint64_t cou
             d->mean_counts[t->offset + r * t->stride + j] = (float)smaller(count, RUNNING_MEAN_MOST);
 }
 
-enum status dense_get(struct client *client, struct dense *d, struct error *err)
+enum status dense_get(const struct session *s, struct client *client, struct dense *d,
+                      struct error *err)
 {
     uint64_t step, updates;
+    TRY(make(s, true, mem_huge, d, err));
     TRY(client_dense_get(client, d->params, d->slots, &step, &updates, err));
     return d->mean ? client_mean_get(client, d->mean, d->mean_counts, err) : ST_OK;
 }
@@ -197,7 +227,7 @@ static enum status decay_mask(const struct session *s, uint8_t **out, struct err
 }
 
 enum status dense_put(const struct session *s, struct client *client, const struct dense *d,
-                      size_t n_slots, const struct train_state *at, struct error *err)
+                      const struct train_state *at, struct error *err)
 {
     uint8_t *decay;
     TRY(decay_mask(s, &decay, err));
@@ -205,10 +235,10 @@ enum status dense_put(const struct session *s, struct client *client, const stru
                              .updates = at->updates,
                              .past = at->past,
                              .n = d->n,
-                             .n_slots = n_slots,
+                             .n_slots = d->n_slots,
                              .params = d->params,
                              .decay = decay};
-    for (size_t i = 0; i < n_slots; i++) put.slots[i] = d->slots[i];
+    for (size_t i = 0; i < d->n_slots; i++) put.slots[i] = d->slots[i];
     enum status st = client_dense_put(client, &put, err);
     if (st == ST_OK && d->mean) st = client_mean_put(client, d->mean, d->mean_counts, err);
     mem_free(decay);

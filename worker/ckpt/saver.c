@@ -33,9 +33,9 @@ enum status saver_init(const struct session *session, struct client *client, str
 {
     const struct train_state fresh = {0};
     struct dense d;
-    TRY(dense_make(session, &d, err));
+    TRY(dense_make_weights(session, &d, err));
     dense_init(session, &d);
-    enum status st = dense_put(session, client, &d, 0, &fresh, err);
+    enum status st = dense_put(session, client, &d, &fresh, err);
     dense_close(&d);
     return st;
 }
@@ -241,6 +241,7 @@ static enum status write_files(struct saving *g, struct error *err)
 {
     size_t n = g->n_sparse;
     enum status st = write_dense(g, &g->files[n], err);
+    dense_close(&g->dense); /* the servers' files may take much longer */
     if (st == ST_OK)
         st = ckpt_state_write(ckpt_save_path(g->save), g->arrays.v, g->arrays.n, &g->files[n + 1], err);
     if (st == ST_OK) st = ckpt_attach(g->save, g->arrays.attached, g->arrays.n_attached, err);
@@ -303,8 +304,7 @@ static enum status take_snapshot(struct saving *g, struct error *err)
 {
     g->spec.parts.progress = &g->state;
     TRY(state_store(&g->spec.parts, &g->arrays, err));
-    TRY(dense_make(g->spec.session, &g->dense, err));
-    TRY(dense_get(g->spec.client, &g->dense, err));
+    TRY(dense_get(g->spec.session, g->spec.client, &g->dense, err));
     return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);
 }
 
@@ -442,49 +442,6 @@ enum status saver_mark_best(const struct saver_spec *s, const struct train_state
 
 /* ---- reading ---- */
 
-/* Copy a stored tensor into its place in the flat vector. */
-static enum status place_tensor(const struct model_tensor *t, const struct named_array *a,
-                                const char *what, float *flat, struct error *err)
-{
-    if (!a) return error_set(err, ST_MISMATCH, "checkpoint: %s%s is missing", what, t->name);
-    if (a->type != DTYPE_F32 || a->rows != t->rows || a->cols != t->cols)
-        return error_set(err, ST_MISMATCH,
-                         "checkpoint: %s%s has shape [%zu, %zu], but the model expects [%zu, %zu]",
-                         what, t->name, a->rows, a->cols, t->rows, t->cols);
-    const float *from = a->data;
-    size_t stride = a->stride ? a->stride : a->cols;
-    for (size_t r = 0; r < t->rows; r++)
-        memcpy(flat + t->offset + r * t->stride, from + r * stride, t->cols * sizeof *flat);
-    return ST_OK;
-}
-
-/* Scoring may have another train.average_weights than the checkpoint, and gets its tensors either way. */
-static enum status place_weights(const struct model_tensor *t, struct ckpt *ckpt, struct dense *d,
-                                 struct error *err)
-{
-    TRY(place_tensor(t, ckpt_find_tensor(ckpt, t->name), "", d->mean ? d->mean : d->params, err));
-    if (!d->mean) return ST_OK;
-    dense_set_count(d, t, dense_stored_count(ckpt, t->name, 0));
-    return place_tensor(t, dense_stored_raw(ckpt, t->name), "raw weights of ", d->params, err);
-}
-
-static enum status place_all(const struct session *s, struct ckpt *ckpt, struct dense *d,
-                             struct error *err)
-{
-    size_t n, n_stored;
-    const struct named_array *stored;
-    const struct model_tensor *tensors = model_tensors(s->model, &n);
-    TRY(ckpt_read_dense(ckpt, &stored, &n_stored, err));
-    for (size_t i = 0; i < n; i++) {
-        TRY(place_weights(&tensors[i], ckpt, d, err));
-        const struct optim_layout *layout = dense_layout(d, &tensors[i]);
-        for (size_t k = 0; k < layout->n_slots; k++)
-            TRY(place_tensor(&tensors[i], ckpt_find_slot(ckpt, layout->name[k], tensors[i].name),
-                             "optimiser state of ", d->slots[k], err));
-    }
-    return ST_OK;
-}
-
 static enum status check_tables(const struct session *s, struct ckpt *ckpt, struct error *err)
 {
     for (size_t t = 0; t < s->tables->n; t++) {
@@ -501,22 +458,20 @@ static enum status check_tables(const struct session *s, struct ckpt *ckpt, stru
     return ST_OK;
 }
 
+/* Loads the dense vectors that d has, and the rows of these keys or all. Closes d. */
 static enum status load(const struct session *session, struct client *client, const char *path,
-                        struct ckpt *ckpt, const struct wire_keys *keys, struct train_state *state,
-                        struct error *err)
+                        struct ckpt *ckpt, const struct wire_keys *keys, struct dense *d,
+                        struct train_state *state, struct error *err)
 {
     struct train_state read;
-    struct dense d;
-    TRY(check_tables(session, ckpt, err));
     struct run_parts parts = {.progress = &read};
-    TRY(state_start(STATE_WITH_WEIGHTS, &parts, (struct state_origin){.resumed = ckpt}, err));
-    TRY(dense_make(session, &d, err));
-    enum status st = place_all(session, ckpt, &d, err);
+    enum status st = check_tables(session, ckpt, err);
+    if (st == ST_OK) st = state_start(STATE_WITH_WEIGHTS, &parts, (struct state_origin){.resumed = ckpt}, err);
+    if (st == ST_OK) st = dense_load(session->model, ckpt, d, err);
     if (st == ST_OK) st = client_load_keys(client, path, keys, err);
-    if (st == ST_OK)
-        st = dense_put(session, client, &d, d.n_slots, &read, err);
+    if (st == ST_OK) st = dense_put(session, client, d, &read, err);
+    dense_close(d);
     if (st == ST_OK && session->rates) st = rates_put(session->rates, client, err);
-    dense_close(&d);
     if (st == ST_OK && state) *state = read;
     return st;
 }
@@ -524,11 +479,15 @@ static enum status load(const struct session *session, struct client *client, co
 enum status saver_load(const struct session *session, struct client *client, const char *path,
                        struct ckpt *ckpt, struct train_state *state, struct error *err)
 {
-    return load(session, client, path, ckpt, NULL, state, err);
+    struct dense d;
+    TRY(dense_make(session, &d, err));
+    return load(session, client, path, ckpt, NULL, &d, state, err);
 }
 
 enum status saver_load_keys(const struct session *session, struct client *client, struct ckpt *ckpt,
                             const struct wire_keys *keys, struct error *err)
 {
-    return load(session, client, ckpt_path(ckpt), ckpt, keys, NULL, err);
+    struct dense d;
+    TRY(dense_make_weights(session, &d, err));
+    return load(session, client, ckpt_path(ckpt), ckpt, keys, &d, NULL, err);
 }

@@ -178,6 +178,8 @@ enum status client_step_begin(struct client *c, const struct wire_step *m,
 {
     TRY(client_await_rows(c, err));
     while (c->n_begun - c->n_here >= LINK_MAX_AWAITED) TRY(take_answers(c, err));
+    /* The last answer was read in place. Its buffer can take the next one. */
+    if (c->net && !copies(c)) link_release(c->route);
     begin_exchange(c, m, false);
     TRY(send_step(c, m, err));
     /* Once the transport's thread sends, taking an answer would have to wait for it. */

@@ -6,7 +6,7 @@
 #include "common/base/mem.h"
 #include "worker/client/client_impl.h"
 
-static enum status ask_one(struct client *c, size_t i, struct error *err)
+enum status client_ask(struct client *c, size_t i, struct error *err)
 {
     struct server_call *call = &c->calls[i];
     TRY(wire_finish(&call->request, err));
@@ -20,13 +20,13 @@ static enum status ask_one(struct client *c, size_t i, struct error *err)
     return transport_send(c->net, c->links[i].rank, CHANNEL_CONTROL, &piece, 1, err);
 }
 
-static enum status await_reply(struct client *c, size_t i, const char *what, struct error *err)
+enum status client_await_reply(struct client *c, size_t i, const char *what, struct error *err)
 {
     if (!c->net) return ST_OK;
     return transport_recv(c->net, c->links[i].rank, CHANNEL_CONTROL, what, &c->calls[i].got, err);
 }
 
-static enum status open_reply(struct client *c, size_t i, struct wire_reader *r, struct error *err)
+enum status client_open_reply(struct client *c, size_t i, struct wire_reader *r, struct error *err)
 {
     enum status st = wire_open_reply(&c->calls[i].got, r, err);
     return st != ST_OK && c->n_links > 1 ? error_wrap(err, st, "server %zu", i) : st;
@@ -35,18 +35,18 @@ static enum status open_reply(struct client *c, size_t i, struct wire_reader *r,
 enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
                         struct error *err)
 {
-    TRY(ask_one(c, server, err));
-    TRY(await_reply(c, server, what, err));
-    return open_reply(c, server, r, err);
+    TRY(client_ask(c, server, err));
+    TRY(client_await_reply(c, server, what, err));
+    return client_open_reply(c, server, r, err);
 }
 
 enum status client_call_all(struct client *c, const char *what, struct error *err)
 {
     /* Each host begins with another server, so that the replies do not queue at one link. */
     const size_t first = c->first_sent, n = c->n_links;
-    for (size_t i = 0; i < n; i++) TRY(ask_one(c, (first + i) % n, err));
-    for (size_t i = 0; i < n; i++) TRY(await_reply(c, (first + i) % n, what, err));
-    for (size_t i = 0; i < c->n_links; i++) TRY(open_reply(c, i, &c->calls[i].reader, err));
+    for (size_t i = 0; i < n; i++) TRY(client_ask(c, (first + i) % n, err));
+    for (size_t i = 0; i < n; i++) TRY(client_await_reply(c, (first + i) % n, what, err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(client_open_reply(c, i, &c->calls[i].reader, err));
     return ST_OK;
 }
 
@@ -64,57 +64,6 @@ static void begin_all(struct client *c, enum wire_kind kind, const char *text)
         wire_begin(&c->calls[i].request, kind);
         if (text) wire_put_text(&c->calls[i].request, text);
     }
-}
-
-enum status client_dense_put(struct client *c, const struct wire_dense *d,
-                             struct error *err)
-{
-    assert(d->n == c->spec.n_dense);
-    for (size_t i = 0; i < c->n_links; i++) {
-        struct link *l = &c->links[i];
-        struct wire_dense part = *d;
-        part.n = l->dense.end - l->dense.first;
-        part.params = d->params + l->dense.first;
-        for (size_t k = 0; k < d->n_slots; k++)
-            part.slots[k] = d->slots[k] + l->dense.first;
-        if (d->decay) part.decay = d->decay + l->dense.first;
-        wire_begin(&c->calls[i].request, WIRE_DENSE_PUT);
-        wire_put_dense(&c->calls[i].request, &part);
-    }
-    return ask_plain(c, "confirmation that the dense parameters are set", err);
-}
-
-static enum status read_dense(const struct link *l, struct wire_reader *r,
-                              struct wire_dense *d, float *params, float *const *slots,
-                              struct error *err)
-{
-    wire_get_dense(r, d);
-    TRY(wire_close(r, err));
-    if (d->n != l->dense.end - l->dense.first)
-        return error_set(err, ST_PEER, "a server sent %zu dense parameters, expected %zu", d->n,
-                         l->dense.end - l->dense.first);
-    memcpy(params + l->dense.first, d->params, d->n * sizeof *params);
-    for (size_t k = 0; slots && k < d->n_slots; k++)
-        memcpy(slots[k] + l->dense.first, d->slots[k], d->n * sizeof *params);
-    return ST_OK;
-}
-
-enum status client_dense_get(struct client *c, float *params, float *const *slots,
-                             uint64_t *step, uint64_t *updates, struct error *err)
-{
-    begin_all(c, WIRE_DENSE_GET, NULL);
-    TRY(client_call_all(c, "the dense parameters", err));
-    for (size_t i = 0; i < c->n_links; i++) {
-        struct wire_dense d;
-        TRY(read_dense(&c->links[i], &c->calls[i].reader, &d, params, slots, err));
-        if (i && (d.step != *step || d.updates != *updates))
-            return error_set(err, ST_INTERNAL,
-                             "server %zu is at step %llu, but server 0 is at step %llu", i,
-                             (unsigned long long)d.step, (unsigned long long)*step);
-        *step = d.step;
-        *updates = d.updates;
-    }
-    return ST_OK;
 }
 
 enum status client_rates(struct client *c, const struct wire_rates *r, struct error *err)

@@ -47,6 +47,10 @@ struct client {
     struct pulled_run *pulled;         /* [n_links, n_tables] of a read-only pull */
 };
 
+/* The three parts of a call. Only the last one reports what the server has refused. */
+enum status client_ask(struct client *c, size_t i, struct error *err) MUST_USE;
+enum status client_await_reply(struct client *c, size_t i, const char *what, struct error *err) MUST_USE;
+enum status client_open_reply(struct client *c, size_t i, struct wire_reader *r, struct error *err) MUST_USE;
 /* Sends the request of one server and opens its reply. */
 enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
                         struct error *err) MUST_USE;

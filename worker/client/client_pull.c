@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "worker/client/client_impl.h"
+#include "worker/client/client_mean.h"
 
 static size_t count_pieces(const struct client *c, const struct wire_keys *keys)
 {
@@ -26,12 +27,10 @@ static void choose_runs(struct client *c, const struct wire_keys *keys, size_t p
         }
 }
 
-static void write_request(struct client *c, size_t server, const struct wire_keys *keys,
-                          bool wants_dense)
+static void write_request(struct client *c, size_t server, const struct wire_keys *keys)
 {
     struct buffer *request = &c->calls[server].request;
     wire_begin(request, WIRE_PULL);
-    wire_put(request, wants_dense);
     wire_put(request, c->spec.n_tables);
     for (size_t t = 0; t < c->spec.n_tables; t++) {
         const struct range asked = c->pulled[server * c->spec.n_tables + t].keys;
@@ -41,16 +40,9 @@ static void write_request(struct client *c, size_t server, const struct wire_key
     }
 }
 
-static enum status read_reply(struct client *c, size_t server, float *dense,
-                              struct error *err)
+static enum status read_reply(struct client *c, size_t server, struct error *err)
 {
     struct wire_reader *r = &c->calls[server].reader;
-    const struct range own = c->links[server].dense;
-    const uint64_t n_dense = wire_get(r);
-    const size_t expected = dense ? own.end - own.first : 0;
-    if (n_dense != expected) r->bad = true;
-    const float *d = wire_get_array(r, n_dense, sizeof *d);
-    if (dense && d) memcpy(dense + own.first, d, expected * sizeof *d);
     for (size_t t = 0; t < c->spec.n_tables; t++) {
         struct pulled_run *run = &c->pulled[server * c->spec.n_tables + t];
         const uint64_t n = wire_get(r);
@@ -61,19 +53,17 @@ static enum status read_reply(struct client *c, size_t server, float *dense,
 }
 
 enum status client_pull_pieces(struct client *c, const struct wire_keys *keys,
-                               float *dense, pulled_take *take, void *arg,
-                               struct error *err)
+                               pulled_take *take, void *arg, struct error *err)
 {
     const size_t n_pieces = count_pieces(c, keys);
     for (size_t piece = 0; piece < n_pieces; piece++) {
         choose_runs(c, keys, piece, n_pieces);
-        for (size_t i = 0; i < c->n_links; i++) write_request(c, i, keys, dense != NULL);
+        for (size_t i = 0; i < c->n_links; i++) write_request(c, i, keys);
         TRY(client_call_all(c, "embedding rows", err));
-        for (size_t i = 0; i < c->n_links; i++) TRY(read_reply(c, i, dense, err));
+        for (size_t i = 0; i < c->n_links; i++) TRY(read_reply(c, i, err));
         take(arg, (struct pulled_piece){c->pulled, c->n_links});
         for (size_t i = 0; c->net && i < c->n_links; i++)
             transport_release(c->net, c->links[i].rank, CHANNEL_CONTROL);
-        dense = NULL; /* it came with the first piece */
     }
     return ST_OK;
 }
@@ -100,8 +90,8 @@ static void copy_piece(void *plain_pull, struct pulled_piece piece)
 enum status client_pull(struct client *c, const struct wire_keys *keys,
                         float *const *rows, float *dense, struct error *err)
 {
-    return client_pull_pieces(c, keys, dense, copy_piece, &(struct plain_pull){c, rows},
-                              err);
+    if (dense) TRY(client_scoring_weights(c, dense, err));
+    return client_pull_pieces(c, keys, copy_piece, &(struct plain_pull){c, rows}, err);
 }
 
 void client_pull_local(const struct client *c, size_t table, const struct wire_keys *keys,

@@ -25,9 +25,8 @@ struct pulled_piece {
 /* The piece is valid during the call. */
 typedef void pulled_take(void *arg, struct pulled_piece piece);
 
-/* keys[n_tables] and dense are those of client_pull(). */
+/* keys[n_tables] are those of client_pull(). */
 enum status client_pull_pieces(struct client *c, const struct wire_keys *keys,
-                               float *dense, pulled_take *take, void *arg,
-                               struct error *err) MUST_USE;
+                               pulled_take *take, void *arg, struct error *err) MUST_USE;
 
 #endif

@@ -201,8 +201,8 @@ enum status block_rows_pull(struct block_rows *r, struct error *err)
     if (client_is_local(r->spec.client)) return ST_OK;
     TRY(make_room_to_merge(r, err));
     lanes_set(r->merged, 0, r->lanes);
-    return client_pull_pieces(r->spec.client, lanes_pull(r->merged, 0), NULL, take_piece,
-                              r, err);
+    return client_pull_pieces(r->spec.client, lanes_pull(r->merged, 0), take_piece, r,
+                              err);
 }
 
 const float *const *block_rows_take(struct block_rows *r, size_t thread)

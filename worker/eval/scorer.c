@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/memory_use.h"
 #include "common/base/phase.h"
 #include "common/kinds/loss.h"
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "model/infer/infer_in_place.h"
 #include "worker/client/client_mean.h"
 #include "worker/eval/block_rows.h"
 #include "worker/eval/known_users.h"
@@ -36,6 +38,7 @@ struct scorer {
     const struct scan_exchange *what; /* or NULL */
     bool is_raw;                      /* it ignores the mean of the dense weights */
     struct infer *infer;
+    uint64_t weight_bytes;
     struct scorer_thread *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
     struct block_rows *rows;
@@ -102,16 +105,14 @@ bool scorer_weighs(const struct settings *s)
 static enum status make_infer(struct scorer *s, struct error *err)
 {
     const struct model *model = s->spec->session->model;
-    size_t bytes = model_n_params(model) * sizeof(float);
-    float *params = mem_alloc(bytes);
-    if (!params) return mem_error(err, "parameters", bytes);
+    float *params;
     uint64_t step, updates;
-    enum status st = s->spec->session->spec.settings->train.average_weights && !s->is_raw
-                         ? client_mean_get(s->spec->client, params, NULL, err)
-                         : client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
-    if (st == ST_OK) st = infer_create(model, params, &s->infer, err);
-    mem_free(params);
-    return st;
+    s->weight_bytes = infer_in_place_bytes(model);
+    ARENA_WITH(mem_huge, &s->arena, params, model_n_params(model));
+    TRY(arena_status(&s->arena, "parameters", err));
+    TRY(s->is_raw ? client_dense_get(s->spec->client, params, NULL, &step, &updates, err)
+                  : client_scoring_weights(s->spec->client, params, err));
+    return infer_create_in_place(model, params, &s->infer, err);
 }
 
 static enum status make_hand(struct scorer *s, struct scorer_thread *h, struct error *err)
@@ -151,9 +152,10 @@ void scorer_close(struct scorer *s)
         infer_work_destroy(h->work);
         batch_view_close(&h->view);
     }
-    arena_close(&s->arena);
     block_rows_destroy(s->rows);
     infer_destroy(s->infer);
+    arena_close(&s->arena);
+    memory_use_give_back(s->weight_bytes);
     mem_free(s);
 }
 

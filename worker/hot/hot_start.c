@@ -7,8 +7,10 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
+#include "common/base/os/memory_use.h"
 #include "common/kinds/optimizer.h"
 #include "common/math/perturb.h"
+#include "common/store/ckpt/ckpt_arrays.h"
 #include "common/store/earlier_run.h"
 #include "common/store/mirror/fetch.h"
 #include "worker/ckpt/dense.h"
@@ -120,6 +122,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .changes = s->changes,
                           .repeats_rows = s->repeats_rows};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
+    if (h->ckpt) stale_state_forget(h->ckpt);
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
     TRY(check_table_names(h->plan, err));
     const struct run_parts state = {.session = s, .plan = h->plan};
@@ -435,8 +438,10 @@ enum status hot_start_load(const struct hot_start *h, const struct session *s,
     TRY(state_start(STATE_WITH_WEIGHTS, &state, origin_of_state(h, s), err));
     TRY(dense_make(s, &d, err));
     enum status st = fill_dense(h, s, &d, err);
+    ckpt_forget_dense(h->ckpt);
+    memory_use_give_back(dense_bytes(s));
     if (st == ST_OK) st = load_rows(h, client, err);
-    if (st == ST_OK) st = dense_put(s, client, &d, d.n_slots, start, err);
+    if (st == ST_OK) st = dense_put(s, client, &d, start, err);
     if (st == ST_OK && s->rates) st = rates_put(s->rates, client, err);
     dense_close(&d);
     if (st != ST_OK) return st;

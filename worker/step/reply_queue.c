@@ -15,7 +15,8 @@ struct reply_queue {
     uint64_t next_pull, end;          /* the steps whose rows remain to be pulled */
     struct step_reply *restored_rows; /* [n_restored] from the checkpoint */
     size_t n_restored;
-    struct arena arena; /* owns the arrays */
+    struct arena arena;          /* owns the arrays */
+    struct arena restored_arena; /* owns what restored_rows point to */
 };
 
 static enum status fill(struct reply_queue *q, struct error *err)
@@ -52,6 +53,7 @@ enum status reply_queue_create(const struct reply_queue_spec *spec,
 void reply_queue_destroy(struct reply_queue *q)
 {
     if (!q) return;
+    arena_close(&q->restored_arena);
     arena_close(&q->arena);
     mem_free(q);
 }
@@ -79,12 +81,27 @@ uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates)
     return end < q->end ? end : q->end;
 }
 
+/* Frees the part of the checkpoint that the steps from this one on do not need. This worker's
+ * own embedding rows were copied before the first message. */
+static void free_restored(struct reply_queue *q, uint64_t step)
+{
+    const struct staleness *s = &q->spec.staleness;
+    stale_state_free_rows(q->spec.restored);
+    if (step < reply_queue_restored_end(q) ||
+        staleness_version(step, s->network, s->warmup) < q->spec.start)
+        return;
+    arena_close(&q->restored_arena);
+    stale_state_free_network(q->spec.restored);
+    q->spec.restored = NULL;
+}
+
 void reply_queue_push(struct reply_queue *q, const struct wire_step *m,
                       uint64_t pull_step)
 {
     const struct staleness *s = &q->spec.staleness;
     assert(q->n_sent - q->n_received < q->depth);
     /* The steps before m->step are computed. */
+    if (q->spec.restored) free_restored(q, m->step);
     client_retire_dense(q->spec.client,
                         staleness_version(m->step, s->network, s->warmup));
     q->ring[q->n_sent++ % q->depth] = (struct step_reply){
@@ -164,10 +181,11 @@ enum status reply_queue_restore(struct reply_queue *q, uint64_t step,
 {
     size_t index = (size_t)(step - q->spec.start), n = keys ? q->spec.n_tables : 0;
     assert(index < q->n_restored);
-    const float **rows = arena_take(&q->arena, n + 1, sizeof *rows);
+    const float **rows = arena_take(&q->restored_arena, n + 1, sizeof *rows);
     if (!rows) return mem_error(err, "stale embedding rows", n * sizeof *rows);
     for (size_t t = 0; t < n; t++) {
-        float *to = arena_take(&q->arena, keys[t].n * q->spec.dim[t] + 1, sizeof *to);
+        float *to =
+            arena_take(&q->restored_arena, keys[t].n * q->spec.dim[t] + 1, sizeof *to);
         if (!to)
             return mem_error(err, "stale embedding rows",
                              keys[t].n * q->spec.dim[t] * sizeof *to);
@@ -175,27 +193,6 @@ enum status reply_queue_restore(struct reply_queue *q, uint64_t step,
         rows[t] = to;
     }
     q->restored_rows[index].answer.rows = rows;
-    return ST_OK;
-}
-
-/* Copies the keys and embedding rows that were pulled for a step to place i of the state. A
- * worker without lanes has no keys. */
-static enum status copy_rows(const struct reply_queue *q, struct stale_state *state,
-                             size_t i, uint64_t step, const struct wire_keys *keys,
-                             struct error *err)
-{
-    const float *const *rows = reply_queue_rows(q, step);
-    for (size_t t = 0; t < state->n_tables && keys; t++) {
-        size_t n = keys[t].n, floats = n * state->dim[t];
-        struct stale_rows *to = &state->rows[i * state->n_tables + t];
-        *to = (struct stale_rows){n, arena_take(state->arena, n + 1, sizeof *to->keys),
-                                  arena_take(state->arena, floats + 1, sizeof *to->rows)};
-        if (!to->keys || !to->rows)
-            return mem_error(err, "stale embedding rows", floats * sizeof *to->rows);
-        if (!n) continue;
-        memcpy(to->keys, keys[t].keys, n * sizeof *to->keys);
-        memcpy(to->rows, rows[t], floats * sizeof *to->rows);
-    }
     return ST_OK;
 }
 
@@ -208,26 +205,36 @@ enum status reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
     *out = NULL;
     assert(!reply_queue_pending(q));
     if (step <= s->warmup || (!s->rows && !s->network)) return ST_OK;
-    uint64_t oldest = staleness_version(step, s->network, s->warmup);
     const struct stale_state shape = {.n_params = q->spec.n_params,
                                       .n_tables = q->spec.n_tables,
                                       .dim = q->spec.dim,
-                                      .n_network = (size_t)(step - oldest),
                                       .n_steps = (size_t)s->rows};
-    struct stale_state *state;
-    TRY(stale_state_create(&shape, &state, err));
-    /* The next steps use these versions one after another. */
-    for (size_t i = 0; i < state->n_network; i++)
-        memcpy(state->network + i * state->n_params,
-               reply_queue_dense(q, oldest + i + s->network),
-               state->n_params * sizeof *state->network);
-    enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < state->n_steps; i++)
-        st = copy_rows(q, state, i, step + i, keys(arg, step + i), err);
-    if (st != ST_OK) {
-        stale_state_destroy(state);
-        return st;
+    TRY(stale_state_create(&shape, out, err));
+    for (size_t i = 0; i < shape.n_steps; i++) {
+        /* A worker without lanes has no keys. */
+        const struct wire_keys *pulled = keys(arg, step + i);
+        const float *const *rows = reply_queue_rows(q, step + i);
+        for (size_t t = 0; pulled && t < shape.n_tables; t++)
+            if (pulled[t].n)
+                (*out)->rows[i * shape.n_tables + t] =
+                    (struct stale_rows){pulled[t].n, pulled[t].keys, rows[t]};
     }
-    *out = state;
+    return ST_OK;
+}
+
+enum status reply_queue_copy_network(const struct reply_queue *q, uint64_t step,
+                                     struct stale_state *state, struct error *err)
+{
+    const struct staleness *s = &q->spec.staleness;
+    const uint64_t oldest = staleness_version(step, s->network, s->warmup);
+    const size_t n = (size_t)(step - oldest), bytes = state->n_params * sizeof(float);
+    /* Without dense parameters, a checkpoint stores one zero for each version. */
+    state->network = bytes ? mem_huge(n, bytes) : mem_zeroed(n, sizeof(float));
+    if (!state->network) return mem_error(err, "stale dense parameters", n * bytes);
+    state->n_network = n;
+    /* The next steps use these versions one after another. */
+    for (size_t i = 0; i < n; i++)
+        memcpy(state->network + i * state->n_params,
+               reply_queue_dense(q, oldest + i + s->network), bytes);
     return ST_OK;
 }

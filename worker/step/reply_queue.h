@@ -27,8 +27,9 @@ struct reply_queue_spec {
     uint64_t start, end; /* steps to compute */
     size_t n_tables, n_params;
     const size_t *dim; /* [n_tables] */
-    /* From the checkpoint that the run resumes, or NULL. */
-    const struct stale_state *restored;
+    /* From the checkpoint that the run resumes, or NULL. The queue frees its arrays once
+     * the steps have used them. */
+    struct stale_state *restored;
 };
 enum status reply_queue_create(const struct reply_queue_spec *spec,
                                struct reply_queue **out, struct error *err) MUST_USE;
@@ -67,12 +68,16 @@ const float *const *reply_queue_rows(const struct reply_queue *q, uint64_t step)
  * parameters. */
 uint64_t reply_queue_lag(const struct reply_queue *q, uint64_t step, uint64_t *network);
 
-/* Copies this worker's stale state for a checkpoint taken before `step`. No reply may be
- * in flight. keys(arg, step) gives the keys that a step pulled. *out is NULL when no
- * stale state is needed. */
+/* Gives this worker's stale embedding rows for a checkpoint taken before `step`. They are
+ * borrowed until the next message, and no reply may be in flight. keys(arg, step) gives the
+ * keys that a step pulled. *out is NULL when no stale state is needed. */
 enum status
 reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
                      const struct wire_keys *(*keys)(void *arg, uint64_t step), void *arg,
                      struct stale_state **out, struct error *err) MUST_USE;
+/* Adds copies of the older dense parameters to that snapshot. All workers have the same. */
+enum status reply_queue_copy_network(const struct reply_queue *q, uint64_t step,
+                                     struct stale_state *state,
+                                     struct error *err) MUST_USE;
 
 #endif

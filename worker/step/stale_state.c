@@ -6,173 +6,71 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/memory_use.h"
 #include "common/base/partition.h"
+#include "common/store/ckpt/ckpt_arrays.h"
 #include "worker/session/session.h"
 #include "worker/state/part_functions.h"
 
 enum status stale_state_create(const struct stale_state *shape, struct stale_state **out,
                                struct error *err)
 {
-    struct arena *arena;
-    size_t floats = shape->n_network * shape->n_params,
-           n = shape->n_steps * shape->n_tables;
-    TRY(arena_create(&arena, err));
-    struct stale_state *state = arena_take(arena, 1, sizeof *state);
-    if (state) {
-        *state = *shape;
-        state->arena = arena;
-        state->network = arena_take(arena, floats + 1, sizeof *state->network);
-        state->rows = arena_take(arena, n + 1, sizeof *state->rows);
+    const size_t n_lists = shape->n_steps * shape->n_tables;
+    struct stale_state *state = mem_alloc(sizeof *state);
+    if (!state) return mem_error(err, "stale embedding rows", sizeof *state);
+    *state = *shape;
+    state->rows = mem_zeroed(n_lists, sizeof *state->rows);
+    if (!state->rows) {
+        mem_free(state);
+        return mem_error(err, "stale embedding rows",
+                         n_lists * sizeof(struct stale_rows));
     }
-    if (state && state->network && state->rows) {
-        *out = state;
-        return ST_OK;
-    }
-    arena_destroy(arena);
-    return mem_error(err, "stale dense parameters", floats * sizeof(float));
+    *out = state;
+    return ST_OK;
+}
+
+static size_t count_floats(const struct stale_state *state)
+{
+    size_t floats = 0;
+    for (size_t i = 0; i < state->n_steps * state->n_tables; i++)
+        floats += state->rows[i].n * state->dim[i % state->n_tables];
+    return floats;
+}
+
+void stale_state_free_rows(struct stale_state *state)
+{
+    mem_free(state->all_keys);
+    mem_free(state->all_rows);
+    if (state->all_rows) memory_use_give_back(count_floats(state) * sizeof(float));
+    state->all_keys = NULL;
+    state->all_rows = NULL;
+    state->n_steps = 0;
+}
+
+void stale_state_free_network(struct stale_state *state)
+{
+    mem_free(state->network);
+    memory_use_give_back(state->n_network * state->n_params * sizeof(float));
+    state->network = NULL;
+    state->n_network = 0;
 }
 
 void stale_state_destroy(struct stale_state *state)
 {
-    if (state) arena_destroy(state->arena);
-}
-
-/* ---- gathering at the leader ---- */
-
-static enum status make_rows(struct stale_state *state, struct stale_rows *out, size_t n,
-                             size_t dim, struct error *err)
-{
-    *out = (struct stale_rows){n, arena_take(state->arena, n + 1, sizeof *out->keys),
-                               arena_take(state->arena, n * dim + 1, sizeof *out->rows)};
-    return out->keys && out->rows
-               ? ST_OK
-               : mem_error(err, "stale embedding rows", n * dim * sizeof(float));
-}
-
-/* Merges two sorted lists. A key in both has the same row in both, since all workers pull
- * the same version. */
-static enum status merge(struct stale_state *state, struct stale_rows *a,
-                         const struct wire_keys *keys, const float *rows, size_t dim,
-                         struct error *err)
-{
-    struct stale_rows all;
-    TRY(make_rows(state, &all, a->n + keys->n, dim, err));
-    size_t n = 0;
-    for (size_t i = 0, j = 0; i < a->n || j < keys->n; n++) {
-        bool has_ours = i < a->n, has_theirs = j < keys->n;
-        bool same_key = has_ours && has_theirs && a->keys[i] == keys->keys[j];
-        bool take_ours = has_ours;
-        if (has_ours && has_theirs)
-            take_ours = same_key || partition_before(a->keys[i], keys->keys[j]);
-        all.keys[n] = take_ours ? a->keys[i] : keys->keys[j];
-        memcpy(all.rows + n * dim, take_ours ? a->rows + i * dim : rows + j * dim,
-               dim * sizeof *rows);
-        if (take_ours) i++;
-        if (!take_ours || same_key) j++;
-    }
-    all.n = n;
-    *a = all;
-    return ST_OK;
-}
-
-static enum status take_rows(void *arg, size_t worker, const struct message *m,
-                             struct error *err)
-{
-    struct stale_state *state = arg;
-    struct wire_reader r;
-    TRY(wire_open_reply(m, &r, err));
-    for (size_t i = 0; i < state->n_steps * state->n_tables && !r.bad; i++) {
-        size_t dim = state->dim[i % state->n_tables];
-        uint64_t n = wire_get(&r);
-        const uint64_t *keys = wire_get_array(&r, n, sizeof *keys);
-        const float *rows = wire_get_array(&r, n, dim * sizeof *rows);
-        const struct wire_keys theirs = {(size_t)n, keys};
-        /* The leader's own rows, which are those of worker 0, are in the state
-         * already. */
-        if (worker && !r.bad && n)
-            TRY(merge(state, &state->rows[i], &theirs, rows, dim, err));
-    }
-    enum status st = wire_close(&r, err);
-    return st == ST_OK
-               ? st
-               : error_wrap(err, st, "stale embedding rows of worker %zu", worker);
-}
-
-static enum status pack_rows(const struct stale_state *state, struct buffer *b,
-                             struct error *err)
-{
-    wire_begin_reply(b, ST_OK, NULL);
-    for (size_t i = 0; i < state->n_steps * state->n_tables; i++) {
-        const struct stale_rows *own = &state->rows[i];
-        wire_put(b, own->n);
-        wire_put_bytes(b, own->keys, own->n * sizeof *own->keys);
-        wire_put_bytes(b, own->rows,
-                       own->n * state->dim[i % state->n_tables] * sizeof *own->rows);
-    }
-    return wire_finish(b, err);
-}
-
-enum status stale_state_gather(struct stale_state *state, const struct crew *crew,
-                               struct error *err)
-{
-    struct buffer b = {0};
-    enum status st = pack_rows(state, &b, err);
-    if (st == ST_OK)
-        st =
-            crew_gather(crew, b.text, b.n, "stale embedding rows", take_rows, state, err);
-    buffer_close(&b);
-    return st;
-}
-
-enum status stale_state_share(struct stale_state *state, const struct crew *crew,
-                              struct error *err)
-{
-    const struct team team = crew_team(crew);
-    struct buffer b = {0};
-    TRY(stale_state_gather(state, crew, err));
-    enum status st = crew->worker == 0 ? pack_rows(state, &b, err) : ST_OK;
-    if (st == ST_OK) st = team_tell(&team, &b, err);
-    const struct message all = {(const void *)b.text, b.n};
-    if (st == ST_OK) st = take_rows(state, crew->worker, &all, err);
-    buffer_close(&b);
-    return st;
+    if (!state) return;
+    stale_state_free_rows(state);
+    stale_state_free_network(state);
+    mem_free(state->rows);
+    mem_free(state);
 }
 
 /* ---- checkpoints ---- */
 
-enum { N_ARRAYS = 4 };
-
-/* The state owns the arrays. */
-static enum status flatten(struct stale_state *state, struct named_array out[N_ARRAYS],
-                           struct error *err)
+void stale_state_forget(struct ckpt *ckpt)
 {
-    size_t n_lists = state->n_steps * state->n_tables, n = 0, floats = 0;
-    for (size_t i = 0; i < n_lists; i++) {
-        n += state->rows[i].n;
-        floats += state->rows[i].n * state->dim[i % state->n_tables];
-    }
-    uint64_t *counts = arena_take(state->arena, n_lists + 1, sizeof *counts);
-    uint64_t *keys = arena_take(state->arena, n + 1, sizeof *keys);
-    float *rows = arena_take(state->arena, floats + 1, sizeof *rows);
-    if (!counts || !keys || !rows)
-        return mem_error(err, "stale embedding rows", floats * sizeof *rows);
-    out[0] = (struct named_array){"late_network",  DTYPE_F32, state->n_network,
-                                  state->n_params, 0,         state->network};
-    out[1] = (struct named_array){"late_counts",   DTYPE_U64, state->n_steps,
-                                  state->n_tables, 0,         counts};
-    out[2] = (struct named_array){"late_keys", DTYPE_U64, n, 0, 0, keys};
-    out[3] = (struct named_array){"late_rows", DTYPE_F32, floats, 0, 0, rows};
-    for (size_t i = 0; i < n_lists; i++) {
-        const struct stale_rows *r = &state->rows[i];
-        size_t n_floats = r->n * state->dim[i % state->n_tables];
-        counts[i] = r->n;
-        if (!r->n) continue;
-        memcpy(keys, r->keys, r->n * sizeof *keys);
-        memcpy(rows, r->rows, n_floats * sizeof *rows);
-        keys += r->n;
-        rows += n_floats;
-    }
-    return ST_OK;
+    mem_free(ckpt_take_state(ckpt, "late_network"));
+    mem_free(ckpt_take_state(ckpt, "late_keys"));
+    mem_free(ckpt_take_state(ckpt, "late_rows"));
 }
 
 static const struct named_array *find(struct ckpt *ckpt, const char *name,
@@ -201,7 +99,7 @@ static enum status split_rows(struct stale_state *state, const uint64_t *counts,
     return n == keys->rows && floats == rows->rows ? ST_OK : ST_NOINPUT;
 }
 
-/* The result borrows the rows of the checkpoint. It is NULL if that has none. */
+/* The result takes the arrays over from the checkpoint. It is NULL if that has none. */
 static enum status read_state(struct ckpt *ckpt, const struct stale_state *shape,
                               struct stale_state **out, struct error *err)
 {
@@ -220,11 +118,12 @@ static enum status read_state(struct ckpt *ckpt, const struct stale_state *shape
         full_shape.n_network = network->rows;
         full_shape.n_steps = counts->rows;
         TRY(stale_state_create(&full_shape, &state, err));
-        memcpy(state->network, network->data,
-               network->rows * state->n_params * sizeof *state->network);
         st = split_rows(state, counts->data, keys, rows);
     }
     if (st == ST_OK) {
+        state->network = ckpt_take_state(ckpt, "late_network");
+        state->all_keys = ckpt_take_state(ckpt, "late_keys");
+        state->all_rows = ckpt_take_state(ckpt, "late_rows");
         *out = state;
         return ST_OK;
     }
@@ -259,10 +158,23 @@ enum status stale_state_find_rows(const struct stale_state *state, size_t step,
 enum status store_stale(const struct run_parts *state, struct state_arrays *out,
                         struct error *err)
 {
-    struct named_array arrays[N_ARRAYS];
-    if (!state->stale) return ST_OK;
-    TRY(flatten(state->stale, arrays, err));
-    state_arrays_lend(out, arrays, N_ARRAYS);
+    const struct stale_state *stale = state->stale;
+    if (!stale) return ST_OK;
+    assert(stale->all_keys);
+    size_t n_lists = stale->n_steps * stale->n_tables, n_keys = 0;
+    uint64_t *counts;
+    ARENA_ARRAY(&out->arena, counts, n_lists);
+    TRY(state_arrays_status(out, err));
+    for (size_t i = 0; i < n_lists; i++) {
+        counts[i] = stale->rows[i].n;
+        n_keys += stale->rows[i].n;
+    }
+    const struct named_array arrays[] = {
+        {"late_network", DTYPE_F32, stale->n_network, stale->n_params, 0, stale->network},
+        {"late_counts", DTYPE_U64, stale->n_steps, stale->n_tables, 0, counts},
+        {"late_keys", DTYPE_U64, n_keys, 0, 0, stale->all_keys},
+        {"late_rows", DTYPE_F32, count_floats(stale), 0, 0, stale->all_rows}};
+    state_arrays_lend(out, arrays, sizeof arrays / sizeof *arrays);
     return ST_OK;
 }
 

@@ -16,8 +16,8 @@
 
 struct stale_rows {
     size_t n;
-    uint64_t *keys; /* [n] in (bucket, key) order */
-    float *rows;    /* [n, dim] */
+    const uint64_t *keys; /* [n] in (bucket, key) order */
+    const float *rows;    /* [n, dim] */
 };
 
 struct stale_state {
@@ -26,17 +26,25 @@ struct stale_state {
     size_t n_network, n_steps;
     float *network;          /* [n_network, n_params] */
     struct stale_rows *rows; /* [n_steps, n_tables] */
-    struct arena *arena;     /* owns the struct and its arrays */
+    /* The lists of `rows` end to end, as a checkpoint has them. Both are NULL while the lists
+     * are borrowed. */
+    uint64_t *all_keys;
+    float *all_rows;
 };
-/* Takes its sizes from `shape`. The caller fills `network` and sets `rows`. */
+/* Takes its sizes from `shape`. The caller sets `rows`, and hands over a `network` for mem_free(). */
 enum status stale_state_create(const struct stale_state *shape, struct stale_state **out,
                                struct error *err) MUST_USE;
 void stale_state_destroy(struct stale_state *state);
+/* These free the parts that a resumed run has used up. */
+void stale_state_free_rows(struct stale_state *state);
+void stale_state_free_network(struct stale_state *state);
+/* Frees the stale state of a checkpoint that will not be resumed. */
+void stale_state_forget(struct ckpt *ckpt);
 
-/* Merges the rows of all workers into the leader's state. Collective. */
+/* Merges the rows of all workers into the leader's state, which then owns them. Collective. */
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew,
                                struct error *err) MUST_USE;
-/* Gives every worker the rows of all. Collective. */
+/* The same for every worker's state. Collective. */
 enum status stale_state_share(struct stale_state *state, const struct crew *crew,
                               struct error *err) MUST_USE;
 

@@ -589,7 +589,9 @@ enum status trainer_snapshot(struct trainer *t, const struct crew *crew, struct 
 {
     TRY(trainer_settle(t, err));
     TRY(reply_queue_snapshot(t->replies, t->step, keys_of, t, out, err));
-    enum status st = *out ? stale_state_gather(*out, crew, err) : ST_OK;
+    if (!*out) return ST_OK;
+    enum status st = stale_state_gather(*out, crew, err);
+    if (st == ST_OK && crew->worker == 0) st = reply_queue_copy_network(t->replies, t->step, *out, err);
     if (st == ST_OK && crew->worker == 0) return ST_OK;
     stale_state_destroy(*out);
     *out = NULL;
@@ -604,13 +606,25 @@ bool trainer_can_move(const struct trainer *t)
     return t->step >= t->spec.start_step + t->n_in_flight && t->step < t->spec.end_step;
 }
 
+/* Gives every worker the stale state of all, or NULL if there is none. */
+static enum status share_stale(struct trainer *t, const struct crew *crew, struct stale_state **out,
+                               struct error *err)
+{
+    TRY(reply_queue_snapshot(t->replies, t->step, keys_of, t, out, err));
+    if (!*out) return ST_OK;
+    enum status st = stale_state_share(*out, crew, err);
+    if (st == ST_OK) st = reply_queue_copy_network(t->replies, t->step, *out, err);
+    if (st != ST_OK) stale_state_destroy(*out);
+    return st;
+}
+
 enum status trainer_move(struct trainer *t, const struct crew *crew, struct error *err)
 {
     assert(trainer_can_move(t));
     TRY(trainer_settle(t, err));
     struct trainer next = {.spec = t->spec, .flags = t->flags, .rows = t->rows, .skipped = t->skipped,
                            .loss = t->loss, .loss_rows = t->loss_rows, .times = t->times};
-    TRY(reply_queue_snapshot(t->replies, t->step, keys_of, t, &next.moved_state, err));
+    TRY(share_stale(t, crew, &next.moved_state, err));
     next.spec.start_step = t->step;
     next.spec.restored = next.moved_state;
     if (t->spec.position) {
@@ -619,7 +633,6 @@ enum status trainer_move(struct trainer *t, const struct crew *crew, struct erro
     }
     release(t);
     *t = next;
-    if (t->moved_state) TRY(stale_state_share(t->moved_state, crew, err));
     TRY(fill(t, err));
     return trainer_begin(t, err);
 }

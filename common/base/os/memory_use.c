@@ -72,6 +72,12 @@ bool memory_use_can_map(size_t bytes)
     return p != MAP_FAILED && munmap(p, bytes) == 0;
 }
 
+void memory_use_give_back(uint64_t freed)
+{
+    enum { WORTHWHILE = 2 << 20 };
+    if (freed >= WORTHWHILE) malloc_trim(0);
+}
+
 void memory_use_fit_limit(void)
 {
     enum { MANY = 64 };

@@ -26,6 +26,10 @@ uint64_t memory_use_limit(void);
  * hangs or crashes when an allocation fails. */
 bool memory_use_can_map(size_t bytes);
 
+/* Returns malloc's free memory to the system, if a phase has freed enough bytes to be worth the time.
+ * malloc would keep blocks of up to 32 MiB, into which the next phase's arrays seldom fit. */
+void memory_use_give_back(uint64_t freed);
+
 /* Under a limit, restricts the number of malloc's arenas, each of which reserves 64 MiB. Call
  * it before the first thread starts. */
 void memory_use_fit_limit(void);

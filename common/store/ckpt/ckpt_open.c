@@ -3,6 +3,7 @@
 #include "common/base/cpu_account.h"
 #include "common/base/os/presence.h"
 #include "common/base/parallel.h"
+#include "common/store/ckpt/ckpt_arrays.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/ckpt_team.h"
@@ -299,27 +300,73 @@ const char *ckpt_slot(const struct ckpt *c, size_t i)
 
 /* ---- arrays of a file ---- */
 
+enum array_group { TENSORS, SLOTS, STATE };
+static const char *const GROUP_NAMES[] = {"tensor", "slot", "state"};
+
 struct array_reader {
     struct ckpt *c;
     struct h5 *file;
-    const char *prefix; /* "tensor/" */
-    struct array_list *to;
+    ckpt_array_take *take;
+    void *arg;
+    enum array_group group; /* that is being read */
+    size_t n_read[STATE + 1];
+    /* Serves one array after another, until it is taken over. malloc would not reuse an aligned block. */
+    void *values;
+    size_t capacity;
 };
 
-static enum status add_array(void *arg, const char *name, struct error *err)
+static enum status read_values(struct array_reader *r, struct h5_data *d, struct named_array *a,
+                               struct error *err)
+{
+    a->rows = h5_data_rows(d);
+    a->cols = a->stride = h5_data_cols(d);
+    const size_t row_bytes = (a->cols ? a->cols : 1) * dtype_bytes(a->type);
+    if (!r->values || a->rows > r->capacity / row_bytes) {
+        mem_free(r->values);
+        r->values = mem_array(a->rows, row_bytes);
+        r->capacity = a->rows * row_bytes;
+        if (!r->values) return mem_error(err, a->name, r->capacity);
+        mem_large(r->values, r->capacity);
+    }
+    a->data = r->values;
+    return h5_data_read(d, 0, a->rows, a->data, err);
+}
+
+static enum status read_array(void *arg, const char *name, struct error *err)
 {
     struct array_reader *r = arg;
-    struct array_list *l = r->to;
-    TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, name, err));
-    struct named_array *a = &l->v[l->n];
-    const char *own = name + strlen(r->prefix);
-    const bool names_tensor = l != &r->c->state || ckpt_state_names_tensor(own);
+    const char *own = name + strlen(GROUP_NAMES[r->group]) + 1;
+    const bool names_tensor = r->group != STATE || ckpt_state_names_tensor(own);
     size_t n = names_tensor ? ckpt_tensor_name_length(own) : strlen(own);
-    *a = (struct named_array){.name = arena_strndup(r->c->m.arena, own, n)};
-    if (!a->name) return mem_error(err, name, strlen(name));
-    TRY(h5_read_any(r->file, name, &a->type, &a->rows, &a->cols, &a->data, err));
-    a->stride = a->cols;
-    l->n++;
+    struct named_array a = {.name = arena_strndup(r->c->m.arena, own, n)};
+    if (!a.name) return mem_error(err, name, strlen(name));
+    struct h5_data *d;
+    TRY(h5_data_open_any(r->file, name, &a.type, &d, err));
+    enum status st = read_values(r, d, &a, err);
+    h5_data_close(d);
+    TRY(st);
+    r->n_read[r->group]++;
+    st = r->take(r->arg, r->group == SLOTS, &a, err);
+    r->values = a.data;
+    return st;
+}
+
+static enum status read_group(struct array_reader *r, enum array_group group, struct error *err)
+{
+    r->group = group;
+    const enum status st = h5_visit(r->file, GROUP_NAMES[group], read_array, r, err);
+    mem_free(r->values);
+    r->values = NULL;
+    return st;
+}
+
+static enum status keep_array(void *array_list, UNUSED bool is_slot, struct named_array *a,
+                              struct error *err)
+{
+    struct array_list *l = array_list;
+    TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, a->name, err));
+    l->v[l->n++] = *a;
+    a->data = NULL;
     return ST_OK;
 }
 
@@ -328,15 +375,11 @@ static int by_array_name(const void *a, const void *b)
     return strcmp(((const struct named_array *)a)->name, ((const struct named_array *)b)->name);
 }
 
-static enum status read_group(struct ckpt *c, struct h5 *f, const char *group,
-                              const char *prefix, struct array_list *to,
-                              struct error *err)
+/* Sorts a list that was read with this outcome, or empties it after a failure. */
+static void finish_list(struct array_list *l, enum status st)
 {
-    struct array_reader r = {c, f, prefix, to};
-    enum status st = h5_visit(f, group, add_array, &r, err);
-    if (st != ST_OK) arrays_free(to);
-    if (st == ST_OK && to->n) qsort(to->v, to->n, sizeof *to->v, by_array_name);
-    return st;
+    if (st != ST_OK) arrays_free(l);
+    if (l->n) qsort(l->v, l->n, sizeof *l->v, by_array_name);
 }
 
 /* Opens a file whose hash has been compared. */
@@ -353,56 +396,76 @@ static enum status open_small(struct ckpt *c, const char *name, const char *form
     return st;
 }
 
-static enum status read_dense(struct ckpt *c, struct h5 *f, struct error *err)
+static enum status read_dense(struct array_reader *r, struct error *err)
 {
-    TRY(read_group(c, f, "tensor", "tensor/", &c->tensors, err));
-    enum status st = read_group(c, f, "slot", "slot/", &c->slots, err);
+    const struct ckpt *c = r->c;
+    TRY(read_group(r, TENSORS, err));
+    TRY(read_group(r, SLOTS, err));
     /* Optimisers may share out the tensors, so a tensor need not be in every slot. */
     size_t most = c->m.n_tensors * c->m.n_slots;
-    if (st == ST_OK && (c->tensors.n != c->m.n_tensors || c->slots.n > most))
-        st = error_set(
-            err, ST_NOINPUT,
-            "%s/dense.h5: found %zu tensors and %zu optimizer slots, but the manifest lists %zu "
-            "tensors and at most %zu slots",
-            c->path, c->tensors.n, c->slots.n, c->m.n_tensors, most);
-    if (st == ST_OK) return ST_OK;
-    arrays_free(&c->tensors);
-    arrays_free(&c->slots);
+    if (r->n_read[TENSORS] == c->m.n_tensors && r->n_read[SLOTS] <= most) return ST_OK;
+    return error_set(
+        err, ST_NOINPUT,
+        "%s/dense.h5: found %zu tensors and %zu optimizer slots, but the manifest lists %zu "
+        "tensors and at most %zu slots",
+        c->path, r->n_read[TENSORS], r->n_read[SLOTS], c->m.n_tensors, most);
+}
+
+static enum status read_dense_file(struct array_reader *r, struct error *err)
+{
+    TRY(open_small(r->c, "dense.h5", "mtps-dense", &r->file, err));
+    enum status st = read_dense(r, err);
+    enum status closed = h5_close(r->file, st == ST_OK ? err : NULL);
+    return st != ST_OK ? st : closed;
+}
+
+enum status ckpt_walk_dense(struct ckpt *c, ckpt_array_take *take, void *arg, struct error *err)
+{
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
+    const enum status st = read_dense_file(&(struct array_reader){.c = c, .take = take, .arg = arg}, err);
+    cpu_account_mark(before);
     return st;
 }
 
-static enum status read_dense_file(struct ckpt *c, struct error *err)
+static enum status keep_dense(void *ckpt, bool is_slot, struct named_array *a, struct error *err)
 {
-    struct h5 *f;
-    TRY(open_small(c, "dense.h5", "mtps-dense", &f, err));
-    enum status st = read_dense(c, f, err);
-    enum status closed = h5_close(f, st == ST_OK ? err : NULL);
-    return st != ST_OK ? st : closed;
+    struct ckpt *c = ckpt;
+    return keep_array(is_slot ? &c->slots : &c->tensors, is_slot, a, err);
 }
 
 enum status ckpt_read_dense(struct ckpt *c, const struct named_array **tensors, size_t *n,
                             struct error *err)
 {
-    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
-    const enum status st = c->has_dense ? ST_OK : read_dense_file(c, err);
-    cpu_account_mark(before);
-    TRY(st);
+    if (!c->has_dense) {
+        const enum status st = ckpt_walk_dense(c, keep_dense, c, err);
+        finish_list(&c->tensors, st);
+        finish_list(&c->slots, st);
+        TRY(st);
+    }
     c->has_dense = true;
     if (tensors) *tensors = c->tensors.v;
     if (n) *n = c->tensors.n;
     return ST_OK;
 }
 
+void ckpt_forget_dense(struct ckpt *c)
+{
+    arrays_free(&c->tensors);
+    arrays_free(&c->slots);
+    c->has_dense = false;
+}
+
 enum status ckpt_read_state(struct ckpt *c, struct error *err)
 {
     if (c->has_state) return ST_OK;
-    struct h5 *f;
-    TRY(open_small(c, "train_state.h5", "mtps-state", &f, err));
-    enum status st = read_group(c, f, "state", "state/", &c->state, err);
-    enum status closed = h5_close(f, st == ST_OK ? err : NULL);
-    if (st != ST_OK || closed != ST_OK) return st != ST_OK ? st : closed;
-    c->has_state = true;
-    return ST_OK;
+    struct array_reader r = {.c = c, .take = keep_array, .arg = &c->state};
+    TRY(open_small(c, "train_state.h5", "mtps-state", &r.file, err));
+    enum status st = read_group(&r, STATE, err);
+    enum status closed = h5_close(r.file, st == ST_OK ? err : NULL);
+    if (st == ST_OK) st = closed;
+    finish_list(&c->state, st);
+    c->has_state = st == ST_OK;
+    return st;
 }
 
 static int by_name(const void *name, const void *array)
@@ -410,8 +473,8 @@ static int by_name(const void *name, const void *array)
     return strcmp(name, ((const struct named_array *)array)->name);
 }
 
-/* read_group() has sorted them. */
-static const struct named_array *find(const struct array_list *l, const char *name)
+/* finish_list() has sorted them. */
+static struct named_array *find(const struct array_list *l, const char *name)
 {
     return l->n ? bsearch(name, l->v, l->n, sizeof *l->v, by_name) : NULL;
 }
@@ -433,6 +496,15 @@ const struct named_array *ckpt_find_slot(struct ckpt *c, const char *slot,
 const struct named_array *ckpt_find_state(struct ckpt *c, const char *name)
 {
     return find(&c->state, name);
+}
+
+void *ckpt_take_state(struct ckpt *c, const char *name)
+{
+    struct named_array *a = find(&c->state, name);
+    if (!a) return NULL;
+    void *values = a->data;
+    *a = (struct named_array){.name = a->name, .type = a->type};
+    return values;
 }
 
 const struct named_array *ckpt_state(const struct ckpt *c, size_t *n)

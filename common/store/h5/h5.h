@@ -64,9 +64,6 @@ enum status h5_write(struct h5 *f, const char *name, enum dtype type, size_t row
 /* Reads all of it into a new block (mem_free). */
 enum status h5_read(struct h5 *f, const char *name, enum dtype type, size_t *rows, size_t *cols,
                     void **out, struct error *err) MUST_USE;
-/* The same, whatever its type. */
-enum status h5_read_any(struct h5 *f, const char *name, enum dtype *type, size_t *rows, size_t *cols,
-                        void **out, struct error *err) MUST_USE;
 /* Type and shape of a dataset without opening it for reading. */
 enum status h5_describe(struct h5 *f, const char *name, enum dtype *type, size_t *rows,
                         size_t *cols, struct error *err) MUST_USE;

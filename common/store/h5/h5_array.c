@@ -54,11 +54,3 @@ enum status h5_read(struct h5 *f, const char *name, enum dtype type, size_t *row
     TRY(h5_data_open(f, name, type, &d, err));
     return read_whole(d, name, type, rows, cols, out, err);
 }
-
-enum status h5_read_any(struct h5 *f, const char *name, enum dtype *type, size_t *rows,
-                        size_t *cols, void **out, struct error *err)
-{
-    struct h5_data *d;
-    TRY(h5_data_open_any(f, name, type, &d, err));
-    return read_whole(d, name, *type, rows, cols, out, err);
-}

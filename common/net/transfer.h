@@ -1,0 +1,41 @@
+/* A transfer moves large arrays between steps: the dense parameters with their optimiser state, or the
+ * stale embedding rows. It travels in pieces, because a rank keeps buffers for the largest message of
+ * each peer. All peers share one budget of bytes, so these buffers do not grow with the cluster. */
+#ifndef MTPS_NET_TRANSFER_H
+#define MTPS_NET_TRANSFER_H
+
+#include "common/base/smaller.h"
+#include "common/net/transport.h"
+
+enum {
+    /* The bytes in flight between one rank and all its peers. Half of them keep a link of
+     * 10 Gbit/s busy for a round trip of 3 ms. */
+    TRANSFER_BYTES = 8 << 20,
+    /* The pieces in flight for one peer. A transport takes in one message while its owner reads the
+     * one before, so with two pieces no sender ever waits for a rank that is itself waiting. */
+    TRANSFER_WINDOW = 2,
+    /* The largest piece within a host, where there is no delay to hide. It stays in the cache. */
+    TRANSFER_NEAR_BYTES = 256 << 10
+};
+
+/* The size of a piece for one of n_peers. `net` is NULL for a peer in this process. */
+static inline size_t transfer_piece_bytes(const struct transport *net, int peer,
+                                          size_t n_peers)
+{
+    const size_t share = TRANSFER_BYTES / TRANSFER_WINDOW / n_peers;
+    return !net || transport_pid(net, peer) ? smaller(share, TRANSFER_NEAR_BYTES) : share;
+}
+
+/* What WIRE_DENSE_GET asks for. */
+enum dense_wanted {
+    DENSE_RAW,
+    DENSE_RAW_AND_STATE,
+    /* The running mean if there is one, or else the raw weights. */
+    DENSE_SCORING
+};
+
+/* Waits until the last message to this peer and channel may be overwritten. */
+enum status transport_await_sent(struct transport *t, int peer, enum channel ch,
+                                 struct error *err) MUST_USE;
+
+#endif

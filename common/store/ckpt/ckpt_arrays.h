@@ -1,0 +1,24 @@
+/* Reads the large arrays of a checkpoint without keeping them. A run holds the checkpoint that it
+ * started from open until it ends. */
+#ifndef MTPS_STORE_CKPT_CKPT_ARRAYS_H
+#define MTPS_STORE_CKPT_CKPT_ARRAYS_H
+
+#include "common/store/ckpt/ckpt.h"
+
+/* Gets a tensor with the name NAME, or a slot's array with the name SLOT/NAME. The values are valid
+ * during the call, unless it takes them over and sets a->data to NULL. */
+typedef enum status ckpt_array_take(void *arg, bool is_slot, struct named_array *a,
+                                    struct error *err);
+/* Reads dense.h5 one array at a time, the tensors before the slots. After a failure, none of the
+ * values may be used. */
+enum status ckpt_walk_dense(struct ckpt *c, ckpt_array_take *take, void *arg,
+                            struct error *err) MUST_USE;
+
+/* Frees what ckpt_read_dense() has read. It can be read again. */
+void ckpt_forget_dense(struct ckpt *c);
+
+/* Takes over the values of an array of the state, for mem_free(). The checkpoint keeps an empty array
+ * of that name. Returns NULL if it has none. */
+void *ckpt_take_state(struct ckpt *c, const char *name) MUST_USE;
+
+#endif

@@ -1,0 +1,27 @@
+/* Sends one kind of request for all dense parameters, in pieces (common/net/transfer.h). Each request
+ * begins with its range among the server's floats, and each server gets its pieces in order. */
+#ifndef MTPS_WORKER_CLIENT_CLIENT_TRANSFER_H
+#define MTPS_WORKER_CLIENT_CLIENT_TRANSFER_H
+
+#include "common/base/partition.h"
+#include "worker/client/client.h"
+
+/* The two functions get the piece's range in the whole dense vector. Either may be NULL. */
+struct dense_transfer {
+    enum wire_kind kind;
+    /* The bytes that travel for each weight. */
+    size_t weight_bytes;
+    /* What the client waits for, as errors name it. */
+    const char *what;
+    void (*write)(void *arg, struct range floats, struct buffer *request);
+    enum status (*read)(void *arg, struct range floats, struct wire_reader *reply,
+                        struct error *err);
+    void *arg;
+};
+
+/* If a piece fails, no more are sent, and the replies in flight are dropped. The client can then
+ * make other requests, unless it has lost a server. */
+enum status client_transfer(struct client *c, const struct dense_transfer *what,
+                            struct error *err) MUST_USE;
+
+#endif
