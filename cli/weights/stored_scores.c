@@ -9,7 +9,8 @@
 #include "common/config/print/flat.h"
 #include "worker/eval/named_scores.h"
 
-enum { FORMAT = 1 }; /* of the records; it seeds the key */
+/* Seeds the key. Raise it when the records change, or when stored ones may be wrong. */
+enum { FORMAT = 2 };
 
 static size_t record_bytes(const struct stored_scores *s)
 {

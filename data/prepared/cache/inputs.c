@@ -19,6 +19,7 @@
 #include "data/counters/finished/history.h"
 #include "data/raw/join/replace_rule.h"
 #include "data/raw/join/stored_stats.h"
+#include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
 /* One pass shuffles ranges, so they are small, but not more than this many. */
@@ -79,6 +80,15 @@ void inputs_hash_path(struct source_hash *h, const char *path)
     source_hash_text(h, ending ? ending : "");
 }
 
+void inputs_hash_address(struct source_hash *h, const char *path)
+{
+    struct object_version version;
+    uint64_t checksum = 0;
+    if (!address_is(path)) return;
+    if (object_tree_checksum(path, &version, &checksum, NULL) != ST_OK || !checksum)
+        source_hash_text(h, path);
+}
+
 static void add_file(struct file_hashes *h, const char *path,
                      const struct raw_converted *f)
 {
@@ -109,6 +119,7 @@ static enum status add_files(const struct dataset_spec *spec,
             source_expect(files[i + SOURCE_FILES_AHEAD], 0, PARQUET_MAGIC_BYTES);
         st = raw_convert_find(&form, files[i], &converted, err);
         if (st == ST_OK && !converted) st = hash_file(spec, files[i], &plain, err);
+        if (st == ST_OK && !converted) inputs_hash_address(&h->anywhere, files[i]);
         if (st == ST_OK)
             add_file(h, former_path(former, source, files[i]),
                      converted ? converted : &plain);

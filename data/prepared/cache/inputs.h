@@ -51,6 +51,10 @@ void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes);
 /* Adds the parts of a path that rows may depend on: the folders that give columns (raw_path.h), and
  * the ending, which may name a compression. */
 void inputs_hash_path(struct source_hash *h, const char *path);
+/* Adds the address of an object that has no checksum, and nothing for any other file. Call it wherever
+ * source_hash_object() stands for the contents in a name of the cache: that hash then has only the size
+ * and the second, which other objects can share. */
+void inputs_hash_address(struct source_hash *h, const char *path);
 /* Adds how a source's files are read. */
 void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);
 

@@ -141,6 +141,8 @@ static void name_segment(const struct preparation *p, struct range_job *j,
 {
     j->name = p->in->rules;
     inputs_hash_path(&j->name, j->key.path);
+    /* Text is hashed in full, but only some columns of a Parquet object are fetched. */
+    if (j->range->parquet) inputs_hash_address(&j->name, j->key.path);
     /* Two equal files of a log may get different counts. */
     if (counters_read_earlier_rows(p->data))
         source_hash_add(&j->name, &j->range->file, sizeof j->range->file);

@@ -4,6 +4,7 @@
 #   combinations.sh forms SEEDS             every way to write a configuration means the same
 #   combinations.sh guarantees SEEDS        it is refused, or keeps docs/reference/guarantees.md
 #       --onnx                              also compare the scores of ONNX Runtime
+#       --store                             also read parts from a store, and in Parquet
 #       --all, --only CHECK...              give every seed all checks, or just these
 #       --old /PATH/mtps                    let that release train, and check what it has stored
 #   combinations.sh refusals SEEDS          with a mistake in it, config check and train agree
@@ -25,6 +26,12 @@ fi
 if [ "$1" = sizes ]; then
     need_server
     PYTHONPATH+=:$TOP/tests/e2e/replies
+fi
+if [[ " $* " == *" --store "* ]]; then
+    PATH=$TOP/build/store-tools/bin:$PATH
+    need rclone
+    MTPS_PYTHON=$(python_with pyarrow) || skip "no Python has pyarrow (launch/install.sh test)"
+    export MTPS_PYTHON
 fi
 if [[ " $* " == *" --onnx "* ]]; then
     MTPS_PYTHON=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"

@@ -15,6 +15,7 @@ import shutil
 import sys
 
 import draw
+import equal_parts
 import everyday
 import nights
 import routes
@@ -251,6 +252,7 @@ CHANCES = {
     added_task: (0.4, 0.4),
     nights.refused_night: (0, 0.35),
     cache: (0.2, 0.1),
+    equal_parts.equal_parts: (0, 0.3),
     nights.unread_files: (0, 0.35),
     routes.same_scores: (0.7, 0.15),
     routes.same_metrics: (0.4, 0.3),
@@ -307,6 +309,7 @@ def draw_with_average(seed):
 def main():
     parser = seeds.parser()
     parser.add_argument("--onnx", action="store_true")
+    parser.add_argument("--store", action="store_true")
     parser.add_argument("--no-library", action="store_true")
     parser.add_argument("--all", action="store_true")
     parser.add_argument("--old", type=os.path.abspath)
