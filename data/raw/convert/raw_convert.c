@@ -20,6 +20,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
+#include "data/raw/convert/command_files.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/io/source_compress.h"
@@ -29,6 +30,7 @@
 
 enum {
     CACHE_VERSION = 1,
+    INFO_LIMIT = 16 << 20, /* the most bytes of KEY.known */
     HASH_LIMIT = 64 << 20, /* files up to this size are identified by content */
     SETTLED_S = 3 /* a larger file must be this old to be identified by its time */
 };
@@ -338,29 +340,51 @@ static enum status convert_to_scratch(const struct source_cfg *source,
     return st;
 }
 
-/* KEY.rows is the compressed text. KEY.known holds its length, its hash and the size
- * of KEY.rows; it is written last, so it marks a complete entry. */
-static bool find_cached(struct conversion *m, const char *info_path)
+/* KEY.rows is the compressed text. The first line of KEY.known holds its length, its hash and the
+ * size of KEY.rows, and the note of command_files.h follows. KEY.known is written last, so it marks a
+ * complete entry. Without it the text is converted again next time, so a failure is harmless. */
+static void write_info(const struct conversion *m, const char *info_path, uint64_t size,
+                       const struct buffer *note)
 {
-    shared_file_refresh(info_path);
-    FILE *f = fopen(info_path, "re");
-    uint64_t size = 0;
-    struct stat s;
-    bool ok = f && fscanf(f, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64,
-                          &m->text.bytes, &m->text.hash.a, &m->text.hash.b, &size) == 4;
-    if (f) fclose(f);
-    return ok && shared_file_stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
+    struct buffer info = {0};
+    buffer_printf(&info, "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n%s",
+                  m->text.bytes, m->text.hash.a, m->text.hash.b, size,
+                  note->n ? note->text : "");
+    if (info.failed ||
+        atomic_file_write(info_path, info.text, info.n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
+        log_line(LOG_DEBUG, "data", "cannot write the cache file %s", info_path);
+    buffer_close(&info);
 }
 
-/* Without this file the text is converted again next time, so a failure is harmless. */
-static void write_info(const struct conversion *m, const char *info_path, uint64_t size)
+/* Gives a note to an entry without one, so that later changes are noticed. A colleague's entry stays
+ * as it is, because our umask might hide it from its owner. */
+static void add_note(const struct source_cfg *source, const struct conversion *m,
+                     const char *info_path, const struct stat *rows)
 {
-    char line[96];
-    int n = snprintf(line, sizeof line,
-                     "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
-                     m->text.bytes, m->text.hash.a, m->text.hash.b, size);
-    if (atomic_file_write(info_path, line, (size_t)n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
-        log_line(LOG_DEBUG, "data", "cannot write the cache file %s", info_path);
+    struct buffer note = {0};
+    if (rows->st_uid == geteuid()) command_files_note(source, &note);
+    if (note.n) write_info(m, info_path, (uint64_t)rows->st_size, &note);
+    buffer_close(&note);
+}
+
+static bool find_cached(const struct source_cfg *source, struct conversion *m,
+                        const char *info_path)
+{
+    char *info;
+    size_t n;
+    uint64_t size = 0;
+    int note = 0;
+    struct stat s;
+    shared_file_refresh(info_path);
+    if (file_read_all(info_path, &info, &n, INFO_LIMIT, NULL) != ST_OK) return false;
+    const bool found =
+        sscanf(info, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64 " %n", &m->text.bytes,
+               &m->text.hash.a, &m->text.hash.b, &size, &note) == 4 &&
+        shared_file_stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
+    if (found) command_files_warn_of_changes(source, info + note);
+    if (found && !info[note]) add_note(source, m, info_path, &s);
+    mem_free(info);
+    return found;
 }
 
 static enum status convert_to_cache(const struct source_cfg *source, enum input_kind kind,
@@ -373,7 +397,7 @@ static enum status convert_to_cache(const struct source_cfg *source, enum input_
              source->cache, key->a, key->b);
     snprintf(info_path, sizeof info_path, "%s/%016" PRIx64 "%016" PRIx64 ".known",
              source->cache, key->a, key->b);
-    if (find_cached(m, info_path)) return ST_OK;
+    if (find_cached(source, m, info_path)) return ST_OK;
     /* Once per process: a source may have thousands of files, and a sweep lists all. */
     static atomic_flag swept = ATOMIC_FLAG_INIT;
     if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
@@ -381,11 +405,15 @@ static enum status convert_to_cache(const struct source_cfg *source, enum input_
         atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)
         return convert_to_scratch(source, kind, file, m, err);
     struct stat s = {0};
+    struct buffer note = {0};
+    command_files_note(source, &note);
     enum status st = write_text(source, kind, file, text.fd, m, err);
+    if (!note.failed) command_files_record_written(source, note.n ? note.text : "");
     if (st == ST_OK && fstat(text.fd, &s))
         st = file_error(ST_IO, err, "cannot read it", m->path);
     st = atomic_file_close(&text, st, ATOMIC_SYNC_CONTENTS, err);
-    if (st == ST_OK) write_info(m, info_path, (uint64_t)s.st_size);
+    if (st == ST_OK) write_info(m, info_path, (uint64_t)s.st_size, &note);
+    buffer_close(&note);
     return st;
 }
 

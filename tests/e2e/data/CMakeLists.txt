@@ -1,6 +1,7 @@
 mtps_e2e(warnings warnings ROOMS data/prepared worker)
 mtps_e2e(formats formats)
 mtps_e2e(sources sources)
+mtps_e2e(edited_converter edited_converter)
 mtps_e2e(ordinary_files ordinary_files)
 mtps_e2e(convert_by_workers convert_by_workers COST 8)
 mtps_e2e(other_formats other_formats)

@@ -1,0 +1,227 @@
+/* A line of a note has a file's stamp, the hash of its contents, its kind and its word in the command. */
+#include "data/raw/convert/command_files.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/os/atomic_file.h"
+#include "common/base/os/file.h"
+#include "common/base/os/program_path.h"
+#include "common/base/read_warnings.h"
+#include "common/base/text/shell_quote.h"
+#include "data/raw/io/source_hash.h"
+
+enum {
+    HASH_LIMIT = 64 << 20, /* of a larger file, only a sample is compared */
+    KNOWN_HASHES = 256
+};
+
+/* How a word leads to a file. */
+enum { AS_PATH = 'f', ON_PATH = 'p' };
+
+struct named_file {
+    char kind, word[PATH_MAX];
+    uint64_t stamp; /* the hash of its inode, size and times */
+    uint64_t contents;
+};
+
+struct found_file {
+    char path[PATH_MAX];
+    struct stat info;
+    uint64_t stamp;
+};
+
+/* ---- files ---- */
+
+/* Replaces a leading ~, $NAME or ${NAME} as a shell would. */
+static bool expand(const char *word, char path[PATH_MAX])
+{
+    char name[128] = "HOME";
+    int n = strncmp(word, "~/", 2) ? 0 : 1;
+    if (sscanf(word, "${%127[A-Za-z0-9_]}%n", name, &n) != 1)
+        (void)sscanf(word, "$%127[A-Za-z0-9_]%n", name, &n);
+    const char *start = n ? getenv(name) : "";
+    return start && snprintf(path, PATH_MAX, "%s%s", start, word + n) < PATH_MAX;
+}
+
+static bool find(const struct named_file *f, struct found_file *out)
+{
+    if (f->kind == ON_PATH ? !program_path_find(f->word, out->path)
+                           : !expand(f->word, out->path))
+        return false;
+    /* A name such as /dev/stderr leads to another file in each process. */
+    if (!strncmp(out->path, "/dev/std", 8) || !strncmp(out->path, "/dev/fd/", 8) ||
+        !strncmp(out->path, "/proc/", 6) || !strncmp(out->path, "/sys/", 5))
+        return false;
+    if (stat(out->path, &out->info) || !S_ISREG(out->info.st_mode)) return false;
+    const struct source_guard state = source_guard_of(&out->info);
+    out->stamp = hash_bytes(&state, sizeof state, 0);
+    return true;
+}
+
+/* Keeps the hashes by their stamps, because thousands of entries may note the same program. */
+static bool hash_contents(const struct found_file *f, uint64_t *out)
+{
+    static struct known_hash {
+        uint64_t stamp, contents;
+    } known[KNOWN_HASHES];
+    static size_t n_hashed;
+    for (const struct known_hash *k = known; k < known + KNOWN_HASHES; k++) {
+        *out = k->contents;
+        if (k->stamp == f->stamp) return true;
+    }
+    struct source_hash h = source_hash_contents();
+    if (f->info.st_size > HASH_LIMIT ? !source_sample(f->path, &h.a)
+                                     : source_copy(f->path, NULL, &h, NULL) != ST_OK)
+        return false;
+    known[n_hashed++ % KNOWN_HASHES] = (struct known_hash){f->stamp, h.a};
+    *out = h.a;
+    return true;
+}
+
+/* An empty file of this name says that the command writes `f`. It holds for all entries, because a
+ * command may write to its log for only some inputs. */
+static void name_mark(const struct source_cfg *source, const struct named_file *f,
+                      char path[PATH_MAX])
+{
+    struct source_hash h = source_hash_contents();
+    for (size_t i = 0; i < source->command.n; i++)
+        source_hash_text(&h, source->command.v[i]);
+    source_hash_text(&h, f->word);
+    snprintf(path, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache, h.a,
+             h.b);
+}
+
+static bool is_written(const struct source_cfg *source, const struct named_file *f)
+{
+    char mark[PATH_MAX];
+    name_mark(source, f, mark);
+    return f->kind == AS_PATH && file_exists(mark);
+}
+
+/* ---- the words of a command ---- */
+
+static bool follows_redirection(const char *argument, const char *word)
+{
+    while (word > argument && strchr(" \t'\"", word[-1])) word--;
+    return word > argument && word[-1] == '>';
+}
+
+/* Splits the argument in several ways, because its language is unknown, and a name may have spaces. */
+static void add_words(const char *argument, struct text_set *words)
+{
+    static const char *const separators[] = {"\n=", "\n'\"", "\n'\" \t;|&<>()`",
+                                             "\n'\" \t;|&<>()`=,:@\\"};
+    for (size_t i = 0; i < sizeof separators / sizeof *separators; i++)
+        for (const char *at = argument; *at; at += *at != '\0') {
+            const size_t n = strcspn(at, separators[i]);
+            /* The value of a short option may follow its letter. */
+            const size_t option = *at == '-' && isalpha((unsigned char)at[1]) ? 2 : 0;
+            if (n > option && n < PATH_MAX && !follows_redirection(argument, at))
+                text_set_add(words, (struct text){at + option, n - option});
+            at += n;
+        }
+}
+
+static bool is_whole_argument(const struct list_cfg *command, const char *word)
+{
+    for (size_t i = 0; i < command->n; i++)
+        if (!strcmp(command->v[i], word)) return true;
+    return false;
+}
+
+/* ---- notes ---- */
+
+static void add_line(const struct source_cfg *source, struct named_file *f, char kind,
+                     struct buffer *note)
+{
+    struct found_file found;
+    f->kind = kind;
+    if (find(f, &found) && !is_written(source, f) && hash_contents(&found, &f->contents))
+        buffer_printf(note, "%016" PRIx64 " %016" PRIx64 " %c%s\n", found.stamp,
+                      f->contents, kind, f->word);
+}
+
+/* Reads the next line of a note. False at its end. */
+static bool next_line(const char **note, struct named_file *out)
+{
+    _Static_assert(PATH_MAX > 4095, "the format below has the size of a word");
+    int n = 0;
+    const int fields = sscanf(*note, "%16" SCNx64 " %16" SCNx64 " %c%4095[^\n]%n",
+                              &out->stamp, &out->contents, &out->kind, out->word, &n);
+    *note += n;
+    return fields == 4;
+}
+
+void command_files_note(const struct source_cfg *source, struct buffer *note)
+{
+    const struct list_cfg *command = &source->command;
+    struct text_set words = {0};
+    for (size_t i = 0; i < command->n; i++) add_words(command->v[i], &words);
+    for (size_t i = 0; i < words.n; i++) {
+        const struct text word = text_set_get(&words, i);
+        struct named_file f;
+        snprintf(f.word, sizeof f.word, "%.*s", (int)word.n, word.s);
+        /* A file that is a whole argument is part of the entry's name. */
+        if (!is_whole_argument(command, f.word) || !file_exists(f.word))
+            add_line(source, &f, AS_PATH, note);
+        if (!strchr(f.word, '/')) add_line(source, &f, ON_PATH, note);
+    }
+    text_set_close(&words);
+}
+
+/* ---- files that the command writes ---- */
+
+static bool has_stamp(const char *note, uint64_t stamp)
+{
+    for (struct named_file f; next_line(&note, &f);)
+        if (f.stamp == stamp) return true;
+    return false;
+}
+
+void command_files_record_written(const struct source_cfg *source, const char *note)
+{
+    struct buffer after = {0};
+    struct named_file f;
+    command_files_note(source, &after);
+    for (const char *at = after.text; at && next_line(&at, &f);) {
+        char mark[PATH_MAX];
+        if (f.kind == ON_PATH || has_stamp(note, f.stamp)) continue;
+        name_mark(source, &f, mark);
+        if (atomic_file_write(mark, "", 0, ATOMIC_SYNC_NONE, NULL) != ST_OK) break;
+    }
+    buffer_close(&after);
+}
+
+/* ---- changes ---- */
+
+static void warn(const struct source_cfg *source, const char *path)
+{
+    struct buffer cache = {0};
+    shell_quote(&cache, source->cache);
+    /* No segment may store this warning, because it ends when the change is undone. */
+    struct read_warnings *collection = read_warnings_collect(NULL);
+    read_warn(
+        (struct read_warning){.subject = path},
+        "%s has changed, but the cached output of the command that names it is still used; "
+        "a model that has learnt those rows needs --fresh; "
+        "to convert the files again, first run: mtps data cache clean --dir %s",
+        path, cache.failed ? source->cache : cache.text);
+    read_warnings_collect(collection);
+    buffer_close(&cache);
+}
+
+void command_files_warn_of_changes(const struct source_cfg *source, const char *note)
+{
+    for (struct named_file f; next_line(&note, &f);) {
+        struct found_file now;
+        uint64_t contents;
+        if (!find(&f, &now) || now.stamp == f.stamp || is_written(source, &f)) continue;
+        if (hash_contents(&now, &contents) && contents != f.contents)
+            warn(source, now.path);
+    }
+}

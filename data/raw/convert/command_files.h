@@ -1,0 +1,23 @@
+/* Notices changes of the files that a converter names inside an argument, or finds on the PATH.
+ *
+ * Which words of a command are files that it reads is only a guess. So these files are no part of a
+ * name in the cache. An entry has a note of them instead, and a change gives a warning.
+ *
+ * Nothing here fails: a file that cannot be read is left out. One thread calls it at a time. */
+#ifndef MTPS_DATA_RAW_CONVERT_COMMAND_FILES_H
+#define MTPS_DATA_RAW_CONVERT_COMMAND_FILES_H
+
+#include "common/base/containers/buffer.h"
+#include "common/config/settings.h"
+
+/* Appends a note of the files as they are now. It is lines of text, and is empty without a command. */
+void command_files_note(const struct source_cfg *source, struct buffer *note);
+
+/* Call this after the command has run, with the note from before. It records in the source's cache
+ * which files the command has written, such as its log. Those give no warning for any entry. */
+void command_files_record_written(const struct source_cfg *source, const char *note);
+
+/* Warns of each noted file that now has other contents, once in a process. */
+void command_files_warn_of_changes(const struct source_cfg *source, const char *note);
+
+#endif

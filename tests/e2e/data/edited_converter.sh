@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# The cached output of an edited converter is not used in silence, and an unchanged converter gives no warning.
+# shellcheck source=tests/e2e/lib.sh disable=SC2016 # the converters' shells expand these
+. "${TOP:?}/tests/e2e/lib.sh"
+
+mkdir bin log "my rules"
+export PATH=$work/bin:$PATH RULES=$work
+day() { awk -v d="$1" 'BEGIN { print "item,click"; for (i = 0; i < 200; i++) print i % 9 "," (i % 9 < d + 2 ? "yes" : "no") }' >"log/$1.csv"; }
+converters() { # LABEL-OF-YES LABEL-OF-NO
+    echo "s/yes/$1/; s/no/$2/" | tee labels.sed >"my rules/all.sed"
+    printf '#!/bin/sh\necho >>calls\nexec sed "%s" "$1"\n' "$(cat labels.sed)" >bin/to-rows
+    chmod +x bin/to-rows
+}
+job() { # COMMAND
+    rm -rf "a cache" calls
+    cat >job.yaml <<YAML
+data: {train: log, cache: a cache, command: [$1, '{file}']}
+features: [{name: item}]
+tasks: {click: {label: click}}
+model: lr
+YAML
+    converters 0 1
+    prepare
+}
+prepare() { "$MTPS" data prepare -q -c job.yaml >"$out" 2>"$err"; }
+warnings() { prepare && { grep -c "${1:-} has changed" "$err" || true; }; }
+trained() { "$MTPS" train -q job.yaml --run-dir run --fresh "$@" >"$out" 2>"$err" && digest run; }
+day 1 && day 2
+
+while read -r file command; do
+    job "$command"
+    converters 0 1
+    same "[$command]: a new time alone is no change" 0 "$(warnings)"
+    converters 1 0
+    same "  but an edit gives one warning" 1 "$(warnings "$file")"
+done <<'COMMANDS'
+labels.sed sh, -c, 'cat $0|sed -f labels.sed;'
+labels.sed sh, -c, 'sed -f "$RULES/labels.sed" $0'
+labels.sed sed, -flabels.sed
+all.sed sed, --file=my rules/all.sed
+all.sed sh, -c, 'sed -f "my rules/all.sed" $0'
+to-rows sh, -c, 'to-rows $0'
+to-rows to-rows
+COMMANDS
+same "no converter runs for a check" 2 "$(wc -l <calls)"
+offered=$(sed -n 's/.*run: mtps //p' "$err")
+stale=$(trained)
+expect_exit 0 "the offered command works as typed" bash -c "\"\$MTPS\" $offered"
+same "  and leads to the model of an empty cache" "$(trained --set data.cache=empty)" "$(trained)"
+different "  which is another one" "$stale" "$(digest run)"
+same "  without a warning" 0 "$(warnings)"
+
+job "sed, -f, labels.sed"
+converters 1 0
+same "a file that is a whole argument converts again" "$(digest run)" "$(trained)"
+same "  without a warning" 0 "$(warnings)"
+
+job to-rows
+sed -i '2,$d' "a cache"/*.known
+same "entries without a note stay valid" "0 2" "$(warnings) $(wc -l <calls)"
+converters 1 0
+same "  and a later edit is noticed" 1 "$(warnings to-rows)"
+converters 0 1
+same "  until it is undone" 0 "$(warnings)"
+
+touch rare.log errors.log
+job "sh, -c, 'echo \$0 | tee -a all.log >&2; [ \$0 != log/3.csv ] || date | tee rare.log >&2; to-rows \$0 2>>errors.log'"
+day 3 && prepare
+echo rotated | tee all.log >errors.log
+same "files that the command writes give no warning" 0 "$(warnings)"
+finish
