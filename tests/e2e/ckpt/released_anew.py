@@ -35,6 +35,7 @@ STORED = {
     "9": ["swept swept.yaml --until 20"],
     "10": ["added added.yaml --until 5"],  # not rare, whose second epoch came from a resume
     "11": ["added added.yaml --until 5"],  # not moved, whose rate changed in a resume
+    "12": ["mean mean.yaml --until 150", "added added.yaml --until 20", "held held.yaml"],
 }
 
 CONFIG = """version: 2
@@ -49,7 +50,7 @@ tasks:
 TRAIN = "train -c m.yaml --run-dir run"
 HOT = "train -c m.yaml --run-dir next --set 'hot_start={from: run, mode: all}'"
 DRAFT = "init --data clicks.csv --label click --quick -o draft.yaml"
-RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"]
+RELEASES = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0"]
 
 
 def watch(keys):
