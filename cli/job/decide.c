@@ -146,8 +146,9 @@ static enum status open_checkpoint(const struct settings *s, struct run_start *s
 static enum status open_own_files(struct job *j, struct run_start *start,
                                   struct ckpt *ckpt, struct error *err)
 {
-    const struct stale_check stale =
-        start->then.is_finished ? start->stale : (struct stale_check){0};
+    /* A hot start that finds no new row ends at step 0. */
+    const bool is_over = start->then.is_finished || (ckpt && !ckpt_meta(ckpt)->step);
+    const struct stale_check stale = is_over ? start->stale : (struct stale_check){0};
     const struct own_files_spec spec = {.ckpt = ckpt,
                                         .stale = stale,
                                         .refuses_new = start->needs_all_files ||

@@ -18,6 +18,7 @@
 #include "common/config/shape.h"
 #include "common/config/table/options.h"
 #include "common/store/earlier_run.h"
+#include "worker/hot/hot_source.h"
 #include "worker/report/report.h"
 #include "worker/resume_changes.h"
 
@@ -281,14 +282,6 @@ enum status holdout_skip(const struct settings *s, struct error *err)
 
 /* ---- where both start ---- */
 
-/* The plan of a training's hot start, or NULL. */
-static json_t *read_plan(const char *run_dir)
-{
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/hot_start.json", run_dir);
-    return json_load_file(path, 0, NULL);
-}
-
 /* Plans up to release 0.5.0 have only the step. */
 static bool began_from(const json_t *plan, const char *checkpoint)
 {
@@ -312,7 +305,7 @@ static bool began_elsewhere(const json_t *plan, const char *checkpoint)
 static bool is_stale(const struct settings *s, const struct hot_start *hot)
 {
     if (!hot->path || s->pretrain.settings) return false;
-    json_t *plan = read_plan(s->holdout->run_dir);
+    json_t *plan = hot_source_read_plan(s->holdout->run_dir);
     bool differs = began_elsewhere(plan, hot->path);
     char *counterpart = differs ? holdout_counterpart(hot->path) : NULL;
     if (began_from(plan, counterpart)) differs = false;
@@ -378,7 +371,7 @@ enum status holdout_start_like_run(const char *run_dir, struct hot_start *hot,
                                    struct error *err)
 {
     if (!hot->path) return ST_OK;
-    json_t *plan = read_plan(run_dir);
+    json_t *plan = hot_source_read_plan(run_dir);
     enum status st = start_like(plan, hot, err);
     json_decref(plan);
     return st;

@@ -136,6 +136,13 @@ warns "log/226.csv" "  except with data.verify" "${pass[@]}" --set data.verify=t
 clicks 100 60000 >log/100.csv
 warns "log/100.csv" "a large file is compared by its samples" "${pass[@]}"
 
+cp original/226.csv log
+rm log/10[01].csv
+run "${night[@]}" --hot
+is_quiet "a night that found no new row may be repeated" "${night[@]}" --hot
+clicks 226 20 >log/226.csv
+warns "log/226.csv" "  and sees a repair too" "${night[@]}" --hot
+
 # ---- a test that the served version has counted ----
 timed() { # SEED: rows of that day
     clicks "$1" 500 | awk -v day="$1" '{ print $0 "," (NR > 1 ? 1700000000 + 86400 * day + NR : "ts") }'
