@@ -294,8 +294,9 @@ static json_t *columns_json(const struct schema *s, const struct groups *g, cons
             json_t *features = json_array();
             for (size_t k = 0; k < c->v[i].n; k++)
                 json_array_append_new(features, json_string(s->features[c->v[i].features[k]].name));
-            json_array_append_new(list, json_pack("{s:s, s:o, s:o}", "column", c->columns.names[i], "features",
-                                                  features, "tasks", drops_json(s->settings, row)));
+            json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:b}", "column", c->columns.names[i], "features",
+                                                  features, "tasks", drops_json(s->settings, row), "has_other_uses",
+                                                  column_sources_have(&c->other_uses, c->columns.names[i])));
         }
     return list;
 }

@@ -112,7 +112,9 @@ const taskChecks = [
 function idleColumns(run) {
   const helps = (d) => d.drop > Math.max(SMALL_DROP, (2 * (d.deviation ?? 0)) / Math.sqrt(run.importance.repeats));
   const dropsOf = (c) => entries(c.tasks).map(([, d]) => d).filter((d) => isNumber(d?.drop));
-  return tasks.some(isRetrieval) ? [] : currentColumns(run).filter((c) => dropsOf(c).length && !dropsOf(c).some(helps)).map((c) => c.column);
+  /* A result of release 0.12.0 does not say which columns the counters and joins read. */
+  const mayHaveUses = run.config.some(([key]) => /^data\.(counters\W.*\.of|joins\W.*\.as_of)$/.test(key));
+  return tasks.some(isRetrieval) ? [] : currentColumns(run).filter((c) => !(c.has_other_uses ?? mayHaveUses) && dropsOf(c).length && !dropsOf(c).some(helps)).map((c) => c.column);
 }
 
 function showChecks() {
@@ -142,10 +144,12 @@ function showImportance() {
   const blocks = runs.flatMap((run, i) => {
     const found = run.importance, columns = objects(found?.columns);
     if (!columns.length) return [];
+    const needed = columns.filter((c) => c.has_other_uses).map((c) => c.column);
     const folded = (title, head, rows) => rows.length && make("details", null, make("summary", null, `${title} (${rows.length})`), importanceTables(run, head, rows));
     return [several && make("h3", null, runName(i)),
       make("p", { class: "soft" }, `The drop in AUC (XAUC for regressions) when a column is shuffled across ${counted(found.rows, "row")}, ± the standard deviation between shuffles. ` +
         "All features that are computed from the column are shuffled together."),
+      needed.length > 0 && make("p", { class: "soft" }, `Counters or joins read these columns too, so the model may need them even without a drop: ${someOf(needed, COLUMNS_SHOWN)}`),
       !hasCurrentImportance(run) && make("p", { class: "bad" }, `This was measured at step ${whole(found.step)}, which is not the run's result. Run mtps importance again.`),
       found.has_other_settings && make("p", null, "This was measured with -c or --set, so its rows may differ from those of the results."),
       ...entries(found.learnt).map(([, learnt]) => make("p", null, `${learnt?.note}.`)),

@@ -36,21 +36,27 @@ static enum status add_column(struct column_sources *c, const char *name,
                               struct error *err);
 
 /* The mistakes of a counter's expressions are reported when it is computed. */
-static enum status add_group(struct column_sources *c, const struct counter_cfg *counter,
-                             struct error *err)
+enum status column_sources_add_text(struct column_sources *c, const struct text_cfg *text,
+                                    struct error *err)
 {
+    if (!text->text) return ST_OK;
     const struct schema_plan *p = c->schema->plan;
+    struct expr *e;
+    enum status st = expr_parse(text, p->known, p->n_known, &e, NULL);
+    if (st != ST_OK) return st == ST_NOMEM ? mem_error(err, WHAT, 0) : ST_OK;
+    for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
+        st = add_column(c, expr_column(e, i), err);
+    expr_destroy(e);
+    return st;
+}
+
+enum status column_sources_add_group(struct column_sources *c,
+                                     const struct counter_cfg *counter, struct error *err)
+{
     for (size_t k = 0; k < counter->of.n; k++) {
         const struct text_cfg text = {counter->of.v[k], counter->of.at,
                                       counter->time.values};
-        struct expr *e;
-        enum status st = expr_parse(&text, p->known, p->n_known, &e, NULL);
-        if (st == ST_NOMEM) return mem_error(err, WHAT, 0);
-        if (st != ST_OK) continue;
-        for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
-            st = add_column(c, expr_column(e, i), err);
-        expr_destroy(e);
-        TRY(st);
+        TRY(column_sources_add_text(c, &text, err));
     }
     return ST_OK;
 }
@@ -66,7 +72,8 @@ static enum status add_column(struct column_sources *c, const char *name,
     TRY(name_index_add(&c->index, copy, c->n, err));
     c->names[c->n++] = copy;
     int owner = column_owner(c->schema, name);
-    if (owner == COLUMN_OF_COUNTER) return add_group(c, counter_named(data, name), err);
+    if (owner == COLUMN_OF_COUNTER)
+        return column_sources_add_group(c, counter_named(data, name), err);
     if (owner < 0) return ST_OK;
     for (size_t k = 0; k < data->joins[owner].keys.n; k++)
         TRY(add_column(c, data->joins[owner].keys.v[k], err));

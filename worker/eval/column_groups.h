@@ -1,5 +1,6 @@
 /* For each column, the features that are computed from it (data/feature/column_sources.h). Shuffling
- * them together shows what the column is worth, since each alone may only repeat the others. */
+ * them together shows what the column is worth, since each alone may only repeat the others.
+ * A counter that gives an age or seconds is also computed from its time. */
 #ifndef MTPS_WORKER_EVAL_COLUMN_GROUPS_H
 #define MTPS_WORKER_EVAL_COLUMN_GROUPS_H
 
@@ -12,6 +13,9 @@
 struct column_groups {
     struct column_sources columns;
     struct importance_group *v; /* [columns.n] */
+    /* The columns that the features' counters read in any other way, and the time of a join
+     * with as_of. The model may need them although shuffling their groups costs nothing. */
+    struct column_sources other_uses;
     struct arena arena;
 };
 

@@ -58,6 +58,25 @@ check "and the first training's gates in its page" grep -q '"held_out":{.*"gates
 expect_exit 0 "eval on two workers" ranks 3 "$MTPS" eval sound --json
 same "has the same error" "$error" "$(json auc_error <"$out")"
 
+# Clicks depend on the item's age alone. The other counter has a clock of its own.
+awk 'BEGIN { srand(1); print "time,clock,item,shop,price,noise,click"
+    for (n = 0; n < 6000; n++) { item = int(n / 20) - int(10 * rand()); t = 1700000000 + 60 * n
+        print t "," t ",i" item ",s,1,x," (rand() < 0.7 - (n - 20 * item) / 300) } }' >aging.csv
+expect_exit 0 "a run with counters" "$MTPS" train sound.yaml --run-dir aging --set train.optimizer.adam.lr=0.01 \
+    --set 'data={train: aging.csv, holdout: "time >= 1700240000", time: time,
+        counters: [{name: age, of: item, gives: age}, {name: level, of: shop, mean: price, time: clock}]}' \
+    --set 'features=[{names: [price, noise, level]}, {name: is_late, expr: "time > 0"}, {name: ticks, expr: "clock > 0"},
+        {name: oldness, kind: dense, expr: "age / 6000 - 1"}]'
+expect_exit 0 "its importance" "$MTPS" importance aging --columns --repeats 2 --json
+if have python3; then
+    check "credits a time with ages alone, and marks what counters read otherwise" python3 -c '
+import json, sys
+columns = {c["column"]: c for c in json.load(open(sys.argv[1]))["columns"]}
+assert columns["time"]["features"] == ["is_late", "oldness"] and columns["time"]["tasks"]["click"]["drop"] > 0.1
+assert columns["clock"]["features"] == ["ticks"] and columns["price"]["features"] == ["price"]
+assert {name for name, c in columns.items() if c["has_other_uses"]} == {"clock", "item", "shop", "price"}' aging/importance.json
+fi
+
 [ "${1:-}" = browser ] || finish
 . "$TOP/tests/lib/browser.sh"
 {
@@ -92,6 +111,11 @@ expect_exit 0 "a calibrated copy" "$MTPS" calibrate leak fitted.csv -o leak-cali
 expect_exit 0 "its importance" "$MTPS" importance leak-calibrated --columns
 browse "file://$work/leak-calibrated/report.html"
 check "counts as current" grep -q '<li>noise</li>' "$out"
+browse "file://$work/aging/report.html"
+check "no column that a counter reads is called useless" grep -q 'without them.</p><ul><li>level, noise</li>' "$out"
+sed -i 's/"has_other_uses"/"unknown"/g' aging/importance.json
+expect_exit 0 "a result that does not mark them, as in release 0.12.0" "$MTPS" report aging
+same "calls none useless" "[]" "$(checks_of aging)"
 memorises=(sound.yaml --set 'features=[{names: [item, kind, user]}]' --set train.epochs=6)
 expect_exit 0 "too many epochs" "$MTPS" train "${memorises[@]}" --run-dir long
 same "are found" "[The model overfits. A baseline is better than the model.]" "$(checks_of long)"
