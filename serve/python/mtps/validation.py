@@ -129,6 +129,9 @@ def plan(given: EvalSet, config: ConfigLike, changes: Keys, rows: Data, weight_c
     replaced[_STOP] = find(settings, _STOP) if replaced[_VALID] else None
     if not find(settings, _STOP) and _STOP not in changes:
         keys[_STOP] = _early_stop(settings)
+    is_chosen = f"{_STOP}.metric" in changes or "metric" in (changes.get(_STOP) or ())
+    if weight_column and rows[weight_column].nunique() > 1 and not is_chosen:
+        _warn_of_unweighted_loss(find(settings, _STOP) or keys.get(_STOP) or {})
     if find(settings, "data.counters") and not find(written, _COUNTERS):
         keys[_COUNTERS], replaced[_COUNTERS] = "continued", None
     return Plan(given.name, files, keys, replaced)
@@ -154,6 +157,16 @@ def _early_stop(settings: Keys) -> dict[str, Any]:
     # A loss over lists gives up some log loss for the order.
     is_ordered = any(tasks[name].get("list_weight") for name in watched)
     return {**stop, "metric": "rmse" if not binary else "auc" if is_ordered else "logloss"}
+
+
+def _warn_of_unweighted_loss(stop: Keys) -> None:
+    """Weights move the scores away from the mean label. The plain loss then falls as the model memorises the rows."""
+    if of_order := {"logloss": "auc", "rmse": "xauc"}.get(stop.get("metric", "")):
+        keys = {_STOP: {**stop, "metric": of_order}}
+        notices.say(
+            f"eval_set: early stopping follows the {stop['metric']} without sample_weight, which can keep an overfitted "
+            f"epoch if the weights depend on the labels; to stop by the {of_order}, pass set={keys}"
+        )
 
 
 def later_keys(used: Plan, run: Run) -> dict[str, Any]:

@@ -1,5 +1,6 @@
 """The cases of diagnosis.sh."""
 
+import ast
 import contextlib
 import io
 import os
@@ -69,6 +70,22 @@ def test_an_eval_set_stops_and_explains_the_training():
     assert with_warnings(model.partial_fit, X2, y2, sample_weight=1)[1] == [], "the eval_set holds for one call"
     assert mtps.config.settings_of(model.config_, "train.epochs") == best["epoch"]
     assert model.evals_result_ == {} and not hasattr(model, "feature_importances_")
+
+
+def test_class_weights_name_the_metric_that_stops_the_training():
+    (X, y), (X2, y2) = log(300), log(300)
+    y, y2 = (pd.DataFrame({"amount": 5 * rows.price, "buy": own.buy}) for rows, own in ((X, y), (X2, y2)))
+
+    def fit(weights, keys=None):
+        model = mtps.Estimator(config(["video", "price"]), epochs=3, set=keys)
+        said = with_warnings(model.fit, X, y, weights, eval_set=[(X2, y2)])[1]
+        return model, [line for line in said if "early stopping follows" in line]
+
+    (advice,) = fit(1 + 9 * y.buy)[1]
+    assert "follows the logloss" in advice
+    model, said = fit(1 + 9 * y.buy, ast.literal_eval(advice.partition("set=")[2]))
+    assert not said and model.best_score_["valid_0"]["buy.auc"] == max(model.evals_result_["valid_0"]["buy.auc"])
+    assert not fit(2)[1], "equal weights change no loss"
 
 
 def test_unusable_arguments():
