@@ -19,6 +19,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/installed.h"
 #include "common/base/text/nearest.h"
+#include "common/base/text/shell_quote.h"
 #include "common/config/table/key_search.h"
 #include "common/base/text/number.h"
 #include "serve/infer/include/mtps.h"
@@ -426,11 +427,11 @@ static bool hint_at_key(const char *word, const char *value, const char *place,
     if (found.n == 1)
         error_hint(err, ST_USAGE,
                    "this is a configuration key, not an option; use --set %s=%s%s",
-                   found.path[0], value, place);
+                   found.path[0], shell_word(value).text, place);
     else if (found.n)
         error_hint(err, ST_USAGE,
-                   "set a configuration key with --set KEY=%s%s, where KEY is %s", value,
-                   place, key_search_text(&found, keys, sizeof keys));
+                   "set a configuration key with --set KEY=%s%s, where KEY is %s",
+                   shell_word(value).text, place, key_search_text(&found, keys, sizeof keys));
     return found.n > 0;
 }
 

@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/same_place.h"
+#include "common/base/text/shell_quote.h"
 #include "common/config/auto_weight.h"
 #include "common/config/config.h"
 #include "common/config/load/yaml.h"
@@ -240,7 +241,7 @@ enum status resume_check_settings(struct settings *now, const char *path,
         if (calibrates_otherwise(&then->calibration, &now->calibration))
             snprintf(remedy, sizeof remedy,
                      "undo the change and run `mtps calibrate %.150s -o NEW`",
-                     now->run_dir);
+                     shell_word(now->run_dir).text);
         earlier_run_hint(err, st, remedy, now->run_dir);
     }
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);

@@ -9,6 +9,7 @@
 #include "cli/ckpt/ckpt_diff.h"
 #include "cli/ckpt/ckpt_table.h"
 #include "common/base/mem.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "common/store/ckpt/ckpt_shapes.h"
@@ -137,7 +138,7 @@ static enum status holds_none(const char *path, struct error *err)
     if (!ckpt_is(path)) return error_set(err, ST_NOINPUT, "%s: contains no checkpoint", path);
     error_set(err, ST_NOINPUT, "%s: this is a single checkpoint; expected a run directory or a "
                                "folder of checkpoints", path);
-    return error_hint(err, ST_NOINPUT, "`mtps ckpt show %s` describes it", path);
+    return error_hint(err, ST_NOINPUT, "`mtps ckpt show %s` describes it", shell_word(path).text);
 }
 
 static enum status run_ls(const struct args *a, struct error *err)

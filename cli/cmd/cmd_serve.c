@@ -17,6 +17,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt.h"
 #include "serve/http/access/tokens.h"
 #include "serve/http/server.h"
@@ -55,7 +56,8 @@ static enum status refuse_run(const char *path, struct error *err)
     bool is_run = file_is_dir(checkpoints) || file_is_same(path, itself) || ckpt_is(path);
     if (!is_run || gets_versions(path)) return ST_OK;
     error_set(err, ST_NOINPUT, "%s: this is a run or a checkpoint, but the server needs a bundle", path);
-    return error_hint(err, ST_NOINPUT, "export it first: mtps export %s -o DIR, and then mtps serve DIR", path);
+    return error_hint(err, ST_NOINPUT, "export it first: mtps export %s -o DIR, and then mtps serve DIR",
+                      shell_word(path).text);
 }
 
 /* [NAME=]PATH; a path with '=' in its first part needs "./" in front. */

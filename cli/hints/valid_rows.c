@@ -1,11 +1,17 @@
 #include "cli/hints/valid_rows.h"
 
+#include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/os/address.h"
+#include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/launcher.h"
+#include "common/store/earlier_run.h"
+#include "data/prepared/learnt/overlap.h"
+#include "data/raw/raw.h"
+#include "worker/session/session.h"
 
 /* A list stays together. A user does not, or only new users would be validated. */
 static void put_random_tenth(struct buffer *b, const struct settings *s)
@@ -15,12 +21,54 @@ static void put_random_tenth(struct buffer *b, const struct settings *s)
     if (group && user && !strstr(user, group)) shell_put_set(b, "data.valid.by", group);
 }
 
+/* A random tenth of so many rows exceeds OVERLAP_LEAST_ROWS by over three standard deviations. */
+enum { LEAST_NEW_ROWS = 14 * OVERLAP_LEAST_ROWS };
+
+/* Whether metrics on a tenth of data.train would cover only rows that `source` has not learnt.
+ * This prepares the rows unless they are cached. It gives false if they cannot be read, and in
+ * a job of several ranks, each of which would read them alone. */
+static bool has_new_rows(const struct settings *s, struct ckpt *source)
+{
+    if (launcher_size() > 1) return false;
+    const struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
+    struct session *session = NULL;
+    struct learnt *record = NULL;
+    struct learnt_overlap o = {0};
+    struct error why;
+    enum status st = learnt_create(&record, &why);
+    if (st == ST_OK) st = learnt_read(record, source, LEARNT_ARRAY, &why);
+    if (st == ST_OK) st = session_open(&spec, &session, &why);
+    if (st == ST_OK) st = overlap_find(record, session->train, false, &o, &why);
+    session_close(session);
+    learnt_destroy(record);
+    const uint64_t n_learnt = o.learnt + o.doubtful;
+    return st == ST_OK && !o.is_uncertain &&
+           (!n_learnt || o.rows >= n_learnt + LEAST_NEW_ROWS);
+}
+
+/* Whether a hot start from this path leaves rows to validate on. With `sha256`, the path must
+ * also lead to that very checkpoint. */
+static bool can_start_from(const char *path, const char *sha256, const struct settings *s)
+{
+    struct ckpt *source;
+    struct error why;
+    if (ckpt_open_resolved(path, NULL, NULL, &source, &why) != ST_OK) return false;
+    const bool can = (!sha256 || !strcmp(sha256, ckpt_sha256(source))) &&
+                     (s->data.valid.source.files.n || has_new_rows(s, source));
+    ckpt_close(source);
+    return can;
+}
+
 enum status valid_rows_hint_comparison(const char *typed, const struct settings *s,
                                        struct error *err)
 {
     static const char by_time[] = "newest(";
     const char *test = s->split_by ? s->split_by->text : "";
     struct buffer b = {0};
+    if (s->hot_start.from && !can_start_from(s->hot_start.from, NULL, s))
+        return error_hint(
+            err, ST_USAGE,
+            "set data.valid.files to rows that hot_start.from has not learnt");
     error_hint(err, ST_USAGE, "add --set data.valid.fraction=0.1");
     buffer_puts(&b, typed);
     /* On random rows, counters would gain from the labels of other validation rows. */
@@ -42,13 +90,37 @@ static bool find_run(const char *checkpoint, char out[PATH_MAX])
            PATH_MAX;
 }
 
-static bool can_train_again(const struct settings *s)
+static bool can_read_again(const struct settings *s)
 {
     const struct source_cfg *train = &s->data.train;
-    const char *from = s->hot_start.from;
+    const char **files;
+    size_t n;
+    struct error why;
     if (s->follow.enabled || !train->files.n) return false;
-    if (from && !address_is(from) && !file_exists(from)) return false;
-    return source_is_command(train) || strcmp(train->files.v[0], SOURCE_STREAM) != 0;
+    if (!strcmp(train->files.v[0], SOURCE_STREAM)) return source_is_command(train);
+    if (raw_expand(train, &files, &n, &why) != ST_OK) return false;
+    mem_free(files);
+    return true;
+}
+
+/* Gives the place of the model that the run began from, if a copy of the run can begin there too.
+ * --fresh may have moved that model, and its run may have trained on. */
+static bool find_source(const char *run, const struct settings *s, char out[PATH_MAX])
+{
+    char file[PATH_MAX + 32], moved[PATH_MAX];
+    const char *from = s->hot_start.from;
+    snprintf(file, sizeof file, "%s/hot_start.json", run);
+    json_t *plan = json_load_file(file, 0, NULL);
+    const char *sha256 = json_string_value(json_object_get(plan, "sha256"));
+    const bool has_moved = sha256 && earlier_run_find(from, from, false, moved);
+    const char *places[] = {from, has_moved ? moved : NULL,
+                            json_string_value(json_object_get(plan, "from"))};
+    bool is_found = false;
+    for (size_t i = 0; i < sizeof places / sizeof *places && !is_found; i++)
+        is_found = places[i] && snprintf(out, PATH_MAX, "%s", places[i]) < PATH_MAX &&
+                   can_start_from(out, sha256, s);
+    json_decref(plan);
+    return is_found;
 }
 
 /* Whether the command line would remove the new run's data.valid again. */
@@ -80,16 +152,20 @@ enum status valid_rows_hint_training(const struct model_command *c,
                                      const char *checkpoint, const struct settings *s,
                                      struct error *err)
 {
-    char run[PATH_MAX], config[PATH_MAX + 32], copy[PATH_MAX + 32];
+    const bool is_hot =
+        s->hot_start.from && (s->hot_start.mode != HOT_COLD || s->hot_start.include.n);
+    char run[PATH_MAX], source[PATH_MAX], config[PATH_MAX + 32], copy[PATH_MAX + 32];
     char purpose[sizeof err->hint + 64];
     struct buffer b = {0};
-    if (!can_train_again(s) || !find_run(checkpoint, run)) return ST_USAGE;
+    if (!can_read_again(s) || !find_run(checkpoint, run)) return ST_USAGE;
     snprintf(config, sizeof config, "%s/config.yaml", run);
-    if (!file_exists(config)) return ST_USAGE;
+    if (!file_exists(config) || (is_hot && !find_source(run, s, source))) return ST_USAGE;
     snprintf(copy, sizeof copy, "%s-valid", run);
     for (unsigned n = 2; file_exists(copy); n++)
         snprintf(copy, sizeof copy, "%s-valid%u", run, n);
     put_training(&b, config, copy, s);
+    if (is_hot && strcmp(source, s->hot_start.from) != 0)
+        shell_put_set(&b, "hot_start.from", source);
     buffer_puts(&b, " && ");
     shell_put_typed(&b, &c->typed, c->model, copy);
     if (!s->data.valid.given && overrides_valid(c->common)) put_random_tenth(&b, s);

@@ -20,7 +20,7 @@ struct model_command {
 
 /* The model at `checkpoint` has learnt all training rows, so the command first trains a copy
  * of its run. The hint that *err has must say how to name other rows. It stays alone if the
- * run cannot be repeated. */
+ * run cannot be repeated, or if the source of its hot start has learnt the rows. */
 enum status valid_rows_hint_training(const struct model_command *c,
                                      const char *checkpoint, const struct settings *s,
                                      struct error *err);

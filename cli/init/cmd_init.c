@@ -18,9 +18,11 @@
 #include "cli/init/lists/step.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/times/times.h"
+#include "cli/init/write/guess_features.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/output.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
@@ -174,7 +176,7 @@ static enum status write_top(struct guess *g, const struct args *a,
             g->data.train.files.v[0], a->paddlerec ? " and from " : "",
             a->paddlerec ? a->paddlerec : "");
     g->command =
-        arena_printf(g->arena, "mtps train -c %s", a->output ? a->output : "FILE");
+        arena_printf(g->arena, "mtps train -c %s", shell_word(a->output ? a->output : "FILE").text);
     return g->origin && g->command ? ST_OK : mem_error(err, "draft", 0);
 }
 
@@ -285,6 +287,7 @@ static void tell(const struct args *a, struct guess *g)
         if (g->tasks[k].loss == LOSS_LOG_MSE) log_line(LOG_INFO, "init", "%s", guess_log_mse_note(g, g->tasks[k].name));
     if (a->paddlerec || a->easyrec) import_tell_lost(g);
     commas_warn_of_labels(g);
+    if (!a->easyrec) guess_warn_of_versions(g);
     guess_vectors_tell(g);
     drafted_counters_tell(g);
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)

@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
+#include "common/base/text/shell_quote.h"
 #include "common/net/end_cause.h"
 #include "common/store/ckpt/ckpt_rehearse.h"
 #include "common/store/earlier_run.h"
@@ -131,8 +132,8 @@ static void write_page(const struct training_options *a, const char *run_dir)
     if (bytes > MAX_METRICS) {
         log_line(LOG_INFO, "report",
                  "report.html was skipped because metrics.jsonl is large; run "
-                 "'mtps report %s' to write it",
-                 run_dir);
+                 "`mtps report %s` to write it",
+                 shell_word(run_dir).text);
         return;
     }
     if (run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, &err) != ST_OK)

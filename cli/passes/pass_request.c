@@ -12,6 +12,7 @@
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
 #include "common/base/os/unique.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/lock.h"
 
 enum { POLL_MS = 20, MOST_ANSWER_BYTES = 1 << 16 };
@@ -139,8 +140,8 @@ static enum status await_answer(struct letter *l, struct error *err)
             error_set(err, ST_BUSY, "%s: the job has not carried out the request yet",
                       l->spec->run_dir);
             return error_hint(err, ST_BUSY,
-                              "the request is kept; 'mtps top %s' shows the job",
-                              l->spec->run_dir);
+                              "the request is kept; `mtps top %s` shows the job",
+                              shell_word(l->spec->run_dir).text);
         }
         if (lock_is_held(l->run_dir))
             nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);

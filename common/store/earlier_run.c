@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/journal.h"
 
@@ -244,5 +245,5 @@ enum status earlier_run_hint(struct error *err, enum status st, const char *reme
         "%s, or add --fresh to train from scratch and move the old run aside "
         "(--run-dir NEW leaves it in place); "
         "for a hot start from its embeddings, add --fresh --set hot_start.from=%s",
-        remedy, run_dir);
+        remedy, shell_word(run_dir).text);
 }

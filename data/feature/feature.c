@@ -12,6 +12,7 @@
 #include "common/math/target.h"
 #include "data/feature/feature_notes.h"
 #include "data/feature/feature_uses.h"
+#include "data/feature/id_advice.h"
 #include "data/feature/item_weights.h"
 #include "data/feature/number_lists.h"
 #include "data/feature/values/values.h"
@@ -500,6 +501,13 @@ enum status feature_texts(const struct schema *s, size_t feature,
 
 /* ---- numbers ---- */
 
+static bool has_digit(struct text t)
+{
+    for (size_t i = 0; i < t.n; i++)
+        if (t.s[i] >= '0' && t.s[i] <= '9') return true;
+    return false;
+}
+
 static enum status text_float(const struct schema *s, struct text t, size_t column, const char *name,
                               struct feature_scratch *x, float *out, struct error *err)
 {
@@ -512,7 +520,10 @@ static enum status text_float(const struct schema *s, struct text t, size_t colu
     enum values_result fit = values_number(values_of(s), t, &v);
     *out = NAN;
     if (fit == VALUES_NONE) return ST_OK;
-    if (fit != VALUES_OK || !value_number(&v, &d)) return bad(x, column, err, values_why(fit, false), name);
+    if (fit != VALUES_OK || !value_number(&v, &d)) {
+        const enum status st = bad(x, column, err, values_why(fit, false), name);
+        return fit == VALUES_INVALID && has_digit(t) ? error_hint(err, st, ID_ADVICE) : st;
+    }
     *out = (float)d;
     return isfinite(*out) ? ST_OK : bad(x, column, err, "number out of range", name);
 }

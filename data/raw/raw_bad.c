@@ -4,6 +4,7 @@
 
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
+#include "data/feature/id_advice.h"
 #include "data/raw/bad_row_paths.h"
 #include "data/raw/raw.h"
 #include "data/raw/format/raw_cells.h"
@@ -152,6 +153,8 @@ static const char *remedy(const char *first)
     if (has_list_of_one(first) || strstr(first, RAW_NOT_SINGLE))
         return "if the file wraps single values in lists, set data.typed_values: unwrapped; "
                "otherwise fix the data or raise data.bad_rows.max";
+    if (strstr(first, "not a number"))
+        return "fix the data or raise data.bad_rows.max; " ID_ADVICE;
     return "fix the data or raise data.bad_rows.max";
 }
 

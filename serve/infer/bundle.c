@@ -17,6 +17,7 @@
 #include "common/base/parallel.h"
 #include "common/base/sha256.h"
 #include "common/base/smaller.h"
+#include "common/base/text/shell_quote.h"
 #include "common/config/tree/flow.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/pieces.h"
@@ -114,7 +115,8 @@ enum status bundle_locate(const char *path, char *out, size_t size, struct error
             if (!version) {
                 error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder", path,
                           BUNDLE_FILE);
-                return error_hint(err, ST_NOINPUT, "create a version with 'mtps export --ckpt PATH -o %s'", path);
+                return error_hint(err, ST_NOINPUT, "create a version with `mtps export --ckpt PATH -o %s`",
+                                  shell_word(path).text);
             }
             n = snprintf(out, size, "%s/%lu/%s", path, version, BUNDLE_FILE);
         }

@@ -8,6 +8,7 @@
 
 #include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vectors.h"
+#include "cli/init/columns/guess_words.h"
 #include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/counters.h"
@@ -16,7 +17,9 @@
 #include "cli/init/impressions/survey.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/times/times.h"
+#include "cli/init/write/guess_features.h"
 #include "cli/init/write/guess_text.h"
+#include "common/base/log.h"
 
 /* A name may have 255 bytes, and those of derived features add a suffix. */
 enum { MAX_NAME = 230, LONG_LIST = 50, RUN_LEAST = 3 };
@@ -243,6 +246,30 @@ static bool is_screened(const struct guess *g, const struct guess_column *c)
 static bool is_dense(const struct guess *g, const struct guess_column *c)
 {
     return is_scalar(g, c) && !is_screened(g, c);
+}
+
+static bool is_named_version(const char *name)
+{
+    struct words w;
+    words_split(name, &w);
+    for (size_t i = 0; i < w.n; i++)
+        if (!strcmp(w.v[i], "version")) return true;
+    return false;
+}
+
+void guess_warn_of_versions(const struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (!is_named_version(c->name) || !is_dense(g, c)) continue;
+        /* Other values of --ids need more quotes. Python recognises only these two forms. */
+        const bool is_plain = !strpbrk(c->name, "'\",");
+        const char *quote = is_plain ? "'" : "";
+        log_line(LOG_WARN, "init",
+                 "the draft reads '%s' as a number, so a later version such as 11.0.1 would fail in "
+                 "training and serving; --ids %s%s%s makes it an id",
+                 c->name, quote, is_plain ? c->name : "COLUMN", quote);
+    }
 }
 
 /* A few extreme values would set the scale of all others, and log1p refuses negative ones. */

@@ -16,3 +16,13 @@ void shell_quote(struct buffer *b, const char *word)
             buffer_add(b, c, 1);
     buffer_puts(b, quote);
 }
+
+struct shell_word shell_word(const char *word)
+{
+    struct shell_word quoted = {"..."};
+    struct buffer b = {0};
+    shell_quote(&b, word);
+    if (!b.failed && b.n < sizeof quoted.text) memcpy(quoted.text, b.text, b.n + 1);
+    buffer_close(&b);
+    return quoted;
+}

@@ -13,6 +13,7 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/history.h"
 #include "common/store/mirror/fetch.h"
@@ -210,6 +211,21 @@ static enum status open_best(const char *path, const struct search *how, struct 
     return ST_OK;
 }
 
+/* Reports that `dir` has no usable checkpoint. Verifying helps only if it has damaged ones. */
+static enum status refuse_folder(const char *run, const char *dir, struct error *err)
+{
+    struct listing l;
+    TRY(list_steps(dir, &l, err));
+    const size_t n_steps = l.n;
+    listing_close(&l);
+    error_set(err, ST_NOINPUT, "%s: contains no usable checkpoint", dir);
+    if (n_steps)
+        return error_hint(err, ST_NOINPUT, "run `mtps ckpt verify %s` to see what is wrong",
+                          shell_word(run).text);
+    return error_hint(err, ST_NOINPUT, "name the directory of a run that has saved a checkpoint%s",
+                      strcmp(run, dir) ? "" : "; for a bundle, name the run that it came from");
+}
+
 /* Opens the run's best checkpoint or, if it has none, its newest valid checkpoint. */
 static enum status find_in(const char *run, const char *dir, const struct search *how,
                            struct ckpt **newest, struct error *err)
@@ -222,9 +238,7 @@ static enum status find_in(const char *run, const char *dir, const struct search
     if (st != ST_OK || *newest) return st;
     TRY(open_newest(dir, how, newest, err));
     if (*newest) return ST_OK;
-    error_set(err, ST_NOINPUT, "%s: contains no usable checkpoint", dir);
-    return error_hint(err, ST_NOINPUT, "run `mtps ckpt verify %s` to see what is wrong",
-                      run);
+    return refuse_folder(run, dir, err);
 }
 
 static const char *base_name(const char *path)

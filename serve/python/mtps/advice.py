@@ -12,6 +12,7 @@ _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates", "drop")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
 _OPTION = re.compile(r"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ([A-Z][A-Z=:]+\b|'[^']*'|(?:day|month)_first))?(:?)")
+_QUOTED_SOURCE = re.compile(r"(?<=--fresh --set hot_start\.from=)(?:'[^']*'|\\')+")  # as for a shell
 _NEXT_STEP = "next: save the draft with -o FILE"
 
 # Patterns and their replacements, in the order in which they apply.
@@ -77,6 +78,7 @@ def for_embeddings(text: str) -> str:
 
 
 def _replace(text: str, phrases: Collection[tuple[str, str]]) -> str:
+    text = _QUOTED_SOURCE.sub(lambda found: shlex.split(found[0])[0], text)
     for pattern, replacement in phrases:
         text = re.sub(pattern, replacement, text)
     return text

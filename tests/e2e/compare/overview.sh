@@ -20,6 +20,7 @@ same "a row has the mean AUC of each task" \
         END { printf "%.4f %.4f %.4f", sum["click"], sum["like"], sum["finish"] }' runs/small-compare/compare.csv)" \
     "$(grep '^mmoe ' screen | grep -oE '0\.[0-9]+' | paste -sd ' ')"
 check "a verdict follows" grep -q '^verdict ' screen
+check "with what it does not cover" grep -q 'covers the seeds, and not the choice of the rows' screen
 same "the last line names the report" "report   runs/small-compare/compare.html" "$(tail -n 1 screen)"
 on_terminal "${types[@]}" -v
 check "-v adds the other metrics" grep -q '^like  logloss$' screen

@@ -150,4 +150,53 @@ check "  warns of a damaged first training" grep -q 'was not calibrated' "$err"
 expect_error 64 'has learnt the rows' "  and learnt rows are not measured in its place" mtps eval damaged
 held_out_step eval damaged
 
+# ---- hot starts
+offers_nothing() { # WHY ARGUMENT...
+    expect_exit 64 "$1: ${*:2}" mtps "${@:2}"
+    same "  offers no command" 0 "$(grep -cE ', run: |valid.fraction' "$err")"
+}
+log times 2100 4100 >later.csv
+echo '{data: {train: log, eval: new.csv}, features: [user_id, item_id], tasks: [click], model: lr, cluster: {threads: 1}}' >short.yaml
+step train short.yaml --run-dir "a base"
+hot=(short.yaml --set 'hot_start={from: a base, mode: all}')
+grown=(--set 'data.train=[log, later.csv]')
+step train "${hot[@]}" --run-dir same-rows --set tasks.like=like
+offers_nothing "the source has learnt all rows" eval same-rows --on valid
+offers_nothing "likewise" compare "${hot[@]}" --vary hot_start.mode=sparse,all --on valid
+held_out_step compare "${hot[@]}" "${grown[@]}" --vary hot_start.mode=sparse,all --on valid
+step train "${hot[@]}" "${grown[@]}" --run-dir grown
+held_out_step eval grown --on valid
+step train "${hot[@]}" "${grown[@]}" --run-dir "a base" --fresh
+held_out_step eval "a base" --on valid
+held_out_step eval grown --on valid
+same "after --fresh, a copy begins from the moved model" "$(mtps ckpt digest grown-valid)" "$(mtps ckpt digest "a base-valid")"
+same "  as does that of another hot start" "$(mtps ckpt digest grown-valid)" "$(mtps ckpt digest grown-valid2)"
+mv log gone
+offers_nothing "the training rows are gone" eval "$model" --on valid
+mv gone log
+
+# ---- other hints
+offered() { sed -n "s/^.*$1.*/\\1/p" "$err"; }
+expect_error 66 'no usable checkpoint' "a bundle has no checkpoint" mtps ckpt show bundles/calibrated
+check "  so the hint asks for its run" grep -q '^hint: name .* the run that it came from' "$err"
+run mtps ckpt show "$model/holdout"
+expect_exit 66 "the hint about a damaged run" sh -c "$(offered '\(mtps ckpt verify.*\). to see')"
+check "  names the missing file" grep -q '[.]h5' "$out" "$err"
+run mtps train short.yaml --run-dir "a base" --seed 2
+expect_exit 0 "the hint about a changed configuration" \
+    sh -c "mtps train short.yaml --run-dir 'a base' --seed 2 $(offered 'add \(--fresh --set .*\)')"
+
+awk '{ print $0 "," (NR == 1 ? "appVersion,conversion_value" : 1 + NR % 11 "." NR % 4 "," NR % 41 ".5") }' log/old.csv >apps.csv
+sed -E '2~3s/,[0-9.]+(,[^,]*)$/,11.0.1\1/' apps.csv >patched.csv
+draft=(init --quick --data apps.csv --label click -o "my apps.yaml" --force)
+step "${draft[@]}"
+ids=$(offered 'as a number, so .*; \(--ids .*\) makes')
+same "a numeric version gets a warning" "--ids 'appVersion'" "$ids"
+next="$(offered 'next: \(.*\)') --fresh --set data.train.files=patched.csv --set train.epochs=1"
+expect_error 65 'appVersion.*not a number' "  because a patch release fails" sh -c "$next"
+check "  with the remedy" grep -q '^hint: .*kind: id.*--ids' "$err"
+eval 'step "${draft[@]}"' "$ids"
+same "  which ends the warning" 0 "$(grep -c 'as a number, so' "$err")"
+expect_exit 0 "  and the failure" sh -c "$next"
+
 finish

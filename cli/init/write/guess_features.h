@@ -1,0 +1,10 @@
+/* Warnings about the features that guess_features() writes. */
+#ifndef MTPS_CLI_INIT_WRITE_GUESS_FEATURES_H
+#define MTPS_CLI_INIT_WRITE_GUESS_FEATURES_H
+
+#include "cli/init/guess.h"
+
+/* Warns of each column that is read as a number although its name has the word "version". */
+void guess_warn_of_versions(const struct guess *g);
+
+#endif
