@@ -176,6 +176,39 @@ static void test_dates_of_items_and_users(void **state)
     }
 }
 
+static void test_dates_with_gaps_are_only_offered(void **state)
+{
+    struct guess_sample *f = *state;
+    static const struct {
+        const char *name;
+        bool is_of_item, is_feature;
+    } cases[] = {{"first_purchase_date", false, false},
+                 {"signup_date", false, false},
+                 {"first_sale_date", true, false},
+                 {"release_date", true, true},
+                 {"first_release_date", true, true}};
+    f->q.may_retrieve = true;
+    for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
+        char text[128];
+        guess_line(f, "item_id,user_id,%s,click", cases[k].name);
+        for (int i = 0; i < 900; i++) {
+            const int owner = cases[k].is_of_item ? i % 53 : i % 47;
+            snprintf(text, sizeof text, "2024-03-%02d", 1 + owner % 28);
+            guess_line(f, "i%d,u%d,%s,%d", i % 53, i % 47, owner % 3 ? text : "",
+                       guess_click(i));
+        }
+        guess_good(f, "click");
+        snprintf(text, sizeof text,
+                 "\n  %s- {name: %s, expr: ", cases[k].is_feature ? "" : "# ",
+                 cases[k].name);
+        mem_free(f->yaml);
+        assert_int_equal(guess_yaml(f->g, &f->yaml, &f->err), ST_OK);
+        if (!strstr(f->yaml, text)) fail_msg("%s", cases[k].name);
+        assert_int_equal(guess_column_of(f, cases[k].name)->kind,
+                         cases[k].is_feature ? GUESS_TIME : GUESS_OUT);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {GUESS_TEST(test_parts_without_rows),
@@ -185,6 +218,7 @@ int main(void)
                                        GUESS_TEST(test_header_lacks_one_name),
                                        GUESS_TEST(test_index_of_a_data_frame),
                                        GUESS_TEST(test_dates_of_items_and_users),
+                                       GUESS_TEST(test_dates_with_gaps_are_only_offered),
                                        GUESS_TEST(test_limits_are_named)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
