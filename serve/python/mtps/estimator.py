@@ -272,6 +272,8 @@ class Estimator(Routing, Shorthands):
         own = former_names.in_keys(set, order)
         notices.reword_errors()
         splits.expect_no_header()
+        if not run_dir and "holdout:" in self.config_.text:  # nobody would see this run's test
+            keys = {**splits.without_made_holdout(settings_of(self.config_), self._written({})), **keys}
         with _files.scratch() as start, self._naming_absent_inputs(rows):
             _files.write(start, self._checkpoint)
             if tasks is None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import fnmatch
 import glob
 import os
@@ -10,7 +11,7 @@ import warnings
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from mtps import models, notices
+from mtps import calls, models, notices
 from mtps.config import Setup, assign, find, stored_settings, texts, unresolved
 
 Keys = Mapping[str, Any]
@@ -30,7 +31,28 @@ def for_run(setup: Setup, folder: str, fresh: bool, of_estimator: Optional[Keys]
             _warn(f"the run in {folder}", key, "run_dir")
             keys = {} if of_estimator else {name: value for name, value in keys.items() if name != key}
     _say_if_assumed(setup, keys)
+    if not fresh and _TRAIN not in keys:
+        keys.update(_removed_earlier(setup, folder, of_estimator is not None))
     return _words(keys)
+
+
+def _removed_earlier(setup: Setup, folder: str, is_estimator: bool) -> dict[str, Any]:
+    """The keys with which release 0.12.0, which asked for no header, has removed the split of this begun run.
+
+    A call without a run_dir needs none, because it goes on to the next folder."""
+    if not models.checkpoint_of(folder) or os.path.exists(os.path.join(folder, calls.ID)):
+        return {}
+    as_draft = copy.copy(setup)
+    as_draft.has_draft_header = True
+    keys = {**_replaced(as_draft), **(for_estimator(as_draft, True) if is_estimator else {})}
+    stored = stored_settings(folder) if _TRAIN in keys else {}
+    if not stored or find(stored, _TRAIN) or not _has_filters(stored, setup, [], ["train"]):
+        return {}
+    notices.say(
+        f"the run in {folder} began without the filters in {_TRAIN} and {_EVAL}, and goes on without them, "
+        "so it learns the groups that they hold out; to apply the filters, pass another run_dir"
+    )
+    return keys
 
 
 def for_comparison(setup: Setup, folder: str) -> list[str]:
@@ -54,6 +76,12 @@ def for_estimator(setup: Setup, keeps_run: bool) -> dict[str, Any]:
     return {_TRAIN: None, "data.eval": None, **holdout}
 
 
+def without_made_holdout(settings: Keys, written: Keys) -> dict[str, None]:
+    """The keys that remove the holdout that for_estimator() has made of the test in the parameter `config`."""
+    test = find(written, _EVAL)
+    return {_HOLDOUT: None} if _hashed(test, "==") and find(settings, _HOLDOUT) == test else {}
+
+
 def for_scoring(folder: str) -> list[str]:
     """The arguments that score a run's whole test. Its checkpoint has the split if the run had finished before
     that was replaced."""
@@ -74,7 +102,7 @@ def say_if_untested(folder: str, written: Keys, own: Keys) -> None:
     written: the estimator's parameter `config`
     own: the caller's overrides"""
     test = find(written, _HOLDOUT) or find(written, _EVAL)
-    if not _hashed(test, "==") or own.keys() & {_HOLDOUT, "data.eval"}:
+    if not _hashed(test, "==") or any(key in own and not own[key] for key in (_HOLDOUT, "data.eval")):
         return
     stored = stored_settings(folder)
     if not find(stored, _HOLDOUT) and not _files(stored, "eval"):

@@ -68,6 +68,7 @@ cluster: {{threads: 1}}
 BY_GROUP, BY_ROW = "hash(user_id) % 10 {} 0", "hash(concat(user_id, item_id)) % 10 {} 0"
 first, train, test, valid = rows(1000), rows(800), rows(300), rows(200)
 draft = mtps.init(first, ["click", "like"], quick=True, progress=False)
+HEADER = draft.text.splitlines()[0]
 options = {"set": QUICK, "progress": False}
 
 
@@ -102,12 +103,11 @@ def test_which_filters_go():
 
 
 def test_a_split_of_the_callers_stays_or_is_named():
-    header = draft.text.splitlines()[0]
     for config, goes, is_named in (
         (with_split(BY_GROUP), False, False),
-        (with_split(BY_GROUP, header), True, False),
+        (with_split(BY_GROUP, HEADER), True, False),
         (with_split(BY_ROW), True, True),
-        (with_split(BY_ROW, header), True, False),
+        (with_split(BY_ROW, HEADER), True, False),
         (with_split(f"({BY_ROW})"), False, False),
     ):
         config.save("split.yaml")
@@ -128,10 +128,23 @@ def test_a_derived_call_drops_the_split_or_the_program_warns():
 
 
 def test_a_kept_run_without_a_test_says_so():
-    model = mtps.Estimator(with_split(BY_ROW)).fit(first)
+    model = mtps.Estimator(with_split(BY_GROUP, HEADER)).fit(first)
     keys = advised_keys(said_by(model.partial_fit, test, run_dir="untested")[1])
     assert "no test" not in said_by(model.partial_fit, train, set=keys, run_dir="tested")[1]
     assert 40 < mtps.Run("tested").metrics["rows"].min() < 120
+    assert "hash(" not in model.partial_fit(valid).config_.text
+
+
+def test_a_run_that_began_without_the_split_goes_on():
+    def call(header="", **more):
+        config = with_split(BY_GROUP, header)
+        return said_by(mtps.train, config, train, test, run_dir="unsplit", progress=False, **more)[1]
+
+    call(HEADER)
+    assert "began without the filters" in call()
+    assert learnt("unsplit") == 800
+    assert "began without" not in call(fresh=True)
+    assert learnt("unsplit") < 800
 
 
 def test_an_added_task_is_published_only_on_request():
@@ -233,6 +246,7 @@ test_which_filters_go()
 test_a_split_of_the_callers_stays_or_is_named()
 test_a_derived_call_drops_the_split_or_the_program_warns()
 test_a_kept_run_without_a_test_says_so()
+test_a_run_that_began_without_the_split_goes_on()
 test_an_added_task_is_published_only_on_request()
 test_begun_runs_keep_their_training_rows()
 test_an_estimator_keeps_the_draft_of_its_run()
