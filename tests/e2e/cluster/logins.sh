@@ -121,6 +121,8 @@ for id in 7 cancelled; do
     PATH=$PWD/busy:$PATH SLURM_JOB_ID=$id run bash "$TOP/launch/slurm.sh"
 done
 same "a failed requeue is repeated" 2 "$(grep -cx 'requeue 7' requests)"
+PATH=$PWD/busy:$PATH SLURM_JOB_ID=50 SLURM_ARRAY_JOB_ID=50 SLURM_ARRAY_TASK_ID=0 run bash "$TOP/launch/slurm.sh"
+same "also for a task of an array, which names only itself" 2 "$(grep -cx 'requeue 50_0' requests)"
 same "unless the job is cancelled" 1 "$(grep -c cancelled requests)"
 
 # ---- stops, and UCX

@@ -19,6 +19,8 @@ expect_exit 75 "the changed job starts anew there" train --run-dir b --seed 8 --
 same "  and the store keeps the old run" "$(digest a)" "$(digest "$(moved_to)")"
 expect_error 78 'another run' "the old disk cannot take the address back" train --run-dir a
 expect_exit 0 "the new run resumes on a third disk" train --run-dir c --seed 8 --resume require
+SLURM_JOB_ID=7 SLURM_RESTART_COUNT=1 expect_exit 0 "a requeued job" train --run-dir c --seed 8 --fresh
+check "  resumes a run that has come from the mirror" test ! -e c.1
 expect_exit 66 "a fresh start is refused" train --run-dir c --fresh --set hot_start.from=absent
 expect_error 66 'would empty' "  and so is one from the mirror that it would move" train --run-dir c --fresh --set "hot_start.from=$at"
 same "  and both leave the run and its mirror" "$(digest c)" "$(digest $at)"

@@ -1,5 +1,6 @@
 mtps_test(unit step_model LINK mtps::cli PkgConfig::JANSSON)
 mtps_test(unit run_summary LINK mtps::report mtps::worker PkgConfig::JANSSON)
+mtps_test(unit cancelled_keys LINK mtps::cli)
 mtps_test(unit cli LINK mtps::cli)
 mtps_test(unit restart_policy LINK mtps::launch)
 mtps_test(unit join_policy LINK mtps::launch)

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# Another spelling of a stored path names the same place.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+. "$TOP/tests/e2e/ckpt/night_lib.sh"
+night() { "$MTPS" retrain -q job.yaml --hot --json --runs runs --test test.csv --publish "$@"; }
+outcome() { echo "$(json outcome <"$out") $(json version <"$out")"; }
+train() { "$MTPS" train -q job.yaml "$@"; }
+model >job.yaml
+mkdir log elsewhere
+day 1 500 >log/1.csv && day 3 300 >test.csv
+expect_exit 0 "a night" night pub
+day 2 500 >log/2.csv
+expect_exit 75 "the next one is stopped" night pub --until 2
+expect_exit 0 "  and is given other spellings" night ./pub --force --runs runs/ --set data.train.files=log/
+same "  with which it resumes" "run-2 0" "$(readlink runs/served) $(grep -c 'is ignored' "$err")"
+rm -r pub/2 && ln -s pub link
+for place in pub/ link "$PWD/pub"; do
+    run night "$place" --set data.train.files=log/
+    same "a rollback holds with --publish $place" "unchanged 1" "$(outcome)"
+done
+run night pub
+same "  and with the log's first spelling" "unchanged 1" "$(outcome)"
+day 3 500 >log/3.csv && day 4 300 >test.csv
+expect_exit 0 "a night from another folder" env -C elsewhere "$MTPS" retrain -q ../job.yaml --hot --force \
+    --runs ../runs --test ../test.csv --publish ../pub --set data.train.files=../log
+check "  knows of the rollback" grep -q 'starts from ../runs/run-1,' "$err"
+run night other
+same "another folder is another place" "published 1" "$(outcome)"
+
+expect_exit 0 "a run" train --run-dir base --set data.eval_counters=continued --publish bundle
+expect_exit 75 "a hot start is stopped" train --run-dir hot --set hot_start.from=base --until 2
+expect_exit 0 "  and resumes" train --run-dir hot --set hot_start.from=./base/
+same "  without a word about its source" 0 "$(grep -c hot_start.from "$err")"
+
+touch -d '1 hour ago' log/*
+follow=(--run-dir job --follow --set follow.stop_when_idle=0)
+expect_exit 0 "a followed job" train "${follow[@]}"
+before=$(digest job)
+expect_exit 0 "  goes on with another spelling of its log" train "${follow[@]}" --set data.train.files=./log/
+same "  and learns nothing twice" "$before" "$(digest job)"
+
+scores() { "$MTPS" predict -q base test.csv -o - "$@" | checksum; }
+whole=$(scores)
+rm log/1.csv
+same "stored counts stand in for a deleted file under any spelling" "$whole" "$(scores --set data.train.files=log/)"
+finish
