@@ -126,7 +126,8 @@ static enum status train(const struct args *a, struct buffer *typed, struct job 
                          struct place *p, struct error *err)
 {
     if (a->run.resume == RESUME_REQUIRE) buffer_puts(typed, " --resume auto");
-    const bool is_whole = !typed->failed && !j->net && !a->run.fresh_id && !a->run.is_restart;
+    const bool is_whole =
+        !typed->failed && !j->net && !a->run.fresh_id && !a->run.is_restart;
     const struct train_again again = train_again_fresh(is_whole ? typed->text : NULL);
     p->start.stale = (struct stale_check){again.text, j->settings->hot_start.from};
     const enum status st = training_run(&a->run, j, p, err);
