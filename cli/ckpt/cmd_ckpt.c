@@ -9,6 +9,7 @@
 #include "cli/ckpt/ckpt_diff.h"
 #include "cli/ckpt/ckpt_table.h"
 #include "common/base/mem.h"
+#include "common/base/os/presence.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/ckpt/ckpt_merge.h"
@@ -430,7 +431,9 @@ static enum status merge(void *arg, struct ckpt *c, struct error *err)
     int n = snprintf(dir, sizeof dir, "%s/checkpoints", a->table.output);
     if (n < 0 || (size_t)n >= sizeof dir)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", a->table.output);
-    if (file_is_dir(dir)) {
+    bool is_taken;
+    if (presence_find_dir(dir, &is_taken, err) != ST_OK) return ST_CANTCREATE;
+    if (is_taken) {
         error_set(err, ST_CANTCREATE, "%s: already contains checkpoints", a->table.output);
         return error_hint(err, ST_CANTCREATE, "name another folder with -o");
     }

@@ -14,6 +14,8 @@
 #include "common/base/hash.h"
 #include "common/base/os/full_io.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/os/presence.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/parallel.h"
 #include "common/base/sha256.h"
 #include "common/base/smaller.h"
@@ -87,38 +89,55 @@ uint64_t bundle_version_of(const char *name)
     return v;
 }
 
+/* Returns the errno if the folder cannot be listed to its end, and else 0. */
+static int find_newest(const char *dir, uint64_t *best)
+{
+    *best = 0;
+    DIR *d = presence_open_dir(dir);
+    if (!d) return errno;
+    for (const struct dirent *e; (errno = 0, e = readdir(d));) {
+        uint64_t v = bundle_version_of(e->d_name);
+        if (v > *best) *best = v;
+    }
+    const int code = errno;
+    closedir(d);
+    return code;
+}
+
 uint64_t bundle_newest_version(const char *dir)
 {
-    uint64_t best = 0;
-    DIR *d = opendir(dir);
-    for (const struct dirent *e; d && (e = readdir(d));) {
-        uint64_t v = bundle_version_of(e->d_name);
-        if (v > best) best = v;
-    }
-    if (d) closedir(d);
-    return best;
+    uint64_t best;
+    return find_newest(dir, &best) ? 0 : best;
+}
+
+static enum status cannot_open(const char *path, int code, struct error *err)
+{
+    error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path, strerror(code));
+    if (code == EACCES) return error_hint(err, ST_NOINPUT, "ask its owner to make it readable");
+    if (!presence_is_absent(code)) return ST_NOINPUT;
+    return error_hint(err, ST_NOINPUT, "give the folder that 'mtps export -o' wrote, one of its version folders, "
+                                       "or a %s file", BUNDLE_FILE);
 }
 
 enum status bundle_locate(const char *path, char *out, size_t size, struct error *err)
 {
     struct stat s;
-    if (stat(path, &s)) {
-        error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path, strerror(errno));
-        return error_hint(err, ST_NOINPUT, "give the folder that 'mtps export -o' wrote, one of its version folders, "
-                                           "or a %s file", BUNDLE_FILE);
-    }
+    if (shared_file_stat(path, &s)) return cannot_open(path, errno, err);
     int n = snprintf(out, size, "%s", path);
     if (S_ISDIR(s.st_mode)) {
         n = snprintf(out, size, "%s/%s", path, BUNDLE_FILE);
-        if (n > 0 && (size_t)n < size && access(out, F_OK)) {
-            unsigned long version = bundle_newest_version(path);
+        if (n > 0 && (size_t)n < size && shared_file_stat(out, &s)) {
+            uint64_t version;
+            const int of_file = errno, of_folder = find_newest(path, &version);
+            if (of_folder) return cannot_open(path, of_folder, err);
+            if (!version && !presence_is_absent(of_file)) return cannot_open(out, of_file, err);
             if (!version) {
                 error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder", path,
                           BUNDLE_FILE);
                 return error_hint(err, ST_NOINPUT, "create a version with `mtps export --ckpt PATH -o %s`",
                                   shell_word(path).text);
             }
-            n = snprintf(out, size, "%s/%lu/%s", path, version, BUNDLE_FILE);
+            n = snprintf(out, size, "%s/%lu/%s", path, (unsigned long)version, BUNDLE_FILE);
         }
     }
     if (n > 0 && (size_t)n < size) return ST_OK;

@@ -11,6 +11,7 @@
 
 #include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/base/text/shell_quote.h"
@@ -41,8 +42,8 @@ static enum status list_steps(const char *dir, struct listing *out, struct error
 {
     size_t n;
     *out = (struct listing){0};
-    if (!file_is_dir(dir)) return ST_OK;
-    TRY(file_list(dir, &out->names, &n, err));
+    TRY(presence_list(dir, &out->names, &n, err));
+    if (!n) return ST_OK;
     out->v = mem_array(n, sizeof *out->v);
     if (!out->v) {
         mem_free(out->names);
@@ -181,8 +182,14 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
     size_t bytes;
     uint64_t step;
     TRY(manifest_path(dir, "best.json", file, sizeof file, err));
-    if (!file_exists(file)) return ST_OK;
-    TRY(file_read_all(file, &text, &bytes, 1 << 20, err));
+    if (!presence_may_exist(file)) return ST_OK;
+    struct error why;
+    const enum status read = file_read_all(file, &text, &bytes, 1 << 20, &why);
+    if (read != ST_OK) {
+        if (!presence_is_found(file, "the best checkpoint is unknown, so the newest one is tried")) return ST_OK;
+        if (err) *err = why;
+        return read;
+    }
     json_t *root = json_loadb(text, bytes, JSON_REJECT_DUPLICATES, NULL);
     mem_free(text);
     const char *name = json_string_value(json_object_get(root, "checkpoint"));
@@ -288,7 +295,7 @@ static enum status find_in_run(const char *path, struct search how, struct ckpt 
     struct history h = {0};
     TRY(manifest_path(path, "checkpoints", inner, sizeof inner, err));
     TRY(manifest_path(path, "..", outer, sizeof outer, err));
-    bool is_run = file_is_dir(inner);
+    bool is_run = presence_may_be_dir(inner);
     const char *run = is_run ? path : outer;
     if (journal_exists(run)) read_history(run, &how, &h);
     how.history = &h;
@@ -306,7 +313,7 @@ static enum status find(const char *given, const struct search *how,
     *newest = NULL;
     if (address_is(given)) TRY(fetch_for_reading(given, FETCH_CHOSEN, local, err));
     const char *path = address_is(given) ? local : given;
-    if (!file_is_dir(path)) {
+    if (!presence_may_be_dir(path)) {
         error_set(err, ST_NOINPUT, "%s: no such folder", path);
         return error_hint(err, ST_NOINPUT, "name a run directory, or a checkpoint in its "
                                            "checkpoints/ folder");
@@ -462,6 +469,14 @@ static bool is_full(const char *dir, const char *name)
     return looks_valid(dir, name, base) && !base[0];
 }
 
+/* Whether the checkpoint looks invalid only because it cannot be read. Any older one may be its base. */
+static bool is_hidden(const char *dir, const char *name)
+{
+    char path[CKPT_PATH], base[CKPT_BASE_NAME];
+    return !looks_valid(dir, name, base) && manifest_path(dir, name, path, sizeof path, NULL) == ST_OK &&
+           presence_is_unreadable(path, "this checkpoint and the older ones are kept until it is readable or removed");
+}
+
 static bool is_among(const char *name, const char *const *paths, size_t n)
 {
     while (n--)
@@ -484,7 +499,7 @@ enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *
     if (keep < LEAST) keep = LEAST;
     TRY(list_steps(dir, &l, err));
     /* From the newest on, so that none is without its base at any moment. */
-    for (size_t i = 0; i < l.n && st == ST_OK; i++) {
+    for (size_t i = 0; i < l.n && st == ST_OK && !is_hidden(dir, l.v[i].name); i++) {
         if (full < LEAST && is_full(dir, l.v[i].name)) {
             l.v[i].needed = true; /* damage in one base must not cost the whole run */
             full++;
