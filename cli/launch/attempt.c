@@ -313,6 +313,20 @@ static void conclude(struct attempt *a, const struct job_status *s,
         snprintf(a->message, sizeof a->message, "mpirun exited with code %d", a->code);
 }
 
+/* Warns if a rank has died of a SIGKILL that launch did not send. The kernel ends a job in that way
+ * when it exceeds its memory, and the job cannot say so itself. MPICH also kills all ranks once one has
+ * failed, so its exit code counts only if `last_error` names no other cause. */
+static void warn_of_memory(const struct mpirun *m, int code, const char *last_error)
+{
+    if (code != 128 + SIGKILL || kill_requested) return;
+    if (m->kind == LAUNCHER_HYDRA && *last_error &&
+        !strstr(last_error, "its process has ended"))
+        return;
+    log_line(LOG_WARN, "launch",
+             "a rank died of signal 9, and a likely cause is a lack of memory; "
+             "compare the job's memory limit with the one that `mtps plan` gives");
+}
+
 /* JSON needs UTF-8, but a message may be truncated or name a file in another encoding. */
 static void make_utf8(char *text)
 {
@@ -371,6 +385,7 @@ enum status attempt_run(struct attempt *a, struct error *err)
     a->owned_run_dir = own;
     snprintf(a->owner, sizeof a->owner, "%s", now.owner);
     conclude(a, &now, relay.error, own, killed);
+    if (a->st == ST_PEER && !killed) warn_of_memory(a->mpirun, a->code, relay.error);
     a->host_left = relay.host_leaves && a->st == ST_STOPPED;
     make_utf8(a->message);
     a->seconds = clock_seconds() - start;
@@ -392,5 +407,6 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     }
     end_relayed(&relay);
     *code = mpirun_exit_code(mpirun, end.code);
+    warn_of_memory(mpirun, *code, relay.error);
     return ST_OK;
 }
