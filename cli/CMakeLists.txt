@@ -11,7 +11,7 @@ mtps_library(cli
     cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
     config/cancelled_keys.c config/queries.c
     hints/shell_command.c hints/train_again.c hints/valid_rows.c
-    plan/step_advice.c plan/step_model.c
+    plan/host_advice.c plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::from_rows mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
@@ -53,6 +53,7 @@ add_executable(mtps
   job/training/training_result.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/scoring_trial.c plan/step_trial.c plan/whole_job.c
+  plan/memory_facts.c plan/peak_memory.c plan/scoring_memory.c plan/step_memory.c plan/table_ids.c plan/table_rows.c
   predict/cmd_predict.c predict/from_checkpoint.c predict/one_rank.c predict/work_claim.c
   recommend/cmd_recommend.c recommend/list_file.c
   retrain/cmd_retrain.c

@@ -1,6 +1,7 @@
 /* The memory of activations (chunk.h). */
 #include "model/chunk.h"
 
+#include "model/chunk_bytes.h"
 #include "model/layers/carver.h"
 #include "model/layers/norm.h"
 
@@ -38,6 +39,17 @@ static size_t place_buffers(const struct net *net, bool backward, float *block,
             c->norm[l->norm] = carve(&carver, c->max * NORM_MEMORY(l->out));
     }
     return carver.used;
+}
+
+uint64_t level_chunk_bytes(const struct net *net, bool backward, size_t rows)
+{
+    uint64_t floats = 0;
+    for (size_t i = 0; i < net->n_buffers; i++)
+        floats += net->buffers[i].width *
+                  ((i == NET_Y ? 0U : 1U + backward) + net->buffers[i].pre);
+    for (size_t i = 0; backward && i < net->n_layers; i++)
+        if (net->layers[i].norm != NET_NONE) floats += NORM_MEMORY(net->layers[i].out);
+    return (rows * floats + net->scratch) * sizeof(float);
 }
 
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows,

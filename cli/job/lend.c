@@ -29,6 +29,11 @@ static const char *written_layout(const struct cluster_cfg *c, size_t n_servers)
     return getenv(DEAL_SCRIPT_VARIABLE) ? DEAL_SCRIPT_VARIABLE : NULL;
 }
 
+bool lend_applies(const struct cluster_cfg *c, size_t workers)
+{
+    return workers >= MANY_WORKERS && !written_layout(c, c->servers);
+}
+
 /* The kernel silently leaves out the cores that a rank's own cpuset lacks. */
 static bool may_use(const cpu_set_t *cores)
 {

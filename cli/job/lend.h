@@ -13,6 +13,9 @@
  * `n_servers` is 0 unless the user has set it. */
 enum status lend_cores(struct job *j, size_t n_servers, struct error *err) MUST_USE;
 
+/* Whether a job with so many workers on a host would try to let ranks sleep. */
+bool lend_applies(const struct cluster_cfg *c, size_t workers);
+
 /* Whether this rank sleeps. */
 bool lend_sleeps(const struct job *j);
 /* Sleeps until the job ends with *code, and passes requests by signal on to the host's server. */

@@ -1,5 +1,6 @@
 /* mtps plan: estimates the resources of a training run and recommends how to start
  * it. */
+#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,18 +10,20 @@
 #include "cli/hints/shell_command.h"
 #include "cli/job/decide.h"
 #include "cli/job/layout.h"
-#include "cli/plan/estimate.h"
+#include "cli/job/lend.h"
+#include "cli/plan/host_advice.h"
 #include "cli/plan/scoring_trial.h"
 #include "cli/plan/step_advice.h"
 #include "cli/plan/step_trial.h"
 #include "cli/plan/whole_job.h"
 #include "common/base/mem.h"
+#include "common/base/os/control_group.h"
 #include "common/base/smaller.h"
 #include "common/math/gemm/blas.h"
 #include "worker/session/session_shape.h"
 #include "worker/step/useful_threads.h"
 
-enum { MAX_VALUE = 1000000 };
+enum { MAX_VALUE = 1000000, MOST_PREPARING_THREADS = 128, MOST_HOST_RANKS = 1024 };
 
 struct args {
     struct common_args common;
@@ -77,7 +80,11 @@ struct planner {
     struct auto_batch auto_batch;
     double byte_s;
     struct step_setup setup; /* of the job as configured */
+    struct ckpt *resumed;    /* of the run, if it has begun */
     struct estimate estimate;
+    struct peak_memory peak; /* of the job as configured */
+    /* The memory limits if each host has a worker and a server, or a rank for each core. */
+    uint64_t two_ranks_limit, all_ranks_limit;
     struct step_advice speed;
     struct whole_job whole;
 };
@@ -233,6 +240,125 @@ static enum status find_scoring_speed(struct planner *p, size_t threads,
     return ST_OK;
 }
 
+/* ---- memory ---- */
+
+/* Opens the checkpoint that training would resume, without changing the run directory. One of other data
+ * belongs to an earlier run, whose rows the job will not load. */
+static void open_resumed(struct planner *p)
+{
+    char dir[PATH_MAX], *path = NULL;
+    struct error ignored;
+    snprintf(dir, sizeof dir, "%s/checkpoints", p->settings->run_dir);
+    const bool is_open = file_is_dir(dir) &&
+                         ckpt_newest_to_load(dir, NULL, NULL, &path, &ignored) == ST_OK &&
+                         path && ckpt_open(path, false, &p->resumed, &ignored) == ST_OK;
+    mem_free(path);
+    if (!is_open || p->settings->follow.enabled ||
+        session_same_data(p->session, p->resumed, &ignored) == ST_OK)
+        return;
+    ckpt_close(p->resumed);
+    p->resumed = NULL;
+}
+
+/* The leader's host is the fullest one, since it is taken to have as many servers as any. */
+static struct memory_layout first_host(const struct planner *p, size_t hosts,
+                                       size_t servers, size_t server_hosts)
+{
+    const size_t threads = at_most(p->args->cores, p->settings->cluster.threads);
+    if (hosts == 1) return memory_layout_alone(threads);
+    return (struct memory_layout){.workers = hosts,
+                                  .servers = servers,
+                                  .senders = hosts,
+                                  .has_leader = true,
+                                  .own_workers = 1,
+                                  .own_servers =
+                                      (servers + server_hosts - 1) / server_hosts,
+                                  .threads = threads,
+                                  .server_threads = p->args->cores};
+}
+
+static enum status memory_in_shape(const struct planner *p, struct run_shape shape,
+                                   const struct memory_layout *layout,
+                                   struct peak_memory *out, struct error *err)
+{
+    const struct run_shape own = shape_of(p->settings);
+    TRY(shape_set(p->settings, shape, err));
+    TRY(peak_memory(&p->estimate, layout, out, err));
+    return shape_set(p->settings, own, err);
+}
+
+/* Finds the memory limit if a launcher starts so many ranks on each of the hosts that `l` describes. */
+static enum status limit_with_ranks(const struct planner *p, struct memory_layout l,
+                                    size_t ranks, uint64_t *limit, struct error *err)
+{
+    const struct cluster_cfg *c = &p->settings->cluster;
+    const size_t others = larger(ranks, l.own_servers + 1) - l.own_servers;
+    struct peak_memory m;
+    l.is_one_process = false;
+    l.own_workers = lend_applies(c, others) ? 1 : others;
+    l.own_sleepers = others - l.own_workers;
+    l.workers = smaller(l.workers * l.own_workers, MAX_VALUE);
+    if (l.servers == l.own_servers) l.senders = l.workers;
+    if (!c->threads) l.threads = larger(l.threads / l.own_workers, 1);
+    TRY(memory_in_shape(p, shape_on(p, l.workers, false), &l, &m, err));
+    *limit = m.limit;
+    return ST_OK;
+}
+
+static enum status find_memory(struct planner *p, const struct hot_plan *hot,
+                               struct error *err)
+{
+    const struct cluster_cfg *c = &p->settings->cluster;
+    const size_t hosts = p->args->hosts;
+    open_resumed(p);
+    const struct row_origins from = {p->resumed, hot, p->whole.pretraining};
+    TRY(estimate_make(p->session, &from, &p->whole.facts, &p->estimate, err));
+    const struct memory_layout layout =
+        first_host(p, hosts, servers_of(hosts, c), at_most(hosts, c->servers_on.n));
+    TRY(limit_with_ranks(p, layout, 2, &p->two_ranks_limit, err));
+    TRY(limit_with_ranks(p, layout, smaller(p->args->cores, MOST_HOST_RANKS),
+                         &p->all_ranks_limit, err));
+    return peak_memory(&p->estimate, &layout, &p->peak, err);
+}
+
+/* Whether the command that is advised for so many hosts has this change. */
+static bool advises(const struct planner *p, size_t hosts, enum step_change change)
+{
+    size_t option = 0;
+    for (enum step_change c = STEP_CHANGE_NONE + 1; c <= change; c++)
+        option += p->speed.takes[c];
+    return p->speed.takes[change] &&
+           (hosts > 1 || step_advice_helps_one(&p->speed, option));
+}
+
+/* The memory of the command that is advised for so many hosts. */
+static enum status advised_memory(const struct planner *p, size_t hosts,
+                                  struct peak_memory *out, struct error *err)
+{
+    const struct cluster_cfg *c = &p->settings->cluster;
+    struct run_shape shape = shape_on(p, hosts, advises(p, hosts, STEP_CHANGE_BATCH));
+    if (advises(p, hosts, STEP_CHANGE_WIRE)) shape.wire = WIRE_FORMAT_BF16;
+    if (advises(p, hosts, STEP_CHANGE_STALENESS)) {
+        shape.staleness = larger(shape.staleness, 1);
+        shape.network_staleness = 1;
+    }
+    const struct memory_layout layout =
+        advises(p, hosts, STEP_CHANGE_SERVERS)
+            ? first_host(p, hosts, hosts, hosts)
+            : first_host(p, hosts, smaller(servers_of(hosts, c), hosts),
+                         at_most(hosts, c->servers_on.n));
+    return memory_in_shape(p, shape, &layout, out, err);
+}
+
+static enum status advised_peak(void *planner, size_t hosts, uint64_t *bytes,
+                                struct error *err)
+{
+    struct peak_memory m;
+    TRY(advised_memory(planner, hosts, &m, err));
+    *bytes = m.host;
+    return ST_OK;
+}
+
 /* ---- printing ---- */
 
 /* Prints an option and its value, quoted for a shell where necessary. */
@@ -250,6 +376,8 @@ static void print_fewer_hosts(const struct planner *p, size_t hosts)
     if (hosts == p->args->hosts) return;
     if (hosts > 1)
         printf("use %zu of the %zu hosts: ", hosts, p->args->hosts);
+    else if (p->speed.pays.hosts > 1)
+        fputs("one host needs less memory than each of several: ", stdout);
     else
         printf("one host is %s: ",
                p->speed.options[p->speed.n - 1].speedup < 1 ? "faster" : "enough");
@@ -318,35 +446,78 @@ static void print_costs(const struct planner *p)
     }
 }
 
-static void advise(const struct planner *p)
+static enum status advise_more_memory(const struct planner *p, struct host_advice choice,
+                                      struct error *err)
+{
+    const struct args *a = p->args;
+    char size[ESTIMATE_SIZE];
+    struct peak_memory m;
+    if (choice.fits) {
+        printf(
+            "advice            the model does not fit on %zu hosts of %zu GiB: use at least %zu hosts\n",
+            a->hosts, a->memory, choice.hosts);
+        return ST_OK;
+    }
+    TRY(advised_memory(p, choice.hosts, &m, err));
+    printf(
+        "advice            the model does not fit on any number of hosts of %zu GiB: with --hosts %zu, a host needs %s of memory\n",
+        a->memory, choice.hosts, estimate_size_text(m.limit, size));
+    return ST_OK;
+}
+
+/* Gives the limit of the advised command, unless it is the one that the plan has already shown. */
+static enum status advise_limit(const struct planner *p, size_t hosts, struct error *err)
+{
+    const uint64_t memory = p->args->memory << 30;
+    struct peak_memory m;
+    TRY(advised_memory(p, hosts, &m, err));
+    if (m.limit != p->peak.limit || m.limit > memory)
+        printf("memory limit      at least --mem=%lluM for the command below%s\n",
+               (unsigned long long)(m.limit >> 20),
+               m.limit > memory ? ", so these hosts leave it little room" : "");
+    if (m.full_host > memory)
+        puts(
+            "memory limit      full tables would not fit with the command below: lower train.table_memory, or use more hosts");
+    return ST_OK;
+}
+
+/* The faster settings are given up if only the job as configured fits on the hosts. */
+static enum status choose_hosts(struct planner *p, struct host_advice *out,
+                                struct error *err)
+{
+    const struct args *a = p->args;
+    const struct host_advice_spec spec = {a->hosts, step_advice_hosts(&p->speed),
+                                          a->memory << 30, advised_peak, p};
+    TRY(host_advice(&spec, out, err));
+    if (out->fits && out->hosts <= a->hosts) return ST_OK;
+    p->speed.n = 1 + p->speed.takes[STEP_CHANGE_SERVERS];
+    for (enum step_change c = STEP_CHANGE_SERVERS + 1; c < STEP_CHANGES; c++)
+        p->speed.takes[c] = false;
+    return host_advice(&spec, out, err);
+}
+
+static enum status advise(struct planner *p, struct error *err)
 {
     enum { FEW_STEPS = 400 };
-    const struct args *a = p->args;
-    const struct estimate *e = &p->estimate;
-    uint64_t host = a->memory << 30, servers = e->memory + e->messages;
-    const double needed =
-        ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1));
-    if (servers / a->hosts + e->worker > host) {
-        printf("advice            the model does not fit on %zu hosts of %zu GiB: use "
-               "at least %.0f hosts\n",
-               a->hosts, a->memory, needed);
-        return;
-    }
+    struct host_advice choice;
+    TRY(choose_hosts(p, &choice, err));
+    const size_t hosts = choice.hosts;
+    if (!choice.fits || hosts > p->args->hosts) return advise_more_memory(p, choice, err);
     if (p->settings->train.batch_size > SHAPE_BASE_BATCH &&
         session_total_steps(p->session) < FEW_STEPS)
         printf(
             "advice            the run has fewer than %d steps, which can lower the AUC: set "
             "train.batch_size to auto (docs/train/tuning.md)\n",
             FEW_STEPS);
-    const size_t hosts =
-        step_advice_hosts(&p->speed, e->alone <= host ? 1 : (size_t)fmax(needed, 2));
     if (hosts > p->speed.pays.hosts)
         printf(
             "advice            the model needs the memory of %zu hosts, although so many do not pay in speed\n",
             hosts);
     advise_lanes(p, hosts);
     print_costs(p);
+    TRY(advise_limit(p, hosts, err));
     advise_command(p, hosts);
+    return ST_OK;
 }
 
 static json_t *speed_json(const struct planner *p)
@@ -363,7 +534,24 @@ static json_t *speed_json(const struct planner *p)
         json_object_set_new(option, "with", with);
     }
     json_object_set_new(doc, "whole_job", whole_job_json(&p->whole));
+    json_object_set_new(doc, "launcher_limits",
+                        json_pack("{s:I, s:I}", "two_ranks",
+                                  (json_int_t)p->two_ranks_limit, "rank_for_each_core",
+                                  (json_int_t)p->all_ranks_limit));
     return doc;
+}
+
+/* The plan itself is for one process, or for a worker and a server on each of several hosts. */
+static void print_launcher_limits(const struct planner *p)
+{
+    if (p->args->hosts == 1)
+        printf(
+            "with mtps launch  at least --mem=%lluM, since it starts two ranks even on one host\n",
+            (unsigned long long)(p->two_ranks_limit >> 20));
+    if (p->args->cores > 2)
+        printf(
+            "with plain mpirun at least --mem=%lluM, since it starts a rank for each core\n",
+            (unsigned long long)(p->all_ranks_limit >> 20));
 }
 
 static void print_plan(const struct planner *p)
@@ -372,16 +560,32 @@ static void print_plan(const struct planner *p)
                  servers = servers_of(hosts, &p->settings->cluster);
     const struct run_shape *larger = &p->auto_batch.shape;
     if (p->args->common.json) {
-        estimate_json(&p->estimate, p->session, servers, hosts, speed_json(p));
+        estimate_json(&p->estimate, &p->peak, servers, hosts, speed_json(p));
         return;
     }
-    estimate_print(&p->estimate, p->session, servers, hosts, p->settings->data.cache);
+    estimate_print(&p->estimate, &p->peak, servers, hosts, p->settings->data.cache);
+    print_launcher_limits(p);
     step_advice_print(&p->speed);
     if (larger->batch)
         printf("a larger batch    of %zu rows in %zu lanes is what %s would choose\n",
                larger->batch, larger->lanes, AUTO_BATCH);
     whole_job_print(&p->whole);
-    advise(p);
+}
+
+/* Each thread that counts holds the states of its own groups. So counters are prepared on all the threads that a
+ * host will have, even if this machine has fewer cores. */
+static enum status prepare(struct planner *p, struct run_start *start, struct error *err)
+{
+    struct settings *s = p->settings;
+    const size_t written = s->cluster.threads;
+    if (!written && s->data.n_counters)
+        s->cluster.threads =
+            larger(smaller(p->args->cores, MOST_PREPARING_THREADS), allowed_cores());
+    whole_job_begin(&p->whole, s);
+    TRY(decide(p, start, err));
+    TRY(whole_job_measure(&p->whole, p->session, p->args->hosts, err));
+    p->session->spec.threads = s->cluster.threads = written;
+    return ST_OK;
 }
 
 static enum status plan(const struct args *a, struct settings *s, struct error *err)
@@ -389,20 +593,21 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     struct run_start start = {.skips_test_files = true};
     struct planner p = {.args = a, .settings = s};
     TRY(blas_select(s->train.products == PRODUCTS_BLAS, err));
-    whole_job_begin(&p.whole, s);
-    enum status st = decide(&p, &start, err);
-    if (st == ST_OK) st = whole_job_measure(&p.whole, p.session, a->hosts, err);
+    enum status st = prepare(&p, &start, err);
     size_t threads = at_most(a->cores, s->cluster.threads);
-    if (st == ST_OK) st = estimate_make(p.session, a->hosts, threads, &p.estimate, err);
+    if (st == ST_OK) st = find_memory(&p, start.hot.plan, err);
     if (st == ST_OK) st = find_speed(&p, err);
     if (st == ST_OK) st = find_scoring_speed(&p, threads, err);
     if (st == ST_OK)
-        whole_job_estimate(&p.whole, s, &p.estimate, p.speed.options,
+        whole_job_estimate(&p.whole, s, &p.estimate, &p.peak, p.speed.options,
                            (struct job_hosts){.cores = threads,
                                               .memory = a->memory << 30,
                                               .disk_speed = a->disk_mb * 1e6});
     if (st == ST_OK) print_plan(&p);
+    if (st == ST_OK && !a->common.json) st = advise(&p, err);
     estimate_close(&p.estimate);
+    ckpt_close(p.resumed);
+    session_close(p.whole.pretraining);
     decide_close(&start);
     session_close(p.session);
     return st;

@@ -8,314 +8,124 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/plan/first_deal.h"
+#include "cli/plan/peak_memory.h"
 #include "common/base/clock.h"
-#include "common/base/containers/sets.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
 #include "common/base/os/unique.h"
-#include "common/base/phase.h"
 #include "common/base/smaller.h"
 #include "common/math/optim.h"
-#include "common/net/wire.h"
-#include "data/prepared/items/item_rows.h"
 #include "data/prepared/learnt/record.h"
-#include "data/prepared/read/store.h"
-#include "data/prepared/stream/ahead.h"
-#include "data/raw/vectors/vector_reader.h"
-#include "model/train/waves.h"
+#include "data/prepared/retrieval/catalogue.h"
 #include "ps/table/table.h"
-#include "serve/infer/recommend/item_vectors.h"
+#include "worker/hot/hot_coverage.h"
 #include "worker/report/decisions_file.h"
-#include "worker/step/dense_sums.h"
-#include "worker/step/staleness.h"
 
 enum {
-    SCAN_ROWS = 4096,
     COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
-    BATCH_KEY = 28,                  /* bytes of a key in a batch, with its indices */
-    /* Measured for an item with a short id: in the catalogue of a training, and beside its vector while
-     * the served lists are measured. */
-    CATALOGUE_ITEM = 200,
-    SERVED_ITEM = 220,
+    /* A snapshot takes so many bytes for each row, and copies the rows that training changes meanwhile,
+     * up to this part of the tables (ps/table/snapshot.h). */
+    SNAPSHOT_ROW = 5,
+    SNAPSHOT_DIVISOR = 4,
+    TALLIED_KEY = 24,      /* bytes of a key in a set, with its count */
     TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
 
-/* ---- counting ---- */
+/* ---- tables ---- */
 
-/* What is known about the ids of one table of the schema. */
-struct table_ids {
-    struct key_set keys;
-    uint64_t occurrences;
-    uint64_t n_vectors; /* the rows of its side table, if it holds vectors */
-    /* Those of a step's negatives, which every lane has beside its examples. */
-    uint64_t pool_keys, pool_occurrences;
+/* Of the tables that train.table_memory limits. */
+struct learnt_sums {
+    uint64_t rows, memory, file;
+    uint64_t trained; /* the memory of the rows that training changes */
 };
 
-static enum status add_keys(const struct batch *b, struct table_ids *ids,
-                            struct error *err)
+static void add_table(struct estimate *e, const char *name, size_t dim,
+                      struct table_rows rows, struct learnt_sums *sums)
 {
-    for (size_t t = 0; t < b->n_tables; t++)
-        for (size_t i = 0; i < b->tables[t].n; i++) {
-            if (key_set_add(&ids[t].keys, b->tables[t].keys[i]) == SET_NONE)
-                return mem_error(err, "ids", 0);
-            ids[t].occurrences += b->tables[t].count[i];
-        }
-    return ST_OK;
+    const struct table_cfg cfg = model_tables_cfg(e->session->spec.settings, name);
+    const size_t n_state = optim_layout(cfg.optimizer.kind, dim).floats;
+    const size_t row = table_shape_row_bytes(&(struct table_shape){
+        .dim = dim, .bf16 = cfg.dtype == ROWS_BF16, .n_state = n_state});
+    const uint64_t most = cfg.evict.max_rows ? cfg.evict.max_rows : UINT64_MAX;
+    const uint64_t stored = smaller(rows.all, most) + smaller(rows.copies, most),
+                   waiting = smaller(rows.waiting, most);
+    const struct estimate_table t = {
+        name, dim, smaller(rows.all, most),
+        .memory =
+            stored * row + waiting * table_shape_row_bytes(&(struct table_shape){0}),
+        .file = (stored + waiting) * COUNTERS + stored * (dim + n_state) * sizeof(float)};
+    e->tables[e->n++] = t;
+    if (cfg.vectors.text) {
+        e->bytes.vectors += t.memory;
+        e->file += t.file;
+        return;
+    }
+    sums->rows += stored + waiting;
+    sums->memory += t.memory;
+    sums->file += t.file;
+    sums->trained += smaller(rows.trained, most) * row;
 }
 
-/* Closes the scan. */
-static enum status count_scan(struct scan *scan, uint64_t n_rows, struct table_ids *ids,
-                              struct error *err)
+/* Adds the tables of added tasks that only the resumed checkpoint knows, as when the hot start's source is gone. */
+static void add_tables_of_tasks(struct estimate *e, const struct ckpt *resumed,
+                                struct learnt_sums *sums)
 {
-    const struct batch *b;
-    enum status st = scan_next(scan, &b, err);
-    struct phase phase = phase_begin("plan", "counting the distinct ids", n_rows);
-    for (uint64_t done = 0; st == ST_OK && b;) {
-        phase_tell(&phase, done += b->n_rows);
-        st = add_keys(b, ids, err);
-        if (st == ST_OK) st = scan_next(scan, &b, err);
+    for (size_t i = 0; i < ckpt_n_tables(resumed); i++) {
+        const struct ckpt_table *t = ckpt_table(resumed, i);
+        bool is_new = t->dim && model_tables_is_of_task(t->name);
+        for (size_t k = 0; k < e->n; k++)
+            is_new &= strcmp(e->tables[k].name, t->name) != 0;
+        if (is_new)
+            add_table(e, t->name, t->dim,
+                      (struct table_rows){.all = ckpt_table_rows(resumed, i)}, sums);
     }
-    scan_close(scan);
+}
+
+/* At a limit, all tables are taken to shrink or to grow alike. */
+static void sum_tables(struct estimate *e, const struct learnt_sums *sums)
+{
+    const uint64_t limit = e->session->spec.settings->train.table_memory;
+    const double scale = (double)limit / (double)larger(sums->memory, 1);
+    e->bytes.learnt = sums->memory;
+    e->bytes.snapshot = larger(sums->rows * SNAPSHOT_ROW,
+                               smaller(sums->trained, sums->memory / SNAPSHOT_DIVISOR));
+    if (limit)
+        e->full_bytes =
+            (struct table_bytes){limit, e->bytes.vectors, limit / SNAPSHOT_DIVISOR};
+    const bool is_full = limit && sums->memory > limit;
+    if (is_full) e->bytes = e->full_bytes;
+    e->file += is_full ? (uint64_t)((double)sums->file * scale) : sums->file;
+}
+
+static enum status fill_tables(struct estimate *e, const struct row_origins *from,
+                               struct error *err)
+{
+    const struct session *s = e->session;
+    const size_t n = s->tables->n;
+    struct table_rows *rows = mem_zeroed(n, sizeof *rows);
+    struct learnt_sums sums = {0};
+    if (!rows) return mem_error(err, "tables", n * sizeof *rows);
+    enum status st = table_ids_count(s, e->ids, err);
+    if (st == ST_OK) st = table_rows_count(s, e->ids, from, rows, err);
+    for (size_t t = 0; t < n; t++)
+        add_table(e, s->tables->name[t], s->tables->dim[t], rows[t], &sums);
+    if (from->resumed && !from->hot) add_tables_of_tasks(e, from->resumed, &sums);
+    sum_tables(e, &sums);
+    for (size_t t = 0; t < s->schema->n_tables; t++) table_ids_drop_keys(&e->ids[t]);
+    mem_free(rows);
     return st;
 }
 
-static size_t negatives_of(const struct session *s)
-{
-    return s->items ? item_rows_pool_size(s->items) : 0;
-}
+/* ---- the rest ---- */
 
-/* The batch has the items from place `first` on. */
-static enum status add_drawable(const struct session *s, const struct batch *b,
-                                size_t first, struct table_ids *ids, struct error *err)
+static void add_hot_start(struct estimate *e, const struct hot_plan *hot)
 {
-    const bool takes_all = s->items->n_drawable == s->items->store->n;
-    for (size_t i = 0; i < b->n_ids; i++) {
-        const struct batch_id *id = &b->ids[i];
-        const size_t feature = s->schema->plan->ids[i],
-                     t = s->schema->features[feature].table;
-        if (!s->tables->side[SIDE_ITEM][feature]) continue;
-        for (size_t key = 0; key < id->n_distinct; key++) {
-            size_t n = 0;
-            for (size_t k = id->t_off[key]; k < id->t_off[key + 1]; k++)
-                n += takes_all || catalogue_has_rows(s->catalogue, first + id->t_row[k]);
-            ids[t].occurrences += n;
-            if (n &&
-                key_set_add(&ids[t].keys, b->tables[t].keys[id->row[key]]) == SET_NONE)
-                return mem_error(err, "ids", 0);
-        }
-    }
-    return ST_OK;
-}
-
-/* An item that is drawn as a negative gets embedding rows, even if no example has it. */
-static enum status count_catalogue(const struct session *s, struct table_ids *ids,
-                                   struct error *err)
-{
-    const struct store *items = s->items->store;
-    struct scan *scan;
-    TRY(scan_open_stored(items, s->tables->side[SIDE_ITEM], 0, items->n, SCAN_ROWS, &scan,
-                         err));
-    const struct batch *b;
-    enum status st = scan_next(scan, &b, err);
-    for (size_t first = 0; st == ST_OK && b; first += SCAN_ROWS) {
-        st = add_drawable(s, b, first, ids, err);
-        if (st == ST_OK) st = scan_next(scan, &b, err);
-    }
-    scan_close(scan);
-    TRY(st);
-    for (struct table_ids *t = ids; t < ids + s->schema->n_tables; t++) {
-        t->pool_occurrences = t->occurrences * negatives_of(s) / s->items->n_drawable;
-        t->pool_keys = smaller(t->pool_occurrences, t->keys.n);
-    }
-    return ST_OK;
-}
-
-static enum status count_batch(void *n, const struct vector_batch *b,
-                               UNUSED struct error *err)
-{
-    *(uint64_t *)n += b->n;
-    return ST_OK;
-}
-
-static enum status count_vectors(const struct schema *schema, struct table_ids *ids,
-                                 struct error *err)
-{
-    for (size_t t = 0; t < schema->n_tables; t++) {
-        const size_t join = vector_table_join(schema, t);
-        if (join == SIZE_MAX) continue;
-        const struct vector_source source = {
-            .schema = schema, .table = t, .files = &schema->settings->data.joins[join]};
-        TRY(vector_read(&source, count_batch, &ids[t].n_vectors, err));
-    }
-    return ST_OK;
-}
-
-static enum status count_keys(const struct session *s, struct table_ids *ids,
-                              struct error *err)
-{
-    struct scan *scan;
-    TRY(count_vectors(s->schema, ids, err));
-    if (negatives_of(s) > 0) TRY(count_catalogue(s, ids, err));
-    TRY(scan_open(s->train, s->fit, 0, dataset_rows(s->train), SCAN_ROWS, &scan, err));
-    return count_scan(scan, dataset_rows(s->train), ids, err);
-}
-
-static void fill_tables(const struct session *s, const struct table_ids *ids,
-                        struct estimate *e)
-{
-    struct estimate_table vectors = {
-        0}; /* no limit applies to these, and no snapshot copies them */
-    for (size_t t = 0; t < e->n; t++) {
-        struct table_cfg cfg = model_tables_cfg(s->spec.settings, s->tables->name[t]);
-        size_t dim = s->tables->dim[t],
-               floats = dim + optim_layout(cfg.optimizer.kind, dim).floats;
-        size_t row = table_shape_row_bytes(&(struct table_shape){
-            .dim = dim, .bf16 = cfg.dtype == ROWS_BF16, .n_state = floats - dim});
-        uint64_t rows = ids[s->tables->source[t]].keys.n;
-        if (cfg.vectors.text) rows = ids[s->tables->source[t]].n_vectors;
-        if (cfg.evict.max_rows && rows > cfg.evict.max_rows) rows = cfg.evict.max_rows;
-        e->tables[t] =
-            (struct estimate_table){s->tables->name[t], dim, rows, rows * row,
-                                    rows * (COUNTERS + floats * sizeof(float))};
-        *(cfg.vectors.text ? &vectors.memory : &e->memory) += e->tables[t].memory;
-        *(cfg.vectors.text ? &vectors.file : &e->file) += e->tables[t].file;
-    }
-    uint64_t limit = s->spec.settings->train.table_memory;
-    if (limit && e->memory > limit) { /* assume that all tables shrink alike */
-        e->file = (uint64_t)((double)e->file * (double)limit / (double)e->memory);
-        e->memory = limit;
-    }
-    /* A snapshot copies rows while a checkpoint is written, which takes at most a
-     * quarter more memory (ps/table/snapshot.h). */
-    e->memory += e->memory / 4 + vectors.memory;
-    e->file += vectors.file;
-}
-
-/* The bytes of a lane's batches: those that are in use, and those that are built ahead. */
-static uint64_t batch_bytes(const struct session *s, const struct model_caps *caps,
-                            const struct table_ids *ids, size_t lanes, size_t threads)
-{
-    const struct settings *settings = s->spec.settings;
-    size_t floats = s->schema->n_dense + s->schema->n_one_hot + 2 * settings->n_tasks;
-    uint64_t bytes = caps->max_rows * (floats * sizeof(float) + sizeof(uint64_t));
-    for (size_t i = 0; i < s->schema->n_ids; i++)
-        bytes += caps->max_distinct[i] * BATCH_KEY;
-    for (size_t t = 0; t < s->schema->n_tables; t++)
-        bytes += ids[t].pool_occurrences * BATCH_KEY;
-    size_t ahead = smaller(ahead_steps(lanes, threads),
-                           settings->data.shuffle_window / caps->max_rows / lanes);
-    return bytes * (settings->train.staleness + STREAM_SLOTS + (ahead ? ahead - 1 : 0));
-}
-
-/* The two windows of rows that each lane holds (data/prepared/stream/windows.h). */
-static enum status window_bytes(const struct session *s, size_t lanes, uint64_t *out,
-                                struct error *err)
-{
-    const size_t lane_rows = session_lane_rows(s->spec.settings);
-    const size_t window = s->spec.settings->train.window_rows;
-    const size_t rows = smaller(2 * lanes * (window > lane_rows ? window : lane_rows),
-                                dataset_expected_rows(s->train));
-    struct record record;
-    enum status st = record_open(s->schema, s->fit, 1, &record, err);
-    double words = (double)record.lists + 1; /* with its place in the order */
-    for (size_t i = 0; st == ST_OK && i < s->schema->n_ids; i++) {
-        const struct schema_feature *f = &s->schema->features[s->schema->plan->ids[i]];
-        if (f->multi && !record.histories[i])
-            words += fit_mean_per_row(s->fit, i) * (double)record_item_words(f);
-    }
-    record_close(&record);
-    *out = rows * ((uint64_t)words * sizeof(uint32_t) + sizeof(void *));
-    return st;
-}
-
-/* The distinct keys of some lanes in a step, and the floats of their rows. */
-struct step_rows {
-    uint64_t keys, floats;
-};
-
-/* A bound, as it supposes that lanes share no id until they have all ids of a table. */
-static struct step_rows rows_of_lanes(const struct session *s,
-                                      const struct table_ids *ids, size_t lanes)
-{
-    const double examples = (double)(lanes * session_lane_rows(s->spec.settings));
-    struct step_rows rows = {0};
-    for (size_t t = 0; t < s->tables->n; t++) {
-        const size_t source = s->tables->source[t];
-        double share = 0;
-        for (size_t i = 0; i < s->schema->n_ids; i++)
-            if (s->schema->features[s->schema->plan->ids[i]].table == source)
-                share += fit_distinct_share(s->fit, i);
-        uint64_t n = smaller((size_t)(share * examples) + ids[source].pool_keys,
-                             ids[source].keys.n);
-        rows.keys += n;
-        rows.floats += n * s->tables->dim[t];
-    }
-    return rows;
-}
-
-/* A worker without its messages. Only the used pages of its arrays take memory. */
-static enum status worker_bytes(const struct session *s, const struct table_ids *ids,
-                                struct range lanes, size_t threads, uint64_t *out,
-                                struct error *err)
-{
-    const size_t n = lanes.end - lanes.first, params = model_n_params(s->model);
-    const struct staleness stale = staleness_of(&s->spec.settings->train);
-    const struct step_rows lane = rows_of_lanes(s, ids, 1),
-                           all = rows_of_lanes(s, ids, n);
-    struct session_caps caps;
-    TRY(window_bytes(s, n, out, err));
-    TRY(session_caps_expected(s, &caps, err));
-    const struct waves waves = waves_choose(s->model, &caps.caps, n, threads);
-    const uint64_t gradients =
-        dense_sums_vectors(lanes, waves.full) * params + n * lane.floats + all.floats;
-    const uint64_t answers = staleness_depth(&stale) * (params + all.floats);
-    const uint64_t keys = (stale.rows + STREAM_SLOTS) * (n * lane.keys + all.keys);
-    *out += (gradients + answers) * sizeof(float) + keys * sizeof(uint64_t) +
-            n * batch_bytes(s, &caps.caps, ids, n, threads) +
-            waves_bytes(s->model, &caps.caps, waves, threads, negatives_of(s));
-    session_caps_close(&caps);
-    return ST_OK;
-}
-
-static enum status fill_steps(const struct session *s, const struct table_ids *ids,
-                              size_t workers, size_t threads, struct estimate *e,
-                              struct error *err)
-{
-    const size_t lanes = s->spec.settings->train.lanes, senders = smaller(workers, lanes);
-    const size_t width = s->spec.settings->cluster.wire == WIRE_FORMAT_BF16 ? 2 : 4;
-    struct first_deal deal;
-    TRY(first_deal(lanes, workers, &deal, err));
-    TRY(worker_bytes(s, ids, deal.lanes, threads, &e->worker, err));
-    TRY(worker_bytes(s, ids, (struct range){0, lanes}, threads, &e->alone, err));
-    const struct step_rows own = rows_of_lanes(s, ids, deal.lanes.end - deal.lanes.first);
-    e->step = senders * (own.keys * WIRE_KEY_BYTES + 2 * width * own.floats) +
-              (deal.all_parts + workers) * width * model_n_params(s->model);
-    /* A server collects the rows of its answers as floats. One process packs no messages. */
-    e->messages = senders * own.floats * sizeof(float) + (workers > 1 ? e->step : 0);
-    if (workers > 1) e->worker += e->step / workers;
-    e->alone += e->memory + rows_of_lanes(s, ids, lanes).floats * sizeof(float);
-    return ST_OK;
-}
-
-/* With data.holdout, both trainings have a catalogue. The servers free their vectors before the leader
- * measures the served lists. */
-static void add_catalogue(const struct session *s, struct estimate *e)
-{
-    const struct settings *c = s->spec.settings;
-    const size_t n = catalogue_size(s->catalogue),
-                 width = model_retrieval_width(s->model);
-    const size_t number =
-        1 + (item_vectors_are_kept(s->schema, s->tables, n, width) ? sizeof(float) : 0);
-    const uint64_t listed = n * CATALOGUE_ITEM * (c->holdout ? 2 : 1);
-    const uint64_t served =
-        c->holdout || c->data.eval.files.n ? n * (SERVED_ITEM + number * width) : 0;
-    uint64_t freed = 0;
-    for (size_t t = 0; t < e->n; t++)
-        freed += s->tables->is_given[t] ? e->tables[t].memory : 0;
-    e->worker += listed + served;
-    e->alone += listed + served - smaller(served, freed);
+    for (size_t i = 0; i < ckpt_n_files(hot->ckpt); i++)
+        if (!strcmp(ckpt_file(hot->ckpt, i)->name, "dense.h5"))
+            e->hot_dense = ckpt_file(hot->ckpt, i)->bytes;
+    e->hot_coverage =
+        table_ids_expected(e->session, e->ids, HOT_COVERAGE_ROWS).keys * TALLIED_KEY;
 }
 
 /* The catalogue, the histories and the record of learnt rows, as a checkpoint stores them. */
@@ -332,45 +142,43 @@ static uint64_t remembered_bytes(const struct session *s)
     return bytes;
 }
 
-enum status estimate_make(const struct session *s, size_t workers, size_t threads,
-                          struct estimate *out, struct error *err)
+enum status estimate_make(const struct session *s, const struct row_origins *from,
+                          const struct memory_facts *facts, struct estimate *out,
+                          struct error *err)
 {
-    size_t n = s->schema->n_tables;
-    *out = (struct estimate){.n = s->tables->n};
+    const size_t n = s->tables->n + (from->resumed ? ckpt_n_tables(from->resumed) : 0);
+    *out = (struct estimate){.session = s, .facts = *facts};
     TRY(session_count_params(s, s->spec.settings, &out->n_params, err));
     if (s->spec.settings->data.one_pass)
         log_line(LOG_WARN, "plan",
                  "with data.one_pass, ids are counted in a sample of %llu rows, so the "
                  "tables will probably grow larger than this estimate",
                  (unsigned long long)dataset_rows(s->train));
-    struct table_ids *ids = mem_zeroed(n + 1, sizeof *ids);
-    out->tables = mem_zeroed(out->n + 1, sizeof *out->tables);
-    enum status st =
-        ids && out->tables ? count_keys(s, ids, err) : mem_error(err, "tables", n);
-    if (st == ST_OK && ids) {
-        fill_tables(s, ids, out);
-        size_t slots = optim_layout(s->spec.settings->train.optimizer.kind, 1).n_slots;
-        uint64_t dense = model_n_params(s->model) * (1 + slots) * sizeof(float);
-        out->memory += dense;
-        if (s->spec.settings->train.average_weights) {
-            out->memory += out->n_params * (2 * sizeof(float) + sizeof(uint16_t));
-            out->file += out->n_params * sizeof(float);
-        }
-        out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;
-        out->file += dense + out->counters + remembered_bytes(s);
-        st = fill_steps(s, ids, workers, threads, out, err);
-        if (s->catalogue) add_catalogue(s, out);
+    out->ids = mem_zeroed(s->schema->n_tables, sizeof *out->ids);
+    out->tables = mem_zeroed(n, sizeof *out->tables);
+    const enum status st = out->ids && out->tables ? fill_tables(out, from, err)
+                                                   : mem_error(err, "tables", n);
+    if (st != ST_OK) {
+        estimate_close(out);
+        return st;
     }
-    for (size_t t = 0; ids && t < n; t++) key_set_close(&ids[t].keys);
-    mem_free(ids);
-    if (st != ST_OK) estimate_close(out);
-    return st;
+    const struct train_cfg *train = &s->spec.settings->train;
+    const size_t slots = optim_layout(train->optimizer.kind, 1).n_slots;
+    out->counters = s->spec.carried ? carried_bytes(s->spec.carried) : 0;
+    out->remembered = remembered_bytes(s);
+    out->file += model_n_params(s->model) * (1 + slots) * sizeof(float) + out->counters +
+                 out->remembered;
+    if (train->average_weights) out->file += out->n_params * sizeof(float);
+    if (from->hot && from->hot->n_loaded) add_hot_start(out, from->hot);
+    return ST_OK;
 }
 
 void estimate_close(struct estimate *e)
 {
     mem_free(e->tables);
+    mem_free(e->ids);
     e->tables = NULL;
+    e->ids = NULL;
 }
 
 /* ---- printing ---- */
@@ -401,9 +209,11 @@ const char *estimate_size_text(uint64_t bytes, char out[ESTIMATE_SIZE])
     return out;
 }
 
-void estimate_print(const struct estimate *e, const struct session *s, size_t servers,
-                    size_t workers, const char *run_dir)
+void estimate_print(const struct estimate *e, const struct peak_memory *peak,
+                    size_t servers, size_t workers, const char *run_dir)
 {
+    const struct session *s = e->session;
+    const uint64_t file = e->file + peak->stale;
     size_t lanes = s->spec.settings->train.lanes;
     char a[ESTIMATE_SIZE], b[ESTIMATE_SIZE];
     printf("%-24s %6s %14s %12s %12s\n", "table", "dim", "rows", "memory", "checkpoint");
@@ -420,27 +230,26 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
         terminal_is_watched(STDOUT_FILENO) ? "" : "s"; /* programs expect one form */
     printf("layout            %zu server%s, %zu worker%s\n", servers,
            servers == 1 ? of_one : "s", workers, workers == 1 ? of_one : "s");
-    printf("a server          about %s\n",
-           estimate_size_text((e->memory + e->messages) / servers, a));
-    printf("a worker          about %s, with the rows that it shuffles\n",
-           estimate_size_text(e->worker, a));
+    peak_memory_print(peak, e);
     printf("a step            up to %s of traffic between workers and servers\n",
-           estimate_size_text(e->step, a));
+           estimate_size_text(peak->traffic, a));
     if (e->counters)
         printf("counters          %s of states in each checkpoint\n",
                estimate_size_text(e->counters, a));
     double speed = disk_speed(run_dir);
-    printf("a checkpoint      %s", estimate_size_text(e->file, a));
+    printf("a checkpoint      %s", estimate_size_text(file, a));
     if (speed > 0)
         printf(", written in about %.1f s at %s/s (measured in %s)",
-               (double)e->file / speed + 0.05, estimate_size_text((uint64_t)speed, b),
+               (double)file / speed + 0.05, estimate_size_text((uint64_t)speed, b),
                run_dir);
     putchar('\n');
 }
 
-void estimate_json(const struct estimate *e, const struct session *s, size_t servers,
-                   size_t workers, json_t *more)
+void estimate_json(const struct estimate *e, const struct peak_memory *peak,
+                   size_t servers, size_t workers, json_t *more)
 {
+    const struct session *s = e->session;
+    const uint64_t file = e->file + peak->stale;
     json_t *tables = json_array();
     for (size_t t = 0; t < e->n; t++)
         json_array_append_new(
@@ -449,20 +258,20 @@ void estimate_json(const struct estimate *e, const struct session *s, size_t ser
                       (json_int_t)e->tables[t].dim, "rows", (json_int_t)e->tables[t].rows,
                       "memory", (json_int_t)e->tables[t].memory, "checkpoint",
                       (json_int_t)e->tables[t].file));
-    json_t *doc =
-        json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "tables", tables,
-                  "parameters", (json_int_t)e->n_params, "steps",
-                  (json_int_t)session_total_steps(s), "lanes",
-                  (json_int_t)s->spec.settings->train.lanes, "servers",
-                  (json_int_t)servers, "workers", (json_int_t)workers, "server_memory",
-                  (json_int_t)((e->memory + e->messages) / servers), "worker_memory",
-                  (json_int_t)e->worker, "step_bytes", (json_int_t)e->step,
-                  "checkpoint_bytes", (json_int_t)e->file);
+    json_t *doc = json_pack(
+        "{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "tables", tables,
+        "parameters", (json_int_t)e->n_params, "steps",
+        (json_int_t)session_total_steps(s), "lanes",
+        (json_int_t)s->spec.settings->train.lanes, "servers", (json_int_t)servers,
+        "workers", (json_int_t)workers, "server_memory", (json_int_t)peak->server,
+        "worker_memory", (json_int_t)peak->worker, "step_bytes",
+        (json_int_t)peak->traffic, "checkpoint_bytes", (json_int_t)file);
     json_object_set_new(doc, "batch_size",
                         json_integer((json_int_t)s->spec.settings->train.batch_size));
     json_object_set_new(doc, "counter_bytes", json_integer((json_int_t)e->counters));
     json_object_update(doc, more);
     json_decref(more);
+    json_object_set_new(doc, "peak_memory", peak_memory_json(peak, e));
     json_object_set_new(doc, "decisions", decisions_file_json(s->spec.settings));
     cli_print_json(doc, JSON_REAL_PRECISION(DECISIONS_DIGITS), NULL);
 }

@@ -99,9 +99,9 @@ enum status step_advice(const struct step_advice_spec *spec, struct step_advice 
     return compare_hosts(spec, &best, out, err);
 }
 
-size_t step_advice_hosts(const struct step_advice *a, size_t least)
+size_t step_advice_hosts(const struct step_advice *a)
 {
-    return smaller(a->options->hosts, a->pays.hosts > least ? a->pays.hosts : least);
+    return smaller(a->options->hosts, a->pays.hosts);
 }
 
 bool step_advice_helps_one(const struct step_advice *a, size_t i)

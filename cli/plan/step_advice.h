@@ -67,8 +67,8 @@ struct step_advice {
 enum status step_advice(const struct step_advice_spec *spec, struct step_advice *out,
                         struct error *err) MUST_USE;
 
-/* The hosts to use, of those that were asked for: no more than pay, unless the model needs `least`. */
-size_t step_advice_hosts(const struct step_advice *a, size_t least);
+/* The hosts to use, of those that were asked for: no more than pay. */
+size_t step_advice_hosts(const struct step_advice *a);
 /* Whether option i > 0 also makes a single process clearly faster. */
 bool step_advice_helps_one(const struct step_advice *a, size_t i);
 

@@ -6,11 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "cli/job/decide.h"
-#include "common/base/os/address.h"
-#include "common/base/os/memory_use.h"
 #include "common/base/os/scratch.h"
 #include "common/base/os/spill_file.h"
 #include "common/base/smaller.h"
@@ -18,7 +15,6 @@
 #include "common/store/ckpt/ckpt_attach.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/rows/layout.h"
-#include "data/raw/raw_range.h"
 
 /* The queries of retrieval tasks are not timed. A row is taken to cost this share of a training row. */
 static const double RETRIEVAL_COST = 0.5;
@@ -26,26 +22,13 @@ static const double RETRIEVAL_COST = 0.5;
 /* ---- measuring ---- */
 
 /* Objects in a store, and the output of a command, do not come from the shared disk. */
-static uint64_t bytes_of_files(const struct source_cfg *source)
-{
-    struct raw_ranges ranges;
-    uint64_t bytes = 0;
-    if (!source->files.n || source->command.n || address_is(source->files.v[0]) ||
-        !strcmp(source->files.v[0], SOURCE_STREAM) ||
-        raw_ranges_list(source, 0, &ranges, &(struct error){0}) != ST_OK)
-        return 0;
-    for (size_t i = 0; i < ranges.n; i++) bytes += ranges.v[i].bytes;
-    raw_ranges_close(&ranges);
-    return bytes;
-}
-
 static void measure_files(struct whole_job *w, const struct data_cfg *data)
 {
-    w->log_bytes = bytes_of_files(&data->train);
+    w->log_bytes = source_file_bytes(&data->train);
     if (!layout_shares_filters(&data->train, &data->eval))
-        w->log_bytes += bytes_of_files(&data->eval);
+        w->log_bytes += source_file_bytes(&data->eval);
     for (size_t i = 0; i < data->n_joins; i++)
-        w->side_bytes += bytes_of_files(&data->joins[i].source);
+        w->side_bytes += source_file_bytes(&data->joins[i].source);
     w->spilled_bytes = spill_file_fallback_bytes();
 }
 
@@ -94,8 +77,8 @@ static struct planned_training training_of(const struct session *s)
 }
 
 /* Training skips a holdout that leaves no rows, and it reports any other fault itself. */
-static enum status measure_earlier(struct settings *s, const struct settings *run,
-                                   size_t hosts, struct planned_training *out,
+static enum status measure_earlier(struct whole_job *w, struct settings *s,
+                                   const struct settings *run, size_t hosts,
                                    struct error *err)
 {
     if (!s) return ST_OK;
@@ -103,9 +86,15 @@ static enum status measure_earlier(struct settings *s, const struct settings *ru
     struct job j = decide_alone(s, hosts);
     enum status st = decide_origin(s, &start, err);
     if (st == ST_OK) st = decide_steps(&j, &start, err);
-    if (st == ST_OK) *out = training_of(j.session);
+    if (st == ST_OK) *(run ? &w->holdout : &w->pretrain) = training_of(j.session);
+    const bool has_model =
+        st == ST_OK && decide_model(&j, &start, &(struct error){0}) == ST_OK;
+    if (has_model) memory_facts_add(&w->facts, j.session);
     decide_close(&start);
-    session_close(j.session);
+    if (has_model && !run)
+        w->pretraining = j.session;
+    else
+        session_close(j.session);
     if (st == ST_OK || st == ST_NOMEM || st == ST_IO) return st;
     log_line(LOG_WARN, "plan", "this estimate leaves out %s: %s",
              run ? "data.holdout" : "pretrain", err->text);
@@ -131,15 +120,14 @@ enum status whole_job_measure(struct whole_job *w, struct session *run, size_t h
     w->lacks_tests = !open_test(run) || s->data.valid.source.files.n;
     w->own = training_of(run);
     w->temporary_bytes = scratch_peak_bytes();
-    TRY(measure_earlier(s->holdout, s, hosts, &w->holdout, err));
-    TRY(measure_earlier(s->pretrain.settings, NULL, hosts, &w->pretrain, err));
+    memory_facts_add(&w->facts, run);
+    TRY(measure_earlier(w, s->holdout, s, hosts, err));
+    TRY(measure_earlier(w, s->pretrain.settings, NULL, hosts, err));
     const double serial_before = w->prepare_cpu.serial_s + w->prepare_cpu.capped_s;
     w->prepare_cpu = cpu_account_read();
     w->prepare_cpu.serial_s =
         fmax(w->prepare_cpu.serial_s + w->prepare_cpu.capped_s - serial_before, 0);
     measure_files(w, &s->data);
-    w->prepare_memory = memory_use_peak();
-    w->kept_memory = memory_use_resident("", getpid());
     const uint64_t before = w->cache_bytes, now = bytes_in_cache(s);
     const uint64_t added = now > before ? now - before : 0;
     w->row_bytes = s->data.one_pass ? 0 : bytes_of_sets(run);
@@ -164,8 +152,8 @@ static double times_due(const struct every_cfg *every, const struct planned_trai
     return fmax(ceil(n), 1);
 }
 
-static double scored_rows(const struct settings *s, const struct planned_training *t,
-                          double seconds)
+static double rows_to_score(const struct settings *s, const struct planned_training *t,
+                            double seconds)
 {
     const double rows =
         (double)t->test_rows +
@@ -196,21 +184,21 @@ static dev_t device_of(const char *folder)
 
 /* Large files of counters are linked, so the checkpoints of a training have at most two copies of them.
  * On one file system, the first is the cache's own. */
-static uint64_t bytes_of_checkpoints(const struct settings *s, const struct estimate *e,
-                                     uint64_t n)
+static uint64_t bytes_of_checkpoints(const struct whole_job *w, const struct settings *s,
+                                     const struct estimate *e, uint64_t n)
 {
     const bool shares_cache =
         !s->data.one_pass && device_of(s->run_dir) == device_of(s->data.cache);
     const uint64_t copies =
         e->counters < CKPT_LINKED_BYTES ? n : smaller(n, 2) - shares_cache;
-    return n * (e->file - e->counters) + copies * e->counters;
+    return n * (w->checkpoint_bytes - e->counters) + copies * e->counters;
 }
 
 static void add_checkpoints(struct whole_job *w, const struct settings *s,
                             const struct estimate *e, uint64_t n)
 {
     w->n_checkpoints += n;
-    w->run_bytes += bytes_of_checkpoints(s, e, n);
+    w->run_bytes += bytes_of_checkpoints(w, s, e, n);
 }
 
 /* A host keeps what it has read or written, as far as its memory reaches. So it has its own share of
@@ -245,7 +233,7 @@ static double traffic_of(const struct whole_job *w, const struct settings *s,
         if (!all[i].training->steps) continue;
         const double n = times_due(&all[i].settings->checkpoint.every, all[i].training,
                                    all[i].seconds);
-        bytes += (double)bytes_of_checkpoints(s, e, (uint64_t)n);
+        bytes += (double)bytes_of_checkpoints(w, s, e, (uint64_t)n);
     }
     return bytes;
 }
@@ -266,15 +254,17 @@ static void estimate_times(struct whole_job *w, const struct settings *s,
     const double retrieval_s =
         s->n_tasks > s->n_ranking_tasks ? RETRIEVAL_COST * row_s : 0;
     w->evaluate_s =
-        (w->scoring_row_s + retrieval_s) *
-        (scored_rows(s, &w->own, w->train_s) + scored_rows(s, &w->holdout, w->holdout_s));
+        (w->scoring_row_s + retrieval_s) * (rows_to_score(s, &w->own, w->train_s) +
+                                            rows_to_score(s, &w->holdout, w->holdout_s));
 }
 
 void whole_job_estimate(struct whole_job *w, const struct settings *s,
-                        const struct estimate *e, const struct step_speed *speed,
-                        struct job_hosts host)
+                        const struct estimate *e, const struct peak_memory *peak,
+                        const struct step_speed *speed, struct job_hosts host)
 {
     const size_t hosts = speed->hosts;
+    w->host_memory = peak->host;
+    w->checkpoint_bytes = e->file + peak->stale;
     estimate_times(w, s, speed, host.cores);
     w->traffic = (uint64_t)traffic_of(w, s, e, (double)hosts, host.memory);
     w->disk_s = (double)w->traffic / host.disk_speed;
@@ -287,10 +277,6 @@ void whole_job_estimate(struct whole_job *w, const struct settings *s,
     if (w->pretrain.steps)
         add_checkpoints(
             w, s, e, most_checkpoints(s->pretrain.settings, &w->pretrain, w->pretrain_s));
-    w->host_memory =
-        w->kept_memory +
-        (hosts == 1 ? e->alone : e->worker + (e->memory + e->messages) / hosts);
-    if (w->host_memory < w->prepare_memory) w->host_memory = w->prepare_memory;
 }
 
 /* ---- printing ---- */

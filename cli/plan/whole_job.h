@@ -6,7 +6,7 @@
 #ifndef MTPS_CLI_PLAN_WHOLE_JOB_H
 #define MTPS_CLI_PLAN_WHOLE_JOB_H
 
-#include "cli/plan/estimate.h"
+#include "cli/plan/peak_memory.h"
 #include "cli/plan/step_advice.h"
 #include "common/base/cpu_account.h"
 
@@ -28,7 +28,9 @@ struct whole_job {
     bool lacks_tests;       /* some files to evaluate on were not read */
     uint64_t cache_bytes;   /* of the prepared data */
     uint64_t temporary_bytes;
-    uint64_t prepare_memory, kept_memory; /* the peak, and what stays in use afterwards */
+    struct memory_facts facts;
+    struct session
+        *pretraining; /* whose ids the run will load, or NULL; the caller closes it */
 
     /* Set by the caller: the seconds in which all hosts evaluate the ranking tasks on one row. */
     double scoring_row_s;
@@ -39,7 +41,7 @@ struct whole_job {
     double disk_s;
     uint64_t traffic;                  /* of the whole job, on the shared disk */
     uint64_t n_checkpoints, run_bytes; /* the most that are on the disk at a time */
-    uint64_t host_memory;
+    uint64_t checkpoint_bytes, host_memory;
 };
 
 struct job_hosts {
@@ -53,10 +55,10 @@ void whole_job_begin(struct whole_job *w, const struct settings *s);
 /* Call it once the run's model is made. It prepares the data of the job's tests and earlier trainings. */
 enum status whole_job_measure(struct whole_job *w, struct session *run, size_t hosts,
                               struct error *err) MUST_USE;
-/* `speed` is that of the job as configured. */
+/* `peak` and `speed` are those of the job as configured. */
 void whole_job_estimate(struct whole_job *w, const struct settings *s,
-                        const struct estimate *e, const struct step_speed *speed,
-                        struct job_hosts host);
+                        const struct estimate *e, const struct peak_memory *peak,
+                        const struct step_speed *speed, struct job_hosts host);
 
 void whole_job_print(const struct whole_job *w);
 json_t *whole_job_json(const struct whole_job *w);

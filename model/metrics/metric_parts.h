@@ -79,6 +79,12 @@ struct metric_share {
     struct threads *threads; /* NULL: the caller works alone */
 };
 
+/* The bytes that a share has for each example. */
+enum {
+    METRIC_SORTED_ROW_BYTES =
+        sizeof(struct metric_row) + sizeof(uint16_t) + sizeof(uint32_t)
+};
+
 size_t metric_n_threads(const struct metric_share *s);
 /* Calls `work` on each of these threads, and waits for all. */
 void metric_run(const struct metric_share *s, void (*work)(void *arg, size_t thread),

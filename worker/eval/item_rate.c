@@ -11,6 +11,8 @@
 #include "common/base/smaller.h"
 #include "common/math/fmath.h"
 #include "data/prepared/rows/layout.h"
+#include "model/metrics/metric_parts.h"
+#include "worker/eval/evaluation_bytes.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/shown_rows.h"
 
@@ -261,6 +263,14 @@ static enum status make_room(struct baseline *b, struct error *err)
     ARENA_ARRAY(arena, b->rates, N_HALF_LIVES * b->shown.n_measured);
     ARENA_ARRAY(arena, b->chosen, b->settings->n_scores);
     return arena_status(arena, "the items' rates", err);
+}
+
+uint64_t item_rate_bytes(const struct settings *s, uint64_t rows, uint64_t measured)
+{
+    const size_t shown =
+        sizeof(struct shown_row) + sizeof(uint64_t) + 2 * s->n_scores * sizeof(float);
+    const size_t scored = 3 * sizeof(float) + sizeof(uint64_t) + METRIC_SORTED_ROW_BYTES;
+    return rows * shown + measured * (N_HALF_LIVES * sizeof(float) + scored);
 }
 
 static enum status compare(const struct session *s, struct baseline *b,

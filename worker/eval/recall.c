@@ -17,6 +17,7 @@
 #include "data/feature/list_rules.h"
 #include "data/prepared/retrieval/popularity.h"
 #include "model/metrics/list_hits.h"
+#include "worker/eval/evaluation_bytes.h"
 #include "worker/eval/new_items.h"
 #include "worker/eval/top_items.h"
 
@@ -155,13 +156,47 @@ static enum status make_tables(struct recall *r, struct error *err)
 
 /* Each thread computes at least a block of a slice. Very many queries get larger slices, because
  * keeping their lists is only worth while if these are smaller than the vectors of all items. */
+static size_t items_of_slice(size_t n_items, size_t width, size_t n_listed,
+                             size_t threads)
+{
+    const size_t round = threads * SCORE_BLOCK;
+    const size_t wanted =
+        (SLICE_BYTES + n_listed * sizeof(struct scored_item)) / (width * sizeof(float));
+    return smaller((wanted / round + 1) * round, n_items);
+}
+
+static size_t longest_list(struct sizes_cfg top_k)
+{
+    size_t longest = 0;
+    for (size_t i = 0; i < top_k.n; i++)
+        if (top_k.v[i] > longest) longest = top_k.v[i];
+    return longest;
+}
+
+uint64_t recall_bytes(const struct session *s, uint64_t queries, uint64_t targets,
+                      size_t threads)
+{
+    const struct sizes_cfg top_k = s->spec.settings->metrics.top_k;
+    const size_t n_items = catalogue_size(s->catalogue),
+                 width = model_retrieval_width(s->model);
+    const size_t n_listed = queries * longest_list(top_k);
+    const size_t n = items_of_slice(n_items, width, n_listed, threads);
+    /* The hits are kept for each query, and again for each user. */
+    const size_t query = sizeof(struct query) + sizeof(struct user_recall) +
+                         width * sizeof(float) +
+                         2 * top_k.n * N_RANKERS * sizeof(struct list_hits);
+    return queries * query +
+           (targets + n_items * (2 * N_RANKERS - 1)) * sizeof(uint32_t) +
+           (n * (width + 1) + gemm_packed_floats(width, n)) * sizeof(float) +
+           (n < n_items ? n_listed * sizeof(struct scored_item) : 0) +
+           threads * (TOP_QUERIES * n + n_items) / 8;
+}
+
 static enum status make_slice(struct recall *r, struct error *err)
 {
     const size_t width = r->slice.width, n_listed = r->queries.n * r->longest;
-    const size_t round = threads_size(r->spec->threads) * SCORE_BLOCK;
-    const size_t wanted =
-        (SLICE_BYTES + n_listed * sizeof *r->best) / (width * sizeof(float));
-    const size_t n = r->slice_items = smaller((wanted / round + 1) * round, r->n_items);
+    const size_t n = r->slice_items =
+        items_of_slice(r->n_items, width, n_listed, threads_size(r->spec->threads));
     const size_t n_packed = gemm_packed_floats(width, n);
     r->slice.vectors = ARENA_WITH(mem_array, &r->arena, r->vectors, n * width);
     r->slice.bias = ARENA_WITH(mem_array, &r->arena, r->bias, n);
@@ -613,8 +648,7 @@ static enum status measure(const struct scorer_spec *spec, size_t task, uint64_t
                        .with_new_items = spec->data == s->eval,
                        .n_items = catalogue_size(s->catalogue),
                        .slice.width = model_retrieval_width(s->model)};
-    for (size_t i = 0; i < r.top_k.n; i++)
-        if (r.top_k.v[i] > r.longest) r.longest = r.top_k.v[i];
+    r.longest = longest_list(r.top_k);
     enum status st = team_agree(&team, measure_share(&r, one_in, err), err);
     if (st == ST_OK) st = combine(&r, &team, out, err);
     if (st == ST_OK && users) st = gather_users(&r, &team, users, err);

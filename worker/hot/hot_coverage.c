@@ -12,7 +12,7 @@
 
 enum {
     SAMPLE_PARTS = 64,
-    PART_ROWS = 65536,
+    PART_ROWS = HOT_COVERAGE_ROWS / SAMPLE_PARTS,
     COUNTED_PARTS = 16 /* a table is cut into these, so that threads can count its rows */
 };
 

@@ -6,6 +6,8 @@
 #include "common/base/mem.h"
 #include "worker/hot/hot_start.h"
 
+enum { HOT_COVERAGE_ROWS = 1 << 22 }; /* the most examples that are looked at */
+
 struct hot_share {
     const char *name; /* of the feature or table, the session's */
     size_t table;     /* of a feature: of its embeddings, or, when it has none, its wide weights */

@@ -1,14 +1,17 @@
 #include "cli/job/training/dry_run.h"
 
+#include <string.h>
+
 #include "build_id.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/holdout.h"
 #include "cli/job/inherit.h"
 #include "cli/job/layout.h"
 #include "cli/job/place.h"
-#include "cli/plan/estimate.h"
+#include "cli/plan/peak_memory.h"
 #include "common/base/mem.h"
 #include "common/config/load/unsaved.h"
+#include "common/net/sleepers.h"
 #include "serve/versions/destination.h"
 #include "worker/hot/hot_coverage.h"
 #include "worker/report/decisions_file.h"
@@ -20,6 +23,8 @@ struct trial {
     struct job job; /* the command's ranks, with this training's settings and session */
     struct run_start start;
     bool is_skipped;
+    struct memory_facts facts;   /* at the leader of a dry run */
+    struct session *pretraining; /* whose ids the run will load, or NULL */
 };
 
 static struct trial trial_of(const struct training_options *a, const struct job *j,
@@ -40,6 +45,7 @@ static void close_trial(struct trial *t)
 {
     decide_close(&t->start);
     session_close(t->job.session);
+    session_close(t->pretraining);
     if (t->job.leader) hot_start_discard_fetched(t->job.settings->run_dir);
 }
 
@@ -75,6 +81,7 @@ static enum status decide(struct trial *t, struct error *err)
     TRY(decide_model(j, &t->start, err));
     if (j->leader && t->start.resume) decisions_file_recall(j->settings);
     if (j->leader && t->start.then.keeps_settings) decisions_file_restore(j->settings);
+    if (j->leader && t->options->dry_run) memory_facts_add(&t->facts, j->session);
     return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
 }
 
@@ -83,6 +90,7 @@ static enum status decide_first(struct trial *run, bool *is_decided, struct erro
 {
     const struct settings *s = run->job.settings;
     struct trial t = trial_of(run->options, &run->job, s->holdout);
+    t.facts = run->facts;
     t.start.run = s;
     t.start.run_resumes = run->start.resume != NULL;
     *is_decided = t.job.leader && (!t.start.run_resumes || !holdout_has_begun(s) ||
@@ -93,11 +101,63 @@ static enum status decide_first(struct trial *run, bool *is_decided, struct erro
         st = decide_if_skipped(&t.job, decide(&t, err), &t.is_skipped, err);
     decide_record_holdout(s, t.is_skipped);
     *is_decided &= !t.is_skipped;
+    run->facts = t.facts;
     close_trial(&t);
     return st;
 }
 
 /* ---- printing ---- */
+
+static bool shares_host(const struct job *j, int a, int b)
+{
+    return !strcmp(transport_host(j->net, a), transport_host(j->net, b));
+}
+
+/* Counts the ranks[n] that are on the host of rank `first`, and raises *threads to theirs. */
+static size_t count_on_host(const struct job *j, int first, const int *ranks, size_t n,
+                            size_t *threads)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (!shares_host(j, ranks[i], first)) continue;
+        *threads = larger(*threads, j->resources[ranks[i]].threads);
+        found++;
+    }
+    return found;
+}
+
+static struct memory_layout layout_of_host(const struct job *j, int first)
+{
+    const struct topology *t = &j->topology;
+    struct memory_layout l = {.workers = t->n_workers,
+                              .servers = t->n_servers,
+                              .senders = t->n_senders,
+                              .has_leader = first == 0,
+                              .threads = 1,
+                              .server_threads = 1};
+    l.own_workers = count_on_host(j, first, t->worker_rank, t->n_workers, &l.threads);
+    l.own_servers =
+        count_on_host(j, first, t->server_rank, t->n_servers, &l.server_threads);
+    for (int rank = 0; rank < t->size; rank++)
+        l.own_sleepers += sleepers_keeper(j->net, rank) && shares_host(j, rank, first);
+    return l;
+}
+
+static enum status find_fullest_host(const struct job *j, const struct estimate *e,
+                                     struct peak_memory *out, struct error *err)
+{
+    struct memory_layout l =
+        j->net ? layout_of_host(j, 0) : memory_layout_alone(threads_size(j->threads));
+    TRY(peak_memory(e, &l, out, err));
+    for (int rank = 1; j->net && rank < j->topology.size; rank++) {
+        struct peak_memory other;
+        if (layout_first_on_host(j->net, rank) != rank) continue;
+        l = layout_of_host(j, rank);
+        TRY(peak_memory(e, &l, &other, err));
+        peak_memory_add_host(out, &other);
+    }
+    return ST_OK;
+}
 
 static enum status print(const struct trial *t, bool has_first, struct error *err)
 {
@@ -106,19 +166,22 @@ static enum status print(const struct trial *t, bool has_first, struct error *er
     const size_t servers = j->net ? j->topology.n_servers : 1,
                  workers = j->crew.n_workers;
     struct estimate e;
-    TRY(estimate_make(j->session, workers, threads_size(j->threads), &e, err));
-    if (t->options->json) {
-        estimate_json(&e, j->session, servers, workers,
+    struct peak_memory peak;
+    const struct row_origins from = {t->start.ckpt, t->start.hot.plan, t->pretraining};
+    TRY(estimate_make(j->session, &from, &t->facts, &e, err));
+    const enum status st = find_fullest_host(j, &e, &peak, err);
+    if (st == ST_OK && t->options->json) {
+        estimate_json(&e, &peak, servers, workers,
                       has_first ? json_pack("{s:{s:o}}", "holdout", "decisions",
                                             decisions_file_json(s->holdout))
                                 : NULL);
-    } else {
-        estimate_print(&e, j->session, servers, workers, t->run_dir);
+    } else if (st == ST_OK) {
+        estimate_print(&e, &peak, servers, workers, t->run_dir);
         if (!s->made_of) decisions_file_print(s, "decision");
         if (has_first) decisions_file_print(s->holdout, "first training");
     }
     estimate_close(&e);
-    return ST_OK;
+    return st;
 }
 
 /* ---- all trainings ---- */
@@ -135,6 +198,10 @@ static enum status try_pretraining(struct trial *run, bool prints, struct error 
     if (st == ST_OK && prints)
         st = job_agree(&t.job, t.job.leader ? print(&t, false, err) : ST_OK,
                        "the dry run", err);
+    if (st == ST_OK && t.job.leader && t.options->dry_run) {
+        run->pretraining = t.job.session;
+        t.job.session = NULL;
+    }
     close_trial(&t);
     return st == ST_OK ? st : error_wrap(err, st, "pretrain");
 }

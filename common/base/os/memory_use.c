@@ -47,6 +47,15 @@ uint64_t memory_use_private(const char *root, int pid)
     return bytes ? bytes : memory_use_resident(root, pid);
 }
 
+uint64_t memory_use_private_peak(const char *root, int pid)
+{
+    char path[PATH];
+    snprintf(path, sizeof path, "%s/proc/%d/status", root, pid);
+    const uint64_t files = read_bytes(path, "RssFile:");
+    const uint64_t peak = read_bytes(path, "VmHWM:");
+    return peak > files ? peak - files : memory_use_private(root, pid);
+}
+
 uint64_t memory_use_peak(void)
 {
     struct rusage usage;

@@ -16,6 +16,9 @@ uint64_t memory_use_resident(const char *root, int pid);
 /* The same without the pages of files, which processes share and the system can drop. */
 uint64_t memory_use_private(const char *root, int pid);
 
+/* The most of those bytes that the process has had, if its files took no more then than now. */
+uint64_t memory_use_private_peak(const char *root, int pid);
+
 /* The peak resident bytes of this process; 0 when unknown. */
 uint64_t memory_use_peak(void);
 

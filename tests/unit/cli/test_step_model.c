@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "cli/plan/host_advice.h"
 #include "cli/plan/step_advice.h"
 
 /* A million parameters; links carry a million bytes of messages in 10 ms. */
@@ -185,18 +186,56 @@ static void test_hosts_are_compared_with_one_process(void **state)
     assert_int_equal(advice_for(job, 8, "batch").pays.hosts, 64);
 }
 
-static void test_advised_hosts_pay_or_are_needed(void **state)
+static void test_advised_hosts_pay(void **state)
 {
     (void)state;
     static const struct {
-        size_t asked, needed, advised;
-    } cases[] = {{1, 1, 1},  {3, 1, 3},   {10, 1, 10},
-                 {12, 1, 8}, {100, 5, 8}, {100, 20, 20}};
+        size_t asked, advised;
+    } cases[] = {{1, 1}, {3, 3}, {10, 10}, {12, 8}, {100, 8}};
     struct step_job job = {cost, four, 1024, 8000};
     job.cost.compute_s = 1e6;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const struct step_advice a = advice_for(job, cases[i].asked, NULL);
-        assert_int_equal(step_advice_hosts(&a, cases[i].needed), cases[i].advised);
+        assert_int_equal(step_advice_hosts(&a), cases[i].advised);
+    }
+}
+
+struct model_bytes {
+    uint64_t worker, messages, tables;
+};
+
+static enum status need_of(void *model_bytes, size_t hosts, uint64_t *bytes,
+                           UNUSED struct error *err)
+{
+    const struct model_bytes *m = model_bytes;
+    *bytes = m->worker + (hosts > 1 ? m->messages : 0) + m->tables / hosts;
+    return ST_OK;
+}
+
+static void test_advised_hosts_have_the_memory(void **state)
+{
+    (void)state;
+    static const struct {
+        struct model_bytes model;
+        size_t given, fastest;
+        struct host_advice advice;
+    } cases[] = {
+        {{100, 100, 4000}, 100, 8, {8, true}},   /* the fastest number fits */
+        {{100, 100, 16000}, 100, 8, {20, true}}, /* the tables need more */
+        {{100, 100, 16000}, 4, 4, {20, true}},   /* even more than are given */
+        {{800, 300, 100}, 2, 1, {1, true}},      /* only one process fits */
+        {{800, 300, 100}, 8, 8, {1, true}},      /* although it is slower */
+        {{1100, 300, 100}, 4, 4, {1, false}},    /* no number shrinks the worker */
+        {{1100, 300, 8000}, 4, 1, {4, false}},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct model_bytes model = cases[i].model;
+        const struct host_advice_spec spec = {cases[i].given, cases[i].fastest, 1000,
+                                              need_of, &model};
+        struct host_advice advice;
+        assert_int_equal(host_advice(&spec, &advice, NULL), ST_OK);
+        assert_int_equal(advice.hosts, cases[i].advice.hosts);
+        assert_int_equal(advice.fits, cases[i].advice.fits);
     }
 }
 
@@ -253,7 +292,8 @@ int main(void)
         cmocka_unit_test(test_bytes_move_beside_the_computation),
         cmocka_unit_test(test_advice_is_what_pays),
         cmocka_unit_test(test_hosts_are_compared_with_one_process),
-        cmocka_unit_test(test_advised_hosts_pay_or_are_needed),
+        cmocka_unit_test(test_advised_hosts_pay),
+        cmocka_unit_test(test_advised_hosts_have_the_memory),
         cmocka_unit_test(test_scoring_waits_for_each_pull),
         cmocka_unit_test(test_a_pull_gets_threads_by_its_keys),
     };

@@ -1,0 +1,97 @@
+#include "cli/plan/memory_facts.h"
+
+#include <malloc.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/os/address.h"
+#include "common/base/os/control_group.h"
+#include "common/base/os/memory_use.h"
+#include "common/base/smaller.h"
+#include "data/prepared/items/queries.h"
+#include "data/raw/raw_range.h"
+#include "worker/eval/shown_rows.h"
+
+enum {
+    MOST_QUERY_ROWS = 1 << 16
+}; /* of more rows, only some users' queries are counted */
+
+uint64_t source_file_bytes(const struct source_cfg *source)
+{
+    struct raw_ranges ranges;
+    uint64_t bytes = 0;
+    if (!source->files.n || source->command.n || address_is(source->files.v[0]) ||
+        !strcmp(source->files.v[0], SOURCE_STREAM) ||
+        raw_ranges_list(source, 0, &ranges, &(struct error){0}) != ST_OK)
+        return 0;
+    for (size_t i = 0; i < ranges.n; i++) bytes += ranges.v[i].bytes;
+    raw_ranges_close(&ranges);
+    return bytes;
+}
+
+/* Guesses the rows of files that only training will read, from their size. */
+static uint64_t unread_rows(const struct session *s, const struct source_cfg *source)
+{
+    const uint64_t bytes = source_file_bytes(source);
+    const uint64_t train_bytes =
+        bytes ? source_file_bytes(&s->spec.settings->data.train) : 0;
+    if (!train_bytes) return 0;
+    return (uint64_t)((double)dataset_expected_rows(s->train) * (double)bytes /
+                      (double)train_bytes);
+}
+
+/* Counts the queries of the first retrieval task. If it cannot, each row is taken to be one. */
+static void count_queries(const struct session *s, const struct dataset *data,
+                          struct scored_rows *out)
+{
+    const struct queries_spec spec = {.data = data,
+                                      .task = s->spec.settings->n_ranking_tasks,
+                                      .fit = s->fit,
+                                      .catalogue = s->catalogue,
+                                      .items = s->items,
+                                      .histories = &s->histories,
+                                      .user_side = s->tables->side[SIDE_USER],
+                                      .n_parts = 1 + out->rows / MOST_QUERY_ROWS};
+    struct queries q;
+    out->queries = out->targets = out->rows;
+    if (!data || !s->items) return;
+    if (queries_open(&spec, &q, &(struct error){0}) == ST_OK) {
+        out->queries = q.n * spec.n_parts;
+        out->targets = q.n_rows * spec.n_parts;
+    }
+    queries_close(&q);
+}
+
+static uint64_t baseline_rows(const struct session *s)
+{
+    struct shown_rows shown;
+    const bool has_items =
+        shown_rows_open(s, &shown, &(struct error){0}) == ST_OK && shown.item.column;
+    shown_rows_close(&shown);
+    if (!has_items || dataset_rows(s->eval) > SHOWN_MOST_MEASURED) return 0;
+    return dataset_rows(s->eval) + smaller(dataset_rows(s->train), SHOWN_MOST_EARLIER) +
+           (s->valid ? smaller(dataset_rows(s->valid), SHOWN_MOST_EARLIER) : 0);
+}
+
+/* `data` is NULL if the source has not been opened. */
+static void add_rows(const struct session *s, const struct dataset *data,
+                     const struct source_cfg *source, struct scored_rows *most)
+{
+    const uint64_t rows = data ? dataset_rows(data) : unread_rows(s, source);
+    if (rows <= most->rows) return;
+    *most = (struct scored_rows){.rows = rows};
+    if (s->catalogue) count_queries(s, data, most);
+    if (data && data == s->eval) most->baseline_rows = baseline_rows(s);
+}
+
+void memory_facts_add(struct memory_facts *f, const struct session *s)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    f->preparing = memory_use_private_peak("", getpid());
+    malloc_trim(0);
+    f->kept = larger(f->kept, memory_use_private("", getpid()));
+    f->threads = larger(f->threads, s->spec.threads ? s->spec.threads : allowed_cores());
+    f->has_mpi = s->spec.net != NULL;
+    add_rows(s, s->valid, &data->valid.source, &f->valid);
+    add_rows(s, s->eval, &data->eval, &f->test);
+}

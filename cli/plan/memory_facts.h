@@ -1,0 +1,34 @@
+/* What an estimate of memory measures on the job's own data, in this process. */
+#ifndef MTPS_CLI_PLAN_MEMORY_FACTS_H
+#define MTPS_CLI_PLAN_MEMORY_FACTS_H
+
+#include "worker/session/session.h"
+
+/* The rows of one evaluation. */
+struct scored_rows {
+    uint64_t rows;
+    uint64_t queries, targets; /* of a retrieval task */
+    uint64_t baseline_rows;    /* that the leader reads for the baseline item_rate */
+};
+
+/* Each figure is the largest of the job's trainings. Bytes leave out the pages of files. */
+struct memory_facts {
+    uint64_t preparing; /* the peak so far */
+    uint64_t kept;  /* what stays in use: the catalogue, the histories, the statistics */
+    size_t threads; /* that have prepared the data */
+    bool has_mpi;   /* the bytes include MPI's own */
+    struct scored_rows valid, test;
+};
+
+/* Adds a training to facts that began zeroed. Call it as soon as the session has its model. */
+void memory_facts_add(struct memory_facts *f, const struct session *s);
+
+/* The size of a source's files; 0 for objects in a store, a stream or the output of a command. */
+uint64_t source_file_bytes(const struct source_cfg *source);
+
+static inline uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+#endif

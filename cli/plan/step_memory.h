@@ -1,0 +1,29 @@
+/* The memory that training steps take beside the model itself. Only the used pages of an array count. */
+#ifndef MTPS_CLI_PLAN_STEP_MEMORY_H
+#define MTPS_CLI_PLAN_STEP_MEMORY_H
+
+#include "cli/plan/memory_layout.h"
+#include "cli/plan/table_ids.h"
+
+/* Bytes for one rank of the layout's host. */
+struct step_memory {
+    uint64_t
+        trainer; /* a worker's rows, batches, activations and gradients; freed after the last step */
+    uint64_t worker_messages, server_messages; /* these stay until the job ends */
+    uint64_t relay;   /* of the server that sends for several workers */
+    uint64_t stale;   /* the stale parameters that a checkpoint stores */
+    uint64_t traffic; /* of all ranks in a step, at most */
+};
+
+enum status step_memory(const struct session *s, const struct table_ids *ids,
+                        const struct memory_layout *layout, struct step_memory *out,
+                        struct error *err) MUST_USE;
+
+/* The bytes of an example in memory (data/prepared/read/store.h), and in a batch. */
+struct example_bytes {
+    uint64_t stored, batched;
+};
+enum status step_memory_example(const struct session *s, struct example_bytes *out,
+                                struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,47 @@
+/* Counts the distinct ids of a run's data, and how often they occur. */
+#ifndef MTPS_CLI_PLAN_TABLE_IDS_H
+#define MTPS_CLI_PLAN_TABLE_IDS_H
+
+#include "common/base/containers/sets.h"
+#include "worker/session/session.h"
+
+enum { TABLE_IDS_BINS = 32 };
+
+/* The ids of one table of the schema. */
+struct table_ids {
+    struct key_set keys;
+    uint32_t *times; /* [max_times] of each key; it stops at UINT32_MAX */
+    size_t max_times;
+
+    uint64_t distinct, occurrences;
+    /* Bin i has the ids that occur at least 2^i times, and less than twice as often. */
+    struct {
+        uint64_t ids, occurrences;
+    } bins[TABLE_IDS_BINS];
+    uint64_t n_vectors; /* the rows of its side table, if it holds vectors */
+    /* Those of a step's negatives, which every lane has beside its examples. */
+    uint64_t pool_keys, pool_occurrences;
+};
+
+/* Reads the training rows and the catalogue once, and fills the zeroed ids[schema->n_tables]. Call
+ * table_ids_drop_keys() for each, also after a failure. */
+enum status table_ids_count(const struct session *s, struct table_ids *ids,
+                            struct error *err) MUST_USE;
+/* Frees `keys` and `times`, and keeps the counts. */
+void table_ids_drop_keys(struct table_ids *ids);
+
+/* The negatives of a step; 0 without a retrieval task. */
+size_t table_ids_negatives(const struct session *s);
+
+/* Some distinct keys of all the model's tables, and the floats of their embedding rows. */
+struct key_counts {
+    uint64_t keys, floats;
+};
+/* The most that so many lanes have in a step, if they share no id until they have all ids of a table. */
+struct key_counts table_ids_most(const struct session *s, const struct table_ids *ids,
+                                 size_t lanes);
+/* The expected ones of so many examples that are drawn at random, with a step's negatives. */
+struct key_counts table_ids_expected(const struct session *s, const struct table_ids *ids,
+                                     uint64_t examples);
+
+#endif

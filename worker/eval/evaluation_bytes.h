@@ -1,0 +1,15 @@
+/* The memory of the parts of an evaluation, for estimates. Each function stands beside the code that
+ * allocates. */
+#ifndef MTPS_WORKER_EVAL_EVALUATION_BYTES_H
+#define MTPS_WORKER_EVAL_EVALUATION_BYTES_H
+
+#include "worker/session/session.h"
+
+/* Of recall_measure() on a worker with so many queries and targets, without its scorer and its examples. */
+uint64_t recall_bytes(const struct session *s, uint64_t queries, uint64_t targets,
+                      size_t threads);
+
+/* Of item_rate_compare(), which reads `rows` and measures some of them. */
+uint64_t item_rate_bytes(const struct settings *s, uint64_t rows, uint64_t measured);
+
+#endif
