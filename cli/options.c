@@ -429,9 +429,9 @@ static bool hint_at_key(const char *word, const char *value, const char *place,
                    "this is a configuration key, not an option; use --set %s=%s%s",
                    found.path[0], shell_word(value).text, place);
     else if (found.n)
-        error_hint(err, ST_USAGE,
-                   "set a configuration key with --set KEY=%s%s, where KEY is %s",
-                   shell_word(value).text, place, key_search_text(&found, keys, sizeof keys));
+        error_hint(
+            err, ST_USAGE, "set a configuration key with --set KEY=%s%s, where KEY is %s",
+            shell_word(value).text, place, key_search_text(&found, keys, sizeof keys));
     return found.n > 0;
 }
 

@@ -70,6 +70,7 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
     if (pretrain) return error_hint(err, st,
                                     "run `mtps train` first: its pretraining stage creates this "
                                     "checkpoint");
+    if (*err->hint) return st; /* it suits the cause */
     return error_hint(err, st,
                       "set hot_start.from to a checkpoint or a run directory; `mtps ckpt verify` "
                       "checks a checkpoint for damage");
