@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/memory_use.h"
 #include "common/config/decisions.h"
 #include "common/config/shape.h"
 #include "data/prepared/learnt/record.h"
@@ -265,15 +266,13 @@ static bool ends_with_validation(const struct train_run *r)
     return r->settings->data.one_pass && s->valid && !session_has_eval(s) && !r->settings->holdout;
 }
 
-static json_t *times_json(const struct train_run *r)
+static json_t *times_json(struct stage_times t)
 {
-    struct stage_times t = {0};
-    if (r->trainer) trainer_times(r->trainer, &t);
     return json_pack("{s:f, s:f, s:f, s:f, s:f}", "read", t.read, "keys", t.keys, "wait", t.wait,
                      "model", t.model, "apply", t.apply);
 }
 
-static json_t *result_json(const struct train_run *r, uint64_t scored)
+static json_t *result_json(const struct train_run *r, uint64_t scored, struct stage_times times)
 {
     uint64_t rows = rows_until(r, &r->state);
     uint64_t fresh = rows - r->start_rows;
@@ -281,7 +280,7 @@ static json_t *result_json(const struct train_run *r, uint64_t scored)
         "{s:I, s:f, s:I, s:I, s:f, s:f, s:o, s:s}", "steps", (json_int_t)r->state.step, "epochs",
         r->state.epoch, "rows", (json_int_t)rows, "skipped", (json_int_t)r->state.skipped,
         "samples_per_s", r->train_s > 0 ? (double)fresh / r->train_s : 0.0, "wall_s",
-        clock_seconds() - r->started_s, "times", times_json(r), "checkpoint", r->path ? r->path : "");
+        clock_seconds() - r->started_s, "times", times_json(times), "checkpoint", r->path ? r->path : "");
     if (doc && r->settings->train.early_stop && r->state.has_best) {
         json_object_set_new(doc, "best_step", json_integer((json_int_t)scored));
         json_object_set_new(doc, "stopped_early", json_boolean(r->state.stopped_early));
@@ -366,8 +365,21 @@ static enum status run_sequel(struct train_run *r, uint64_t step, struct error *
     return sequel->run ? sequel->run(sequel->arg, r, step, err) : ST_OK;
 }
 
+/* Frees the buffers of the steps, to make room for the best checkpoint and the final scores. */
+static enum status end_steps(struct train_run *r, struct stage_times *times, struct error *err)
+{
+    TRY(trainer_settle(r->trainer, err));
+    trainer_times(r->trainer, times);
+    trainer_destroy(r->trainer);
+    r->trainer = NULL;
+    memory_use_give_back(UINT64_MAX);
+    return ST_OK;
+}
+
 static enum status finish(struct train_run *r, bool trained, json_t **result, struct error *err)
 {
+    struct stage_times times = {0};
+    if (r->trainer) TRY(end_steps(r, &times, err));
     TRY(run_settle(r, err));
     TRY(look_at_end(r, err));
     bool better, unseen = !r->settings->train.early_stop && r->valid_step != r->state.step;
@@ -384,7 +396,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (leads(r)) validation_warn(r, scored);
     TRY(publisher_lead(s, publish_result, &(struct result_model){r, scored}, err));
     if (!leads(r)) return run_sequel(r, scored, err);
-    *result = result_json(r, scored);
+    *result = result_json(r, scored, times);
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));
