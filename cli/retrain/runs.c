@@ -9,7 +9,7 @@
 
 #include "cli/job/scoring.h"
 #include "cli/retrain/older_run.h"
-#include "cli/retrain/run_place.h"
+#include "cli/retrain/run_note.h"
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
@@ -56,34 +56,10 @@ static enum status make_folder(const char *path, struct error *err)
     return file_mkdirs(path, err) == ST_OK ? ST_OK : ST_IO;
 }
 
-static enum status write_note(const char *dir, const char *name, const char *text,
-                              struct error *err)
-{
-    char path[PATH_MAX];
-    return file_write_atomic(runs_path(path, dir, name), text, strlen(text), err);
-}
-
-/* NULL if it cannot be read. The caller frees it. */
-static char *read_note(const char *dir, const char *name)
-{
-    char path[PATH_MAX], *note;
-    size_t n;
-    runs_path(path, dir, name);
-    return file_read_all(path, &note, &n, 1 << 16, NULL) == ST_OK ? note : NULL;
-}
-
 /* Gives the numbers of a note, which may be NULL, one by one, and then 0. */
 static uint64_t next_number(char **at)
 {
     return *at ? strtoull(*at, at, 10) : 0;
-}
-
-static bool note_begins_with(const char *dir, const char *name, const char *text)
-{
-    char *note = read_note(dir, name);
-    bool does = note && !strncmp(note, text, strlen(text));
-    mem_free(note);
-    return does;
 }
 
 /* Lowers *number to that of the newest run before it, or to 0. */
@@ -174,7 +150,7 @@ enum status runs_announce(const struct run_series *r,
                           const struct served_version *version, struct error *err)
 {
     char note[NOTE_SIZE];
-    TRY(write_note(r->current, "version", name_version(note, version), err));
+    TRY(run_note_write(r->current, "version", name_version(note, version), err));
     return link_to_current(r, "next", err);
 }
 
@@ -195,7 +171,7 @@ static enum status settle_announcement(const struct run_series *r, struct error 
     follow_link(r, "next", run);
     if (!*run) return ST_OK;
     TRY(runs_find_version(r, &newest, err));
-    if (note_begins_with(run, "version", name_version(note, &newest)))
+    if (run_note_begins_with(run, "version", name_version(note, &newest)))
         return runs_mark_served(r, err);
     if (unlink(runs_path(path, r->options->runs, "next")) == 0) return ST_OK;
     return file_error(ST_IO, err, "cannot remove it", path);
@@ -204,8 +180,8 @@ static enum status settle_announcement(const struct run_series *r, struct error 
 /* Whether the run was meant for today's --publish. */
 static bool is_published_here(const struct run_series *r, const char *run)
 {
-    char *note = read_note(run, "settings");
-    const bool is_here = note && run_place_is(run, note, r->options->publish);
+    char *note = run_note_read(run, "settings");
+    const bool is_here = note && run_note_names_place(run, note, r->options->publish);
     mem_free(note);
     return is_here;
 }
@@ -214,7 +190,7 @@ static bool has_todays_note(const struct run_series *r, const char *run)
 {
     char hash[SHA256_HEX + 1] = "";
     memcpy(hash, r->settings, SHA256_HEX);
-    return note_begins_with(run, "settings", hash) && is_published_here(r, run);
+    return run_note_begins_with(run, "settings", hash) && is_published_here(r, run);
 }
 
 bool runs_served_is_unchanged(const struct run_series *r)
@@ -226,14 +202,15 @@ enum status runs_note_test(const struct run_series *r, double last, struct error
 {
     char note[NOTE_SIZE];
     snprintf(note, sizeof note, "%.17g\n", last);
-    return isfinite(last) ? write_note(r->current, "tested_until", note, err) : ST_OK;
+    return isfinite(last) ? run_note_write(r->current, "tested_until", note, err) : ST_OK;
 }
 
 /* Whether the current run's test has ended at the same time as the live run's. */
 static bool repeats_test(const struct run_series *r)
 {
-    char *note = read_note(r->current, "tested_until");
-    const bool does = note && *r->live && note_begins_with(r->live, "tested_until", note);
+    char *note = run_note_read(r->current, "tested_until");
+    const bool does =
+        note && *r->live && run_note_begins_with(r->live, "tested_until", note);
     mem_free(note);
     return does;
 }
@@ -242,7 +219,7 @@ bool runs_has_known_test(const struct run_series *r)
 {
     char run[PATH_MAX];
     for (uint64_t number = r->number; step_back(r, &number, NULL) == ST_OK && number;)
-        if (note_begins_with(path_of_run(run, r, number), "test_name", r->test_name))
+        if (run_note_begins_with(path_of_run(run, r, number), "test_name", r->test_name))
             return true;
     return false;
 }
@@ -259,7 +236,7 @@ double runs_tested_until(const struct run_series *r)
     char run[PATH_MAX];
     double latest = NAN;
     for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;) {
-        char *note = read_note(path_of_run(run, r, number), "tested_until");
+        char *note = run_note_read(path_of_run(run, r, number), "tested_until");
         if (note) latest = fmax(latest, strtod(note, NULL));
         mem_free(note);
     }
@@ -271,7 +248,7 @@ double runs_tested_until(const struct run_series *r)
 /* The number of the version that the run has published there, or 0. */
 static uint64_t version_of_run(const struct run_series *r, const char *run)
 {
-    char *version = is_published_here(r, run) ? read_note(run, "version") : NULL;
+    char *version = is_published_here(r, run) ? run_note_read(run, "version") : NULL;
     const uint64_t number = version ? strtoull(version, NULL, 10) : 0;
     mem_free(version);
     return number;
@@ -280,7 +257,7 @@ static uint64_t version_of_run(const struct run_series *r, const char *run)
 static bool has_reissued(const char *run, const struct served_version *v)
 {
     if (*v->id && !v->is_exported) return false;
-    char *note = read_note(run, "reissues"), *at = note;
+    char *note = run_note_read(run, "reissues"), *at = note;
     uint64_t number = next_number(&at);
     while (number && number != v->number) number = next_number(&at);
     mem_free(note);
@@ -292,7 +269,7 @@ static bool has_published(const struct run_series *r, const char *run,
 {
     char note[NOTE_SIZE];
     return version_of_run(r, run) &&
-           (note_begins_with(run, "version", name_version(note, v)) ||
+           (run_note_begins_with(run, "version", name_version(note, v)) ||
             has_reissued(run, v));
 }
 
@@ -301,13 +278,13 @@ enum status runs_announce_reissue(const struct run_series *r, uint64_t *version,
                                   struct error *err)
 {
     const uint64_t of_served = *r->served ? version_of_run(r, r->served) : 0;
-    char *before = read_note(r->live, "reissues"), *note;
+    char *before = run_note_read(r->live, "reissues"), *note;
     struct buffer text = {0};
     *version = (of_served > r->version ? of_served : r->version) + 1;
     buffer_printf(&text, "%s%" PRIu64 "\n", before ? before : "", *version);
     mem_free(before);
     TRY(buffer_take(&text, &note, err));
-    enum status st = write_note(r->live, "reissues", note, err);
+    enum status st = run_note_write(r->live, "reissues", note, err);
     mem_free(note);
     return st;
 }
@@ -499,8 +476,8 @@ static enum status renew_note(const struct run_series *r, const char *run,
     if (!is_stale) return ST_OK;
     /* The script of release 0.7.0 wrote no such note, so only the training can compare the files. */
     if (!presence_may_exist(runs_path(path, run, "train_bytes")))
-        TRY(write_note(run, "train_bytes", r->train_bytes, err));
-    return write_note(run, "settings", r->settings, err);
+        TRY(run_note_write(run, "train_bytes", r->train_bytes, err));
+    return run_note_write(run, "settings", r->settings, err);
 }
 
 /* After an upgrade, the same command must still find the newest run and the served one. */
@@ -554,7 +531,7 @@ static enum status remove_reissues(const struct run_series *r, const char *run,
 {
     char folder[PATH_MAX], name[NOTE_SIZE], sums[PATH_MAX];
     if (address_is(r->options->publish) || !version_of_run(r, run)) return ST_OK;
-    char *note = read_note(run, "reissues"), *at = note;
+    char *note = run_note_read(run, "reissues"), *at = note;
     enum status st = ST_OK;
     for (uint64_t number; st == ST_OK && (number = next_number(&at));) {
         snprintf(name, sizeof name, "%" PRIu64, number);
@@ -657,9 +634,9 @@ enum status runs_begin_another(struct run_series *r, struct error *err)
     TRY(remove_old(r, err));
     TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
     if (r->options->hot) warn_of_source(r);
-    TRY(write_note(r->current, "train_bytes", r->train_bytes, err));
-    TRY(write_note(r->current, "test_name", r->test_name, err));
-    TRY(write_note(r->current, "settings", r->settings, err));
+    TRY(run_note_write(r->current, "train_bytes", r->train_bytes, err));
+    TRY(run_note_write(r->current, "test_name", r->test_name, err));
+    TRY(run_note_write(r->current, "settings", r->settings, err));
     return link_to_current(r, RUNS_CURRENT, err);
 }
 
@@ -725,7 +702,7 @@ static bool cannot_go_on(const struct run_series *r)
 
 static bool seems_to_be_todays(const struct run_series *r)
 {
-    return note_begins_with(r->current, "train_bytes", r->train_bytes) &&
+    return run_note_begins_with(r->current, "train_bytes", r->train_bytes) &&
            (has_todays_note(r, r->current) ||
             (is_published_here(r, r->current) &&
              older_run_differs_in_spelling(r->current, r->config)));
@@ -737,7 +714,7 @@ static enum status resume_current(const struct run_series *r, struct error *err)
     char result[PATH_MAX];
     if (!has_todays_note(r, r->current) &&
         !file_exists(runs_path(result, r->current, "result.json")))
-        TRY(write_note(r->current, "settings", r->settings, err));
+        TRY(run_note_write(r->current, "settings", r->settings, err));
     return link_to_current(r, RUNS_CURRENT, err);
 }
 

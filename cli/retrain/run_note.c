@@ -1,4 +1,4 @@
-#include "cli/retrain/run_place.h"
+#include "cli/retrain/run_note.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,8 +7,32 @@
 #include "cli/retrain/older_run.h"
 #include "cli/retrain/runs.h"
 #include "common/base/os/address.h"
+#include "common/base/os/file.h"
 #include "common/base/os/same_place.h"
 #include "common/store/sha256.h"
+
+enum status run_note_write(const char *dir, const char *name, const char *text,
+                           struct error *err)
+{
+    char path[PATH_MAX];
+    return file_write_atomic(runs_path(path, dir, name), text, strlen(text), err);
+}
+
+char *run_note_read(const char *dir, const char *name)
+{
+    char path[PATH_MAX], *note;
+    size_t n;
+    runs_path(path, dir, name);
+    return file_read_all(path, &note, &n, 1 << 16, NULL) == ST_OK ? note : NULL;
+}
+
+bool run_note_begins_with(const char *dir, const char *name, const char *text)
+{
+    char *note = run_note_read(dir, name);
+    bool does = note && !strncmp(note, text, strlen(text));
+    mem_free(note);
+    return does;
+}
 
 /* Finds the folder in which the run was trained: the one above it from which its relative run_dir leads to it. */
 static bool find_working_folder(const char *run, char out[PATH_MAX])
@@ -25,7 +49,7 @@ static bool find_working_folder(const char *run, char out[PATH_MAX])
     return is_found;
 }
 
-bool run_place_is(const char *run, const char *note, const char *place)
+bool run_note_names_place(const char *run, const char *note, const char *place)
 {
     char stored[PATH_MAX], folder[PATH_MAX], path[PATH_MAX];
     const char *space = strchr(note, ' ');

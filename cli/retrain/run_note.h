@@ -1,0 +1,18 @@
+/* The small text files that `mtps retrain` keeps in each run directory (runs.h lists them). */
+#ifndef MTPS_CLI_RETRAIN_RUN_NOTE_H
+#define MTPS_CLI_RETRAIN_RUN_NOTE_H
+
+#include <stdbool.h>
+
+#include "common/base/status.h"
+
+enum status run_note_write(const char *dir, const char *name, const char *text,
+                           struct error *err) MUST_USE;
+/* NULL if the note cannot be read. The caller frees it. */
+char *run_note_read(const char *dir, const char *name);
+bool run_note_begins_with(const char *dir, const char *name, const char *text);
+
+/* Whether the text of the run's note `settings` names this folder or address, under any spelling. */
+bool run_note_names_place(const char *run, const char *note, const char *place);
+
+#endif
