@@ -19,6 +19,7 @@ STRING = r'"(?:[^"\\\n]|\\.)*"'
 TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|'(?:[^'\\]|\\.)+'|((?:{STRING}\s*(?:\\\n\s*)?)+)", re.S)
 # The program puts these messages together. Each pattern stands for the parts that the sources must have.
 ASSEMBLED = {
+    "(to train again): `mtps .*": ["to train again: `%s"],
     r"\S+\.frame (has no column .*) in all files without it": [" has no column '%s': .* in all files without it"],
     r"next: save the draft with \-o FILE": ["\nnext: %s", "\nsave the draft with -o FILE"],
     "training rows, run: mtps compare ": ["validate on some of the training rows\n", "\n, run: \n"],
