@@ -10,6 +10,7 @@
 #include "cli/job/scoring.h"
 #include "cli/retrain/older_run.h"
 #include "cli/retrain/run_note.h"
+#include "cli/retrain/stored_run.h"
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
@@ -18,19 +19,16 @@
 #include "common/base/os/presence.h"
 #include "common/base/os/same_place.h"
 #include "common/base/os/shared_file.h"
-#include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/lock.h"
 #include "common/store/sha256.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/identity/log_file.h"
-#include "data/prepared/retrieval/catalogue.h"
 #include "data/raw/raw.h"
 #include "serve/versions/bucket_index.h"
 #include "serve/versions/version_folder.h"
 
 #define RUN_PREFIX "run-"
-#define STEP_PREFIX "step-"
 
 enum { LONGEST_FOLDER = 2000, LONGEST_NAME = 1000, NOTE_SIZE = 80 };
 
@@ -101,25 +99,6 @@ static void follow_link(const struct run_series *r, const char *name, char out[P
         memcpy(out, target, sizeof target);
     else
         runs_path(out, r->options->runs, target);
-}
-
-/* False only if the run is known to have no checkpoint. */
-static bool may_have_checkpoint(const char *run_dir)
-{
-    char folder[PATH_MAX], step[PATH_MAX], manifest[PATH_MAX];
-    const char **names;
-    size_t n;
-    runs_path(folder, run_dir, "checkpoints");
-    bool may = presence_list(folder, &names, &n, NULL) != ST_OK;
-    while (!may && n--) {
-        runs_path(manifest, runs_path(step, folder, names[n]), "MANIFEST.json");
-        may = !strncmp(names[n], STEP_PREFIX, strlen(STEP_PREFIX)) &&
-              presence_may_exist(manifest);
-    }
-    /* A link may lead to a disk that is not mounted. */
-    if (!names) may |= lstat(folder, &(struct stat){0}) == 0;
-    mem_free(names);
-    return may;
 }
 
 /* ---- the served run ---- */
@@ -302,38 +281,11 @@ static enum status find_live(struct run_series *r, const struct served_version *
     return ST_OK;
 }
 
-/* The training reports any other failure, which may pass. */
-static bool is_whole(const char *run)
-{
-    char *path = NULL;
-    struct error why;
-    const enum status st = ckpt_resolve(run, NULL, NULL, &path, &why);
-    mem_free(path);
-    return st != ST_NOINPUT && st != ST_DATA;
-}
-
-/* Whether all but the embedding rows of a run are whole. A run that may be exported again for a removal (reissue.h)
- * does not count, because that also happens after a night that has loaded nothing. */
-static bool leaves_only_rows_to_verify(const char *run)
-{
-    char *path = NULL;
-    struct ckpt *c = NULL;
-    struct error why;
-    const bool does = ckpt_resolve_to_load(run, NULL, NULL, &path, &why) == ST_OK &&
-                      ckpt_open_to_load(path, &c, &why) == ST_OK &&
-                      ckpt_read_state(c, &why) == ST_OK && !ckpt_last_erasure(c).mark &&
-                      !ckpt_find_state(c, CATALOGUE_ARRAY) &&
-                      ckpt_check_attached(c, &why) == ST_OK;
-    ckpt_close(c);
-    mem_free(path);
-    return does;
-}
-
 /* The source becomes the newest published run before it that is whole, if there is one. */
 static enum status avoid_damaged(struct run_series *r, struct error *err)
 {
     r->is_unverified = false;
-    if (!*r->source || is_whole(r->source)) return ST_OK;
+    if (!*r->source || stored_run_is_whole(r->source)) return ST_OK;
     const uint64_t of_damaged = version_of_run(r, r->source);
     memcpy(r->damaged, r->source, PATH_MAX);
     const bool is_live = file_is_same(r->live, r->damaged);
@@ -343,7 +295,8 @@ static enum status avoid_damaged(struct run_series *r, struct error *err)
         *r->source = '\0';
         if (!number) return ST_OK;
         const uint64_t version = version_of_run(r, path_of_run(r->source, r, number));
-        if (!version || version >= of_damaged || !is_whole(r->source)) continue;
+        if (!version || version >= of_damaged || !stored_run_is_whole(r->source))
+            continue;
         if (is_live) memcpy(r->live, r->source, PATH_MAX);
         return ST_OK;
     }
@@ -366,7 +319,7 @@ static enum status choose_source(struct run_series *r, struct error *err)
     memcpy(r->source, takes_live ? r->live : r->served, PATH_MAX);
     /* A hot start verifies the rows while it loads them, so they need not be read twice. */
     r->is_unverified =
-        r->options->hot && *r->source && leaves_only_rows_to_verify(r->source);
+        r->options->hot && *r->source && stored_run_leaves_only_rows_to_verify(r->source);
     return r->is_unverified ? ST_OK : avoid_damaged(r, err);
 }
 
@@ -557,25 +510,11 @@ static bool would_remove_stand_in(const struct run_series *r)
     return false;
 }
 
-static bool has_erased_ids(const char *run)
-{
-    char *path = NULL;
-    struct ckpt *c = NULL;
-    struct error why;
-    const bool has = may_have_checkpoint(run) &&
-                     ckpt_resolve(run, NULL, NULL, &path, &why) == ST_OK &&
-                     ckpt_open_to_load(path, &c, &why) == ST_OK &&
-                     ckpt_read_state(c, &why) == ST_OK && ckpt_erased_ids(c).n;
-    ckpt_close(c);
-    mem_free(path);
-    return has;
-}
-
 const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX])
 {
     if (*r->source) return r->source;
     for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;)
-        if (has_erased_ids(path_of_run(out, r, number))) return out;
+        if (stored_run_has_erased_ids(path_of_run(out, r, number))) return out;
     return NULL;
 }
 
@@ -653,7 +592,7 @@ enum status runs_begin(struct run_series *r, struct error *err)
 /* Such a run has failed before its first checkpoint. It must not push a trained one out. */
 static bool is_abandoned(const struct run_series *r)
 {
-    return !may_have_checkpoint(r->current) &&
+    return !stored_run_may_have_checkpoint(r->current) &&
            !presence_may_be_same(r->current, r->served) && !lock_is_held(r->current);
 }
 
@@ -690,7 +629,7 @@ static bool cannot_go_on(const struct run_series *r)
     struct ckpt *c = NULL;
     struct error why;
     if (file_is_same(r->current, r->damaged)) return true;
-    if (!may_have_checkpoint(r->current)) return false;
+    if (!stored_run_may_have_checkpoint(r->current)) return false;
     if (ckpt_resolve(r->current, NULL, NULL, &path, &why) != ST_OK) return true;
     const bool is_erased = !file_exists(runs_path(result, r->current, "result.json")) &&
                            ckpt_open_to_load(path, &c, &why) == ST_OK &&
@@ -768,7 +707,8 @@ enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *a
         if (st != ST_OK || !number) break;
         path_of_run(other, &r, number);
         st = file_remove_tree(runs_path(candidate, other, RUNS_CANDIDATE), err);
-        if (st == ST_OK && may_have_checkpoint(other) && !file_is_same(other, run))
+        if (st == ST_OK && stored_run_may_have_checkpoint(other) &&
+            !file_is_same(other, run))
             st = visit(arg, other, true, err);
     }
     runs_close(&r);

@@ -1,0 +1,68 @@
+#include "cli/retrain/stored_run.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/retrain/runs.h"
+#include "common/base/os/presence.h"
+#include "common/store/ckpt/ckpt_attach.h"
+#include "common/store/ckpt/ckpt_erasure.h"
+#include "data/prepared/retrieval/catalogue.h"
+
+#define STEP_PREFIX "step-"
+
+bool stored_run_may_have_checkpoint(const char *run_dir)
+{
+    char folder[PATH_MAX], step[PATH_MAX], manifest[PATH_MAX];
+    const char **names;
+    size_t n;
+    runs_path(folder, run_dir, "checkpoints");
+    bool may = presence_list(folder, &names, &n, NULL) != ST_OK;
+    while (!may && n--) {
+        runs_path(manifest, runs_path(step, folder, names[n]), "MANIFEST.json");
+        may = !strncmp(names[n], STEP_PREFIX, strlen(STEP_PREFIX)) &&
+              presence_may_exist(manifest);
+    }
+    /* A link may lead to a disk that is not mounted. */
+    if (!names) may |= lstat(folder, &(struct stat){0}) == 0;
+    mem_free(names);
+    return may;
+}
+
+bool stored_run_is_whole(const char *run)
+{
+    char *path = NULL;
+    struct error why;
+    const enum status st = ckpt_resolve(run, NULL, NULL, &path, &why);
+    mem_free(path);
+    return st != ST_NOINPUT && st != ST_DATA;
+}
+
+bool stored_run_leaves_only_rows_to_verify(const char *run)
+{
+    char *path = NULL;
+    struct ckpt *c = NULL;
+    struct error why;
+    const bool does = ckpt_resolve_to_load(run, NULL, NULL, &path, &why) == ST_OK &&
+                      ckpt_open_to_load(path, &c, &why) == ST_OK &&
+                      ckpt_read_state(c, &why) == ST_OK && !ckpt_last_erasure(c).mark &&
+                      !ckpt_find_state(c, CATALOGUE_ARRAY) &&
+                      ckpt_check_attached(c, &why) == ST_OK;
+    ckpt_close(c);
+    mem_free(path);
+    return does;
+}
+
+bool stored_run_has_erased_ids(const char *run)
+{
+    char *path = NULL;
+    struct ckpt *c = NULL;
+    struct error why;
+    const bool has = stored_run_may_have_checkpoint(run) &&
+                     ckpt_resolve(run, NULL, NULL, &path, &why) == ST_OK &&
+                     ckpt_open_to_load(path, &c, &why) == ST_OK &&
+                     ckpt_read_state(c, &why) == ST_OK && ckpt_erased_ids(c).n;
+    ckpt_close(c);
+    mem_free(path);
+    return has;
+}

@@ -1,0 +1,16 @@
+/* What the checkpoints in the folder of one run of `mtps retrain` say about it. */
+#ifndef MTPS_CLI_RETRAIN_STORED_RUN_H
+#define MTPS_CLI_RETRAIN_STORED_RUN_H
+
+#include <stdbool.h>
+
+/* False only if the run is known to have no checkpoint. */
+bool stored_run_may_have_checkpoint(const char *run_dir);
+/* Whether it has a usable checkpoint. The training reports any other failure, which may pass. */
+bool stored_run_is_whole(const char *run);
+/* Whether all but the embedding rows of a run are whole. A run that may be exported again for a removal (reissue.h)
+ * does not count, because that also happens after a night that has loaded nothing. */
+bool stored_run_leaves_only_rows_to_verify(const char *run);
+bool stored_run_has_erased_ids(const char *run);
+
+#endif
