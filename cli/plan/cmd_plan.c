@@ -462,6 +462,9 @@ static enum status advise_more_memory(const struct planner *p, struct host_advic
     printf(
         "advice            the model does not fit on any number of hosts of %zu GiB: with --hosts %zu, a host needs %s of memory\n",
         a->memory, choice.hosts, estimate_size_text(m.limit, size));
+    if (m.host == m.phases[JOB_PREPARING] && p->settings->data.n_counters)
+        puts(
+            "advice            that peak comes from preparing the counters, which a lower data.join_memory shrinks");
     return ST_OK;
 }
 

@@ -12,11 +12,12 @@
 
 enum {
     MIB = 1 << 20,
-    /* Measured in jobs with almost no data: a process before its model, what MPI adds, what HDF5 and the
-     * small buffers of a training add, and a thread that parses. */
+    /* Measured in jobs with almost no data: a process before its model, what MPI adds, the small buffers
+     * of a training, those of a rank that writes checkpoints, and a thread that parses. */
     PROCESS_BYTES = 2 * MIB,
-    MPI_BYTES = 3 * MIB,
-    TRAINING_BYTES = 4 * MIB,
+    MPI_BYTES = 4 * MIB,
+    TRAINING_BYTES = 3 * MIB,
+    WRITER_BYTES = 4 * MIB,
     PARSER_BYTES = 3 * MIB,
     /* A limit also counts the programs' code, the launcher, page tables and sockets. */
     HOST_MARGIN = 128 * MIB,
@@ -53,6 +54,19 @@ static uint64_t served_dense_bytes(const struct session *s)
     return dense_bytes(s) + more * model_n_params(s->model);
 }
 
+static uint64_t writer_bytes(const struct job_sizes *z)
+{
+    return smaller(MIB + z->e->file, WRITER_BYTES);
+}
+
+/* The buffers that stay at the leader after a transfer between hosts. */
+static uint64_t transfer_bytes(const struct job_sizes *z)
+{
+    const struct memory_layout *l = z->layout;
+    if (l->own_workers == l->workers && l->own_servers == l->servers) return 0;
+    return smaller(dense_bytes(z->e->session) + z->step.stale, TRANSFER_BYTES);
+}
+
 /* A server has a shard for each thread that a step has work for. */
 static size_t count_shards(const struct session *s, const struct memory_layout *l)
 {
@@ -74,8 +88,8 @@ static void fill_server(const struct job_sizes *z, const struct table_bytes *tab
         smaller(count_shards(z->e->session, l) * MEM_HUGE_PAGE, rows / 2);
     const uint64_t process = l->is_one_process ? 0 : PROCESS_BYTES;
     out[JOB_PREPARING] = process;
-    out[JOB_LOADING] =
-        process + rows + unused + served_dense_bytes(z->e->session) / l->servers;
+    out[JOB_LOADING] = process + writer_bytes(z) + transfer_bytes(z) / TRANSFER_WINDOW +
+                       rows + unused + served_dense_bytes(z->e->session) / l->servers;
     out[JOB_STEPS] = out[JOB_FINAL_SCORES] = out[JOB_LOADING] + z->step.server_messages +
                                              z->step.relay / larger(l->own_servers, 1);
     out[JOB_SAVING] = out[JOB_VALIDATION] =
@@ -117,9 +131,8 @@ static void fill_leader(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     out[JOB_SAVING] += larger(copy, z->step.stale + scoring->sample);
     out[JOB_VALIDATION] += copy;
     out[JOB_FINAL_SCORES] += larger(alone, scoring->test) - scoring->test;
-    if (l->own_workers == l->workers && l->own_servers == l->servers) return;
     for (size_t p = JOB_LOADING; p < JOB_PHASES; p++)
-        out[p] += smaller(dense + z->step.stale, TRANSFER_BYTES);
+        out[p] += writer_bytes(z) + transfer_bytes(z);
 }
 
 /* ---- a host ---- */

@@ -29,7 +29,8 @@ struct scoring_sizes {
 static uint64_t activation_bytes(const struct model *m, bool watches)
 {
     const uint64_t first_layer = m->n_x + (watches ? 2 : 1) * model_layer1_width(m);
-    return THREAD_BYTES + level_chunk_bytes(&m->net, watches, NET_CHUNK) +
+    const uint64_t chunk = level_chunk_bytes(&m->net, watches, NET_CHUNK);
+    return THREAD_BYTES + chunk + (watches ? step_memory_rounding(chunk) : 0) +
            NET_CHUNK * first_layer * sizeof(float);
 }
 

@@ -9,6 +9,7 @@
 #include "data/prepared/stream/ahead.h"
 #include "model/chunk_bytes.h"
 #include "model/train/waves.h"
+#include "model/train/work.h"
 #include "worker/step/dense_sums.h"
 #include "worker/step/staleness.h"
 #include "worker/step/useful_threads.h"
@@ -96,6 +97,40 @@ static uint64_t batches_bytes(const struct step_sizes *z, uint64_t example,
     return batch * (z->lanes * steps + smaller(threads, z->lanes * steps));
 }
 
+uint64_t step_memory_rounding(uint64_t bytes)
+{
+    return larger((bytes + MEM_HUGE_PAGE / 2) / MEM_HUGE_PAGE * MEM_HUGE_PAGE, bytes) -
+           bytes;
+}
+
+/* What huge pages add to a group's weights, each matrix of which is packed for both directions. */
+static uint64_t rounding_of_weights(const struct net *net)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < net->n_blocks; i++)
+        bytes +=
+            step_memory_rounding(net->blocks[i].in * net->blocks[i].n * sizeof(float));
+    for (size_t u = 0; u < net->n_units; u++)
+        for (size_t i = 1; i < net->units[u].n_layers; i++) {
+            const struct net_layer *l = &net->layers[net->units[u].first + i];
+            bytes += step_memory_rounding(l->in * l->out * sizeof(float));
+        }
+    for (size_t i = 0; i < net->n_matrices; i++)
+        bytes += step_memory_rounding(net->matrices[i].in * net->matrices[i].out *
+                                      sizeof(float));
+    return 2 * bytes;
+}
+
+/* waves_bytes() counts all weights as packed, but those of projected inputs are not. */
+static uint64_t unpacked_bytes(const struct model *m)
+{
+    uint64_t rows = 0;
+    for (size_t i = 0; m->layer1 && i < m->n_inputs; i++)
+        if (m->inputs[i].project && m->x_offset[i] != NET_NONE)
+            rows += m->inputs[i].width;
+    return 2 * rows * model_layer1_width(m) * sizeof(float);
+}
+
 static enum status trainer_bytes(const struct step_sizes *z, uint64_t *out,
                                  struct error *err)
 {
@@ -118,7 +153,9 @@ static enum status trainer_bytes(const struct step_sizes *z, uint64_t *out,
     *out = window_rows(z) * example.stored + batches_bytes(z, example.batched, threads) +
            gradients * sizeof(float) +
            waves_bytes(s->model, &caps.caps, waves, threads, table_ids_negatives(s)) +
+           (waves.full + waves.rest) * rounding_of_weights(&s->model->net) +
            threads * level_chunk_bytes(&s->model->net, true, 0);
+    *out -= (waves.full + waves.rest) * unpacked_bytes(s->model);
     if (z->lanes > 1)
         *out += z->own.floats * sizeof(float) +
                 (z->stale.rows + STREAM_SLOTS) * z->lanes * z->lane.keys * MERGED_KEY;
@@ -131,7 +168,8 @@ static enum status trainer_bytes(const struct step_sizes *z, uint64_t *out,
 /* The bytes between one sender and all servers in a step. */
 struct exchange_bytes {
     uint64_t push, answer;
-    uint64_t widened; /* the gradients of a push as floats, if they travel as bf16 */
+    uint64_t
+        widened; /* the gradients of its embedding rows as floats, if they travel as bf16 */
 };
 
 static struct exchange_bytes exchange_of(const struct step_sizes *z,
@@ -141,7 +179,7 @@ static struct exchange_bytes exchange_of(const struct step_sizes *z,
     const uint64_t gradients = rows.floats + parts * z->params;
     return (struct exchange_bytes){.push = rows.keys * WIRE_KEY_BYTES + width * gradients,
                                    .answer = width * (rows.floats + z->params),
-                                   .widened = z->bf16 ? gradients * sizeof(float) : 0};
+                                   .widened = z->bf16 ? rows.floats * sizeof(float) : 0};
 }
 
 /* The shared memory between two ranks of a host. With staleness, each direction has two buffers. */
@@ -191,7 +229,7 @@ static void add_messages(const struct step_sizes *z, struct step_memory *out)
         (senders * x.widened + remote * remote_bytes(z, x.answer, x.push)) / l->servers;
     out->worker_messages += relays ? shared_bytes(z, own, 1) : sender_bytes(z, own);
     if (relays)
-        out->relay = sender_bytes(z, x) +
+        out->relay = sender_bytes(z, x) + x.push * (l->servers - 1) / l->servers +
                      l->own_workers * (own.widened + z->own.floats * sizeof(float)) +
                      ((1 + z->deal.parts) * z->params + 2 * sent.floats) * sizeof(float);
 }

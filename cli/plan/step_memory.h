@@ -19,6 +19,9 @@ enum status step_memory(const struct session *s, const struct table_ids *ids,
                         const struct memory_layout *layout, struct step_memory *out,
                         struct error *err) MUST_USE;
 
+/* The bytes that huge pages add to a block from mem_hot(). */
+uint64_t step_memory_rounding(uint64_t bytes);
+
 /* The bytes of an example in memory (data/prepared/read/store.h), and in a batch. */
 struct example_bytes {
     uint64_t stored, batched;

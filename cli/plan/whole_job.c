@@ -311,6 +311,9 @@ void whole_job_print(const struct whole_job *w)
              duration_text(w->serial_s, time));
     print_phase("preparing", w->prepare_s,
                 w->was_cached ? ", since data.cache already has the data" : remark);
+    if (w->was_cached)
+        puts(
+            "                  (preparing it again may need more memory than this plan shows)");
     if (w->pretrain.steps) print_phase("pretraining", w->pretrain_s, "");
     if (w->holdout.steps)
         print_phase("first training", w->holdout_s, " for data.holdout");
