@@ -24,6 +24,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
+#include "worker/hot/hot_source.h"
 #include "worker/resume_changes.h"
 #include "worker/vectors/fill.h"
 
@@ -162,17 +163,30 @@ static enum status read_facts(const struct settings *then, const struct settings
     return ST_OK;
 }
 
+static void warn_of_ignored_source(const char *from)
+{
+    log_line(
+        LOG_WARN, "train",
+        "hot_start.from is ignored, because the run resumes from its own checkpoint; "
+        "add --fresh to start from %s",
+        from);
+}
+
+/* Two paths may be one place only because a link has changed since the run began. */
+static void warn_of_changed_link(const struct settings *then, const struct settings *now)
+{
+    const char *had = then->hot_start.from, *wanted = now->hot_start.from;
+    if (had && wanted && !now->split_by && strcmp(had, wanted) != 0 &&
+        file_is_same(had, wanted) && hot_source_has_changed(now->run_dir, wanted))
+        warn_of_ignored_source(wanted);
+}
+
 static void warn_of_hot_start(const struct hot_start_cfg *had,
                               const struct hot_start_cfg *wanted, const char *diff,
                               size_t n)
 {
     const bool has_other_source = wanted->from && !same_place(wanted->from, had->from);
-    if (has_other_source)
-        log_line(
-            LOG_WARN, "train",
-            "hot_start.from is ignored, because the run resumes from its own checkpoint; "
-            "add --fresh to start from %s",
-            wanted->from);
+    if (has_other_source) warn_of_ignored_source(wanted->from);
     if (has_other_source && n == 1) return;
     log_line(LOG_WARN, "train",
              "the run keeps the start that it had, so this change has no effect: %s; "
@@ -246,6 +260,8 @@ enum status resume_check_settings(struct settings *now, const char *path,
     }
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
+    /* A finished run checks its source later, with its other inputs. */
+    if (st == ST_OK && !out->is_finished) warn_of_changed_link(then, now);
     if (st == ST_OK) st = keep_hot_start(then, now, ckpt_meta(ckpt)->config, err);
     mem_free(diff);
     settings_destroy(then);

@@ -10,6 +10,7 @@
 #include "common/config/print/diff.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
+#include "worker/hot/hot_source.h"
 
 /* The run that --hot has started it from, or NULL. */
 static const char *source_of(const struct settings *then, const struct retrain_config *c)
@@ -23,15 +24,24 @@ struct differences {
     size_t in_path_text; /* these include the paths that are only spelt differently */
 };
 
+static bool is_respelt(const char *had, const char *wanted)
+{
+    return had && wanted && strcmp(had, wanted) != 0 && same_place(had, wanted);
+}
+
 static enum status count_other_paths(const struct settings *then,
-                                     const struct settings *now, size_t *n,
+                                     const struct settings *now, struct differences *out,
                                      struct error *err)
 {
-    const char *had = then->hot_start.from, *wanted = now->hot_start.from;
+    const char *source = now->hot_start.from;
     char *text;
-    TRY(settings_diff_part(then, now, DIFF_FILES, &text, n, err));
+    TRY(settings_diff_part(then, now, DIFF_FILES, &text, &out->in_path_text, err));
     mem_free(text);
-    *n += had && wanted && strcmp(had, wanted) != 0;
+    out->in_path_text += is_respelt(then->data.cache, now->data.cache);
+    if (!is_respelt(then->hot_start.from, source)) return ST_OK;
+    out->in_path_text++;
+    /* The stored path may be a link that led to another model when the run began. */
+    out->in_outcome += hot_source_has_changed(now->run_dir, source);
     return ST_OK;
 }
 
@@ -51,7 +61,7 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     if (st == ST_OK) st = shape_set(now, shape_resumed(now, shape_of(then)), err);
     if (st == ST_OK)
         st = settings_diff_part(then, now, DIFF_OUTCOME, &text, &out->in_outcome, err);
-    if (st == ST_OK) st = count_other_paths(then, now, &out->in_path_text, err);
+    if (st == ST_OK) st = count_other_paths(then, now, out, err);
     if (st == ST_OK) st = auto_weight_keep(now, then, &kept, err);
     out->in_outcome += kept && auto_weight_is_known_to(meta->build);
     mem_free(text);

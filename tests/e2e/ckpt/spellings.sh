@@ -21,6 +21,8 @@ for place in pub/ link "$PWD/pub"; do
 done
 run night pub
 same "  and with the log's first spelling" "unchanged 1" "$(outcome)"
+run night pub --set data.train.files=log/ --set data.cache=./runs/cache/
+same "  and with another one of the cache" "unchanged 1" "$(outcome)"
 day 3 500 >log/3.csv && day 4 300 >test.csv
 expect_exit 0 "a night from another folder" env -C elsewhere "$MTPS" retrain -q ../job.yaml --hot --force \
     --runs ../runs --test ../test.csv --publish ../pub --set data.train.files=../log
@@ -32,6 +34,15 @@ expect_exit 0 "a run" train --run-dir base --set data.eval_counters=continued --
 expect_exit 75 "a hot start is stopped" train --run-dir hot --set hot_start.from=base --until 2
 expect_exit 0 "  and resumes" train --run-dir hot --set hot_start.from=./base/
 same "  without a word about its source" 0 "$(grep -c hot_start.from "$err")"
+
+ln -s base latest
+expect_exit 75 "a hot start from a link is stopped" train --run-dir linked --set hot_start.from=latest --until 2
+expect_exit 0 "a night starts from that link" night third --runs nights --set hot_start.from=latest
+ln -sfn hot latest
+expect_exit 0 "the link's new target is another source" train --run-dir linked --set hot_start.from=hot
+check "  which a resume cannot use" grep -q 'hot_start.from is ignored' "$err"
+run night third --runs nights --set hot_start.from=hot
+same "  and which makes another night" run-2 "$(readlink nights/current)"
 
 touch -d '1 hour ago' log/*
 follow=(--run-dir job --follow --set follow.stop_when_idle=0)
