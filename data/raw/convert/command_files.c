@@ -208,7 +208,7 @@ static void warn(const struct source_cfg *source, const char *path)
     read_warn(
         (struct read_warning){.subject = path},
         "%s has changed, but the cached output of the command that names it is still used; "
-        "a model that has learnt those rows needs --fresh; "
+        "a model that has learnt those rows needs --fresh, or one `mtps retrain` without --hot; "
         "to convert the files again, first run: mtps data cache clean --dir %s",
         path, cache.failed ? source->cache : cache.text);
     read_warnings_collect(collection);
