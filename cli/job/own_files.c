@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/job/moved_objects.h"
 #include "cli/job/run_files.h"
 #include "common/config/print/diff.h"
 #include "common/store/earlier_run.h"
@@ -281,6 +282,7 @@ static enum status accept_moved(const struct search *s, struct error *err)
     TRY(st);
     log_line(LOG_INFO, "data",
              "the run's files have moved, and it goes on with their new paths");
+    moved_objects_warn(&s->files, s->spec->stale.advice);
     warn_of_new(s);
     return ST_OK;
 }

@@ -3,3 +3,4 @@ mtps_e2e(objects_follow with_store ARGS follow.py COST 60 EXTENDED "it needs an 
 mtps_e2e(objects_remotes with_rclone ARGS remotes.py COST 10 EXTENDED "it needs rclone")
 mtps_e2e(objects_refusals with_rclone ARGS refusals.py COST 30 EXTENDED "it needs rclone")
 mtps_e2e(objects_transfers with_rclone ARGS transfers.py COST 20 EXTENDED "it needs rclone")
+mtps_e2e(objects_moved with_store ARGS moved.py COST 5 EXTENDED "it needs rclone")

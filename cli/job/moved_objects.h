@@ -1,0 +1,14 @@
+/* Tells a run's moved objects from others of the same size and second.
+ *
+ * A checkpoint's digest has only these two of a Parquet file or a side table that has no checksum. So training files
+ * are compared with their recorded samples, and the others with the objects at their former addresses. */
+#ifndef MTPS_CLI_JOB_MOVED_OBJECTS_H
+#define MTPS_CLI_JOB_MOVED_OBJECTS_H
+
+#include "cli/job/run_files.h"
+
+/* Warns of the first such object that is not the run's. `advice` says how to train a finished run again, and is NULL
+ * for a run that resumes. */
+void moved_objects_warn(const struct run_files *f, const char *advice);
+
+#endif
