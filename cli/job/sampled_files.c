@@ -8,6 +8,7 @@
 #include "common/base/os/address.h"
 #include "common/store/run_log.h"
 #include "data/prepared/identity/log_file.h"
+#include "data/raw/convert/raw_convert.h"
 #include "data/raw/raw.h"
 
 /* Stores give times in whole seconds, and the clocks of hosts differ a little. */
@@ -105,7 +106,8 @@ static bool may_have_rows(const struct run_files *f, const struct run_file *file
     struct raw *reader;
     const struct raw_row *row;
     struct error ignored;
-    if (data.train.command.n) return true;
+    if (data.train.command.n && !raw_convert_is_cached(&data.train, file->path))
+        return true;
     log_file_pattern(file->path, pattern);
     data.train.files = (struct list_cfg){.v = patterns, .n = 1};
     data.n_joins = data.n_counters = 0;

@@ -1,9 +1,8 @@
 #include "cli/job/stale_inputs.h"
 
-#include <string.h>
-
 #include "cli/job/sampled_files.h"
 #include "common/base/log.h"
+#include "common/base/os/same_place.h"
 #include "common/remote/remote.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "worker/hot/hot_source.h"
@@ -18,13 +17,10 @@ static bool open_files(const struct settings *s, struct run_files *out)
 {
     struct ckpt *ckpt = NULL;
     struct error ignored;
-    char *path = NULL;
     *out = (struct run_files){0};
-    enum status st = ckpt_peek(s->run_dir, &path, &ignored);
-    if (st == ST_OK) st = ckpt_open(path, false, &ckpt, &ignored);
+    enum status st = ckpt_peek_state(s->run_dir, &ckpt, &ignored);
     if (st == ST_OK) st = run_files_open(s, ckpt, out, &ignored);
     ckpt_close(ckpt);
-    mem_free(path);
     return st == ST_OK;
 }
 
@@ -50,11 +46,11 @@ static bool warn_of_pretraining(const struct settings *s, const char *advice)
     return has_changed;
 }
 
-/* A source under another path has its own warning (worker/resume.h). */
+/* A source in another place has its own warning (worker/resume.h). */
 static bool warn_of_source(const struct run_files *run, struct stale_check check)
 {
     const char *from = run->then->hot_start.from, *run_dir = run->now->run_dir;
-    if (!check.source || !from || strcmp(check.source, from) != 0) return false;
+    if (!from || !same_place(check.source, from)) return false;
     if (!hot_source_has_changed(run_dir, from)) return false;
     log_line(
         LOG_WARN, "train",

@@ -615,7 +615,7 @@ static bool has_other_source(const struct run_series *r)
     const char *slash = strrchr(from, '/');
     snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
     const bool began_hot =
-        file_is_same(path, r->options->runs) && strcmp(from, r->own_source) != 0;
+        file_is_same(path, r->options->runs) && !same_place(from, r->own_source);
     const bool is_same =
         is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
     settings_destroy(then);

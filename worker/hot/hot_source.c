@@ -69,14 +69,13 @@ static bool lacks_erasure(const char *path)
 {
     struct ckpt *c;
     struct error ignored;
-    if (ckpt_open(path, false, &c, &ignored) != ST_OK) return false;
-    const bool lacks =
-        ckpt_read_state(c, &ignored) == ST_OK && !ckpt_last_erasure(c).mark;
+    if (ckpt_peek_state(path, &c, &ignored) != ST_OK) return false;
+    const bool lacks = !ckpt_last_erasure(c).mark;
     ckpt_close(c);
     return lacks;
 }
 
-/* Whether a hot start would load another model today. This opens the checkpoint, and fetches one at an address. */
+/* Whether a hot start would load another model today. It would skip a damaged or rolled back checkpoint. */
 static bool would_load_other(const json_t *plan, const char *from)
 {
     char *path;
@@ -116,11 +115,13 @@ static bool has_changed(const json_t *plan, const char *run_dir, const char *fro
     const bool is_same = likeness == SAME_MODEL || is_own_checkpoint(run_dir, path);
     mem_free(path);
     if (is_same) return false;
-    /* A download may take minutes, so it is left for plans that cannot tell an erasure from a new run. */
-    if (address_is(from) &&
-        (likeness == OTHER_MODEL || json_object_get(plan, "run_uuid")))
-        return likeness == OTHER_MODEL;
-    return would_load_other(plan, from);
+    if (likeness == SAME_IF_ERASED) {
+        /* A state may be large, so it is fetched only if the plan cannot tell one run from another. */
+        if (address_is(from) && json_object_get(plan, "run_uuid")) return false;
+        if (!lacks_erasure(from)) return false;
+    }
+    /* A download of the weights may take minutes. */
+    return address_is(from) || would_load_other(plan, from);
 }
 
 bool hot_source_has_changed(const char *run_dir, const char *from)

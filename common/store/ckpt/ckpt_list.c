@@ -16,6 +16,7 @@
 #include "common/base/os/unique.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt_attach.h"
+#include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/history.h"
 #include "common/store/mirror/fetch.h"
 
@@ -204,6 +205,14 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
     return st;
 }
 
+/* best.json is in the folder of checkpoints, or else in the run directory. */
+static enum status find_best(const char *run, const char *dir, char **path, struct error *err)
+{
+    *path = NULL;
+    TRY(read_best(dir, dir, path, err));
+    return *path || !strcmp(run, dir) ? ST_OK : read_best(run, dir, path, err);
+}
+
 /* *out stays NULL when the checkpoint is damaged or missing. */
 static enum status open_best(const char *path, const struct search *how, struct ckpt **out,
                              struct error *err)
@@ -238,8 +247,7 @@ static enum status find_in(const char *run, const char *dir, const struct search
                            struct ckpt **newest, struct error *err)
 {
     char *best = NULL;
-    TRY(read_best(dir, dir, &best, err));
-    if (!best && strcmp(run, dir)) TRY(read_best(run, dir, &best, err));
+    TRY(find_best(run, dir, &best, err));
     enum status st = best ? open_best(best, how, newest, err) : ST_OK;
     mem_free(best);
     if (st != ST_OK || *newest) return st;
@@ -354,6 +362,46 @@ enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char
     if (!named) return ST_OK;
     enum status st = ckpt_open(named, true, out, err);
     mem_free(named);
+    return st;
+}
+
+/* ---- peeking ---- */
+
+/* The first checkpoint that find_in() would try, of those that exist. */
+static enum status first_choice(const char *run, const char *dir, char **out, struct error *err)
+{
+    struct listing l;
+    TRY(find_best(run, dir, out, err));
+    if (*out && presence_may_be_dir(*out)) return ST_OK;
+    mem_free(*out);
+    *out = NULL;
+    TRY(list_steps(dir, &l, err));
+    const enum status st = l.n ? join(dir, l.v[0].name, out, err) : refuse_folder(run, dir, err);
+    listing_close(&l);
+    return st;
+}
+
+static enum status peek(const char *path, enum fetch_scope scope, char **out, struct error *err)
+{
+    char local[PATH_MAX], inner[CKPT_PATH];
+    TRY(fetch_for_reading(path, scope, local, err));
+    TRY(manifest_path(local, "checkpoints", inner, sizeof inner, err));
+    if (!ckpt_is(local)) return first_choice(local, presence_may_be_dir(inner) ? inner : local, out, err);
+    *out = mem_strdup(local);
+    return *out ? ST_OK : mem_error(err, path, strlen(local));
+}
+
+enum status ckpt_peek(const char *path, char **out, struct error *err)
+{
+    return peek(path, FETCH_MANIFEST, out, err);
+}
+
+enum status ckpt_peek_state(const char *path, struct ckpt **out, struct error *err)
+{
+    char *folder = NULL;
+    TRY(peek(path, FETCH_STATE, &folder, err));
+    const enum status st = ckpt_open_state(folder, out, err);
+    mem_free(folder);
     return st;
 }
 

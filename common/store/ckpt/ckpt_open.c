@@ -6,6 +6,7 @@
 #include "common/store/ckpt/ckpt_arrays.h"
 #include "common/store/ckpt/ckpt_copies.h"
 #include "common/store/ckpt/ckpt_internal.h"
+#include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/ckpt/ckpt_team.h"
 
 #include <inttypes.h>
@@ -13,8 +14,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Which sparse files are hashed when a folder is opened. Small ones take a few milliseconds. */
-enum hashes { HASH_NONE, HASH_SMALL, HASH_ALL };
+/* Which sparse files are hashed when a folder is opened. Small ones take a few milliseconds.
+ * With STATE_ONLY, no file but the state needs to exist. */
+enum hashes { STATE_ONLY, HASH_NONE, HASH_SMALL, HASH_ALL };
 enum { SMALL_BYTES = 8 << 20 }; /* of all sparse files of the folder */
 
 struct array_list {
@@ -85,6 +87,7 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     TRY(check_name(c, err));
     c->files = ckpt_files_new(c->m.n_sparse);
     if (!c->files) return mem_error(err, c->path, c->m.n_sparse);
+    if (hashes == STATE_ONLY) return compare_hash(c, 0, c->m.n_sparse + 1, err);
     /* All sizes first: they cost nothing. */
     for (size_t i = 0; i < c->m.n_files; i++)
         TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
@@ -195,6 +198,18 @@ enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct e
 enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err)
 {
     return open_chain(path, HASH_SMALL, out, err);
+}
+
+enum status ckpt_open_state(const char *folder, struct ckpt **out, struct error *err)
+{
+    struct ckpt *c;
+    TRY(open_one(folder, STATE_ONLY, &c, err));
+    const enum status st = ckpt_read_state(c, err);
+    if (st == ST_OK)
+        *out = c;
+    else
+        ckpt_close(c);
+    return st;
 }
 
 struct ckpt *ckpt_below(struct ckpt *c)

@@ -198,7 +198,8 @@ static enum status fetch_chosen(const struct fetch *f, struct error *err)
     }
 }
 
-static enum status fetch_manifest(const struct fetch *f, struct error *err)
+static enum status fetch_without_weights(const struct fetch *f, enum fetch_scope scope,
+                                         struct error *err)
 {
     char path[128];
     struct checkpoint_name name = f->named;
@@ -209,7 +210,9 @@ static enum status fetch_manifest(const struct fetch *f, struct error *err)
     for (size_t i = f->files.n; !*name.text && i--;)
         name = mirror_file_checkpoint(&f->files.v[i]);
     snprintf(path, sizeof path, MIRROR_CHECKPOINTS "%s/" MANIFEST_NAME, name.text);
-    return fetch_under(f, path, false, err);
+    TRY(fetch_under(f, path, false, err));
+    snprintf(path, sizeof path, MIRROR_CHECKPOINTS "%s/train_state.h5", name.text);
+    return scope == FETCH_STATE ? fetch_under(f, path, false, err) : ST_OK;
 }
 
 static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope,
@@ -222,7 +225,8 @@ static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope,
                           "name the address of a job's checkpoint.mirror, or of an "
                           "uploaded run directory or checkpoint");
     }
-    if (scope == FETCH_MANIFEST) return fetch_manifest(f, err);
+    if (scope == FETCH_MANIFEST || scope == FETCH_STATE)
+        return fetch_without_weights(f, scope, err);
     log_line(LOG_INFO, "ckpt", "fetching from %s to %s", f->root, f->folder);
     TRY(transfer_prune(f->folder, &none, err));
     TRY(fetch_under(f, JOURNAL_FOLDER "/", false, err));

@@ -14,7 +14,8 @@
 enum fetch_scope {
     FETCH_CHOSEN, /* the checkpoint that ckpt_resolve() would choose, with its bases */
     FETCH_ALL,
-    FETCH_MANIFEST /* only the manifest of the best checkpoint, or else of the newest */
+    FETCH_MANIFEST, /* only the manifest of the best checkpoint, or else of the newest */
+    FETCH_STATE     /* that manifest and its train_state.h5 */
 };
 
 /* Makes `folder` a run directory with these checkpoints and the journal. `out` is the path that

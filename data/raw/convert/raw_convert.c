@@ -387,16 +387,22 @@ static bool find_cached(const struct source_cfg *source, struct conversion *m,
     return found;
 }
 
+static void name_entry(const struct source_cfg *source, const struct source_hash *key,
+                       struct conversion *m, char info_path[PATH_MAX])
+{
+    snprintf(m->path, sizeof m->path, "%s/%016" PRIx64 "%016" PRIx64 ".rows",
+             source->cache, key->a, key->b);
+    snprintf(info_path, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache,
+             key->a, key->b);
+}
+
 static enum status convert_to_cache(const struct source_cfg *source, enum input_kind kind,
                                     const char *file, const struct source_hash *key,
                                     struct conversion *m, struct error *err)
 {
-    char info_path[PATH_MAX + 64];
+    char info_path[PATH_MAX];
     struct atomic_file text;
-    snprintf(m->path, sizeof m->path, "%s/%016" PRIx64 "%016" PRIx64 ".rows",
-             source->cache, key->a, key->b);
-    snprintf(info_path, sizeof info_path, "%s/%016" PRIx64 "%016" PRIx64 ".known",
-             source->cache, key->a, key->b);
+    name_entry(source, key, m, info_path);
     if (find_cached(source, m, info_path)) return ST_OK;
     /* Once per process: a source may have thousands of files, and a sweep lists all. */
     static atomic_flag swept = ATOMIC_FLAG_INIT;
@@ -492,6 +498,21 @@ enum status raw_convert_path(const struct raw_form *form, const char *file,
     TRY(raw_convert_find(form, file, &converted, err));
     *path = converted ? converted->path : file;
     return ST_OK;
+}
+
+bool raw_convert_is_cached(const struct source_cfg *source, const char *file)
+{
+    struct source_hash key;
+    struct conversion m;
+    char info_path[PATH_MAX];
+    source = origin_of(source);
+    if (!source->cache || !cache_key(source, kind_of(source, file), file, &key))
+        return false;
+    name_entry(source, &key, &m, info_path);
+    pthread_mutex_lock(&lock);
+    const bool is_cached = find_cached(source, &m, info_path);
+    pthread_mutex_unlock(&lock);
+    return is_cached;
 }
 
 void raw_convert_hold(struct raw_convert_hold *h, const char *file)

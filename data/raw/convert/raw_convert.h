@@ -45,6 +45,8 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
 /* Gives the path from which the file's text is read, after converting it if need be. */
 enum status raw_convert_path(const struct raw_form *form, const char *file,
                              const char **path, struct error *err) MUST_USE;
+/* Whether data.cache has the file's text, so that reading the file runs no command. */
+bool raw_convert_is_cached(const struct source_cfg *source, const char *file);
 
 /* For a process that reads ever new files: their text is forgotten when the last hold on a file is
  * released. A zeroed hold is released. */

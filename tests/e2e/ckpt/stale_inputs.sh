@@ -58,6 +58,7 @@ is_quiet "nor does a new training with the same bits" "${hot[@]}"
 clicks 4 1000 >old.csv
 run "${base[@]}"
 warns "hot_start.from: base" "a source with other rows but as many steps is named" "${older[@]}"
+warns "hot_start.from: base" "  under any spelling" "${older[@]}" --set hot_start.from=./base/
 is_quiet "  unless the command leaves it out" "${train[@]}" --run-dir older
 warns "hot_start.from: base" "  by retrain too" "${night[@]}"
 follow_advice
@@ -82,7 +83,12 @@ if have rclone; then
     run "${remote[@]}"
     run mtps forget base --id item=5
     is_quiet "an erasure at an address makes no other model" "${remote[@]}"
+    cp -r remote older-remote
+    sed -i -E '/^ "(run_uuid|digest)"/d' older-remote/hot_start.json
+    is_quiet "  also for a plan of release 0.12.0" "${remote[@]}" --run-dir older-remote
     run "${base[@]}" --seed 2
+    rm base/checkpoints/step-*/{dense,sparse-*}.h5
+    warns "rclone://store/base" "  which needs no weights to see a new model" "${remote[@]}" --run-dir older-remote
     rm base/checkpoints/step-*/*.h5
     warns "rclone://store/base" "the manifest alone shows a new model there" "${remote[@]}"
 fi
@@ -96,7 +102,14 @@ pretrained=("${train[@]}" --run-dir pretrained --set 'pretrain={data: early, lab
 run "${pretrained[@]}"
 touch early/*
 is_quiet "new times are no change, also of a file without rows" "${pretrained[@]}"
+converted=("${pretrained[@]}" --run-dir converted
+    --set "pretrain.data={files: early, command: [sh, -c, 'echo >>calls; cat \$0', '{file}']}")
+run "${converted[@]}"
+touch early/*
+is_quiet "  also behind a converter" "${converted[@]}"
 clicks 7 300 >early/4.csv
+warns "pretrain.data: early/4.csv" "  whose new file is named" "${converted[@]}"
+same "  but not converted" 3 "$(wc -l <calls)"
 warns "pretrain.data: early/4.csv" "a new file of a pretraining is named" "${pretrained[@]}"
 rm early/4.csv
 clicks 6 300 >early/3.csv
