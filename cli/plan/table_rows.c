@@ -54,7 +54,8 @@ static void add_loaded(const struct counting *c, uint64_t key, struct loaded_row
     loaded->admitted += i != SET_NONE && c->ids->times[i] >= c->least_times;
 }
 
-/* Sets *most to the table that a run has with these rows, unless it is larger already. */
+/* Sets *most to the table that a run has with these rows, unless it is larger already. `waiting` counts the
+ * loaded ids without a row that the data lacks. */
 static void keep_larger(const struct counting *c, struct loaded_rows loaded,
                         uint64_t waiting, struct table_rows *most)
 {
@@ -73,6 +74,7 @@ struct stored_table {
     struct ckpt *ckpt;
     size_t place;
     uint64_t min_count, min_step;
+    bool is_earlier_run; /* its counts add to those of the data */
 };
 
 /* The place of the table whose name is `name` and then `ending`, or SIZE_MAX. */
@@ -111,8 +113,7 @@ static enum status read_stored(const struct counting *c, struct stored_table t,
     return ST_OK;
 }
 
-static void add_stored(const struct counting *c, struct stored_table t,
-                       struct table_rows *out)
+static struct loaded_rows count_stored(const struct counting *c, struct stored_table t)
 {
     struct loaded_rows loaded = {.all = ckpt_table_rows(t.ckpt, t.place)};
     struct error why;
@@ -121,10 +122,19 @@ static void add_stored(const struct counting *c, struct stored_table t,
             LOG_WARN, "plan",
             "this estimate may count ids of table %s twice, because its stored rows cannot be read: %s",
             c->name, why.text);
-    const size_t waiting =
-        find_stored(t.ckpt, ckpt_table(t.ckpt, t.place)->name, CKPT_WAITING);
-    keep_larger(c, loaded, waiting == SIZE_MAX ? 0 : ckpt_table_rows(t.ckpt, waiting),
-                out);
+    return loaded;
+}
+
+static void add_stored(const struct counting *c, struct stored_table t,
+                       struct table_rows *out)
+{
+    struct loaded_rows loaded = count_stored(c, t), waiting = {0};
+    t.place = find_stored(t.ckpt, ckpt_table(t.ckpt, t.place)->name, CKPT_WAITING);
+    t.min_count = 0;
+    if (t.place != SIZE_MAX) waiting = count_stored(c, t);
+    /* A waiting id that occurs again is taken to get its row. */
+    if (t.is_earlier_run) loaded.all += waiting.in_data - waiting.admitted;
+    keep_larger(c, loaded, waiting.all - waiting.in_data, out);
 }
 
 /* ---- all origins ---- */
@@ -152,7 +162,7 @@ static void add_checkpoints(const struct counting *c, const struct row_origins *
     add_stored(c,
                (struct stored_table){hot->ckpt, hot->targets[table].place,
                                      hot->settings->hot_start.rows.min_count,
-                                     hot->targets[table].min_step},
+                                     hot->targets[table].min_step, true},
                out);
 }
 
