@@ -176,11 +176,22 @@ void command_files_note(const struct source_cfg *source, struct buffer *note)
 
 /* ---- files that the command writes ---- */
 
-static bool has_stamp(const char *note, uint64_t stamp)
+/* Whether the last change of the file was one like chmod, which keeps the time of the contents. */
+static bool has_newer_attributes(const struct named_file *f)
 {
-    for (struct named_file f; next_line(&note, &f);)
-        if (f.stamp == stamp) return true;
-    return false;
+    struct found_file found;
+    if (!find(f, &found)) return false;
+    const struct source_guard state = source_guard_of(&found.info);
+    return state.changed_ns != state.modified_ns;
+}
+
+static bool is_written_since(const char *note, const struct named_file *now)
+{
+    for (struct named_file then; next_line(&note, &then);)
+        if (then.kind == now->kind && !strcmp(then.word, now->word))
+            return then.contents != now->contents ||
+                   (then.stamp != now->stamp && !has_newer_attributes(now));
+    return true;
 }
 
 void command_files_record_written(const struct source_cfg *source, const char *note)
@@ -190,7 +201,7 @@ void command_files_record_written(const struct source_cfg *source, const char *n
     command_files_note(source, &after);
     for (const char *at = after.text; at && next_line(&at, &f);) {
         char mark[PATH_MAX];
-        if (f.kind == ON_PATH || has_stamp(note, f.stamp)) continue;
+        if (f.kind == ON_PATH || !is_written_since(note, &f)) continue;
         name_mark(source, &f, mark);
         if (atomic_file_write(mark, "", 0, ATOMIC_SYNC_NONE, NULL) != ST_OK) break;
     }

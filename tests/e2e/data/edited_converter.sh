@@ -39,6 +39,7 @@ labels.sed sh, -c, 'sed -f "$RULES/labels.sed" $0'
 labels.sed sed, -flabels.sed
 all.sed sed, --file=my rules/all.sed
 all.sed sh, -c, 'sed -f "my rules/all.sed" $0'
+to-rows sh, -c, 'chmod +x bin/to-rows; bin/to-rows $0'
 to-rows sh, -c, 'to-rows $0'
 to-rows to-rows
 COMMANDS
