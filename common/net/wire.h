@@ -55,8 +55,8 @@ enum wire_kind {
     WIRE_STEP = 1,
     WIRE_ANSWER,
     WIRE_REPLY,
-    WIRE_PULL,      /* read-only: rows of keys, and when asked the dense weights that score */
-    WIRE_DENSE_GET, /* parameters and optimiser slots of this server's floats */
+    WIRE_PULL,      /* read-only: embedding rows of keys */
+    WIRE_DENSE_GET, /* parameters and optimiser slots, in pieces (ps/dense_pieces.c) */
     WIRE_DENSE_PUT, /* the same, and weight decay mask, counters */
     WIRE_LOAD,      /* rows of this server's buckets from a checkpoint: path, struct wire_load per
                        table or none, and per table the only keys to load or none */
