@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/store/earlier_run.h"
+#include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
 #include "worker/erase/erasure.h"
@@ -487,10 +488,29 @@ static void announce_change(const struct planning *p)
     c->rollback = p->stage->at.rollback;
 }
 
-/* Sets the text of the stage's configuration, which stays NULL if it is the user's. */
-static enum status take_config(struct stage *s, struct error *err)
+/* Gives the user's configuration the run's spelling of its files. The journal knows files by their
+ * paths, so under another spelling each would arrive again, as a copy of itself. */
+static enum status keep_spelling(struct stage *s, const struct settings *wanted,
+                                 struct error *err)
 {
-    if (s->start.config == USE_USER_CONFIG) return ST_OK;
+    const char *recorded = history_config(&s->history);
+    char *saved = NULL;
+    if (!recorded && !s->checkpoint) return ST_OK;
+    if (!recorded) TRY(checkpoint_config(s->checkpoint, &saved, err));
+    const enum status st =
+        present_paths_keep_spelling(recorded ? recorded : saved, wanted, &s->config, err);
+    mem_free(saved);
+    return st;
+}
+
+/* Sets the text of the stage's configuration, which stays NULL if it is the user's. */
+static enum status take_config(const struct planning *p, struct error *err)
+{
+    struct stage *s = p->stage;
+    if (s->start.config == USE_USER_CONFIG)
+        return p->facts.config == CONFIG_SAME
+                   ? keep_spelling(s, p->request->settings, err)
+                   : ST_OK;
     assert(s->checkpoint || s->start.config == USE_RECORDED_CONFIG);
     if (s->start.config == USE_CHECKPOINT_CONFIG)
         return checkpoint_config(s->checkpoint, &s->config, err);
@@ -528,7 +548,7 @@ enum status stage_plan(const struct follow_request *r, struct stage *out,
     if (st == ST_OK) st = check_refusal(&p, err);
     if (st == ST_OK) announce_change(&p);
     mem_free(p.differences.text);
-    return st == ST_OK ? take_config(out, err) : st;
+    return st == ST_OK ? take_config(&p, err) : st;
 }
 
 void stage_close(struct stage *s)

@@ -50,6 +50,21 @@ expect_exit 0 "a followed job" train "${follow[@]}"
 before=$(digest job)
 expect_exit 0 "  goes on with another spelling of its log" train "${follow[@]}" --set data.train.files=./log/
 same "  and learns nothing twice" "$before" "$(digest job)"
+same "  nor takes a file for a copy of itself" 0 "$(grep -c duplicate "$err")"
+day 4 500 >log/4.csv
+expect_exit 0 "it gets a new file" train "${follow[@]}" --set "data.train.files=$PWD/log" --set follow.settle=0
+run "$MTPS" passes list job
+same "  and its journal keeps one spelling" "$(echo log/*)" "$(grep -o '[^ ]*[.]csv' "$out" | xargs)"
+rm log/4.csv
+
+# Counters take the files of one delivery together, in the order of their rows' times.
+mkdir -p hours/1
+day 1 500 >hours/1/a.csv && day 1 400 >hours/1/b.csv && touch hours/1/_SUCCESS
+hourly() { train --follow --set follow.stop_when_idle=0 --set follow.pass_rows=200 --set "data.train.files=$1" "${@:2}"; }
+expect_exit 0 "a job learns a delivery" hourly hours --run-dir whole
+expect_exit 0 "another stops within it" hourly hours --run-dir halves --set train.max_steps=2
+expect_exit 0 "  and goes on with another spelling" hourly ./hours --run-dir halves
+same "  to the same model" "$(digest whole)" "$(digest halves)"
 
 scores() { "$MTPS" predict -q base test.csv -o - "$@" | checksum; }
 whole=$(scores)
