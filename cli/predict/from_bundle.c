@@ -1,14 +1,17 @@
 #include "cli/predict/from_bundle.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/job/scoring.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/scratch.h"
 #include "common/config/config.h"
 #include "common/math/funnel.h"
@@ -74,13 +77,22 @@ static bool has_version(const char *address)
     return found;
 }
 
+static bool has_unreadable_version(const char *path)
+{
+    char file[PATH_MAX];
+    struct error unused;
+    return bundle_locate(path, file, sizeof file, &unused) == ST_OK &&
+           access(file, R_OK) != 0 && !presence_is_absent(errno);
+}
+
 bool from_bundle_exists(const char *path)
 {
     struct error unused;
     struct bundle *bundle;
     const unsigned flags = BUNDLE_CHECK_SMALL | BUNDLE_MAPPED | BUNDLE_CHECK_ON_USE;
     if (address_is(path)) return has_version(path);
-    if (bundle_open(path, flags, &bundle, &unused) != ST_OK) return false;
+    if (bundle_open(path, flags, &bundle, &unused) != ST_OK)
+        return has_unreadable_version(path);
     bundle_close(bundle);
     return true;
 }

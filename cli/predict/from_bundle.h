@@ -8,7 +8,7 @@
 #include "model/metrics/metric.h"
 #include "serve/infer/loaded.h"
 
-/* Is this a bundle, or a folder of versions? */
+/* Is this a bundle, or a folder of versions? An unreadable version counts, so that opening it gives the reason. */
 bool from_bundle_exists(const char *path);
 
 /* The model, and its configuration with -c and --set applied: ST_MISMATCH when they

@@ -2,6 +2,7 @@
  * is loading, and an open file stays readable. */
 #include "serve/infer/version_parts.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -54,6 +55,8 @@ static enum status open_file(const struct bundle *version, const char *id, int *
     TRY(part_path(version, id, path, err));
     enum status st = bundle_open_file(path, fd, err);
     if (st == ST_OK) return ST_OK;
+    if (access(path, R_OK) != 0 && errno == EACCES)
+        return error_hint(err, st, "ask its owner to make it readable");
     return error_hint(err, st,
                       "a published version needs the folder '" PARTS_FOLDER
                       "' next to it; copy that folder with the version");

@@ -79,7 +79,7 @@ struct search {
     void (*warn)(void *, const char *);
     void *arg;
     bool to_load;
-    bool to_resume; /* the files of counters are verified too */
+    bool to_resume;                /* the files of counters are verified too */
     const struct history *history; /* of a run that is named by the user; else NULL */
 };
 
@@ -91,9 +91,11 @@ static bool must_stop(enum status st)
 
 /* Warns unless the checkpoint has the current model of its job. One that a rollback has undone is
  * ST_NOINPUT, and is closed. */
-static enum status check_currency(const struct search *how, struct ckpt **c, struct error *why)
+static enum status check_currency(const struct search *how, struct ckpt **c,
+                                  struct error *why)
 {
-    enum ckpt_currency currency = how->history ? history_currency(how->history, *c, why) : CKPT_CURRENT;
+    enum ckpt_currency currency =
+        how->history ? history_currency(how->history, *c, why) : CKPT_CURRENT;
     if (currency == CKPT_UNDONE) {
         ckpt_close(*c);
         *c = NULL;
@@ -112,10 +114,11 @@ static enum status first_valid(const char *dir, const struct listing *l,
         char *candidate;
         struct error why;
         TRY(join(dir, l->v[i].name, &candidate, err));
-        enum status st =
-            how->to_load ? ckpt_open_to_load(candidate, out, &why) : ckpt_open(candidate, true, out, &why);
+        enum status st = how->to_load ? ckpt_open_to_load(candidate, out, &why)
+                                      : ckpt_open(candidate, true, out, &why);
         mem_free(candidate);
-        if (st == ST_OK && how->to_resume && (st = ckpt_check_attached(*out, &why)) != ST_OK) {
+        if (st == ST_OK && how->to_resume &&
+            (st = ckpt_check_attached(*out, &why)) != ST_OK) {
             ckpt_close(*out);
             *out = NULL;
         }
@@ -150,7 +153,8 @@ static enum status close_for_path(struct ckpt *c, char **path, struct error *err
     return st;
 }
 
-static enum status newest_path(const char *dir, const struct search *how, char **path, struct error *err)
+static enum status newest_path(const char *dir, const struct search *how, char **path,
+                               struct error *err)
 {
     struct ckpt *c;
     TRY(open_newest(dir, how, &c, err));
@@ -163,14 +167,14 @@ enum status ckpt_newest(const char *dir, void (*warn)(void *, const char *), voi
     return newest_path(dir, &(struct search){warn, arg, false, false, NULL}, path, err);
 }
 
-enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
-                                char **path, struct error *err)
+enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *),
+                                void *arg, char **path, struct error *err)
 {
     return newest_path(dir, &(struct search){warn, arg, true, false, NULL}, path, err);
 }
 
-enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *), void *arg,
-                                  char **path, struct error *err)
+enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *),
+                                  void *arg, char **path, struct error *err)
 {
     return newest_path(dir, &(struct search){warn, arg, true, true, NULL}, path, err);
 }
@@ -187,7 +191,13 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
     struct error why;
     const enum status read = file_read_all(file, &text, &bytes, 1 << 20, &why);
     if (read != ST_OK) {
-        if (!presence_is_found(file, "the best checkpoint is unknown, so the newest one is tried")) return ST_OK;
+        /* If the whole folder is closed, its error says all. */
+        struct listing steps;
+        TRY(list_steps(ckpt_dir, &steps, err));
+        listing_close(&steps);
+        if (!presence_is_found(
+                file, "the best checkpoint is unknown, so the newest one is tried"))
+            return ST_OK;
         if (err) *err = why;
         return read;
     }
@@ -196,8 +206,11 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
     const char *name = json_string_value(json_object_get(root, "checkpoint"));
     enum status st = ST_OK;
     if (!name || !ckpt_parse_name(name, &step)) {
-        error_set(err, ST_NOINPUT, "%s: the file does not contain a valid checkpoint name", file);
-        st = error_hint(err, ST_NOINPUT, "name a checkpoint in %s, or delete the file to use the newest", ckpt_dir);
+        error_set(err, ST_NOINPUT,
+                  "%s: the file does not contain a valid checkpoint name", file);
+        st = error_hint(err, ST_NOINPUT,
+                        "name a checkpoint in %s, or delete the file to use the newest",
+                        ckpt_dir);
     } else {
         st = join(ckpt_dir, name, path, err);
     }
@@ -206,7 +219,8 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
 }
 
 /* best.json is in the folder of checkpoints, or else in the run directory. */
-static enum status find_best(const char *run, const char *dir, char **path, struct error *err)
+static enum status find_best(const char *run, const char *dir, char **path,
+                             struct error *err)
 {
     *path = NULL;
     TRY(read_best(dir, dir, path, err));
@@ -214,15 +228,17 @@ static enum status find_best(const char *run, const char *dir, char **path, stru
 }
 
 /* *out stays NULL when the checkpoint is damaged or missing. */
-static enum status open_best(const char *path, const struct search *how, struct ckpt **out,
-                             struct error *err)
+static enum status open_best(const char *path, const struct search *how,
+                             struct ckpt **out, struct error *err)
 {
     struct error why;
-    enum status st = how->to_load ? ckpt_open_to_load(path, out, &why) : ckpt_open(path, true, out, &why);
+    enum status st = how->to_load ? ckpt_open_to_load(path, out, &why)
+                                  : ckpt_open(path, true, out, &why);
     if (st == ST_OK) return ST_OK;
     *out = NULL;
     if (must_stop(st)) return error_set(err, st, "%s", why.text);
-    error_wrap(&why, st, "the best checkpoint is skipped in favour of the newest valid one");
+    error_wrap(&why, st,
+               "the best checkpoint is skipped in favour of the newest valid one");
     if (how->warn) how->warn(how->arg, why.text);
     return ST_OK;
 }
@@ -236,10 +252,12 @@ static enum status refuse_folder(const char *run, const char *dir, struct error 
     listing_close(&l);
     error_set(err, ST_NOINPUT, "%s: contains no usable checkpoint", dir);
     if (n_steps)
-        return error_hint(err, ST_NOINPUT, "run `mtps ckpt verify %s` to see what is wrong",
+        return error_hint(err, ST_NOINPUT,
+                          "run `mtps ckpt verify %s` to see what is wrong",
                           shell_word(run).text);
-    return error_hint(err, ST_NOINPUT, "name the directory of a run that has saved a checkpoint%s",
-                      strcmp(run, dir) ? "" : "; for a bundle, name the run that it came from");
+    return error_hint(
+        err, ST_NOINPUT, "name the directory of a run that has saved a checkpoint%s",
+        strcmp(run, dir) ? "" : "; for a bundle, name the run that it came from");
 }
 
 /* Opens the run's best checkpoint or, if it has none, its newest valid checkpoint. */
@@ -297,7 +315,8 @@ static void warn_if_undone(const char *path, const struct search *how)
 }
 
 /* `path` is a run directory, or its folder of checkpoints. */
-static enum status find_in_run(const char *path, struct search how, struct ckpt **newest, struct error *err)
+static enum status find_in_run(const char *path, struct search how, struct ckpt **newest,
+                               struct error *err)
 {
     char inner[CKPT_PATH], outer[CKPT_PATH];
     struct history h = {0};
@@ -313,8 +332,8 @@ static enum status find_in_run(const char *path, struct search how, struct ckpt 
 }
 
 /* One of the two: the path of the one that is named, or that of a run, open. */
-static enum status find(const char *given, const struct search *how,
-                        char **named, struct ckpt **newest, struct error *err)
+static enum status find(const char *given, const struct search *how, char **named,
+                        struct ckpt **newest, struct error *err)
 {
     char local[PATH_MAX];
     *named = NULL;
@@ -323,8 +342,9 @@ static enum status find(const char *given, const struct search *how,
     const char *path = address_is(given) ? local : given;
     if (!presence_may_be_dir(path)) {
         error_set(err, ST_NOINPUT, "%s: no such folder", path);
-        return error_hint(err, ST_NOINPUT, "name a run directory, or a checkpoint in its "
-                                           "checkpoints/ folder");
+        return error_hint(err, ST_NOINPUT,
+                          "name a run directory, or a checkpoint in its "
+                          "checkpoints/ folder");
     }
     if (ckpt_is(path)) {
         warn_if_undone(path, how);
@@ -334,7 +354,8 @@ static enum status find(const char *given, const struct search *how,
     return find_in_run(path, *how, newest, err);
 }
 
-static enum status resolve(const char *path, const struct search *how, char **out, struct error *err)
+static enum status resolve(const char *path, const struct search *how, char **out,
+                           struct error *err)
 {
     struct ckpt *newest;
     *out = NULL;
@@ -348,14 +369,14 @@ enum status ckpt_resolve(const char *path, void (*warn)(void *, const char *), v
     return resolve(path, &(struct search){warn, arg, false, false, NULL}, out, err);
 }
 
-enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const char *), void *arg,
-                                 char **out, struct error *err)
+enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const char *),
+                                 void *arg, char **out, struct error *err)
 {
     return resolve(path, &(struct search){warn, arg, true, false, NULL}, out, err);
 }
 
-enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char *), void *arg,
-                               struct ckpt **out, struct error *err)
+enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char *),
+                               void *arg, struct ckpt **out, struct error *err)
 {
     char *named;
     TRY(find(path, &(struct search){warn, arg, false, false, NULL}, &named, out, err));
@@ -368,7 +389,8 @@ enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char
 /* ---- peeking ---- */
 
 /* The first checkpoint that find_in() would try, of those that exist. */
-static enum status first_choice(const char *run, const char *dir, char **out, struct error *err)
+static enum status first_choice(const char *run, const char *dir, char **out,
+                                struct error *err)
 {
     struct listing l;
     TRY(find_best(run, dir, out, err));
@@ -376,17 +398,20 @@ static enum status first_choice(const char *run, const char *dir, char **out, st
     mem_free(*out);
     *out = NULL;
     TRY(list_steps(dir, &l, err));
-    const enum status st = l.n ? join(dir, l.v[0].name, out, err) : refuse_folder(run, dir, err);
+    const enum status st =
+        l.n ? join(dir, l.v[0].name, out, err) : refuse_folder(run, dir, err);
     listing_close(&l);
     return st;
 }
 
-static enum status peek(const char *path, enum fetch_scope scope, char **out, struct error *err)
+static enum status peek(const char *path, enum fetch_scope scope, char **out,
+                        struct error *err)
 {
     char local[PATH_MAX], inner[CKPT_PATH];
     TRY(fetch_for_reading(path, scope, local, err));
     TRY(manifest_path(local, "checkpoints", inner, sizeof inner, err));
-    if (!ckpt_is(local)) return first_choice(local, presence_may_be_dir(inner) ? inner : local, out, err);
+    if (!ckpt_is(local))
+        return first_choice(local, presence_may_be_dir(inner) ? inner : local, out, err);
     *out = mem_strdup(local);
     return *out ? ST_OK : mem_error(err, path, strlen(local));
 }
@@ -420,7 +445,8 @@ static enum status remove_checkpoint(const char *dir, const char *name, struct e
 {
     char path[CKPT_PATH], trash[CKPT_PATH];
     TRY(manifest_path(dir, name, path, sizeof path, err));
-    int n = snprintf(trash, sizeof trash, "%s/.trash-%s-%08x", dir, name, unique_number());
+    int n =
+        snprintf(trash, sizeof trash, "%s/.trash-%s-%08x", dir, name, unique_number());
     if (n < 0 || (size_t)n >= sizeof trash)
         return error_set(err, ST_IO, "%s: the path is too long", dir);
     if (shared_file_rename(path, trash))
@@ -434,21 +460,24 @@ enum status ckpt_remove(const char *path, struct error *err)
 {
     char dir[CKPT_PATH];
     const char *slash = strrchr(path, '/');
-    snprintf(dir, sizeof dir, "%.*s", slash ? (int)(slash - path) : 1, slash ? path : ".");
+    snprintf(dir, sizeof dir, "%.*s", slash ? (int)(slash - path) : 1,
+             slash ? path : ".");
     return remove_checkpoint(dir, slash ? slash + 1 : path, err);
 }
 
 static bool was_skipped(const char *path)
 {
     char mark[CKPT_PATH];
-    return manifest_path(path, CKPT_SKIPPED, mark, sizeof mark, NULL) == ST_OK && file_exists(mark);
+    return manifest_path(path, CKPT_SKIPPED, mark, sizeof mark, NULL) == ST_OK &&
+           file_exists(mark);
 }
 
 void ckpt_unmark_skipped(const struct ckpt *c)
 {
     char mark[CKPT_PATH];
     for (; c; c = ckpt_base(c))
-        if (manifest_path(ckpt_path(c), CKPT_SKIPPED, mark, sizeof mark, NULL) == ST_OK) unlink(mark);
+        if (manifest_path(ckpt_path(c), CKPT_SKIPPED, mark, sizeof mark, NULL) == ST_OK)
+            unlink(mark);
 }
 
 bool ckpt_looks_whole(const char *path, struct manifest *m)
@@ -482,7 +511,8 @@ static enum status mark_skipped(const char *dir, const char *name, struct error 
     return file_write_atomic(mark, "", 0, err);
 }
 
-enum status ckpt_mark_skipped(const char *dir, const struct ckpt *resumed, struct error *err)
+enum status ckpt_mark_skipped(const char *dir, const struct ckpt *resumed,
+                              struct error *err)
 {
     struct listing l;
     enum status st = ST_OK;
@@ -521,8 +551,11 @@ static bool is_full(const char *dir, const char *name)
 static bool is_hidden(const char *dir, const char *name)
 {
     char path[CKPT_PATH], base[CKPT_BASE_NAME];
-    return !looks_valid(dir, name, base) && manifest_path(dir, name, path, sizeof path, NULL) == ST_OK &&
-           presence_is_unreadable(path, "this checkpoint and the older ones are kept until it is readable or removed");
+    return !looks_valid(dir, name, base) &&
+           manifest_path(dir, name, path, sizeof path, NULL) == ST_OK &&
+           presence_is_unreadable(
+               path,
+               "this checkpoint and the older ones are kept until it is readable or removed");
 }
 
 static bool is_among(const char *name, const char *const *paths, size_t n)
@@ -537,8 +570,8 @@ enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct e
     return ckpt_retire_except(dir, keep, &best, 1, err);
 }
 
-enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *spared, size_t n_spared,
-                               struct error *err)
+enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *spared,
+                               size_t n_spared, struct error *err)
 {
     enum { LEAST = 2 };
     struct listing l;

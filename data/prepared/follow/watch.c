@@ -15,6 +15,7 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/base/os/address.h"
+#include "common/base/os/presence.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "data/raw/io/source_input.h"
@@ -99,13 +100,28 @@ static bool may_warn(struct log_watch *w, struct entry *e)
     return may;
 }
 
+/* A folder may show the names of its files and nothing else, as after `chmod 644`. The outage of
+ * a store is reported by its listing. */
+static void warn_if_unreadable(struct log_watch *w, struct entry *e, int code)
+{
+    if (presence_is_absent(code) || address_is(e->listed.path) || !may_warn(w, e)) return;
+    notice(
+        NOTICE_FILE_SKIPPED,
+        "%s: cannot read it: %s; the job goes on without such files until they are readable",
+        e->listed.path, strerror(code));
+}
+
 /* Returns whether the file is there, and is as the entry knew it. At first sight, the size and
  * time with which a name was read are believed, so that a start need not open every file. */
 static bool refresh(struct log_watch *w, struct entry *e)
 {
     struct storage_info info;
     const struct source_guard *s = &info.state;
-    if (storage_stat(e->listed.path, &info)) return false;
+    const int code = storage_stat(e->listed.path, &info);
+    if (code) {
+        warn_if_unreadable(w, e, code);
+        return false;
+    }
     if (source_guard_equal(s, &e->state)) return true;
     const struct file_entry *read = known_files_at(&w->known, e->listed.path);
     double age =

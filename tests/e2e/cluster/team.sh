@@ -60,6 +60,7 @@ trainings() {
     same "  which equals the resumed one" "$(digest runs/bob)" "$(digest runs/ann)"
     if [ "$mask" = 077 ]; then
         expect_error 66 'runs/ann.*Permission denied' "her model is closed to him" bob train job.yaml "${added[@]}" "${own[@]}"
+        same "  which is said once" "$(grep -c 'Permission denied' "$err")" 1
         open_up runs/ann
     fi
     expect_exit 0 "Bob adds a task to her model" bob train job.yaml "${added[@]}" "${own[@]}"
@@ -96,6 +97,7 @@ closed_version() {
     eventually "the server reports the closed version" is_refusing 1
     same "  in one warning" "$(grep -c 'version 2 .*pub/2.*Permission denied' serve.log)" 1
     check "  and stays on the old one" serves 1
+    expect_error 66 'pub/2.*Permission denied' "predict names the closed version" bob predict pub probe.csv
     expect_error 66 'pub/2.*Permission denied' "Bob cannot compare a model with it" night bob --runs bobs-runs
     run bob train job.yaml --run-dir runs/follow --follow --publish pub --set follow.stop_when_idle=0
     check "  nor can his followed job" grep -q 'cannot be compared.*pub/2' "$err"
@@ -105,7 +107,7 @@ closed_version() {
     warns_once 'forced/2.*Permission denied.*parts pile up'
     same "  and her version keeps its parts" "$(scores_of pub/2) $(scores_of forced/2)" "$scores $scores"
     open_up pub/2
-    eventually "the server then names a closed part" grep -q 'parts/.*Permission denied' serve.log
+    eventually "the server then names a closed part" grep -q 'parts/.*Permission denied; ask its owner' serve.log
     chmod g+r pub/parts/*
 }
 
@@ -124,6 +126,10 @@ closed_data() {
     mkdir -p days/1 && mkdir -m 700 days/2
     cp log/1.csv days/1 && cp log/2.csv days/2
     expect_exit 0 "a pattern passes over a closed folder" ann train job.yaml --run-dir runs/days --set 'data.train.files=days/*/*.csv'
+    warns_once 'days/2.*Permission denied'
+    cp log/1.csv days/2 && chmod 744 days/2
+    expect_exit 0 "a followed job passes over a folder that shows only names" ann train job.yaml --run-dir runs/names \
+        --follow --set data.train.files=days --set follow.stop_when_idle=0 --set follow.settle=0
     warns_once 'days/2.*Permission denied'
 }
 
