@@ -211,6 +211,17 @@ static enum status open_newest(const char *run_dir, struct ckpt **out, struct er
     return st;
 }
 
+/* A run or a checkpoint that cannot be read may be whole, so the user is not told to delete it. */
+static void warn_of_unchanged(const char *path)
+{
+    char folder[2 * PATH_MAX];
+    snprintf(folder, sizeof folder, "%s%s", path, ckpt_is(path) ? "" : "/checkpoints");
+    if (!presence_is_unreadable(
+            folder, "it may keep the ids, so run mtps forget again once it is readable"))
+        log_line(LOG_WARN, "forget", "%s is damaged and may keep the ids; delete it",
+                 path);
+}
+
 /* ---- a finished run ---- */
 
 /* A damaged checkpoint cannot be rewritten. It only gets a warning, so that the others still are. */
@@ -220,8 +231,7 @@ static enum status rewrite_one(struct forgetting *f, const struct erasure *e,
     struct ckpt_erasure done;
     enum status st = erasure_apply(e, path, f->args->request.run_dir, &done, err);
     if (st != ST_OK && ckpt_is_damaged(path)) {
-        log_line(LOG_WARN, "forget", "%s is damaged and may keep the ids; delete it",
-                 path);
+        warn_of_unchanged(path);
         return ST_OK;
     }
     if (st == ST_OK && !f->n_checkpoints++) f->done = done;
@@ -378,6 +388,22 @@ static void warn_of_moved_run(const char *run_dir)
              place);
 }
 
+/* Saving a step again keeps its unreadable checkpoint under another name (common/store/ckpt/ckpt_commit.c). */
+static void warn_of_replaced_checkpoints(const char *run_dir)
+{
+    char folder[PATH_MAX];
+    const char **names;
+    size_t n;
+    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
+    if (file_list(folder, &names, &n, NULL) != ST_OK) return;
+    while (n--)
+        if (!strncmp(names[n], "unreadable-", strlen("unreadable-")))
+            log_line(LOG_WARN, "forget",
+                     "%s/%s is no longer used, but may keep the ids; delete it", folder,
+                     names[n]);
+    mem_free(names);
+}
+
 static void warn_of_no_match(const struct forgetting *f)
 {
     if (!f->is_counted || f->done.rows || f->done.groups) return;
@@ -394,8 +420,7 @@ static enum status run(struct forgetting *f, struct error *err)
     struct ckpt *c = NULL;
     enum status st = open_newest(run_dir, &c, err);
     if (st == ST_NOINPUT && (f->is_other || runs_is_in_series(run_dir))) {
-        log_line(LOG_WARN, "forget", "%s is damaged and may keep the ids; delete it",
-                 run_dir);
+        warn_of_unchanged(run_dir);
         return ST_OK;
     }
     if (st == ST_OK) st = erasure_model_open(c, &f->model, err);
@@ -406,6 +431,7 @@ static enum status run(struct forgetting *f, struct error *err)
     TRY(read_ids(f, err));
     warn_of_earlier_training(run_dir, "pretrain");
     warn_of_moved_run(run_dir);
+    warn_of_replaced_checkpoints(run_dir);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
     TRY(holdout_drop_checkpoints(run_dir, err));
     if (f->is_other) return ST_OK;

@@ -8,6 +8,7 @@
 #include "cli/retrain/runs.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/same_place.h"
 #include "common/store/sha256.h"
 
@@ -22,8 +23,14 @@ char *run_note_read(const char *dir, const char *name)
 {
     char path[PATH_MAX], *note;
     size_t n;
+    struct error why;
     runs_path(path, dir, name);
-    return file_read_all(path, &note, &n, 1 << 16, NULL) == ST_OK ? note : NULL;
+    if (file_read_all(path, &note, &n, 1 << 16, &why) == ST_OK) return note;
+    /* A run whose whole folder is closed gets one warning elsewhere, and not one for each note. */
+    if (file_exists(path))
+        presence_warn(
+            &why, "without this note, the run may be repeated, even after a rollback");
+    return NULL;
 }
 
 bool run_note_begins_with(const char *dir, const char *name, const char *text)

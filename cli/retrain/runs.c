@@ -523,10 +523,14 @@ static enum status remove_old(const struct run_series *r, struct error *err)
 {
     char run[PATH_MAX], path[PATH_MAX], room[PATH_MAX];
     const char *source = runs_with_erasures(r, room);
+    const char *consequence =
+        source ? "its run is kept until it is readable"
+               : "its run is kept until it is readable, but its erasures are unknown, "
+                 "so repeat any mtps forget after this retraining";
     for (uint64_t number = r->number, n_newer = 1; number; n_newer++) {
         path_of_run(run, r, number);
-        const bool is_hidden = presence_is_unreadable(
-            runs_path(path, run, "checkpoints"), "its run is kept until it is readable");
+        const bool is_hidden =
+            presence_is_unreadable(runs_path(path, run, "checkpoints"), consequence);
         const bool stays = n_newer < r->options->keep ||
                            presence_may_be_same(run, r->served) ||
                            (source && presence_may_be_same(run, source));
@@ -614,8 +618,10 @@ static bool has_other_source(const struct run_series *r)
     const char *from = then->hot_start.from ? then->hot_start.from : "";
     const char *slash = strrchr(from, '/');
     snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
-    const bool began_hot =
-        file_is_same(path, r->options->runs) && !same_place(from, r->own_source);
+    /* The user's own source may be the link `served`, whereas --hot names the run behind it. */
+    const bool is_own =
+        same_place(from, r->own_source) && same_place_name(from, r->own_source);
+    const bool began_hot = file_is_same(path, r->options->runs) && !is_own;
     const bool is_same =
         is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
     settings_destroy(then);

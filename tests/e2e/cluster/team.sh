@@ -111,6 +111,14 @@ closed_version() {
     chmod g+r pub/parts/*
 }
 
+closed_erasure() {
+    mask=077 expect_exit 0 "Bob erases a user under the umask 077" bob forget runs/retrain/served --id user=u5
+    chmod 600 runs/retrain/run-2/settings
+    expect_exit 0 "Ann's night goes on" night ann --force
+    warns_once 'run-2/checkpoints.*repeat any mtps forget'
+    warns_once 'run-2/settings.*Permission denied'
+}
+
 cache_lock() {
     chmod g+w .cache/mtps
     touch hold
@@ -143,6 +151,9 @@ closed_checkpoint() {
     expect_exit 0 "Ann finishes without his checkpoints" ann "${job[@]}"
     warns_once "${steps}7.*older ones are kept"
     same "  which stay, with their bases" "$(digest runs/turns/checkpoints/unreadable-*) $(digest ${steps}7)" "$before"
+    expect_exit 0 "Ann erases a user" ann forget runs/turns --id user=u5
+    warns_once "${steps}7.*forget again once it is readable"
+    warns_once 'unreadable-step-.*may keep the ids'
 }
 
 for each in 002 022 077; do
@@ -150,7 +161,7 @@ for each in 002 022 077; do
     trainings
     nights
     case $each in
-    002) closed_data; closed_checkpoint ;;
+    002) closed_data; closed_checkpoint; closed_erasure ;;
     022) cache_lock ;;
     esac
 done
