@@ -256,11 +256,24 @@ def source(key: str, data: Data) -> list[str]:
     return [word for name, value in keys.items() for word in assign(name, value)]
 
 
+def _is_needless(key: str, later: Iterable[str]) -> bool:
+    """Whether a later section replaces a key that this package has derived. The program would warn of that key, which
+    helps only if it stands for the caller's rows or model."""
+    return not key.endswith((".files", "hot_start.from")) and any(key.startswith(f"{name}.") for name in later)
+
+
+def overridden(derived: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
+    """The keys that this package has derived for a call, followed by the caller's own."""
+    later = own.keys() - derived.keys()
+    return {key: value for key, value in {**derived, **own}.items() if key in own or not _is_needless(key, later)}
+
+
 def arguments(config: ConfigLike, changes: Optional[Mapping[str, Any]], sources: Mapping[str, Data]) -> list[str]:
-    words = ["-c", file_of(config)]
+    words, changes = ["-c", file_of(config)], changes or {}
     for name, data in sources.items():
-        words += source(f"data.{name}", data)
-    for key, value in (changes or {}).items():
+        keys = {} if data is None else source_keys(f"data.{name}", data)
+        words += [word for key in keys if not _is_needless(key, changes) for word in assign(key, keys[key])]
+    for key, value in changes.items():
         words += assign(key, value)
     return words
 

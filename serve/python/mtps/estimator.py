@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 from mtps import advice, drafts, former_names, hot, inputs, kept_drafts, labels, models, saving, sides, splits
 from mtps import notices, tables, unused, validation, vectors
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
-from mtps.config import arguments, assign, draft, find, joined, paths, settings_of, with_changes, with_files
+from mtps.config import arguments, assign, draft, find, joined, overridden, paths, settings_of, with_changes, with_files
 from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas, without_warnings
 from mtps.routing import Routing
@@ -134,7 +134,7 @@ class Estimator(Routing, Shorthands):
             for name, label in tasks.items():
                 key = f"tasks.{name}.label" if name in configured else f"tasks.{name}"
                 changes[key] = label if name in configured else self._new_task(label, label)
-            start = _Start(self.config, {**changes, **own}, {}, {"arguments": None})
+            start = _Start(self.config, overridden(changes, own), {}, {"arguments": None})
         plan = validation.plan(valid, start.config, start.changes, weighted, weight_column) if valid else None
         with kept_drafts.storing(folder, start.record):
             self._train(start.config, weighted, weight_column, (plan or start).changes, classes, run_dir, plan=plan)
@@ -166,7 +166,7 @@ class Estimator(Routing, Shorthands):
             raise Error("Estimator: model is for ranking tasks, but this draft only retrieves", "remove it, or pass y")
         numbers = {name: tasks[name] for name in classes if classes[name] is None}
         changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
-        changes.update({**drafts.without_test_rows(drafted), **own})
+        changes = overridden({**changes, **drafts.without_test_rows(drafted)}, own)
         start = _Start(config, changes, reasons, {"arguments": asked, "draft": config.text})
         if not folder or not kept_drafts.is_unrecorded(folder):
             return start
@@ -179,7 +179,7 @@ class Estimator(Routing, Shorthands):
             return start
         config, own = kept_drafts.from_run(folder, weight_column, own, differing)
         changes = drafts.regression_keys(settings_of(config), numbers, self._only_regresses)
-        return _Start(config, {**changes, **own}, reasons, {})
+        return _Start(config, overridden(changes, own), reasons, {})
 
     @notices.once()
     def partial_fit(
@@ -282,7 +282,7 @@ class Estimator(Routing, Shorthands):
                 losses = {f"tasks.{x}.loss": drafts.SQUARED_ERROR["loss"] for x in tasks if self._only_regresses}
                 changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys, {**losses, **own})
                 changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
-            changes.update(own)
+            changes = overridden(changes, own)
             later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)
         if run_dir:
             splits.say_if_untested(os.fspath(run_dir), self._written({}), {**self._keys(), **own})
@@ -517,7 +517,7 @@ class Estimator(Routing, Shorthands):
         folder, written = os.fspath(folder), self._written({})
         changes = {key: None for key in _OF_ONE_PROCESS if find(written, key) is None and key not in (self.set or {})}
         start = hot.start_keys(settings_of(self.config_), os.path.join(folder, "checkpoint"), train)
-        keys = {**changes, **start, **self._todays_keys(join), **(set or {})}
+        keys = overridden({**changes, **start, **self._todays_keys(join)}, set or {})
         return saving.write_start(self.config_, keys, self._checkpoint, folder)
 
     # ---- scoring ----

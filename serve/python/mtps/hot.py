@@ -55,13 +55,13 @@ def without_publishing(settings: Mapping[str, Any], own: Mapping[str, Any]) -> d
 
     own: the caller's overrides, which may name a place"""
     place = find(settings, _PUBLISH)
-    if not place or own.keys() & {"follow", _PUBLISH}:
+    if not place or _PUBLISH in own or "publish" in (own.get("follow") or ()):
         return {}
     notices.say(
         f"add_task: the new model is not published, although the old run has published to {place}; "
         f"to publish it there, pass set={ {_PUBLISH: place}!r}"
     )
-    return {_PUBLISH: None}
+    return {} if "follow" in own else {_PUBLISH: None}
 
 
 def new_files(settings: Mapping[str, Any], key: str, data: Data) -> dict[str, Any]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
 from mtps import advice, calls, former_names, hot, models, notices, places, splits, tables
-from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, paths, settings_of, source, texts
+from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, overridden, paths, settings_of, source, texts
 from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
 from mtps_infer import _files
 
@@ -301,7 +301,7 @@ class Run:
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings["name"])
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"
-        return train(config, set={**changes, **set}, run_dir=run_dir, progress=progress)
+        return train(config, set=overridden(changes, set), run_dir=run_dir, progress=progress)
 
     @notices.once()
     def export(

@@ -6,6 +6,7 @@ import io
 import json
 import os
 import pathlib
+import re
 import warnings
 from unittest import mock
 
@@ -13,7 +14,7 @@ import mtps
 import numpy as np
 import pandas as pd
 from mtps import splits
-from mtps.config import Setup
+from mtps.config import Setup, overridden
 from refusal import refuses
 
 random = np.random.default_rng(1)
@@ -161,6 +162,18 @@ def test_an_added_task_is_published_only_on_request():
     assert versions() == 4
 
 
+def test_only_the_callers_keys_count_as_cancelled():
+    def cancelled(changes, **sources):
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            said = said_by(Setup, with_split(BY_ROW), changes, **sources)[1]
+        return set(re.findall(r"earlier option for (\S+);", said + "".join(str(w.message) for w in caught)))
+
+    assert not cancelled({"data.eval": {"files": test}}, eval="other.jsonl")
+    own = {"train.epochs": 2, "train": {"lanes": 1}}
+    assert cancelled(overridden({"train.batch_size": 8}, own)) == {"train.epochs"}
+
+
 def test_begun_runs_keep_their_training_rows():
     with mock.patch.object(splits, "_replaced", return_value={}):
         run = mtps.train(draft, train, test, **options)
@@ -248,6 +261,7 @@ test_a_derived_call_drops_the_split_or_the_program_warns()
 test_a_kept_run_without_a_test_says_so()
 test_a_run_that_began_without_the_split_goes_on()
 test_an_added_task_is_published_only_on_request()
+test_only_the_callers_keys_count_as_cancelled()
 test_begun_runs_keep_their_training_rows()
 test_an_estimator_keeps_the_draft_of_its_run()
 test_an_older_run_notices_a_changed_call()
