@@ -265,7 +265,7 @@ static struct memory_layout first_host(const struct planner *p, size_t hosts,
                                        size_t servers, size_t server_hosts)
 {
     const size_t threads = at_most(p->args->cores, p->settings->cluster.threads);
-    if (hosts == 1) return memory_layout_alone(threads);
+    if (hosts <= 1) return memory_layout_alone(threads);
     return (struct memory_layout){.workers = hosts,
                                   .servers = servers,
                                   .senders = hosts,
