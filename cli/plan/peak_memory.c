@@ -114,6 +114,14 @@ static void fill_worker(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     out[JOB_FINAL_SCORES] = always + z->scoring.test;
 }
 
+/* A followed job writes a version from a copy of the weights, while it trains and saves. */
+static uint64_t version_bytes(const struct session *s)
+{
+    const struct settings *c = s->spec.settings;
+    if (!c->follow.enabled || !c->follow.publish) return 0;
+    return model_n_params(s->model) * sizeof(float);
+}
+
 /* The leader is a worker that also loads and saves. A validation may begin while it still writes a
  * checkpoint. The servers free their vectors before it makes the served lists. */
 static void fill_leader(const struct job_sizes *z, uint64_t out[JOB_PHASES])
@@ -129,6 +137,7 @@ static void fill_leader(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     fill_worker(z, out);
     out[JOB_LOADING] += larger(dense + e->hot_dense + e->remembered, e->hot_coverage);
     out[JOB_SAVING] += larger(copy, z->step.stale + scoring->sample);
+    out[JOB_SAVING] += version_bytes(e->session);
     out[JOB_VALIDATION] += copy;
     out[JOB_FINAL_SCORES] += larger(alone, scoring->test) - scoring->test;
     for (size_t p = JOB_LOADING; p < JOB_PHASES; p++)

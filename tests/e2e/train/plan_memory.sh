@@ -54,6 +54,14 @@ check "says whose tables it has" grep -q "3500 rows; .*the sample's" "$out"
 check "gives the memory of full tables and their snapshot" grep -qE '^  full tables +about 10(\.[0-9])? GiB' "$out"
 check "and says that these hosts lack it" grep -q 'full tables would not fit' "$out"
 
+# ---- a followed job holds a version's 8 MiB of weights while it saves
+followed=("$MTPS" train job.yaml --follow --dry-run --json --set 'model.bottom.layers=[1024, 2048]')
+saving='(p["peak_memory"]["phases"]["saving"] - p["peak_memory"]["phases"]["training"]) >> 20'
+expect_exit 0 "(the dry run of a followed job)" "${followed[@]}"
+unpublished=$(field "$saving")
+expect_exit 0 "the same with --publish" "${followed[@]}" --publish versions
+check "  counts the version's weights" test "$(field "$saving")" -ge $((unpublished + 8))
+
 # ---- a rank that is killed
 ulimit -c 0
 endless=(train job.yaml --set train.epochs=1000000 --set 'log.every=5 steps')
