@@ -131,9 +131,12 @@ static void fill_leader(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     const struct scoring_memory *scoring = &z->scoring;
     const uint64_t dense = dense_bytes(e->session);
     const uint64_t copy = dense + z->step.stale + e->remembered;
+    /* The served lists come from an export, which reads what the checkpoint remembers and unpacks it. */
+    const uint64_t served =
+        scoring->served_lists ? scoring->served_lists + 2 * e->remembered : 0;
     const uint64_t freed =
-        smaller(scoring->served_lists, e->bytes.vectors * l->own_servers / l->servers);
-    const uint64_t alone = larger(scoring->baseline, scoring->served_lists - freed);
+        smaller(served, e->bytes.vectors * l->own_servers / l->servers);
+    const uint64_t alone = larger(scoring->baseline, served - freed);
     fill_worker(z, out);
     out[JOB_LOADING] += larger(dense + e->hot_dense + e->remembered, e->hot_coverage);
     out[JOB_SAVING] += larger(copy, z->step.stale + scoring->sample);
