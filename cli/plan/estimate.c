@@ -56,6 +56,7 @@ static void add_table(struct estimate *e, const char *name, size_t dim,
             stored * row + waiting * table_shape_row_bytes(&(struct table_shape){0}),
         .file = (stored + waiting) * COUNTERS + stored * (dim + n_state) * sizeof(float)};
     e->tables[e->n++] = t;
+    e->bytes.published += t.rows * (sizeof(uint64_t) + dim * sizeof(float));
     if (cfg.vectors.text) {
         e->bytes.vectors += t.memory;
         e->file += t.file;
@@ -91,8 +92,8 @@ static void sum_tables(struct estimate *e, const struct learnt_sums *sums)
     e->bytes.snapshot = larger(sums->rows * SNAPSHOT_ROW,
                                smaller(sums->trained, sums->memory / SNAPSHOT_DIVISOR));
     if (limit)
-        e->full_bytes =
-            (struct table_bytes){limit, e->bytes.vectors, limit / SNAPSHOT_DIVISOR};
+        e->full_bytes = (struct table_bytes){
+            limit, e->bytes.vectors, limit / SNAPSHOT_DIVISOR, limit + e->bytes.vectors};
     const bool is_full = limit && sums->memory > limit;
     if (is_full) e->bytes = e->full_bytes;
     e->file += is_full ? (uint64_t)((double)sums->file * scale) : sums->file;

@@ -19,7 +19,8 @@ struct estimate_table {
 /* The memory of all tables at all servers. */
 struct table_bytes {
     uint64_t learnt, vectors;
-    uint64_t snapshot; /* while a checkpoint is written */
+    uint64_t snapshot;  /* while a checkpoint is written */
+    uint64_t published; /* the keys and weights of a full version, as floats */
 };
 
 struct estimate {

@@ -9,6 +9,7 @@
 #include "common/base/os/memory_use.h"
 #include "common/base/smaller.h"
 #include "data/prepared/items/queries.h"
+#include "data/raw/join/raw_join.h"
 #include "data/raw/raw_range.h"
 #include "worker/eval/shown_rows.h"
 
@@ -73,14 +74,43 @@ static uint64_t baseline_rows(const struct session *s)
            (s->valid ? smaller(dataset_rows(s->valid), SHOWN_MOST_EARLIER) : 0);
 }
 
+/* Lists may be longer than in training, as histories are on later days. This reads some rows from all
+ * over the data. Rows that cannot be read are left to the evaluation, which reports them. */
+static uint64_t count_more_ids(const struct session *s, struct dataset *data)
+{
+    enum { PLACES = 16, ROWS = 64 };
+    const uint64_t all = dataset_rows(data);
+    double more = 0;
+    size_t rows = 0;
+    struct error ignored;
+    for (uint64_t first = 0; first < all; first += larger(all / PLACES, ROWS)) {
+        struct scan *scan;
+        const struct batch *b;
+        if (scan_open(data, s->fit, first, smaller(first + ROWS, all), ROWS, &scan,
+                      &ignored) != ST_OK)
+            break;
+        if (scan_next(scan, &b, &ignored) == ST_OK && b) {
+            rows += b->n_rows;
+            for (size_t i = 0; i < b->n_ids; i++)
+                if (b->ids[i].off)
+                    more += (double)b->ids[i].n -
+                            (double)b->n_rows * fit_mean_per_row(s->fit, i);
+        }
+        scan_close(scan);
+    }
+    return rows && more > 0 ? (uint64_t)more / rows : 0;
+}
+
 /* `data` is NULL if the source has not been opened. */
-static void add_rows(const struct session *s, const struct dataset *data,
+static void add_rows(const struct session *s, struct dataset *data,
                      const struct source_cfg *source, struct scored_rows *most)
 {
     const uint64_t rows = data ? dataset_rows(data) : unread_rows(s, source);
     if (rows <= most->rows) return;
     *most = (struct scored_rows){.rows = rows};
     if (s->catalogue) count_queries(s, data, most);
+    if (data && s->spec.settings->n_ranking_tasks)
+        most->more_ids = count_more_ids(s, data);
     if (data && data == s->eval) most->baseline_rows = baseline_rows(s);
 }
 
@@ -91,6 +121,8 @@ void memory_facts_add(struct memory_facts *f, const struct session *s)
     malloc_trim(0);
     f->kept = larger(f->kept, memory_use_private("", getpid()));
     f->threads = larger(f->threads, s->spec.threads ? s->spec.threads : allowed_cores());
+    f->side_table = raw_join_largest_bytes();
+    f->parquet = parquet_decoder_memory();
     f->has_mpi = s->spec.net != NULL;
     add_rows(s, s->valid, &data->valid.source, &f->valid);
     add_rows(s, s->eval, &data->eval, &f->test);

@@ -2,6 +2,7 @@
 #ifndef MTPS_CLI_PLAN_MEMORY_FACTS_H
 #define MTPS_CLI_PLAN_MEMORY_FACTS_H
 
+#include "data/raw/parquet/parquet_decoder.h"
 #include "worker/session/session.h"
 
 /* The rows of one evaluation. */
@@ -9,6 +10,8 @@ struct scored_rows {
     uint64_t rows;
     uint64_t queries, targets; /* of a retrieval task */
     uint64_t baseline_rows;    /* that the leader reads for the baseline item_rate */
+    /* The ids that a row has beyond those of a training row, on average. */
+    uint64_t more_ids;
 };
 
 /* Each figure is the largest of the job's trainings. Bytes leave out the pages of files. */
@@ -17,6 +20,9 @@ struct memory_facts {
     uint64_t kept;  /* what stays in use: the catalogue, the histories, the statistics */
     size_t threads; /* that have prepared the data */
     bool has_mpi;   /* the bytes include MPI's own */
+    /* The bytes of the largest side table that was read. */
+    uint64_t side_table;
+    struct parquet_memory parquet;
     struct scored_rows valid, test;
 };
 

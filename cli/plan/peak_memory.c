@@ -8,6 +8,7 @@
 #include "common/net/transfer.h"
 #include "data/prepared/rows/page.h"
 #include "worker/ckpt/dense.h"
+#include "worker/publish/row_queue.h"
 #include "worker/step/useful_threads.h"
 
 enum {
@@ -30,7 +31,8 @@ static const struct {
 } phase_names[JOB_PHASES] = {
     {"preparing", "preparing"},   {"loading", "loading"},
     {"steps", "training"},        {"saving", "saving"},
-    {"validation", "validation"}, {"final scores", "final_scores"}};
+    {"validation", "validation"}, {"final scores", "final_scores"},
+    {"publishing", "publishing"}};
 
 struct job_sizes {
     const struct estimate *e;
@@ -92,26 +94,46 @@ static void fill_server(const struct job_sizes *z, const struct table_bytes *tab
                        rows + unused + served_dense_bytes(z->e->session) / l->servers;
     out[JOB_STEPS] = out[JOB_FINAL_SCORES] = out[JOB_LOADING] + z->step.server_messages +
                                              z->step.relay / larger(l->own_servers, 1);
+    out[JOB_PUBLISHING] = out[JOB_STEPS];
     out[JOB_SAVING] = out[JOB_VALIDATION] =
         out[JOB_STEPS] + tables->snapshot / l->servers;
+}
+
+/* What a worker needs only while it parses: side tables, buffers, and all Parquet connections but one. */
+static uint64_t parsing_bytes(const struct job_sizes *z)
+{
+    const struct memory_facts *facts = &z->e->facts;
+    const struct memory_layout *l = z->layout;
+    /* A thread that this machine lacks would parse too, if the rows are enough. */
+    const size_t parsers =
+        smaller(l->threads, dataset_expected_rows(z->e->session->train) / l->workers /
+                                (8 * PAGE_ROWS));
+    const size_t more = parsers - smaller(parsers, facts->threads);
+    /* Fewer connections than threads show that the files have no more parts to share. */
+    const size_t seen = facts->parquet.connections;
+    const size_t connections =
+        smaller(seen, l->threads) + (seen < facts->threads ? 0 : more);
+    return larger(facts->preparing, facts->kept) - facts->kept + more * PARSER_BYTES +
+           (larger(connections, 1) - 1) * facts->parquet.connection;
 }
 
 static void fill_worker(const struct job_sizes *z, uint64_t out[JOB_PHASES])
 {
     const struct memory_facts *facts = &z->e->facts;
-    const struct memory_layout *l = z->layout;
+    const struct settings *c = z->e->session->spec.settings;
     /* MPI's own memory is counted for the host, once for each rank. */
     const uint64_t mpi = facts->has_mpi ? smaller(MPI_BYTES, facts->kept) : 0;
-    const uint64_t always = facts->kept - mpi + TRAINING_BYTES + z->step.worker_messages;
-    /* A thread that this machine lacks would parse too, if the rows are enough. */
-    const size_t parsers = smaller(l->threads, dataset_rows(z->e->session->train) /
-                                                   l->workers / (8 * PAGE_ROWS));
-    out[JOB_PREPARING] = facts->preparing - mpi +
-                         (parsers - smaller(parsers, facts->threads)) * PARSER_BYTES;
+    const uint64_t kept =
+        facts->kept - mpi + facts->parquet.library + facts->parquet.connection;
+    const uint64_t always = kept + TRAINING_BYTES + z->step.worker_messages;
+    /* One pass parses during its steps, and prepares the test rows after them. */
+    const uint64_t parsing = c->data.one_pass ? parsing_bytes(z) : 0;
+    out[JOB_PREPARING] = kept + parsing_bytes(z);
     out[JOB_LOADING] = always + z->step.stale;
-    out[JOB_STEPS] = out[JOB_SAVING] = always + z->step.trainer;
+    out[JOB_STEPS] = out[JOB_SAVING] = always + z->step.trainer + parsing;
     out[JOB_VALIDATION] = out[JOB_STEPS] + z->scoring.valid;
-    out[JOB_FINAL_SCORES] = always + z->scoring.test;
+    out[JOB_FINAL_SCORES] = always + larger(z->scoring.test, parsing);
+    out[JOB_PUBLISHING] = c->follow.enabled ? out[JOB_STEPS] : always;
 }
 
 /* A followed job writes a version from a copy of the weights, while it trains and saves. */
@@ -122,9 +144,24 @@ static uint64_t version_bytes(const struct session *s)
     return model_n_params(s->model) * sizeof(float);
 }
 
+/* A full version reads the side tables again, one at a time. Then the embedding rows wait for the disk at
+ * the leader, unless several servers write their own. */
+static uint64_t publishing_bytes(const struct job_sizes *z,
+                                 const struct table_bytes *tables)
+{
+    const struct session *s = z->e->session;
+    /* Reading and writing a side table was measured at up to 1.5 times its size. */
+    const uint64_t side =
+        s->spec.settings->publish.with_joins ? z->e->facts.side_table * 3 / 2 : 0;
+    const uint64_t queued =
+        z->layout->servers > 1 ? 0 : smaller(tables->published, ROW_QUEUE_BYTES);
+    return larger(side, queued + model_n_params(s->model) * sizeof(float));
+}
+
 /* The leader is a worker that also loads and saves. A validation may begin while it still writes a
  * checkpoint. The servers free their vectors before it makes the served lists. */
-static void fill_leader(const struct job_sizes *z, uint64_t out[JOB_PHASES])
+static void fill_leader(const struct job_sizes *z, const struct table_bytes *tables,
+                        uint64_t out[JOB_PHASES])
 {
     const struct estimate *e = z->e;
     const struct memory_layout *l = z->layout;
@@ -143,6 +180,7 @@ static void fill_leader(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     out[JOB_SAVING] += version_bytes(e->session);
     out[JOB_VALIDATION] += copy;
     out[JOB_FINAL_SCORES] += larger(alone, scoring->test) - scoring->test;
+    out[JOB_PUBLISHING] += publishing_bytes(z, tables);
     for (size_t p = JOB_LOADING; p < JOB_PHASES; p++)
         out[p] += writer_bytes(z) + transfer_bytes(z);
 }
@@ -154,7 +192,7 @@ static struct peak_memory peak_with(const struct job_sizes *z,
 {
     const struct memory_layout *l = z->layout;
     uint64_t leader[JOB_PHASES], worker[JOB_PHASES], server[JOB_PHASES];
-    fill_leader(z, leader);
+    fill_leader(z, tables, leader);
     fill_worker(z, worker);
     fill_server(z, tables, server);
     const size_t ranks =
@@ -162,7 +200,8 @@ static struct peak_memory peak_with(const struct job_sizes *z,
     struct peak_memory m = {.stale = z->step.stale, .traffic = z->step.traffic};
     for (size_t p = 0; p < JOB_PHASES; p++) {
         if ((p == JOB_VALIDATION && !z->scoring.valid) ||
-            (p == JOB_FINAL_SCORES && !z->scoring.test))
+            (p == JOB_FINAL_SCORES && !z->scoring.test) ||
+            (p == JOB_PUBLISHING && !z->e->session->spec.settings->follow.publish))
             continue;
         m.phases[p] = (l->has_leader ? leader[p] - worker[p] : 0) +
                       l->own_workers * worker[p] + l->own_servers * server[p] +

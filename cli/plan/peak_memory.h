@@ -15,6 +15,7 @@ enum job_phase {
     JOB_SAVING,
     JOB_VALIDATION,
     JOB_FINAL_SCORES,
+    JOB_PUBLISHING,
     JOB_PHASES
 };
 

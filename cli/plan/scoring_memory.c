@@ -79,8 +79,10 @@ static uint64_t evaluation_bytes(const struct scoring_sizes *z,
     const size_t workers = z->layout->workers, threads = z->layout->threads;
     if (!data->rows) return 0;
     const uint64_t rows = larger(data->rows / workers, smaller(data->rows, SCORE_BLOCK));
+    struct scoring_sizes own = *z;
+    own.example = step_memory_longer(z->example, data->more_ids);
     const uint64_t ranking =
-        s->spec.settings->n_ranking_tasks ? ranking_bytes(z, rows, outputs) : 0;
+        s->spec.settings->n_ranking_tasks ? ranking_bytes(&own, rows, outputs) : 0;
     if (!s->catalogue) return ranking;
     const uint64_t queries = data->queries / workers;
     return larger(ranking,

@@ -67,6 +67,12 @@ enum status step_memory_example(const struct session *s, struct example_bytes *o
     return st;
 }
 
+struct example_bytes step_memory_longer(struct example_bytes example, uint64_t ids)
+{
+    return (struct example_bytes){example.stored + ids * sizeof(uint64_t),
+                                  example.batched + ids * BATCH_KEY};
+}
+
 /* The rows of each lane's two windows (data/prepared/stream/windows.h), of which the second may be of the
  * next epoch. In one pass, several workers also hold a window while they deal it. */
 static uint64_t window_rows(const struct step_sizes *z)

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-enum { MAX_BYTES = 256 << 20 };
-
 struct queued_rows {
     struct queued_rows *next;
     size_t bytes;
@@ -68,7 +66,8 @@ enum status row_queue_put(struct row_queue *q, const struct row_piece *piece, si
         return mem_error(err, "embedding rows to publish",
                          piece->n * dim * sizeof(float));
     pthread_mutex_lock(&q->lock);
-    while (!q->ended && q->bytes >= MAX_BYTES) pthread_cond_wait(&q->changed, &q->lock);
+    while (!q->ended && q->bytes >= ROW_QUEUE_BYTES)
+        pthread_cond_wait(&q->changed, &q->lock);
     *(q->first ? &q->last->next : &q->first) = rows;
     q->last = rows;
     q->bytes += rows->bytes;

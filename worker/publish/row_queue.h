@@ -8,6 +8,8 @@
 
 #include "serve/publish/version_writer.h"
 
+enum { ROW_QUEUE_BYTES = 256 << 20 };
+
 struct row_queue {
     pthread_mutex_t lock;
     pthread_cond_t changed;

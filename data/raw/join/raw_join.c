@@ -1,6 +1,7 @@
 #include "data/raw/join/raw_join.h"
 
 #include <math.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -443,6 +444,20 @@ static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad
     return st;
 }
 
+static _Atomic uint64_t largest_bytes;
+
+static void note_size(uint64_t bytes)
+{
+    uint64_t known = atomic_load(&largest_bytes);
+    while (known < bytes && !atomic_compare_exchange_weak(&largest_bytes, &known, bytes)) {
+    }
+}
+
+uint64_t raw_join_largest_bytes(void)
+{
+    return atomic_load(&largest_bytes);
+}
+
 enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
                             struct raw_join **out, struct error *err)
 {
@@ -457,6 +472,7 @@ enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *b
         st = create(spec, bad, SIDE_IN_ORDER, &j, err);
     }
     cpu_account_mark(before);
+    note_size(*spec->used - used_before);
     if (st == ST_OK) *out = j;
     return st;
 }

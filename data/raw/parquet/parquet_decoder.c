@@ -14,6 +14,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
+#include "common/base/os/memory_use.h"
 #include "common/base/os/program_path.h"
 #include "common/base/text/raw_text.h"
 
@@ -43,7 +44,9 @@ static struct {
     int control;                     /* -1: it is not running */
     struct parquet_connection *idle; /* a connection without a request, or NULL */
     bool stops_at_exit;
-} decoder = {PTHREAD_MUTEX_INITIALIZER, 0, -1, NULL, false};
+    size_t busy, most_busy;   /* connections with a request */
+    uint64_t largest_process; /* the peak bytes of a connection's process */
+} decoder = {.lock = PTHREAD_MUTEX_INITIALIZER, .control = -1};
 
 /* ---- sockets ---- */
 
@@ -208,6 +211,38 @@ static enum status start(struct error *err)
     return st;
 }
 
+/* ---- memory ---- */
+
+static void measure_locked(void)
+{
+    char path[64], pid[16];
+    snprintf(path, sizeof path, "/proc/%d/task/%d/children", decoder.pid, decoder.pid);
+    FILE *children = decoder.control >= 0 ? fopen(path, "re") : NULL;
+    if (!children) return;
+    while (fscanf(children, "%15s", pid) == 1) {
+        const uint64_t peak = memory_use_private_peak("", (int)strtol(pid, NULL, 10));
+        if (peak > decoder.largest_process) decoder.largest_process = peak;
+    }
+    fclose(children);
+}
+
+struct parquet_memory parquet_decoder_memory(void)
+{
+    /* A forked Python copies about so much of the memory that it shares, by writing to it. */
+    enum { COPIED_BYTES = 4 << 20 };
+    struct parquet_memory m = {0};
+    pthread_mutex_lock(&decoder.lock);
+    if (decoder.control >= 0) {
+        measure_locked();
+        m = (struct parquet_memory){memory_use_private("", decoder.pid), COPIED_BYTES,
+                                    decoder.most_busy};
+        if (decoder.largest_process > m.library)
+            m.connection += decoder.largest_process - m.library;
+    }
+    pthread_mutex_unlock(&decoder.lock);
+    return m;
+}
+
 /* ---- connections ---- */
 
 /* Passes the decoder's end of a connection, after starting the decoder if need be. */
@@ -245,8 +280,8 @@ static bool send_request(struct parquet_connection *c, int file, struct text req
            send_all(c->socket, request.s, request.n);
 }
 
-enum status parquet_decoder_ask(int file, struct text request,
-                                struct parquet_connection **out, struct error *err)
+static enum status ask(int file, struct text request, struct parquet_connection **out,
+                       struct error *err)
 {
     pthread_mutex_lock(&decoder.lock);
     *out = decoder.idle;
@@ -262,6 +297,16 @@ enum status parquet_decoder_ask(int file, struct text request,
     disconnect(*out);
     *out = NULL;
     return st;
+}
+
+enum status parquet_decoder_ask(int file, struct text request,
+                                struct parquet_connection **out, struct error *err)
+{
+    TRY(ask(file, request, out, err));
+    pthread_mutex_lock(&decoder.lock);
+    if (++decoder.busy > decoder.most_busy) decoder.most_busy = decoder.busy;
+    pthread_mutex_unlock(&decoder.lock);
+    return ST_OK;
 }
 
 static bool map_memory(struct parquet_connection *c, size_t bytes)
@@ -297,6 +342,8 @@ void parquet_decoder_release(struct parquet_connection *c)
     pthread_mutex_lock(&decoder.lock);
     bool keep = usable && !decoder.idle && decoder.control >= 0;
     if (keep) decoder.idle = c;
+    if (!keep) measure_locked(); /* before its process ends */
+    decoder.busy--;
     pthread_mutex_unlock(&decoder.lock);
     if (!keep) disconnect(c);
 }

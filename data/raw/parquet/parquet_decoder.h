@@ -61,6 +61,14 @@ bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *
 /* Abandons the rest of the answer, if there is any. The connection may be used again. */
 void parquet_decoder_release(struct parquet_connection *c);
 
+/* The memory of the decoder's processes, without the pages of files. It is zeroed if no decoder runs. */
+struct parquet_memory {
+    uint64_t library;    /* bytes of the first process, which the others share */
+    uint64_t connection; /* the most bytes that a connection's process has added */
+    size_t connections;  /* the most that were open at once */
+};
+struct parquet_memory parquet_decoder_memory(void);
+
 /* The sources of decoder.py and serve/python/mtps/batches.py. */
 extern const unsigned char decoder_py[], batches_py[];
 extern const size_t decoder_py_bytes, batches_py_bytes;

@@ -98,4 +98,27 @@ log 0 1000000 >many.csv
 peaks_in saving --set data.train=few.csv --set 'model.bottom.layers=[1024, 1024, 1024, 1024]'
 peaks_in final_scores --set data.eval=many.csv
 peaks_in validation --set data.valid=many.csv --set 'train.eval_every=1 epoch'
+
+# Test rows have far longer lists than the training rows.
+awk 'BEGIN { for (i = 0; i < 1000; i++) list = list " " i; print "item,click"; for (i = 0; i < 1024; i++) print i list "," i % 2 }' >long.csv
+lists=(--set data.eval=long.csv --set 'features.item.split=" "')
+expect_exit 0 "(preparing long lists)" "$MTPS" train job.yaml --dry-run "${lists[@]}"
+measure "${lists[@]}"
+check "the plan covers the lists of test rows" test $((used - files)) -le $((planned * 115 / 100))
+
+# A side table of 40 MB lies beside the embedding rows.
+awk 'BEGIN { print "item,text"; for (i = 0; i < 40000; i++) printf "%d,x%01000d\n", i, i % 7 }' >side.csv
+side=(--set 'data.joins=[{files: side.csv, key: item}]' --set 'features=[{names: [item, text]}]' --set tables.item.dim=1024)
+peaks_in publishing "${side[@]}" --publish published
+peaks_in saving "${side[@]}" --set data.one_pass=true
+
+if python=$(python_with pyarrow); then
+    imported=$("$python" -c 'import re, pyarrow.csv, pyarrow.parquet
+print(re.search(r"RssAnon:\s*(\d+)", open("/proc/self/status").read())[1])
+pyarrow.parquet.write_table(pyarrow.csv.read_csv("old.csv"), "old.parquet")')
+    measure
+    from_text=$planned
+    MTPS_PYTHON=$python measure --set data.train=old.parquet
+    check "the plan counts the Parquet decoder" test $((planned - from_text)) -ge $((imported / 4))
+fi
 finish
