@@ -2,7 +2,7 @@
 # A finished run whose input has changed says so, with a command that trains again. Sound repeats stay quiet.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
-PATH=$(dirname "$MTPS"):$PATH
+PATH=$(dirname "$MTPS"):$TOP/build/store-tools/bin:$PATH
 
 clicks() { # SEED ROWS [0]: with 0, all clicks are lost, which keeps the size
     awk -v seed="$1" -v n="$2" -v has="${3:-1}" 'BEGIN { srand(seed); print "item,click"
