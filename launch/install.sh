@@ -6,6 +6,7 @@
 #   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, linters
 #   launch/install.sh thorough   also PyTorch and the other oracles of tests/thorough.sh, from conda-forge
 #   launch/install.sh ccache     only the compiler cache, and only as root on Debian
+#   launch/install.sh lint       only the tools of `tests/lint.sh --quick`, and only as root on Debian
 #
 # It takes the first of these that works, and otherwise says what is missing:
 #
@@ -35,10 +36,11 @@ debian_test=(
     python3 python3-numpy python3-pandas python3-zstandard python3-pip python3-setuptools python3-wheel
     python3-h5py python3-matplotlib python3-venv pipx
 )
+debian_lint=(clang-format mypy git pipx)
 debian_extended=(
     dpkg-dev file chromium-headless-shell openssh-client openssl
     slurmctld slurmd slurm-client munge # without a configuration they start nothing
-    clang-format clang-tidy shellcheck mypy valgrind
+    "${debian_lint[@]}" clang-tidy shellcheck valgrind
 )
 # Elsewhere the tests' tools go into an environment of their own, build/tools, so that they cannot
 # change the libraries of a build.
@@ -256,12 +258,19 @@ provide_tools() {
 }
 
 group=${1:-}
-[[ $group =~ ^(test|extended|thorough|ccache)?$ ]] || fail "$group: unknown package group" "launch/install.sh [test | extended | thorough | ccache]" 64
+[[ $group =~ ^(test|extended|thorough|ccache|lint)?$ ]] ||
+    fail "$group: unknown package group" "launch/install.sh [test | extended | thorough | ccache | lint]" 64
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # It is in no other group, because a build that gains ccache compiles everything again.
 if [ "$group" = ccache ]; then
     if may_install; then debian_install ccache; fi
+    exit
+fi
+if [ "$group" = lint ]; then
+    may_install || exit 0
+    debian_install "${debian_lint[@]}"
+    pypi_program ruff "ruff==$ruff"
     exit
 fi
 provide_libraries

@@ -3,6 +3,7 @@
 #
 #   tests/lint.sh              all of them, including uncommitted ones
 #   tests/lint.sh FILE...      only these
+#   tests/lint.sh --quick ...  leaves out clang-tidy and shellcheck, and needs no build
 #   tests/lint.sh --deep ...   lets clang-tidy follow far more paths through a function
 #
 # C: clang-tidy (.clang-tidy lists the checks), clang-format and tests/lint/scraps.py. Shell: shellcheck.
@@ -15,7 +16,11 @@ release=ff38302369d678df2c5bc410a1cd66a8a554d165
 build=${BUILD:-build/tests} # its compile_commands.json says how C files are compiled
 verdict=0
 nodes=20000 # of the static analyzer's graph for one function, which is where the time goes
-if [ "${1:-}" = --deep ]; then nodes=225000 && shift; fi
+is_quick=0
+case ${1:-} in
+--deep) nodes=225000 && shift ;;
+--quick) is_quick=1 && shift ;;
+esac
 
 cannot() { # what, why
     echo "skipped: $1: $2"
@@ -90,34 +95,37 @@ formatted() {
     return $ok
 }
 
-# This can take minutes on one core, so it runs beside the checks of C.
-(
-    if ! command -v shellcheck >/dev/null; then
-        cannot "shell scripts" "shellcheck is not installed (launch/install.sh extended)"
+# These two take minutes, so they run side by side.
+slow_checks() {
+    (
+        if ! command -v shellcheck >/dev/null; then
+            cannot "shell scripts" "shellcheck is not installed (launch/install.sh extended)"
+        else
+            check tests/lint/shell.py -- "${scripts[@]}"
+        fi
+        exit $verdict
+    ) &
+    local shell_check=$!
+    if ! command -v clang-tidy >/dev/null || [ ! -f "$build/compile_commands.json" ]; then
+        cannot "C files, by clang-tidy" "it is not installed, or $build is not built (tests/extended.sh does both)"
     else
-        check tests/lint/shell.py -- "${scripts[@]}"
+        check tests/lint/tidy.py "$build" "$nodes" -- "${c[@]}"
     fi
-    exit $verdict
-) &
-shell_check=$!
+    wait "$shell_check" || case $? in
+    77) ((verdict)) || verdict=77 ;;
+    *) verdict=1 ;;
+    esac
+}
 
 if ! command -v clang-format >/dev/null; then
     cannot "the format of C files" "clang-format is not installed (launch/install.sh extended)"
 elif ! formatted "${c[@]}"; then
     verdict=1
 fi
-if ! command -v clang-tidy >/dev/null || [ ! -f "$build/compile_commands.json" ]; then
-    cannot "C files, by clang-tidy" "it is not installed, or $build is not built (tests/extended.sh does both)"
-else
-    check tests/lint/tidy.py "$build" "$nodes" -- "${c[@]}"
-fi
 check tests/lint/scraps.py -- "${c[@]}"
-wait "$shell_check" || case $? in
-77) ((verdict)) || verdict=77 ;;
-*) verdict=1 ;;
-esac
 check ruff check --quiet --isolated --no-cache --line-length 120 --select F,E7,E9,B,PLE,PLW -- "${python[@]}"
 check mypy --no-error-summary --disallow-untyped-defs --ignore-missing-imports --follow-imports silent \
     --cache-dir "$build/lint" -- "${typed[@]}"
+((is_quick)) || slow_checks
 echo "${#c[@]} C files, ${#scripts[@]} shell scripts and ${#python[@]} Python files are new since the release"
 exit $verdict
