@@ -1,18 +1,12 @@
 /* The kind pairs: the dot product of every pair of fields, which is the interaction of DLRM (Naumov et
  * al. 2019). The pair (i, j) with j < i is column i (i - 1) / 2 + j. */
-#include <string.h>
-
-#include "common/base/compiler.h"
-#include "common/math/vec_sums.h"
+#include "common/base/smaller.h"
 #include "model/blocks/graph.h"
+#include "model/layers/carver.h"
+#include "model/layers/pairs_kernels.h"
 #include "model/plan/plan.h"
 
 enum { MOST_FIELDS = 362 }; /* whose pairs are as many as the units of the widest layer */
-
-static size_t count_pairs(size_t n_fields)
-{
-    return n_fields * (n_fields - 1) / 2;
-}
 
 static bool are_embeddings(const struct graph *g, const struct shape *in)
 {
@@ -45,75 +39,41 @@ static enum status shape(struct shaping *s)
                           "give the tables one dim, and pass other features through an "
                           "mlp with that width");
     }
-    return shape_set_vector(s, count_pairs(in->n_fields), false);
+    return shape_set_vector(s, pairs_count(in->n_fields), false);
 }
 
-/* ---- the op; its spec has the first column of each field, and then the input's width ---- */
+/* ---- the op; its spec is a struct pairs ---- */
 
-static size_t common_width(const size_t *at, size_t i, size_t j)
+static void run(pairs_kernel *kernel, const struct op_run *r)
 {
-    size_t a = at[i + 1] - at[i], b = at[j + 1] - at[j];
-    return a < b ? a : b;
+    const struct pairs *pairs = r->op->spec;
+    struct carver scratch = {.memory = op_scratch(r)};
+    kernel(pairs, op_n_rows(r), op_in(r, 0), op_out(r, 0),
+           carve(&scratch, pairs->padded_width));
 }
 
-VECTOR_CLONES static void forward_clones(const struct op_run *r)
-{
-    const size_t *at = r->op->spec;
-    const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
-    for (size_t row = 0; row < op_n_rows(r); row++) {
-        const float *v = x.act + row * x.ld;
-        float *pair = y.act + row * y.ld;
-        for (size_t i = 1; at[i] < x.width; i++)
-            for (size_t j = 0; j < i; j++)
-                *pair++ = vec_dot_inline(common_width(at, i, j), v + at[i], v + at[j]);
-    }
-}
-
-ALWAYS_INLINE void add_scaled(size_t n, float a, const float *restrict x,
-                              float *restrict y)
-{
-    for (size_t i = 0; i < n; i++) y[i] += a * x[i];
-}
-
-VECTOR_CLONES static void backward_clones(const struct op_run *r)
-{
-    const size_t *at = r->op->spec;
-    const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
-    for (size_t row = 0; row < op_n_rows(r); row++) {
-        const float *v = x.act + row * x.ld, *pair = y.grad + row * y.ld;
-        float *dv = x.grad + row * x.ld;
-        if (!x.add) memset(dv, 0, x.width * sizeof *dv);
-        for (size_t i = 1; at[i] < x.width; i++)
-            for (size_t j = 0; j < i; j++, pair++) {
-                const size_t d = common_width(at, i, j);
-                add_scaled(d, *pair, v + at[j], dv + at[i]);
-                add_scaled(d, *pair, v + at[i], dv + at[j]);
-            }
-    }
-}
-
-/* The table of ops cannot point to clones: with debugging information, ld 2.40 aborts on them. */
 static void forward(const struct op_run *r)
 {
-    forward_clones(r);
+    run(pairs_kernels_pick()->forward, r);
 }
 
 static void backward(const struct op_run *r)
 {
-    backward_clones(r);
+    run(pairs_kernels_pick()->backward, r);
 }
 
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
-    const size_t *at = op->spec;
+    const struct pairs *pairs = op->spec;
+    const struct pairs_field *f = pairs->fields;
     op_value fields[MOST_FIELDS];
-    for (size_t i = 0, pair = 0; at[i] < op->in[0].width; i++) {
-        fields[i] = trace_in_columns(t, op, 0, at[i], at[i + 1] - at[i]);
+    for (size_t i = 0, pair = 0; i < pairs->n_fields; i++) {
+        fields[i] = trace_in_columns(t, op, 0, f[i].col, f[i].width);
         for (size_t j = 0; j < i; j++) {
-            const size_t d = common_width(at, i, j);
+            const size_t d = smaller(f[i].width, f[j].width);
             op_value a = fields[i], b = fields[j];
-            if (at[i] + d < at[i + 1]) a = trace_in_columns(t, op, 0, at[i], d);
-            if (at[j] + d < at[j + 1]) b = trace_in_columns(t, op, 0, at[j], d);
+            if (d < f[i].width) a = trace_in_columns(t, op, 0, f[i].col, d);
+            if (d < f[j].width) b = trace_in_columns(t, op, 0, f[j].col, d);
             trace_out_columns(t, op, 0, pair++, 1, trace_dot(t, a, b));
         }
     }
@@ -124,12 +84,19 @@ static const struct op_kind op_pairs = {"pairs", forward, backward, NULL, trace}
 static enum status plan(struct plan *p, const struct block *b)
 {
     const struct plan_value x = plan_joined(p, &b->of);
-    size_t *at = plan_take(p, b->in.n_fields + 1, sizeof *at);
+    const size_t n = b->in.n_fields;
+    struct pairs *pairs = plan_take(p, 1, sizeof *pairs);
+    struct pairs_field *fields = plan_take(p, n, sizeof *fields);
+    struct pairs_operands *operands = plan_take(p, pairs_count(n), sizeof *operands);
     TRY(plan_status(p));
-    at[0] = 0;
-    for (size_t i = 0; i < b->in.n_fields; i++) at[i + 1] = at[i] + b->in.fields[i].width;
+    for (size_t i = 0; i < n; i++) fields[i].width = b->in.fields[i].width;
+    *pairs = (struct pairs){.n_fields = n, .fields = fields, .operands = operands};
+    pairs_lay_out(pairs);
+    struct carver scratch = {0};
+    carve(&scratch, pairs->padded_width);
+    plan_op_scratch(p, scratch.used);
     const struct plan_op op = {.kind = &op_pairs,
-                               .spec = at,
+                               .spec = pairs,
                                .in = &x,
                                .n_in = 1,
                                .widths = &b->shape.width,
