@@ -7,6 +7,7 @@
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
 #include "common/math/activation.h"
+#include "common/math/tiny.h"
 #include "common/math/transpose.h"
 #include "common/math/vec.h"
 #include "common/math/vec_impl.h"
@@ -64,7 +65,28 @@ ALWAYS_INLINE float exp_of(float x)
     return times_power(p, k);
 }
 
-/* e[i] = exp_of(-|x[i]|), which cannot overflow, for n <= STRIP. It takes several short loops,
+/* Gates and activations use e^-|x|, which cannot overflow, and take it as 0 below TINY_VALUE. The
+ * exponent stops a little below that point, so that no subnormal number arises on the way. */
+ALWAYS_INLINE float falling_reduced(float x, int32_t *k)
+{
+    const float falling = -__builtin_fabsf(x), lowest = -36.0f;
+    return reduced(falling < lowest ? lowest : falling, k);
+}
+
+ALWAYS_INLINE float falling_power(float r, int32_t k)
+{
+    const float e = exp_series(r) * power_of_two(k);
+    return e < TINY_VALUE ? 0.0f : e;
+}
+
+ALWAYS_INLINE float falling_exp(float x)
+{
+    int32_t k;
+    const float r = falling_reduced(x, &k);
+    return falling_power(r, k);
+}
+
+/* e[i] = falling_exp(x[i]), for n <= STRIP. It takes several short loops,
  * because a processor overlaps few iterations of one long chain of dependent steps. The series runs
  * over whole vectors, so e needs STRIP_ROOM floats. */
 enum { STRIP = 256, WIDEST = 16, STRIP_ROOM = STRIP + WIDEST };
@@ -75,14 +97,11 @@ ALWAYS_INLINE void falling_exps(size_t n, const float *restrict x, float *restri
     const size_t vectors = (n + WIDEST - 1) / WIDEST;
     memset(e + n / WIDEST * WIDEST, 0, WIDEST * sizeof *e);
     memset(k + n / WIDEST * WIDEST, 0, WIDEST * sizeof *k);
-    for (size_t i = 0; i < n; i++) {
-        const float falling = -__builtin_fabsf(x[i]);
-        e[i] = reduced(falling < EXP_LOWEST ? EXP_LOWEST : falling, &k[i]);
-    }
-    for (size_t i = 0; i < vectors * WIDEST; i++) e[i] = times_power(exp_series(e[i]), k[i]);
+    for (size_t i = 0; i < n; i++) e[i] = falling_reduced(x[i], &k[i]);
+    for (size_t i = 0; i < vectors * WIDEST; i++) e[i] = falling_power(e[i], k[i]);
 }
 
-/* 1 / (1 + e^-x), from e = exp_of(-|x|). */
+/* 1 / (1 + e^-x), from e = falling_exp(x). */
 ALWAYS_INLINE float sigmoid_from(float x, float e)
 {
     return (x < 0 ? e : 1.0f) / (1.0f + e);
@@ -90,7 +109,7 @@ ALWAYS_INLINE float sigmoid_from(float x, float e)
 
 ALWAYS_INLINE float sigmoid_of(float x)
 {
-    return sigmoid_from(x, exp_of(-__builtin_fabsf(x)));
+    return sigmoid_from(x, falling_exp(x));
 }
 
 /* sigmoid(x) and its slope g (1 - g), without the cancellation of 1 - g. */
@@ -106,14 +125,14 @@ ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_from(float x, float e)
 
 ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_of(float x)
 {
-    return sigmoid_slope_from(x, exp_of(-__builtin_fabsf(x)));
+    return sigmoid_slope_from(x, falling_exp(x));
 }
 
 /* Odd series where 1 - e would cancel, else (1 - e) / (1 + e) with e = exp(-2|x|). */
 ALWAYS_INLINE float tanh_of(float x)
 {
     float a = __builtin_fabsf(x), s = x * x;
-    float e = exp_of(-2.0f * a);
+    float e = falling_exp(2.0f * a);
     float big = (1.0f - e) / (1.0f + e);
     float p = -8.86323553e-3f;
     p = p * s + 2.18694885e-2f;
@@ -186,7 +205,7 @@ VECTOR_CLONES void vec_gelu_backward(size_t n, const float *x, const float *dy, 
         float s = z * z;
         struct sigmoid_slope at = sigmoid_slope_of(1.59576912f * (z + 0.044715f * z * s));
         float du2 = 1.59576912f * (1.0f + 0.134145f * s);
-        dx[i] = dy[i] * (at.g + z * at.slope * du2);
+        dx[i] = tiny_flush(dy[i] * (at.g + z * at.slope * du2));
     }
 }
 
@@ -208,7 +227,7 @@ VECTOR_CLONES void vec_silu_backward(size_t n, const float *x, const float *dy, 
         ELEMENTWISE
         for (size_t i = 0; i < m; i++) {
             struct sigmoid_slope at = sigmoid_slope_from(x[i], e[i]);
-            dx[i] = dy[i] * (at.g + x[i] * at.slope);
+            dx[i] = tiny_flush(dy[i] * (at.g + x[i] * at.slope));
         }
     }
 }
@@ -241,7 +260,7 @@ ALWAYS_INLINE float largest_of(size_t n, const float *x)
 ALWAYS_INLINE void softmax_row(size_t n, float *x)
 {
     float most = largest_of(n, x);
-    for (size_t i = 0; i < n; i++) x[i] = exp_of(x[i] - most);
+    for (size_t i = 0; i < n; i++) x[i] = falling_exp(x[i] - most);
     float sum = sum_of(n, x);
     for (size_t i = 0; i < n; i++) x[i] /= sum;
 }

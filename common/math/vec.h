@@ -36,7 +36,8 @@ bool vec_is_moderate(size_t n, const float *x);
 /* Errors below, in units in the last place of the result, tested against long
  * double. exp 1.1: inf only where e^x is above the largest float (x > 88.722839),
  * subnormal results are rounded once, 0 below about -103.97. sigmoid 2.5, tanh 2.5.
- * NaN gives NaN. */
+ * NaN gives NaN. sigmoid, gelu, silu and vec_softmax_rows() take an exponential below TINY_VALUE
+ * (tiny.h) as 0, so sigmoid and silu are 0 below about -34.66, and gelu below about -6.92. */
 void vec_exp(size_t n, const float *x, float *y);
 void vec_sigmoid(size_t n, const float *x, float *y);
 void vec_tanh(size_t n, const float *x, float *y);
@@ -44,7 +45,7 @@ void vec_tanh(size_t n, const float *x, float *y);
 /* Activations: y = f(x), and dx = dy * f'(x) (dx may be dy). y is f(x) from the
  * forward pass, for relu and tanh; x its input, for gelu and silu. gelu is the
  * erf-free tanh form. Errors in units in the last place: silu 4; gelu 1e-7 of
- * max(|x|, |y|). */
+ * max(|x|, |y|). Both flush a tiny dx to 0. */
 void vec_relu(size_t n, const float *x, float *y);
 void vec_relu_backward(size_t n, const float *y, const float *dy, float *dx);
 void vec_gelu(size_t n, const float *x, float *y);

@@ -6,6 +6,7 @@
 
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
+#include "common/math/tiny.h"
 #include "common/math/vec.h"
 
 /* One task's view of one list. The arrays have n floats each. */
@@ -93,7 +94,7 @@ static void add_to_head(const struct list_loss_lane *lane, const struct list *li
 {
     const size_t ld = lane->m->net.buffers[head.buf].width;
     float *grad = lane->rows->grad[head.buf] + list->first * ld + head.col;
-    for (size_t i = 0; i < list->n; i++) grad[i * ld] += list->value[i];
+    for (size_t i = 0; i < list->n; i++) grad[i * ld] += tiny_flush(list->value[i]);
 }
 
 static void add_list(const struct list_loss_lane *lane, size_t first, size_t n)

@@ -5,6 +5,7 @@
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 #include "common/math/target.h"
+#include "common/math/tiny.h"
 #include "model/train/loss_formula.h"
 
 double loss_constraint_value(double z, double z_before, double *dz, double *dz_before)
@@ -26,8 +27,8 @@ void loss_constraint(double alpha, const struct loss_rows *rows, const float *z_
         double w = alpha * (double)rows->weight[r * rows->ld] * scale, d, d_before;
         *sum += w * loss_constraint_value((double)rows->z[r * rows->ldz],
                                           (double)z_before[r * ld_before], &d, &d_before);
-        dz[r * rows->ldz] += (float)(w * task_weight * d);
-        dz_before[r * ld_before] += (float)(w * task_weight * d_before);
+        dz[r * rows->ldz] += tiny_flush((float)(w * task_weight * d));
+        dz_before[r * ld_before] += tiny_flush((float)(w * task_weight * d_before));
     }
 }
 
@@ -65,7 +66,7 @@ void loss_forward_backward(enum loss_kind kind, double parameter,
                                     : loss_value(kind, parameter, t.z[i], y, &d));
             d *= w * factor;
         }
-        dz[r * rows->ldz] = (float)d;
+        dz[r * rows->ldz] = tiny_flush((float)d);
     }
 }
 
@@ -83,6 +84,6 @@ void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind 
             *sum += w * loss_formula_value(f, kind, z, y, &d);
             d *= w * task_weight * label_scale_slope(rows->label_scale);
         }
-        dz[r * rows->ldz] = (float)d;
+        dz[r * rows->ldz] = tiny_flush((float)d);
     }
 }

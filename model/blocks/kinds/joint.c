@@ -1,5 +1,6 @@
 /* The kind joint: ESMM's joint logits from conditional ones. */
 #include "common/math/funnel.h"
+#include "common/math/tiny.h"
 #include "model/blocks/graph.h"
 #include "model/plan/plan.h"
 
@@ -45,7 +46,7 @@ static void backward(const struct op_run *r)
         float *dz = out.grad + row * out.ld, later = 0;
         for (size_t i = steps->n; i-- > 0;) {
             float d = dz[steps->v[i]] + later;
-            dz[steps->v[i]] = slope[i] * d;
+            dz[steps->v[i]] = tiny_flush(slope[i] * d);
             later = slope[steps->n + i] * d;
         }
     }

@@ -8,6 +8,7 @@
  * The first step's g' is its g, and so is that of a task outside the funnel. */
 #include "common/base/compiler.h"
 #include "common/math/fmath.h"
+#include "common/math/tiny.h"
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
 #include "model/plan/plan.h"
@@ -55,8 +56,8 @@ static void attend(size_t n, size_t dim, size_t ld, const float *u, float *out, 
         double su = (double)vec_dot(dim, u + ld, u + 2 * ld);
         double sg = (double)vec_dot(dim, g + ld, g + 2 * ld);
         double d = (su - sg) / root;
-        a[0] = (float)fmath_sigmoid(d);
-        a[1] = (float)fmath_sigmoid(-d);
+        a[0] = tiny_flush((float)fmath_sigmoid(d));
+        a[1] = tiny_flush((float)fmath_sigmoid(-d));
         for (size_t j = 0; j < ld; j++) out[j] = a[0] * u[j] + a[1] * g[j];
     }
 }

@@ -76,9 +76,9 @@ static void test_errors_stay_within_the_documented_bounds(void **state)
         double bound;
     } cases[] = {
         {vec_exp, expl, -87.3f, 88.72f, 1.1}, {vec_exp, expl, -1, 1, 1.1},
-        {vec_exp, expl, -104, -87, 1.1},      {vec_sigmoid, sigmoid, -104, 30, 2.5},
+        {vec_exp, expl, -104, -87, 1.1},      {vec_sigmoid, sigmoid, -34.6f, 30, 2.5},
         {vec_sigmoid, sigmoid, -4, 4, 2.5},   {vec_tanh, tanhl, -12, 12, 2.5},
-        {vec_tanh, tanhl, -0.5f, 0.5f, 2.5},  {vec_silu, silu, -80, 30, 4},
+        {vec_tanh, tanhl, -0.5f, 0.5f, 2.5},  {vec_silu, silu, -34.6f, 30, 4},
         {vec_relu, relu, -2, 2, 0},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

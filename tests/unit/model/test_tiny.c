@@ -1,4 +1,4 @@
-/* Flushing tiny values, and gradients that pass through layers which have decayed. */
+/* Flushing tiny values, and what decayed layers and saturated activations, gates and losses pass on. */
 #include <fenv.h>
 #include <float.h>
 #include <math.h>
@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "common/math/tiny.h"
+#include "common/math/vec.h"
 #include "model/layers/layers.h"
+#include "model/train/loss.h"
 
 /* A value is found and flushed at every place of a row, and the others keep their bits. */
 static void test_every_place(UNUSED void **state)
@@ -56,11 +58,74 @@ static void test_gradients_of_decayed_layers(UNUSED void **state)
     }
 }
 
+enum { SWEEP = 4200 };
+
+/* Fills x[SWEEP] from -131 to 131, beyond which an exponential is 0 or infinite as a float. */
+static void sweep(float *x)
+{
+    for (int i = 0; i < SWEEP; i++) x[i] = (float)(2 * i - SWEEP) / 32;
+    feclearexcept(FE_UNDERFLOW);
+}
+
+/* Nothing has been subnormal since sweep(), and no product of two values of y would be. */
+static void assert_no_underflow(const float *y)
+{
+    assert_false(fetestexcept(FE_UNDERFLOW));
+    for (size_t i = 0; i < SWEEP; i++) assert_true(y[i] == 0 || y[i] * y[i] >= FLT_MIN);
+}
+
+static void test_saturated_activations(UNUSED void **state)
+{
+    static const enum activation kinds[] = {ACT_GELU, ACT_SILU, ACT_TANH};
+    float x[SWEEP], y[SWEEP], dy[SWEEP];
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
+        sweep(y);
+        layers_activate(kinds[k], 1, SWEEP, y, x, SWEEP);
+        assert_no_underflow(y);
+        for (size_t i = 0; i < SWEEP; i++) dy[i] = 1e-9F;
+        layers_activate_backward(kinds[k], 1, SWEEP, y, x, dy, SWEEP);
+        assert_no_underflow(dy);
+    }
+}
+
+/* Each row of the softmax has one entry above the sweep. Short and long rows take different paths. */
+static void test_saturated_gates(UNUSED void **state)
+{
+    float x[SWEEP];
+    sweep(x);
+    vec_sigmoid(SWEEP, x, x);
+    assert_no_underflow(x);
+    for (size_t n = 4; n <= 20; n += 16) {
+        sweep(x);
+        for (size_t i = 0; i < SWEEP; i += n) x[i] = 132;
+        vec_softmax_rows(SWEEP / n, n, x, n);
+        assert_no_underflow(x);
+    }
+}
+
+/* An example that is predicted with certainty sends no gradient into the network. */
+static void test_saturated_loss(UNUSED void **state)
+{
+    float z[SWEEP], dz[SWEEP];
+    const struct loss_rows rows = {
+        .n = SWEEP, .z = z, .ldz = 1, .label = &(float){0}, .weight = &(float){1}};
+    double sum = 0;
+    sweep(z);
+    loss_forward_backward(LOSS_BCE, 0, &rows, 1, 1, &sum, dz);
+    for (size_t i = 0; i < SWEEP; i++) {
+        const double p = 1 / (1 + exp(-(double)z[i]));
+        assert_true(p < 0x1p-50 ? dz[i] == 0 : fabs((double)dz[i] - p) < 1e-6 * p);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_place),
         cmocka_unit_test(test_gradients_of_decayed_layers),
+        cmocka_unit_test(test_saturated_activations),
+        cmocka_unit_test(test_saturated_gates),
+        cmocka_unit_test(test_saturated_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
